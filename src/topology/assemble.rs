@@ -5,11 +5,11 @@
 //! a simulator assembles the very same agents. Produces an [`Assembly`]: nothing runs yet. Must not
 //! know threads or sockets.
 
-use super::day::{OpenDay, open_day};
+use super::day::{OpenDay, changes, ignored, open_day};
 use super::front::{Front, FrontOptions, FrontPorts, PlacedFront};
 use super::node::{GATEWAY_RING_SLOTS, Node, StartTimes, TERM};
 use super::wall::WallClock;
-use super::{Ending, StartError, Switch, changes, ignored, keys};
+use super::{Ending, StartError, Switch, keys};
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::clock::Clock;

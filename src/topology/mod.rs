@@ -8,29 +8,17 @@
 
 mod assemble;
 mod budgets;
-mod calendar;
 mod capture;
-mod carry;
-mod changes;
-mod close;
-mod closing;
-mod consent;
 mod day;
-mod ending;
 mod error;
 mod fill;
 mod front;
-mod genesis;
-mod give_up;
 mod groups;
 mod host;
-mod ignored;
 mod keys;
 mod node;
 mod notes;
 mod place;
-mod promise;
-mod recover;
 mod resting;
 mod switch;
 #[cfg(test)]
@@ -39,24 +27,24 @@ mod wall;
 
 pub use assemble::{Assembly, Facts, PlacedAgent, Ports, Surroundings, assemble};
 pub use budgets::{BUDGETS_US, budget_ns};
-pub use calendar::{DayPlan, Next, next_day};
-pub use carry::CarryError;
-pub use close::close_day;
-pub use ending::Ending;
+pub use day::calendar::{DayPlan, Next, next_day};
+pub use day::carry::CarryError;
+pub use day::close::close_day;
+pub use day::ending::Ending;
+pub use day::genesis::rehearse;
+pub use day::ignored::ignored_values;
 pub use error::StartError;
 pub use fill::Filler;
-pub use genesis::rehearse;
 pub use host::hot_place;
-pub use ignored::ignored_values;
 pub use notes::{host_notes, missing_address};
 
 /// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
 #[doc(hidden)]
 pub use {
     assemble::assemble_behind,
+    day::recover::RecoveredDay,
     front::{Front, FrontOptions, FrontPorts},
     node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes},
-    recover::RecoveredDay,
     switch::Switch,
 };
 

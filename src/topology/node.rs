@@ -5,8 +5,9 @@
 //! the log, and [`NodeLinks`] for the front. The order in which a day is started up is written here and
 //! nowhere else. Must not know ports, gateways or configurations.
 
-use super::recover::{self, RecoveredDay, Resumed};
-use super::{StartError, promise};
+use super::StartError;
+use super::day::promise;
+use super::day::recover::{self, RecoveredDay, Resumed};
 use crate::agent::Agent;
 use crate::applier::NoExchange;
 use crate::board::EngineStatus;

@@ -1,7 +1,7 @@
 //! What a configuration is accepted with begins a day, today and as the day after another one: corner values of every key
 //! that Genesis takes, drawn together.
 
-use super::super::carry::carry;
+use super::super::day::carry::carry;
 use crate::config::Config;
 use crate::exchange::Exchange;
 use crate::exchange::closing::Closing;

@@ -1,11 +1,25 @@
-//! The day: which one is opened, with its logs recovered, before any agent exists.
+//! The life of a day. This file opens one, with its logs recovered, before any agent exists.
+//!
+//! In order: `calendar` names the day; `carry` and `genesis` begin a new one; `recover` continues an open one; `consent`,
+//! `promise` and `give_up` handle one whose memory was lost; `ending`, `close` and `closing` end it. `changes` and
+//! `ignored` compare it with the configuration.
 //!
 //! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
 //! is refused, or given up for its next incarnation where the operator agreed. Must not know agents.
 
-use super::calendar::{DayPlan, next_day};
-use super::recover::RecoveredDay;
-use super::{Next, StartError, consent, genesis, give_up, promise};
+pub(super) mod calendar;
+pub(super) mod carry;
+pub(super) mod changes;
+pub(super) mod close;
+pub(super) mod closing;
+mod consent;
+pub(super) mod ending;
+pub(super) mod genesis;
+mod give_up;
+pub(super) mod ignored;
+pub(super) mod promise;
+pub(super) mod recover;
+
 use crate::clock::Clock;
 use crate::config::{Config, Durability, HotTier};
 use crate::host::needs::hot_bytes_min;
@@ -13,7 +27,10 @@ use crate::store::{
     CommitPolicy, Cut, Day, DaySpec, FoundDay, Medium, Storage, files, newest_days,
     retire_ended_days,
 };
+use crate::topology::{Next, StartError};
 use crate::types::*;
+use calendar::{DayPlan, next_day};
+use recover::RecoveredDay;
 use std::path::Path;
 use std::sync::Arc;
 

@@ -4,7 +4,6 @@
 //! that wrote none gets it once, by doing its commands again under its own rules. Must not know
 //! configurations.
 
-use super::StartError;
 use crate::applier::{Applier, NoExchange, Step, read_genesis};
 use crate::exchange::Exchange;
 use crate::exchange::closing::{Close, Closing};
@@ -12,6 +11,7 @@ use crate::exchange::event::{Event, EventSink};
 use crate::replay::ReplayError;
 use crate::snapshot::{self, Loaded};
 use crate::store::{DayView, FoundDay, Log, LogIndex, Reader, Storage, StoreError};
+use crate::topology::StartError;
 use crate::types::*;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 const FILE: &str = "closing";
 
 /// Writes the file. On return it is on the disk.
-pub(super) fn write(
+pub(in crate::topology) fn write(
     storage: &dyn Storage,
     dir: &Path,
     closing: &Closing,
@@ -32,12 +32,15 @@ pub(super) fn write(
 }
 
 /// True when the day in `dir` has the file: it is over, or was given up.
-pub(super) fn is_written(storage: &dyn Storage, dir: &Path) -> bool {
+pub(in crate::topology) fn is_written(storage: &dyn Storage, dir: &Path) -> bool {
     storage.exists(&dir.join(FILE))
 }
 
 /// What the file says; `None` without one, or when it is damaged: the log says the same.
-pub(super) fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Closing>, StoreError> {
+pub(in crate::topology) fn read(
+    storage: &dyn Storage,
+    dir: &Path,
+) -> Result<Option<Closing>, StoreError> {
     let path = dir.join(FILE);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
@@ -55,7 +58,7 @@ pub(super) fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Closing>,
 
 /// What `day` left. `keep`: a file that is made is written, which only the process may do that has the
 /// data directory's lock. Cost: reads the file, or does the day's commands again behind its last snapshot.
-pub(super) fn of_day(
+pub(in crate::topology) fn of_day(
     storage: &Arc<dyn Storage>,
     day: &FoundDay,
     keep: bool,
@@ -81,7 +84,7 @@ pub(super) fn of_day(
 
 /// The balances after the last command that `reader` gives, which reads `commands` from its beginning;
 /// what `loaded` covers is not done again.
-pub(super) fn replayed(
+pub(in crate::topology) fn replayed(
     commands: &Log,
     mut reader: Reader,
     loaded: Option<Loaded>,

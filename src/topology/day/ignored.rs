@@ -5,11 +5,12 @@
 //! agents.
 
 use super::calendar::{DayPlan, Next, next_day};
-use super::{StartError, changes, closing, rehearse};
+use super::{changes, closing};
 use crate::applier::{NoExchange, read_genesis};
 use crate::config::{Config, DayEnd};
 use crate::exchange::genesis::{Genesis, Opening};
 use crate::store::{DayView, LogIndex, Storage};
+use crate::topology::{StartError, rehearse};
 use crate::types::*;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ fn openings(genesis: &Genesis) -> Openings {
 }
 
 /// What a running day ignores.
-pub(super) fn of_day(config: &Config, genesis: &Genesis) -> Vec<String> {
+pub(in crate::topology) fn of_day(config: &Config, genesis: &Genesis) -> Vec<String> {
     told(config, &openings(genesis))
 }
 

@@ -5,10 +5,10 @@
 //! written by somebody who knew of the loss; that one, or an earlier, is left over from another loss, and
 //! agrees to nothing.
 
-use super::StartError;
 use super::calendar::DayPlan;
 use crate::config::Config;
 use crate::store::{Storage, StoreError};
+use crate::topology::StartError;
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -16,7 +16,7 @@ const FILE: &str = "incarnation";
 
 /// The letter that agrees to giving up the day of this plan, in `dir`: the one behind all that agree to
 /// nothing.
-pub(super) fn wanted(
+pub(in crate::topology) fn wanted(
     storage: &dyn Storage,
     dir: &Path,
     plan: &DayPlan,
@@ -27,7 +27,7 @@ pub(super) fn wanted(
 
 /// The day of this plan, in `dir`, lacks nothing: a later letter in the configuration is not about it.
 /// Returns that letter, for a warning. What is noted is on the disk.
-pub(super) fn note_left_over(
+pub(in crate::topology) fn note_left_over(
     storage: &dyn Storage,
     dir: &Path,
     plan: &DayPlan,

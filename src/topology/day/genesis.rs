@@ -3,14 +3,15 @@
 //! Consumes the configuration and what the last closed day left; produces the Genesis that counts. Must not
 //! know agents.
 
+use super::OpenDay;
 use super::calendar::{DayPlan, next_day};
 use super::carry::carry;
-use super::day::OpenDay;
-use super::{CarryError, Next, StartError, closing};
+use super::closing;
 use crate::config::Config;
 use crate::exchange::closing::{Close, Closing};
 use crate::exchange::genesis::{AccountSpec, Genesis, StoredGenesis};
 use crate::store::{FoundDay, Storage};
+use crate::topology::{CarryError, Next, StartError};
 use crate::types::*;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,7 +56,7 @@ impl OpenDay {
 }
 
 /// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.
-pub(super) fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
+pub(in crate::topology) fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
     let references: BTreeMap<Symbol, Price> = day
         .references
         .iter()
@@ -99,7 +100,7 @@ fn continued(
 
 /// Refuses a new day whose Genesis could not be made, before anything of it is written. Where the closed day has no
 /// closing balances yet, it is judged later, when they are made.
-pub(super) fn accept(
+pub(in crate::topology) fn accept(
     config: &Config,
     storage: &dyn Storage,
     plan: &DayPlan,

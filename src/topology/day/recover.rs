@@ -4,7 +4,6 @@
 //! what was loaded, and the Genesis that was found. Every agent that would otherwise read a whole log has
 //! its line here.
 
-use super::StartError;
 use crate::applier::{NoExchange, read_genesis};
 use crate::engine::{Engine, EngineError};
 use crate::exchange::event::Event;
@@ -16,6 +15,7 @@ use crate::retransmitter::Retransmitter;
 use crate::sequencer::outbound::Outbound;
 use crate::snapshot::{self, Loaded, Reach, Trail};
 use crate::store::{CommitPolicy, Control, Day, Log, LogIndex, ReadError, Recovered};
+use crate::topology::StartError;
 use crate::types::*;
 use std::sync::Arc;
 
@@ -29,16 +29,16 @@ pub struct RecoveredDay {
     /// When a command counts as committed.
     pub policy: CommitPolicy,
     /// Where the logs were recovered from; `None` = from Genesis.
-    pub(super) snapshot: Option<Loaded>,
+    pub(in crate::topology) snapshot: Option<Loaded>,
     /// What recovery found in the command log.
     pub commands: Recovered,
     /// What recovery found in the event log.
     pub events: Recovered,
     /// What runs before have left of a command that killed them.
-    pub(super) guard: Guard,
+    pub(in crate::topology) guard: Guard,
     /// The day's Genesis and the number of its last record, 0 = not written yet. `None`: the day is new, and
     /// nobody has made one.
-    pub(super) genesis: Option<(StoredGenesis, Seq)>,
+    pub(in crate::topology) genesis: Option<(StoredGenesis, Seq)>,
     /// When the day began: time of its first record, or now.
     pub begun: Nanos,
 }
@@ -94,18 +94,18 @@ impl RecoveredDay {
     }
 
     /// The last command that a snapshot covers; 0 = there is none.
-    pub(super) fn snapshot_commands(&self) -> Seq {
+    pub(in crate::topology) fn snapshot_commands(&self) -> Seq {
         self.snapshot.as_ref().map_or(Seq(0), |loaded| loaded.commands().seq)
     }
 
     /// The command before which the venue will stand, and what it did to earlier runs.
-    pub(super) fn halted_before(&self) -> Option<Crash> {
+    pub(in crate::topology) fn halted_before(&self) -> Option<Crash> {
         self.guard.halted_before().and(self.guard.crash().cloned())
     }
 
     /// Takes back what a dead run wrote of the events of the command that killed it: they were never
     /// committed.
-    pub(super) fn take_back_events_of_crash(&mut self) -> Result<(), StartError> {
+    pub(in crate::topology) fn take_back_events_of_crash(&mut self) -> Result<(), StartError> {
         let Some(command) = self.guard.crash().map(|crash| crash.command) else { return Ok(()) };
         let log = self.day.log(LogIndex::Event);
         let mut reader = log.reader_unbounded()?;
@@ -169,14 +169,14 @@ fn genesis_of(commands: &Log) -> Option<StoredGenesis> {
 }
 
 /// What is left for the agents when the exchange is out.
-pub(super) struct Resumed {
+pub(in crate::topology) struct Resumed {
     trail: Trail,
     commands: Reach,
     events: Reach,
 }
 
 /// The outbound sequencer that `loaded` or nothing gives: it compares the event log behind it.
-pub(super) fn outbound(
+pub(in crate::topology) fn outbound(
     loaded: Option<&Loaded>,
     writer: crate::store::Writer,
     mut existing: crate::store::Reader,
@@ -193,7 +193,7 @@ pub(super) fn outbound(
 }
 
 /// The engine, and what the other agents take.
-pub(super) fn engine(
+pub(in crate::topology) fn engine(
     loaded: Option<Loaded>,
     log: &Log,
     outbound: Outbound,

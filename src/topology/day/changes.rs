@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 const NAMED_MAX: usize = 5;
 
 /// What has changed since `day` began, a sentence each; empty = nothing that matters. Copies the configured accounts.
-pub(super) fn since(day: &Genesis, config: &Config) -> Vec<String> {
+pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> {
     let mut now = config.genesis_of(0, Nanos(0), day.incarnation, 0);
     set_bands_of_day(config, &mut now, day);
     let symbols = Difference::of(&symbols(day), &symbols(&now));

@@ -4,21 +4,28 @@
 //! only memory had are made again and archived, so that whoever reads the day later has every trade of it. Each step
 //! may be done again. Must not know the next day.
 
-use super::node::{Node, StartTimes};
+use super::closing;
 use super::recover::RecoveredDay;
-use super::{StartError, closing};
 use crate::clock::Clock;
 use crate::exchange::closing::Close;
 use crate::store::{CommitPolicy, Day, DaySpec, LogIndex, Storage};
+use crate::topology::StartError;
+use crate::topology::node::{Node, StartTimes};
 use std::path::Path;
 
 /// True when the day in `dir` was given up: nobody serves it again, whatever its logs look like.
-pub(super) fn is_given_up(storage: &dyn Storage, dir: &Path) -> Result<bool, StartError> {
+pub(in crate::topology) fn is_given_up(
+    storage: &dyn Storage,
+    dir: &Path,
+) -> Result<bool, StartError> {
     Ok(closing::read(storage, dir)?.is_some_and(|closing| closing.close == Close::GivenUp))
 }
 
 /// Notes what the day leaves.
-pub(super) fn note(storage: &dyn Storage, mut recovered: RecoveredDay) -> Result<(), StartError> {
+pub(in crate::topology) fn note(
+    storage: &dyn Storage,
+    mut recovered: RecoveredDay,
+) -> Result<(), StartError> {
     let day = &recovered.day;
     let log = day.log(LogIndex::Command);
     let left = closing::replayed(log, log.reader_unbounded()?, recovered.snapshot.take());
@@ -28,7 +35,7 @@ pub(super) fn note(storage: &dyn Storage, mut recovered: RecoveredDay) -> Result
 
 /// Completes the event log of the day, of which [`note`] was written, and gives its hot tier back. Cost: does the
 /// day's commands again behind its last snapshot.
-pub(super) fn complete(
+pub(in crate::topology) fn complete(
     spec: &DaySpec,
     config: &crate::config::Config,
     clock: impl Clock,

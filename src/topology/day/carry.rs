@@ -28,7 +28,7 @@ pub enum CarryError {
 
 /// Puts what `closing` has in the place of the opening values of `genesis`, which `config` made. Err: all that
 /// has no place there. O(accounts x symbols).
-pub(super) fn carry(
+pub(in crate::topology) fn carry(
     config: &Config,
     closing: &Closing,
     mut genesis: Genesis,
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn what_has_no_place_is_told_in_few_sentences() {
-        let text = include_str!("../../rialto.toml");
+        let text = include_str!("../../../rialto.toml");
         let config = Config::parse(Path::new("x.toml"), text).unwrap();
         let genesis = config.genesis(Nanos(0), b'A', 1);
         let gone = Symbol::new("GONE").unwrap();

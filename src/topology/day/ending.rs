@@ -21,7 +21,7 @@ pub struct Ending {
 }
 
 impl Ending {
-    pub(super) fn new(
+    pub(in crate::topology) fn new(
         status: Arc<EngineStatus>,
         board: Arc<SessionBoard>,
         released: Released,

@@ -4,10 +4,11 @@
 //! to wait for. A trading day is a date in the venue's zone: each one, or those of `venue.calendar`. Must not
 //! know zones, or logs beyond "begun" and "closed".
 
-use super::{StartError, closing};
+use super::closing;
 use crate::config::{Config, DayEnd, date_days, date_text};
 use crate::exchange::genesis::Genesis;
 use crate::store::{FoundDay, Storage, day_names, newest_days};
+use crate::topology::StartError;
 use crate::types::*;
 
 /// The end of a day is in the log so long after its hour at the latest, whatever stands still.
@@ -57,7 +58,12 @@ impl DayPlan {
 
     /// The same once more under the configured names, with what `given_up` left: the day cannot be opened
     /// because memory was lost, and the operator agreed.
-    pub(super) fn anew(self, config: &Config, now: Nanos, given_up: FoundDay) -> DayPlan {
+    pub(in crate::topology) fn anew(
+        self,
+        config: &Config,
+        now: Nanos,
+        given_up: FoundDay,
+    ) -> DayPlan {
         let days = self.days.max(config.trading_day(now).0);
         DayPlan {
             from: Some(given_up),
@@ -70,7 +76,12 @@ impl DayPlan {
 
     /// Once the day's Genesis is known: the venue's zone may have changed since it was made. A date that has passed in
     /// the new zone only does not end the day.
-    pub(super) fn keep_date(&mut self, config: &Config, genesis: &Genesis, now: Nanos) {
+    pub(in crate::topology) fn keep_date(
+        &mut self,
+        config: &Config,
+        genesis: &Genesis,
+        now: Nanos,
+    ) {
         let (_, midnight) = config.trading_day(config.open_day_times(self.days).begins);
         // Whole days are those of other hours: a day may begin on the evening before.
         let later = genesis.midnight.since(midnight) % DAY_NS;
@@ -79,7 +90,7 @@ impl DayPlan {
     }
 
     /// When the day, which began at `begun`, ends; `None` = not by itself.
-    pub(super) fn ends(&self, config: &Config, begun: Nanos) -> Option<Nanos> {
+    pub(in crate::topology) fn ends(&self, config: &Config, begun: Nanos) -> Option<Nanos> {
         match config.day.end {
             _ if self.overdue => Some(begun),
             DayEnd::Never => {
@@ -94,7 +105,7 @@ impl DayPlan {
     /// = it does not, or hardly. Somebody has changed the hours since: all resting orders would be taken off
     /// the books for it. A day with no command behind its Genesis, which has the time `begun`, has no orders: it may
     /// have begun after its end, to take balances over ([`DayPlan::anew`]).
-    pub(super) fn passed_minutes(
+    pub(in crate::topology) fn passed_minutes(
         &self,
         end: Option<Nanos>,
         begun: Nanos,
