@@ -1,9 +1,7 @@
 //! `rialto minutes`: when a day was slow, and which agent was.
 //!
-//! Reads `minutes.csv` of a day's directory, which the running venue writes ([`recorder`]); prints the minutes in
+//! Reads `minutes.csv` of a day's directory, which the running venue writes (`run::recorder`); prints the minutes in
 //! which an agent went over its budget. The format of a line is here too.
-
-pub(super) mod recorder;
 
 use super::text::{grouped, print_line};
 use anyhow::Context;
@@ -13,9 +11,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 /// Name of the file in the day's directory.
-const FILE: &str = "minutes.csv";
+pub(super) const FILE: &str = "minutes.csv";
 /// First line of the file.
-const HEAD: &str = "minute_utc,agent,budget_us,cycles,overruns,p50_ns,p99_ns,p999_ns,longest_ns";
+pub(super) const HEAD: &str =
+    "minute_utc,agent,budget_us,cycles,overruns,p50_ns,p99_ns,p999_ns,longest_ns";
 
 /// Prints the minutes of a day in which an agent was slower than its budget
 #[derive(Args, Debug)]
@@ -40,28 +39,28 @@ pub struct Arguments {
 
 /// One agent in one minute.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Line {
+pub(super) struct Line {
     /// UTC, as 2026-01-31T09:30Z.
-    minute: String,
-    agent: String,
-    budget_us: u64,
+    pub minute: String,
+    pub agent: String,
+    pub budget_us: u64,
     /// Duty cycles in which it had work.
-    cycles: u64,
+    pub cycles: u64,
     /// Of these, longer than the budget.
-    overruns: u64,
+    pub overruns: u64,
     /// p50, p99, p99.9 and the longest, ns, to 3%.
-    took_ns: [u64; 4],
+    pub took_ns: [u64; 4],
 }
 
 impl Line {
-    fn csv(&self) -> String {
+    pub fn csv(&self) -> String {
         let Line { minute, agent, budget_us, cycles, overruns, took_ns: [p50, p99, p999, longest] } =
             self;
         format!("{minute},{agent},{budget_us},{cycles},{overruns},{p50},{p99},{p999},{longest}")
     }
 
     /// `None`: the head, or half a line of a process that was killed.
-    fn parse(text: &str) -> Option<Line> {
+    pub fn parse(text: &str) -> Option<Line> {
         let fields: Vec<&str> = text.split(',').collect();
         let [minute, agent, numbers @ ..] = &fields[..] else { return None };
         let numbers: Option<Vec<u64>> = numbers.iter().map(|number| number.parse().ok()).collect();

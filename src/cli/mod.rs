@@ -1,8 +1,8 @@
-//! Commands of the binary. Each file holds one: its arguments, its help with examples, its verb.
+//! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `hours`, `plan`,
+//! `practice`, `record`, `text` and `voice` are shared by several commands.
 
 #[cfg(feature = "planted-bugs")]
 mod bugs;
-mod alarms;
 mod audit;
 mod capture;
 mod config;
@@ -13,7 +13,6 @@ mod doctor;
 mod feed;
 mod fill;
 mod hours;
-mod keeper;
 mod log;
 mod man;
 mod minutes;
@@ -27,7 +26,6 @@ mod run;
 mod serve;
 mod shadow;
 mod sim;
-mod status;
 mod text;
 mod witness;
 mod void;
@@ -73,7 +71,7 @@ enum Command {
     #[command(hide = true)]
     Man(man::ManArguments),
     #[command(hide = true)]
-    Keeper(keeper::Arguments),
+    Keeper(run::keeper::Arguments),
     #[command(hide = true)]
     Mirror(mirror::Arguments),
     #[command(hide = true)]
@@ -111,7 +109,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Mirror(a) => mirror::run(a),
         Command::Witness(a) => witness::run(a),
         Command::Shadow(a) => shadow::run(a),
-        Command::Keeper(a) => keeper::run(a),
+        Command::Keeper(a) => run::keeper::run(a),
         Command::Fill(a) => fill::run(a),
     }
 }

@@ -1,24 +1,28 @@
 //! `rialto run`: the venue, until SIGTERM.
 
+mod alarms;
+pub(super) mod keeper;
 mod opening;
+mod recorder;
+mod status;
 mod telling;
 
-use super::alarms::disk::Disk;
-use super::alarms::{Alarms, begins};
-use super::keeper::Shadows;
-use super::minutes::recorder::Recorder;
 use super::practice;
-use super::status::{scheduling, status, write_status};
 use super::text::{grouped, say};
 use super::voice;
+use alarms::disk::Disk;
+use alarms::{Alarms, begins};
 use anyhow::Context;
 use clap::Args;
+use keeper::Shadows;
 use opening::open;
+use recorder::Recorder;
 use rialto::clock::Clock;
 use rialto::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::{Sandbox, attempts};
 use rialto::topology::Venue;
+use status::{scheduling, status, write_status};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;

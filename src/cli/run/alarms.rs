@@ -6,7 +6,7 @@
 pub(super) mod disk;
 mod slow;
 
-use super::text::{grouped, with_causes};
+use crate::cli::text::{grouped, with_causes};
 use rialto::clock::Clock;
 use rialto::counters::CounterSet;
 use rialto::exchange::command::Mode;

@@ -4,7 +4,7 @@
 //! added. On the thread that writes `status.json`, never on one with agents. A file that cannot be written is no
 //! reason to stop trading: the minute is missing.
 
-use super::{FILE, HEAD, Line};
+use crate::cli::minutes::{FILE, HEAD, Line};
 use rialto::agent::Duty;
 use rialto::config::date_text;
 use rialto::topology::Venue;

@@ -6,8 +6,8 @@
 //! its output: `pid N`, `none`, `diverged`. Ends with its input, or with the venue. Opens no file and
 //! no socket, and has no capability.
 
-use super::shadow::{DIVERGED, die_with, orphaned};
-use super::voice;
+use crate::cli::shadow::{DIVERGED, die_with, orphaned};
+use crate::cli::voice;
 use anyhow::Context;
 use clap::Args;
 use rialto::clock::{Clock, SystemClock};

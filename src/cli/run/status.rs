@@ -4,8 +4,8 @@
 //! anything of the venue.
 
 use super::alarms::disk::Disk;
-use super::hours;
 use super::keeper::Shadows;
+use crate::cli::hours;
 use anyhow::Context;
 use rialto::agent::{IdleStrategy, RunnerHandle};
 use rialto::config::{AgentName, Config, ThreadConfig};
