@@ -84,7 +84,8 @@ mod tests {
     #[test]
     fn each_version_has_its_release_and_others_are_unknown() {
         assert_eq!(Rules::of(1).unwrap().release(), "0.1.0");
-        assert_eq!(Rules::NEWEST.release(), env!("CARGO_PKG_VERSION"));
+        // A release without new rules keeps the core version of the one before.
+        assert_eq!((Rules::NEWEST.release(), env!("CARGO_PKG_VERSION")), ("0.2.0", "0.3.0"));
         assert_eq!([Rules::of(0), Rules::of(CORE_VERSION + 1)], [None, None]);
         assert!(!Rules(1).refuse_hidden_orders() && Rules::NEWEST.refuse_hidden_orders());
     }
