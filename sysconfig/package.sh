@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds the Debian packages in target/package: rialto, rialto-serve for the same host, and rialto-engines for brokers'
-# hosts. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made here: manual pages, completions,
-# the configuration with the package's data directory. `--tool` only installs the tool that it is built with.
+# hosts. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
+# here: manual pages, completions, the documentation, the configuration with the package's data directory. `--tool` only
+# installs the tool that it is built with.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=3.8.0 # of cargo-deb; MIT; 90 s to build on two cores
@@ -21,6 +22,9 @@ gzip -9n "$made"/man/*.1
 "$rialto" completions bash >"$made/completions/rialto.bash"
 "$rialto" completions zsh >"$made/completions/_rialto"
 "$rialto" completions fish >"$made/completions/rialto.fish"
+sysconfig/pages.sh "$made/doc/rialto" README.md docs/*.md sysconfig/README.md
+sysconfig/pages.sh "$made/doc/rialto-serve" docs/{api,levels,trading-api,reports,monitor,history}.md
+sysconfig/pages.sh "$made/doc/rialto-engines" docs/connect.md
 sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the logs|' \
     -e 's|^# Start it with:.*|# Start it with:  systemctl enable --now rialto-configure rialto|' \
     -e 's|`rialto config check rialto.toml`|`rialto config check /etc/rialto/rialto.toml`|' \

@@ -50,6 +50,14 @@ mount -t tmpfs tmpfs "$root/dev/shm"
 ip link set lo up
 mv "$work/rialto.deb" "$work/engines.deb" "$work/serve.deb" "$root/tmp/"
 in_root() { chroot "$root" "$@"; }
+links_work() { # of the pages of this installed package
+    local page link count=0
+    while IFS=: read -r page link; do
+        [ -e "$(dirname "$page")/$link" ] || fail "${page#"$root"}: dead link to $link"
+        count=$((count + 1))
+    done < <(grep -roP --include='*.md' '\]\(\K[^)#:]+(?=[)#])' "$root/usr/share/doc/$1")
+    [ $count -gt 0 ] || fail "$1: no page with a link"
+}
 
 users() { cat "$root"/etc/passwd "$root"/etc/group "$root"/etc/shadow "$root"/etc/gshadow; }
 users >"$work/users"
@@ -78,6 +86,7 @@ in_root bash -n /usr/share/bash-completion/completions/rialto
 for file in operate.md connect.md appliance.md appliance.toml sysconfig.md sysconfig/grub.d-rialto.cfg copyright; do
     [ -s "$root/usr/share/doc/rialto/$file" ] || fail "no $file"
 done
+links_work rialto
 
 echo "--- the service, as the unit says"
 unit=$root/usr/lib/systemd/system/rialto.service
@@ -124,6 +133,7 @@ grep -qi "executed\|traded" "$work/sell" || fail "40 shares should trade"
 
 echo "--- an engine of the second package, as its unit says"
 in_root dpkg -i /tmp/engines.deb
+links_work rialto-engines
 engine=$root/usr/lib/systemd/system/rialto-engine@.service
 # LoadCredential= is systemd's own: the file has to be there, and the command gets its copy.
 printf '03%.0s' {1..32} >"$root/etc/rialto-engines/market-maker.key"
@@ -148,6 +158,7 @@ P
 
 echo "--- the services of the third package, as their unit says"
 in_root dpkg -i /tmp/serve.deb
+links_work rialto-serve
 [ "$(in_root stat -c '%U:%G %a' /etc/rialto/serve.toml)" = "root:rialto-serve 640" ] || fail "who can read the API keys?"
 in_root systemd-analyze verify --man=no /usr/lib/systemd/system/rialto-serve.service >"$work/verify" 2>&1 ||
     { cat "$work/verify"; fail "the services' unit"; }
