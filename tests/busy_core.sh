@@ -8,6 +8,7 @@
 # The demo starts the exchange; this script sees each life of it and confines it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/programs.sh
 data=${RIALTO_SHARED:-../shared}/data
 commands=$data/aapl_2012-06-21_0930-1030_commands.csv.gz
 oracle=$data/aapl_2012-06-21_0930-1030_bbo_oracle.csv.gz
@@ -19,8 +20,6 @@ if [ "$(nproc)" -lt 2 ]; then
     echo "SKIPPED: one CPU only: the brokers need another one than the exchange" >&2
     exit 1
 fi
-[ -n "${NO_BUILD:-}" ] || cargo build --release --quiet
-rialto=${CARGO_TARGET_DIR:-target}/release/rialto
 out=$(mktemp -d)
 busy="" demo="" confine=""
 end() {

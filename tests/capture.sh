@@ -10,7 +10,6 @@ cd "$(dirname "$0")/.."
 . tests/venue.sh
 command -v tshark >/dev/null || { echo "SKIPPED: needs tshark" >&2; exit 1; }
 venue_wire
-build
 
 trade() { # times
     for ((n = 0; n < $1; n++)); do

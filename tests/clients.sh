@@ -10,8 +10,7 @@ if [ "$(id -u)" != 0 ] || ! command -v ip >/dev/null; then
     echo "SKIPPED: needs root and ip (iproute2)" >&2
     exit 1
 fi
-[ -n "${NO_BUILD:-}" ] || { build; cargo build --release --quiet --example bypass; }
-bypass=${CARGO_TARGET_DIR:-target}/release/examples/bypass
+bypass=$bin/examples/bypass
 
 venue_wire
 venue_make memory 2 2

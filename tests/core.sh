@@ -2,8 +2,9 @@
 # The benchmark's presets against the totals of the workload's specification.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/programs.sh
 check() { # preset fills volume notional fill_digest book_digest
-    cargo run --release --quiet -p rialto-bench -- core --preset "$1" --reps 1 --json - 2>/dev/null |
+    "$bin/rialto-bench" core --preset "$1" --reps 1 --json - 2>/dev/null |
         python3 -c '
 import json, sys
 rows = json.load(sys.stdin)

@@ -6,7 +6,6 @@
 #   KILLS_MEMORY=5 KILLS_DISK=2 SEED=7 tests/crash.sh
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build
 
 rate=${RATE:-20000}
 

@@ -2,6 +2,7 @@
 # Trading days one after the other: what is carried and what starts anew, also with loss.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/programs.sh
 out=$(mktemp) said=$(mktemp)
 finish() {
     run=$(sed -n 's/^kept: \([^ ]*\).*/\1/p' "$said")
@@ -11,7 +12,7 @@ finish() {
 trap finish EXIT
 for how in "--days 3 --loss 0.02" "--days 2 --loss 0 --keep"; do
     # shellcheck disable=SC2086 # words on purpose
-    cargo run --release --quiet -- demo $how --seconds 3 --rate 3000 --json "$out" | tee "$said"
+    "$rialto" demo $how --seconds 3 --rate 3000 --json "$out" | tee "$said"
     python3 - "$out" "$how" <<'P'
 import json, sys
 r = json.load(open(sys.argv[1]))
@@ -31,7 +32,6 @@ done
 
 # Who follows the first day goes on with the next: the same trades as each day has by itself.
 run=$(sed -n 's/^kept: \([^ ]*\).*/\1/p' "$said")
-rialto=target/release/rialto
 first=$(ls -d "$run"/data/20* | head -n 1)
 for day in "$run"/data/20*; do
     "$rialto" log "$day" --trades --csv | tail -n +2
@@ -45,4 +45,4 @@ echo "$trades trades of two days, followed"
 # order is taken, and `replay --at` takes each time that `log` prints. The library of faketime moves all its clocks.
 library=$(find /usr/lib -name libfaketime.so.1 | head -n 1)
 [ -n "$library" ] || { echo "SKIPPED: needs faketime" >&2; exit 1; }
-PYTHONDONTWRITEBYTECODE=1 python3 tests/weekend.py "$rialto" "$library"
+python3 tests/weekend.py "$rialto" "$library"

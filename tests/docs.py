@@ -1,4 +1,7 @@
-"""Runs what the pages show; started by tests/docs.sh."""
+"""Runs what the pages show: every command and program in their code blocks, on the venue of rialto.toml.
+
+Output that a page shows must come as shown. Arguments: the pages.
+"""
 
 import atexit
 import os
@@ -11,18 +14,18 @@ import tempfile
 import time
 
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-BUILD = os.environ["RIALTO_BUILD"]
+BUILD = os.environ["RIALTO_PROGRAMS"]
 PAGES = sys.argv[1:] or ["README.md", "docs/connect.md"]
 # A line of a block is a command when it begins with one of these; a block without any is a picture or bytes.
 PROGRAMS = ("cargo ", "rialto ", "target/release/rialto ", "python3 ", "export ")
 
 # Not run here, and why.
 ELSEWHERE = [
-    (r"cargo build --release$", "tests/docs.sh has built it"),
+    (r"cargo build --release$", "tests/run has built it"),
     (r"cargo run --release -- demo$", "a step of .ci/run"),
     (r"cargo test$", "a step of .ci/run"),
-    (r"cargo build --release -p rialto -p rialto-serve$", "tests/serve.sh builds it"),
-    (r"target/release/rialto demo --serve$", "tests/serve.sh starts and ends it"),
+    (r"cargo build --release -p rialto -p rialto-serve$", "tests/run build"),
+    (r"target/release/rialto demo --serve$", "tests/run market starts and ends it"),
     (r"cargo install ", "takes minutes: tests/package.sh installs the program"),
     (r"cargo run --release --example bypass ", "needs a NIC and a second host: tests/clients.sh makes both"),
 ]
@@ -162,7 +165,7 @@ class Page:
             f.write('[package]\nname = "engine"\nversion = "0.0.0"\nedition = "2024"\n\n' + text + "\n[workspace]\n")
         shutil.copy(os.path.join(REPOSITORY, "Cargo.lock"), crate)
         shutil.copy(os.path.join(REPOSITORY, "examples/first_order.rs"), os.path.join(crate, "src/main.rs"))
-        target = os.path.join(os.path.dirname(BUILD), "docs")
+        target = os.path.join(REPOSITORY, os.environ.get("CARGO_TARGET_DIR", "target"), "docs")
         done = subprocess.run(["cargo", "check", "--quiet", "--offline", "--target-dir", target], cwd=crate)
         if done.returncode:
             fails(f"{self.name}: a program with these lines in its Cargo.toml is not built:\n{text}")

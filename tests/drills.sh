@@ -7,7 +7,6 @@
 #   tests/drills.sh read_only      one of them
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build
 
 rate=${RATE:-10000}
 

@@ -5,8 +5,7 @@
 # times are printed, not judged.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-cargo build --release --quiet
-cargo build --release --quiet -p rialto-bench
+. tests/programs.sh
 home=$(mktemp -d)
 hot=$(mktemp -d /dev/shm/rialto-flood-XXXXXX)
 venue=
@@ -14,6 +13,6 @@ trap '[ -z "$venue" ] || kill "$venue" 2>/dev/null || true; [ -z "$venue" ] || w
 port=$((20000 + RANDOM % 12000)) # below those that the kernel hands out
 sed -e "s/127.0.0.1:9001/127.0.0.1:$port/; s/127.0.0.1:9103/127.0.0.1:$((port + 1))/" \
     -e "s|^hot = .*|hot = \"$hot/hot\"|" -e "s/:9101/:$((port + 2))/; s/:9102/:$((port + 3))/" rialto.toml >"$home/rialto.toml"
-target/release/rialto run --config "$home/rialto.toml" >"$home/log" 2>&1 &
+"$bin/rialto" run --config "$home/rialto.toml" >"$home/log" 2>&1 &
 venue=$!
-target/release/rialto-bench flood --gateway "127.0.0.1:$port" "$@" || { tail -20 "$home/log"; exit 1; }
+"$bin/rialto-bench" flood --gateway "127.0.0.1:$port" "$@" || { tail -20 "$home/log"; exit 1; }

@@ -8,11 +8,7 @@
 #   COUNT=1000000 SEED=7 tests/frames.sh
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-bench=${CARGO_TARGET_DIR:-target}/$profile/rialto-bench
-if [ -z "${NO_BUILD:-}" ]; then
-    build
-    if [ "$profile" = release ]; then cargo build --release --quiet -p rialto-bench; else cargo build --quiet -p rialto-bench; fi
-fi
+bench=$bin/rialto-bench
 
 fail() {
     echo "tests/frames.sh: $*" >&2

@@ -4,15 +4,10 @@
 # Changes settings of this machine for some seconds and restores them, also when it dies: it needs root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-profile=${PROFILE:-release}
-rialto=$(pwd)/target/$profile/rialto
-[ -z "${CARGO_TARGET_DIR:-}" ] || rialto=$CARGO_TARGET_DIR/$profile/rialto
+. tests/programs.sh
 if [ "$(id -u)" != 0 ]; then
     echo "SKIPPED: the host's settings belong to root" >&2
     exit 1
-fi
-if [ -z "${NO_BUILD:-}" ]; then
-    if [ "$profile" = release ]; then cargo build --release --quiet; else cargo build --quiet; fi
 fi
 
 work=$(mktemp -d)

@@ -3,6 +3,7 @@
 # and as root over AF_XDP.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/programs.sh
 data=${RIALTO_SHARED:-../shared}/data
 commands=$data/aapl_2012-06-21_0930-1030_commands.csv.gz
 oracle=$data/aapl_2012-06-21_0930-1030_bbo_oracle.csv.gz
@@ -10,8 +11,6 @@ if [ ! -f "$commands" ]; then
     echo "SKIPPED: $commands is not there" >&2
     exit 1
 fi
-[ -n "${NO_BUILD:-}" ] || cargo build --release --quiet
-rialto=${CARGO_TARGET_DIR:-target}/release/rialto
 out=$(mktemp -d)
 demos=()
 end() {

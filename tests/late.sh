@@ -2,17 +2,10 @@
 # Subscribers who join a trading venue late: PyPI's nasdaq-protocols reads the snapshot, `rialto feed` begins with it, and
 # many join at once. All have the books of whoever followed the feed from message 1.
 #
-#   PYTHON=...        a python that has nasdaq-protocols 1.3.0
 #   RATE=43000 AFTER=20000000 tests/late.sh      the long measurement: 8 minutes
-#
-# Root: in a network namespace of its own. Else on this host's loopback.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build_services
-build -p rialto-bench
-own_network
-bin=${CARGO_TARGET_DIR:-$PWD/target}/$profile
 log=$(mktemp)
 demo=""
 finish() {
@@ -32,7 +25,7 @@ address=$(sed -n 's/^snapshots for late joiners: //p' "$log")
 config=${TMPDIR:-/tmp}/rialto-demo-$demo/rialto.toml
 
 "$bin/rialto-bench" join --config "$config" --after "${AFTER:-20000}" --joiners "${JOINERS:-20}"
-"${PYTHON:-python3}" tests/late.py "$bin/rialto" "$config" "$address"
+python3 tests/late.py "$bin/rialto" "$config" "$address"
 # The book of a symbol begins with the snapshot of the same configuration.
 told=$("$bin/rialto" feed --config "$config" --book ALPH --seconds 3 --json)
 python3 - "$told" <<'END'

@@ -3,15 +3,9 @@
 # subscribers miss nothing, the messages after it have the same numbers and bytes, and the books equal those of REST.
 #
 #   KILLS=20 tests/levels.sh      5 without it
-#
-# Root: in a network namespace of its own. Else on this host's loopback, where the ports of rialto.toml and 8080 must be
-# free.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build_services
-own_network
-bin=${CARGO_TARGET_DIR:-$PWD/target}/$profile
 kills=${KILLS:-5}
 dir=$(mktemp -d)
 exchange="" services="" witness=""

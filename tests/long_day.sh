@@ -8,7 +8,6 @@
 # TAIL commands stand behind the newest snapshot: 15 s at 43,000 a second unless told otherwise.
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build
 
 length=${LENGTH:-2000000}
 kills=${KILLS:-6}

@@ -6,14 +6,9 @@
 #   tests/market_load.sh            short, for every change
 #   tests/market_load.sh --long     60 s of orders; 10,000 connections in 5 rounds
 #   tests/market_load.sh [--long] books|crowd     one part of it
-#
-# Root: in a network namespace of its own. Else on this host's loopback, where the ports below must be free.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build_services
-own_network "$@"
-bin=${CARGO_TARGET_DIR:-$PWD/target}/$profile
 books=(8 43000) crowd=(--idle 900 --readers 100 --deaf 10 --bad 300 --rounds 1 --seconds 4)
 if [ "${1:-}" = --long ]; then
     # An answer may take a second at most.

@@ -1,26 +1,12 @@
 #!/usr/bin/env bash
 # Metrics, alerts and dashboard against a real Prometheus: a venue trades, is killed and comes back; rialto-serve is
-# killed and comes back; what the event log says of the outage stays the same. Debian's package of Prometheus is unpacked
-# into a temporary directory, unless the host has it: no service is installed or started.
-#
-#   tests/metrics.sh                     PROFILE=debug tests/metrics.sh
+# killed and comes back; what the event log says of the outage stays the same.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build_services
 
 venue_make memory 4 3
-tools=$venue/tools
-mkdir "$tools"
-if command -v prometheus >/dev/null && command -v promtool >/dev/null; then
-    tools=$(dirname "$(command -v prometheus)")
-elif (cd "$tools" && apt-get download -q prometheus && dpkg -x prometheus_*.deb .) >"$venue/log" 2>&1; then
-    tools=$tools/usr/bin
-else
-    cat "$venue/log" >&2
-    echo "SKIPPED: needs Debian's prometheus: apt-get update; apt-get install --no-install-recommends prometheus" >&2
-    exit 1
-fi
+tools=${CARGO_TARGET_DIR:-target}/suites/prometheus/usr/bin
 
 "$tools/promtool" check rules sysconfig/prometheus/rialto.rules.yml
 "$tools/promtool" test rules tests/metrics/rules.yml
@@ -72,7 +58,7 @@ P
     --web.listen-address="127.0.0.1:$port" >"$venue/prometheus.log" 2>&1 &
 others+=($!)
 curl -sf "$public/v1/status" >/dev/null
-PYTHONDONTWRITEBYTECODE=1 python3 tests/metrics/queries.py "http://127.0.0.1:$port" || fail "$(tail -n 5 "$venue/prometheus.log")"
+python3 tests/metrics/queries.py "http://127.0.0.1:$port" || fail "$(tail -n 5 "$venue/prometheus.log")"
 
 echo "the exchange is killed, and gone for some seconds"
 exchange_kill

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # The Debian package: built, installed, run as its own user with the unit's capabilities, removed, purged. The root
 # it is installed into is this machine's own under an overlay, in namespaces of its own: what the package leaves
-# is what the overlay has, and nothing of this machine changes. Needs root, a Debian host, apt for what is missing.
+# is what the overlay has, and nothing of this machine changes. tests/run builds the packages first.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/programs.sh
 if [ "$(id -u)" != 0 ]; then
     echo "SKIPPED: a package is installed by root" >&2
     exit 1
@@ -15,11 +16,6 @@ fail() {
 }
 
 if [ "${1:-}" != inside ]; then
-    if ! command -v systemd-analyze >/dev/null || ! command -v man >/dev/null; then
-        apt-get update -q
-        DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends systemd man-db
-    fi
-    [ -n "${NO_BUILD:-}" ] || sysconfig/package.sh
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     cp target/package/rialto_*.deb "$work/rialto.deb"

@@ -8,7 +8,6 @@ cd "$(dirname "$0")/.."
 # shellcheck source=tests/venue.sh
 . tests/venue.sh
 venue_wire
-build
 
 echo "== inside, what a venue does not need is refused"
 venue_example af_xdp

@@ -2,12 +2,13 @@
 # 100 symbols at 43,000 orders a second, open loop; over sockets, and as root over AF_XDP.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/programs.sh
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 paths=udp
 [ "$(id -u)" != 0 ] || paths="udp af_xdp:native:copy"
 for path in $paths; do
-    cargo run --release --quiet -- demo --symbols 100 --rate 43000 --seconds 20 --path $path --json "$out"
+    "$rialto" demo --symbols 100 --rate 43000 --seconds 20 --path $path --json "$out"
     python3 - "$out" $path <<'P'
 import json, sys
 r = json.load(open(sys.argv[1])); path = sys.argv[2]

@@ -4,13 +4,11 @@
 # Needs faketime: the days are of the past.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-rialto=$(pwd)/target/release/rialto
-[ -z "${CARGO_TARGET_DIR:-}" ] || rialto=$CARGO_TARGET_DIR/release/rialto
+. tests/programs.sh
 if ! command -v faketime >/dev/null; then
     echo "SKIPPED: needs faketime" >&2
     exit 1
 fi
-[ -n "${NO_BUILD:-}" ] || cargo build --release --quiet
 
 work=$(mktemp -d)
 touch "$work/begun"

@@ -3,7 +3,7 @@
 # the closing balances. The same again after `kill -9` 20 times, a full disk and damaged files. Then `rialto days`.
 # Root: a small disk is mounted.
 #
-#   tests/report.sh                      KILLS=50 SEED=7 PROFILE=debug tests/report.sh
+#   tests/report.sh                      KILLS=50 SEED=7 tests/report.sh
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
@@ -12,5 +12,4 @@ library=$(find /usr/lib -name libfaketime.so.1 | head -n 1)
 [ -f "$commands" ] || { echo "SKIPPED: $commands is not there" >&2; exit 1; }
 [ -n "$library" ] || { echo "SKIPPED: needs faketime" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || { echo "SKIPPED: a small disk cannot be mounted: run as root" >&2; exit 1; }
-build_services
-PYTHONDONTWRITEBYTECODE=1 exec python3 tests/report.py "${CARGO_TARGET_DIR:-target}/$profile" "$commands" "$library"
+exec python3 tests/report.py "$bin" "$commands" "$library"

@@ -2,15 +2,9 @@
 # rialto-serve beside a venue that trades: the books by REST, by stream and by multicast are equal at the same events,
 # and candles equal the sums over the trades, while exchange and services are killed and started again. Then every
 # command that docs/api.md shows.
-#
-# Root: in a network namespace of its own. Else on this host's loopback, where the ports of rialto.toml and 8080 must be
-# free.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build_services
-own_network
-bin=${CARGO_TARGET_DIR:-$PWD/target}/$profile
 dir=$(mktemp -d)
 exchange="" services="" witness="" demo=""
 finish() {

@@ -4,9 +4,7 @@
 # than a day may be is refused by `config check`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-rialto=$PWD/target/release/rialto
-[ -z "${CARGO_TARGET_DIR:-}" ] || rialto=$CARGO_TARGET_DIR/release/rialto
-[ -n "${NO_BUILD:-}" ] || cargo build --release --quiet
+. tests/programs.sh
 dir=$(mktemp -d)
 hot=$(mktemp -d /dev/shm/rialto-size.XXXXXX)
 venue=""

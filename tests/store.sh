@@ -2,14 +2,10 @@
 # The store beside a live venue: rialto-serve is killed while it writes trades, the day ends, and analysts' own tools
 # read what is there: each sum equals the event log's.
 #
-#   PYTHON=.venv/bin/python tests/store.sh       KILLS=20 PROFILE=debug tests/store.sh
-#
-# PYTHON has pyarrow, chdb-core and databento.
+#   KILLS=20 tests/store.sh
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build_services
-python=${PYTHON:-python3}
 
 venue_make memory 4 5
 sed -i "s/^name = \"RIALTO\"/&\ntrial_day_seconds = ${SECONDS_OPEN:-25}\nlinger_seconds = 1/" "$venue/rialto.toml"
@@ -54,7 +50,7 @@ within 60 test -e "$day/ended"
 # The database keeps two days.
 exchange_stop
 within 60 test -d "$venue/serve/public/days/$(basename "$day")"
-PYTHONDONTWRITEBYTECODE=1 "$python" tests/store/read.py "$rialto" "$day" "$venue/serve"
+python3 tests/store/read.py "$rialto" "$day" "$venue/serve"
 
 [ "$(stat -c %a "$venue/serve/private")" = 700 ] || { echo "others may read private data" >&2; exit 1; }
 curl -sf "$public/v1/days" | grep -q trades.parquet

@@ -10,7 +10,6 @@
 cd "$(dirname "$0")/.."
 . tests/venue.sh
 command -v strace >/dev/null || { echo "SKIPPED: needs strace" >&2; exit 1; }
-build
 
 rate=${RATE:-10000}
 seconds=${SECONDS_TRACED:-10}

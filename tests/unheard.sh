@@ -4,8 +4,7 @@
 # answered, the day ends, and the next one begins.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-rialto=$PWD/target/release/rialto
-cargo build --release --quiet
+. tests/programs.sh
 home=$(mktemp -d)
 hot=$(mktemp -d /dev/shm/rialto-unheard-XXXXXX)
 venue="" deaf=""

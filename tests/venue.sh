@@ -1,9 +1,6 @@
 # Sourced by suites that run real processes: a venue of its own per run (ports, groups, directories),
 # started, killed and ended by this shell only. Nothing stays behind, whatever happens.
 #
-#   build [ARGUMENTS]                   the programs, unless NO_BUILD is set; cargo gets the arguments
-#   build_services                      the exchange, rialto-serve and its examples `witness` and `crowd`
-#   own_network [ARGUMENTS]             as root: starts the suite again, with these, in a network of its own
 #   venue_wire                          everything below over AF_XDP on a veth pair, not on loopback
 #   venue_make LEVEL SESSIONS SYMBOLS   directories and configuration
 #   venue_example PATH [TABLES [LINES]] or those of rialto.toml, on the two hosts of venue_wire, by hand:
@@ -12,8 +9,7 @@
 #   brokers_start PROCESSES RATE; feed_start NAME [ARGUMENTS]; witnesses_stop; audit [ARGUMENTS]
 set -euo pipefail
 
-profile=${PROFILE:-release}
-rialto=${CARGO_TARGET_DIR:-target}/$profile/rialto
+. tests/programs.sh
 venue=""
 hot=""
 exchange=""
@@ -26,21 +22,6 @@ address=127.0.0.1
 client=127.0.0.1
 # It is noon where a venue of these suites is: none finds at a restart that its day is over.
 zone="zone_offset_minutes = $(((43200 - $(date +%s) % 86400) / 60))"
-
-build() {
-    [ -z "${NO_BUILD:-}" ] || return 0
-    if [ "$profile" = release ]; then cargo build --release --quiet "$@"; else cargo build --quiet "$@"; fi
-}
-
-# Always with its examples: without them cargo chooses other features of tokio, and all that stands on it would be built
-# once more by the next suite.
-build_services() { build -p rialto -p rialto-serve --bins --example witness --example crowd; }
-
-own_network() {
-    if [ "$(id -u)" = 0 ] && [ -z "${INSIDE:-}" ] && command -v ip >/dev/null; then
-        exec env NO_BUILD=1 INSIDE=1 unshare --net sh -c 'ip link set lo up && exec "$0" "$@"' "tests/${0##*/}" "$@"
-    fi
-}
 
 # Ends a process as it stands, with no word from the shell.
 end() { { kill -9 "$1" && wait "$1"; } 2>/dev/null || true; }

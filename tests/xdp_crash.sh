@@ -7,7 +7,6 @@
 #   KILLS=5 RATE=2000 SEED=7 tests/xdp_crash.sh
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-build
 
 kills=${KILLS:-20}
 SEED=${SEED:-1}

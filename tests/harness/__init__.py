@@ -1,0 +1,28 @@
+"""Starts venues, their services, test hosts and witnesses for suites. tests/README.md shows how to use it."""
+
+from . import config
+from .api import Api
+from .network import LOOPBACK, Host, veth_pair
+from .process import LONG, REPOSITORY, Process, faketime, program, rialto, run, until
+from .venue import Node, Services, Venue
+from .witness import Witnesses
+
+__all__ = [
+    "LONG",
+    "LOOPBACK",
+    "REPOSITORY",
+    "Api",
+    "Host",
+    "Node",
+    "Process",
+    "Services",
+    "Venue",
+    "Witnesses",
+    "config",
+    "faketime",
+    "program",
+    "rialto",
+    "run",
+    "until",
+    "veth_pair",
+]

@@ -1,0 +1,60 @@
+"""A client of the HTTP API (docs/api.md, docs/trading-api.md)."""
+
+import base64
+import hmac
+import http.client
+import json
+import time
+from contextlib import closing
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import urlsplit
+
+from .config import SECRET
+from .process import until
+
+
+@dataclass(frozen=True)
+class Api:
+    """A listener of the services. With `key`, requests are signed."""
+
+    url: str
+    key: str | None = None
+    secret: str = SECRET
+    clock_offset_seconds: int = 0
+    """How far the clock of the services is ahead of ours."""
+
+    def headers(self, method: str, path: str, body: bytes) -> dict[str, str]:
+        """The headers that sign a request."""
+        if self.key is None:
+            return {}
+        now = str(int(time.time()) + self.clock_offset_seconds)
+        mac = hmac.digest(base64.b64decode(self.secret), (now + method + path).encode() + body, "sha256")
+        signature = base64.b64encode(mac).decode()
+        return {"X-Rialto-Key": self.key, "X-Rialto-Timestamp": now, "X-Rialto-Signature": signature}
+
+    def ask(self, method: str, path: str, body: object = None) -> tuple[int | None, Any]:
+        """One request: the status and the JSON of the answer, or (None, None) if no whole answer came."""
+        data = b"" if body is None else json.dumps(body).encode()
+        try:
+            with closing(http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=10)) as connection:
+                connection.request(method, path, data or None, self.headers(method, path, data))
+                answer = connection.getresponse()
+                return answer.status, json.loads(answer.read())
+        except (OSError, http.client.HTTPException, ValueError):
+            return None, None
+
+    def insist(self, method: str, path: str, body: object = None) -> tuple[int | None, Any]:
+        """Repeats a request while there is no answer, or one that says to try again."""
+
+        def final() -> tuple[int | None, Any] | None:
+            status, answer = self.ask(method, path, body)
+            return None if status in (None, 429, 503) else (status, answer)
+
+        return until(f"an answer to {method} {path}", final)
+
+    def get(self, path: str) -> Any:
+        """The JSON of an answer, whose status must be 200."""
+        status, answer = self.insist("GET", path)
+        assert status == 200, f"GET {path}: {status} {answer}"
+        return answer

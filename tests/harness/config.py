@@ -1,0 +1,83 @@
+"""Configurations as dictionaries, with the tables and keys of docs/configuration.md. A test changes them in place.
+
+All use the ports of rialto.toml, because each suite has a network of its own.
+"""
+
+import base64
+import time
+import tomllib
+from pathlib import Path
+from typing import Any
+
+import tomli_w
+
+from .network import LOOPBACK, Host
+from .process import REPOSITORY
+
+Config = dict[str, Any]
+SECRET = base64.b64encode(b"0123456789abcdef").decode()
+"""The secret of every API key that `trading` adds."""
+
+
+def read(path: Path) -> Config:
+    return tomllib.loads(path.read_text())
+
+
+def write(path: Path, config: Config) -> Path:
+    path.touch(0o600)
+    path.write_text(tomli_w.dumps(config))
+    return path
+
+
+def example() -> Config:
+    """The venue of rialto.toml, in a time zone where it is noon: its day does not end during a test."""
+    config = read(REPOSITORY / "rialto.toml")
+    config["venue"]["zone_offset_minutes"] = (43_200 - int(time.time()) % 86_400) // 60
+    return config
+
+
+def add_firm(config: Config, firm: str, account: str, user: str, **holdings: object) -> None:
+    """Adds a firm with one account and one session. `holdings` are further keys of the account."""
+    key = f"{len(config.setdefault('session', [])) + 1:02x}" * 32
+    config["session"].append({"user": user, "firm": firm, "account": account, "key": key, "allow": [LOOPBACK.address]})
+    config.setdefault("firm", []).append({"name": firm})
+    config.setdefault("account", []).append({"name": account, "firm": firm, **holdings})
+
+
+def market(symbols: list[str]) -> Config:
+    """A small venue with these symbols and no firm yet."""
+    config = {table: keys for table, keys in example().items() if table in ("venue", "gateway", "feed", "snapshot")}
+    config["capacity"] = {"orders_max": 10_000, "price_pages_max": 16, "segment_mib": 1}
+    config["symbol"] = [{"name": name} for name in symbols]
+    return config
+
+
+def under_load(sessions: int, symbols: list[str]) -> Config:
+    """A venue for generated orders: sessions BRK000 and up, each of its own firm, whose limits refuse nothing."""
+    config = market(symbols)
+    config["capacity"] = {"orders_max": 400_000, "price_pages_max": 256, "segment_mib": 32, "hot_segments_max": 16}
+    config["feed"]["repair_bytes_per_second"] = 50_000_000
+    rich = {"cash": "100000000000.00", "shares": 1_000_000_000, "order_quantity_max": 500_000}
+    for n in range(sessions):
+        add_firm(config, f"F{n:03}", f"A{n:03}", f"BRK{n:03}", **rich)
+        config["session"][-1] |= {"rate": 1_000_000, "burst": 1_000_000}
+    return config
+
+
+def trading(config: Config, keys: dict[str, str]) -> None:
+    """Lets the services take orders on port 8081, through all sessions. `keys` maps an API key to its account."""
+    config["serve"] = {
+        "trade": f"{LOOPBACK.address}:8081",
+        "requests_per_second": 100_000,
+        "firm": [{"user": session["user"]} for session in config["session"]],
+        "key": [{"id": key, "secret": SECRET, "account": account, "role": "trade"} for key, account in keys.items()],
+    }
+
+
+def place(config: Config, exchange: Host, clients: Host) -> None:
+    """Moves the exchange's addresses to a host, and allows logins from the host of the clients."""
+    for table, key in (("gateway", "listen"), ("feed", "repair")):
+        config[table][key] = f"{exchange.address}:{config[table][key].rpartition(':')[2]}"
+    config["feed"]["interface"] = exchange.address
+    for session in config["session"]:
+        session["allow"] = [clients.address]

@@ -1,0 +1,59 @@
+"""Brokers and subscribers in processes of their own. They record what they send and receive, and `rialto audit`
+compares their records with a node's logs."""
+
+import copy
+import json
+import signal
+from typing import Any
+
+from . import config as configs
+from .network import LOOPBACK, Host
+from .process import Process, Word, program, rialto, until
+from .venue import Node, Venue
+
+
+class Witnesses:
+    """The witnesses of a venue on one host. They take addresses and sessions from its first node."""
+
+    def __init__(self, venue: Venue, host: Host = LOOPBACK) -> None:
+        self._venue, self._host = venue, host
+        self._evidence = venue.directory / "evidence"
+        self._processes: list[Process] = []
+        config = copy.deepcopy(venue.nodes[0].config)
+        config["feed"]["interface"] = host.address
+        config.pop("network", None)  # they use sockets
+        self._users = [session["user"] for session in config["session"]]
+        self._file = configs.write(venue.directory / "witness.toml", config)
+
+    def _start(self, name: str, kind: str, *arguments: Word) -> None:
+        command = program("rialto"), "witness", kind, "--config", self._file, "--out", self._evidence, *arguments
+        self._processes.append(self._venue.spawn(name, self._host.command(*command)))
+
+    def brokers(self, processes: int, rate: int, seed: int) -> None:
+        """Starts brokers for all sessions. Together they send `rate` orders a second."""
+        for n in range(processes):
+            users = ",".join(self._users[n::processes])
+            self._start(
+                f"broker-{n}", "broker", "--users", users, "--rate", rate // processes, "--seed", seed * 100 + n
+            )
+
+    def subscriber(self, name: str, *arguments: Word) -> None:
+        """Starts a subscriber, with further arguments of `rialto witness feed`."""
+        self._start(name, "feed", "--name", name, *arguments)
+        until(f"subscriber {name} records", (self._evidence / f"{name}.evidence").exists)
+
+    def stop(self) -> None:
+        """Brokers stop sending and wait for their answers. All must end with exit code 0."""
+        for process in self._processes:
+            process.signal(signal.SIGTERM)
+        while self._processes:
+            self._processes.pop().wait()
+
+    def audit(self, node: Node) -> dict[str, Any]:
+        """Checks that the node's newest day has lost and doubled nothing. Returns all figures of `rialto audit`."""
+        file, evidence = self._venue.directory / "verdict.json", sorted(self._evidence.glob("*.evidence"))
+        print(rialto("audit", node.days()[-1], *evidence, "--kills", self._venue.kills, "--json", file))
+        verdict: dict[str, Any] = json.loads(file.read_text())
+        for figure in ("faults", "missing", "doubled", "without_conclusion"):
+            assert verdict[figure] == 0, f"{figure} is {verdict[figure]}"
+        return verdict

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Decoders and clients by others: first on stored samples, then around a live venue (interop/run.sh).
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tests/programs.sh
+# This also leaves the program rialto-interop in target/debug.
+cargo test -p rialto-interop
+
+# It is noon at this venue: the decoders know no time of day after 24:00.
+export CONFIG=$TMPDIR/rialto.toml
+python3 -c 'import os, pathlib; from harness import config; config.write(pathlib.Path(os.environ["CONFIG"]), config.example())'
+SKIP_BUILD=1 RIALTO=$rialto ITCHFEED_PYTHON=python3 interop/run.sh

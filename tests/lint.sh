@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Formatters, linters and type checks of all four languages. The files in tests/unlinted.txt are older than their
+# linters, and are left out.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tests/programs.sh
+
+# The repository's files, also those that are not committed yet, without the older ones.
+files() { git ls-files --cached --others --exclude-standard | grep -vxFf tests/unlinted.txt; }
+while read -r file; do
+    [ -e "$file" ] || { echo "tests/unlinted.txt names $file, which is gone: remove the line" >&2 && exit 1; }
+done <tests/unlinted.txt
+
+shell=() javascript=()
+while read -r file; do
+    [ -f "$file" ] || continue
+    if [[ $file == *.sh ]] || grep -qIzE '^#![^[:cntrl:]]*[/ ](ba|da)?sh\b' <(head -n 1 "$file"); then
+        shell+=("$file")
+    elif [[ $file == *.js || $file == *.mjs ]] && [[ $file != */vendor/* ]]; then
+        javascript+=("$file")
+    fi
+done < <(files)
+echo "shellcheck: ${#shell[@]} files; deno lint: ${#javascript[@]} files"
+shellcheck --external-sources "${shell[@]}"
+[ ${#javascript[@]} = 0 ] || DENO_NO_UPDATE_CHECK=1 deno lint --no-config "${javascript[@]}"
+
+ruff check --no-cache .
+ruff format --no-cache --check .
+mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
+    examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner
+
+cargo fmt --all --check
+# rialto-peers is linted by its own suite: it has 80 crates that nothing else needs.
+cargo clippy --workspace --exclude rialto-peers --all-targets --features rialto/planted-bugs -- -D warnings

@@ -1,0 +1,1 @@
+"""What is behind tests/run. It uses the standard library only, because it installs everything else."""

@@ -1,0 +1,81 @@
+"""The command line of tests/run."""
+
+import argparse
+import os
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from . import prepare, schedule
+from .suite import LOGS, Suite
+from .table import GROUPS
+
+SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
+EPILOG = """Arguments after -- go to the suite: tests/run crash -- -k af_xdp.
+RIALTO_PROGRAMS=DIRECTORY uses the programs there, and builds none. KEEP=1 keeps the suites' temporary files."""
+
+
+def print_list() -> None:
+    for group, suites in GROUPS.items():
+        print(f"{group}:")
+        for suite in suites:
+            print(f"  {suite.name:<13} {'(--long) ' * suite.long}{suite.shows}\n  {'':<13} needs {suite.needs()}")
+        print()
+
+
+def install(suites: list[Suite]) -> None:
+    prepare.install_debian(suites)
+    prepare.install_pypi(suites)
+
+
+def main() -> int:
+    """Exit code 0: all passed. 1: one failed or skipped a check. 2: they could not be started."""
+    parser = argparse.ArgumentParser(prog="tests/run", description="Builds and runs suites.", epilog=EPILOG)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="default: all suites that are not marked --long")
+    parser.add_argument("--list", action="store_true", help="name each suite, what it shows and what it needs")
+    parser.add_argument("--long", action="store_true", help="full lengths; without NAME, also the long suites")
+    parser.add_argument("--jobs", type=int, default=3, help="suites that run side by side (default: 3)")
+    end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
+    given, arguments = parser.parse_args(sys.argv[1:end]), sys.argv[end + 1 :]
+    if given.list:
+        print_list()
+        return 0
+    if unknown := [name for name in given.names if name not in SUITES]:
+        parser.error(f"no suite is named {', '.join(unknown)}. The suites: {' '.join(SUITES)}")
+    if arguments and len(given.names) != 1:
+        parser.error("arguments after -- need exactly one NAME")
+    if given.jobs < 1:
+        parser.error("--jobs must be at least 1")
+    suites = [s for s in SUITES.values() if (s.name in given.names if given.names else given.long or not s.long)]
+
+    began = time.monotonic()
+    try:
+        if not arguments:  # they may choose a part that needs less
+            prepare.check_host(suites)
+        with ThreadPoolExecutor() as pool:
+            installed = pool.submit(install, suites)
+            if os.geteuid() != 0:
+                installed.result()  # names missing packages before the build, not after it
+            programs = prepare.build_programs(suites)
+            installed.result()
+    except prepare.Lacking as lacking:
+        print(f"tests/run: {lacking}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+    prepared = time.monotonic() - began
+
+    namespaces = schedule.namespaces()
+    if not namespaces:
+        print("This host allows no namespaces: suites run one by one, and the ports of rialto.toml must be free.")
+    jobs = given.jobs if namespaces else 1
+    results = schedule.run(suites, schedule.Options(programs, given.long, jobs, arguments, namespaces))
+
+    print(f"{'suite':<13} {'seconds':>7} {'of CPU':>7}\n{'(preparation)':<13} {prepared:7.0f}")
+    for result in results:
+        verdict = f"FAILED: {result.fault}" if result.fault else "passed"
+        print(f"{result.name:<13} {result.seconds:7.0f} {result.cpu_seconds:7.0f}  {verdict}")
+    print(f"{'(all)':<13} {time.monotonic() - began:7.0f}\nThe output of each suite is in {LOGS}.")
+    failed = sum(result.fault is not None for result in results)
+    print(f"suites: {len(results) - failed} passed, {failed} failed")
+    return 1 if failed else 0

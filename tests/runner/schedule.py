@@ -1,0 +1,162 @@
+"""Runs suites: each in its own namespaces, as many at once as their lanes allow."""
+
+import contextlib
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+
+from .suite import LOGS, REPOSITORY, SHARED, VENV, Lane, Suite
+
+# After SIGINT a suite has this long to restore what it changed, such as a frozen disk.
+CLEAN_UP_SECONDS = 30
+
+
+@dataclass(frozen=True)
+class Options:
+    programs: Path
+    long: bool
+    jobs: int
+    """Suites of Lane.SHARED at the same time. With 1, nothing runs side by side."""
+    arguments: list[str]
+    namespaces: list[str]
+    """The command that isolates a suite; empty if this host allows none."""
+
+
+@dataclass(frozen=True)
+class Result:
+    name: str
+    fault: str | None
+    seconds: float
+    cpu_seconds: float
+
+
+def namespaces() -> list[str]:
+    """The command that starts another one in new namespaces; empty if this host does not allow it."""
+    user = [] if os.geteuid() == 0 else ["--map-current-user", "--keep-caps"]
+    command = ["unshare", *user, "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]
+    command.append(str(Path(__file__).with_name("isolate.sh")))
+    return command if subprocess.run([*command, "true"]).returncode == 0 else []
+
+
+class Job:
+    """A suite that runs, in a process group and a temporary directory of its own."""
+
+    def __init__(self, suite: Suite, options: Options) -> None:
+        self.suite, self.began = suite, time.monotonic()
+        # Only a suite that hangs reaches it, also on a slow and busy host.
+        self.deadline = self.began + max(900, suite.seconds * 10) * (4 if options.long else 1)
+        self.interrupted: str | None = None
+        self.directory = Path(tempfile.mkdtemp(prefix=f"rialto-{suite.name}-"))
+        self.directory.chmod(0o1777)  # some suites start programs as other users
+        self.log, self.shown = LOGS / f"{suite.name}.log", 0
+        environment = os.environ | {
+            "PATH": f"{VENV / 'bin'}:{os.environ['PATH']}:/usr/sbin:/sbin",
+            "PYTHONPATH": str(REPOSITORY / "tests"),
+            "PYTHONDONTWRITEBYTECODE": "1",
+            "PYTHONUNBUFFERED": "1",
+            "TMPDIR": str(self.directory),
+            "RIALTO_SUITE": suite.name,
+            "RIALTO_PROGRAMS": str(options.programs),
+            "RIALTO_SHARED": str(SHARED),
+            "RIALTO_LONG": "1" * options.long,
+        }
+        bash = ["bash", "-euo", "pipefail", "-c"]
+        isolation = options.namespaces if suite.isolated else []
+        line = shlex.join([*isolation, *bash, f"{suite.command} {shlex.join(options.arguments)}"])
+        if suite.build:
+            line = f"{shlex.join(['nice', '-n', '19', *bash, suite.build])}\nexec {line}"
+        with open(self.log, "w") as log:
+            self.process = subprocess.Popen(
+                [*bash, line],
+                cwd=REPOSITORY,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                process_group=0,
+            )
+
+    def signal(self, number: int) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, number)
+
+    def interrupt(self, why: str) -> None:
+        """Asks the suite to clean up and end. `poll` kills it if it does not."""
+        if not self.interrupted:
+            self.interrupted, self.deadline = why, time.monotonic() + CLEAN_UP_SECONDS
+            self.signal(signal.SIGINT)
+
+    def show(self) -> None:
+        """Prints the output that is not printed yet."""
+        with open(self.log, "rb") as log:
+            log.seek(self.shown)
+            self.shown += sys.stdout.buffer.write(log.read())
+        sys.stdout.flush()
+
+    def poll(self) -> Result | None:
+        """The result, once the suite has ended."""
+        if time.monotonic() > self.deadline:
+            if self.interrupted:
+                self.signal(signal.SIGKILL)
+            self.interrupt("over its time limit")
+        pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+        if not pid:
+            return None
+        code = self.process.returncode = os.waitstatus_to_exitcode(status)
+        self.signal(signal.SIGKILL)
+        if os.environ.get("KEEP"):
+            print(f"kept: {self.directory}")
+        else:
+            shutil.rmtree(self.directory, ignore_errors=True)
+        skipped = (line.strip() for line in self.log.read_text(errors="replace").splitlines() if "SKIPPED" in line)
+        fault = self.interrupted or next(skipped, None) or (f"exit code {code}" if code else None)
+        return Result(self.suite.name, fault, time.monotonic() - self.began, usage.ru_utime + usage.ru_stime)
+
+
+def may_start(suite: Suite, running: list[Job], jobs: int) -> bool:
+    lanes = Counter(job.suite.lane for job in running)
+    if jobs == 1 or suite.lane is Lane.ALONE or lanes[Lane.ALONE]:
+        return not running
+    return lanes[suite.lane] < (jobs if suite.lane is Lane.SHARED else 1)
+
+
+def run(suites: list[Suite], options: Options) -> list[Result]:
+    """Runs all suites, also after a failure. A signal ends those that run, and starts no more."""
+    LOGS.mkdir(parents=True, exist_ok=True)
+    waiting = sorted(suites, key=lambda suite: (suite.lane is Lane.ALONE, -suite.seconds))
+    running: list[Job] = []
+    results: list[Result] = []
+    signals: list[int] = []
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda number, _: signals.append(number))
+    try:
+        while running or (waiting and not signals):
+            for suite in list(waiting):
+                if not signals and may_start(suite, running, options.jobs):
+                    waiting.remove(suite)
+                    running.append(Job(suite, options))
+                    print(f"--- {suite.name} starts", flush=True)
+            time.sleep(0.1)
+            for job in list(running):
+                if signals:
+                    job.interrupt("interrupted")
+                result = job.poll()
+                if result:
+                    running.remove(job)
+                    results.append(result)
+                if result or job.suite.live or len(suites) == 1:
+                    job.show()
+                if result:
+                    print(f"=== {result.name}: {result.fault or 'passed'} ({result.seconds:.0f} s)\n", flush=True)
+    finally:
+        for job in running:  # only after an error of the runner, such as a closed output
+            job.interrupt("interrupted")
+    return results + [Result(suite.name, "not started", 0, 0) for suite in waiting]

@@ -1,0 +1,58 @@
+"""What the runner knows of a suite, and where it keeps its files."""
+
+import os
+from dataclasses import dataclass
+from enum import Enum
+from pathlib import Path
+
+REPOSITORY = Path(__file__).resolve().parents[2]
+TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
+VENV = TARGET / "suites/venv"
+LOGS = TARGET / "suites/logs"
+SHARED = REPOSITORY / os.environ.get("RIALTO_SHARED", "../shared")
+
+
+class Lane(Enum):
+    """What may run at the same time as a suite."""
+
+    SHARED = "It mostly waits. Several of these run side by side."
+    BACKGROUND = "It compiles or computes. One of these runs beside the shared ones."
+    ALONE = "It needs quiet CPUs, or changes the host. Nothing runs beside it."
+
+
+@dataclass(frozen=True)
+class Suite:
+    """One row of the table. Commands are lines of bash, run in the repository's root. Lists are words in a string."""
+
+    name: str
+    shows: str
+    command: str
+    lane: Lane = Lane.SHARED
+    seconds: int = 30
+    """About how long it takes on two quiet cores. The longest start first, and the time limit follows from it."""
+    programs: str = "rialto"
+    """Release programs that it starts; `examples/NAME` for an example."""
+    build: str = ""
+    """What else is compiled for it. This runs first, with the machine's network and the lowest priority."""
+    debian: str = ""
+    pypi: str = ""
+    """Names from tests/requirements.txt, beside pytest and what the harness needs."""
+    root: bool = False
+    recording: bool = False
+    """It needs the recorded hour in ../shared/data."""
+    long: bool = False
+    """It runs only when it is named, or with --long."""
+    isolated: bool = True
+    """It gets its own network, /dev/shm and process ids."""
+    live: bool = False
+    """Its output is shown while it runs. Only for Lane.ALONE."""
+
+    def needs(self) -> str:
+        """What it needs beside Rust and Python, for people."""
+        parts = [
+            "root" * self.root,
+            "the recording in ../shared/data" * self.recording,
+            self.debian and f"Debian: {self.debian}",
+            self.pypi and f"PyPI: {self.pypi}",
+        ]
+        return "; ".join(filter(None, parts)) or "nothing"
