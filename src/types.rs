@@ -12,6 +12,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// Price in 1/10,000 of the venue's currency (ITCH and OUCH "Price(4)"), 0 ..= [`Price::MAX`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Price(pub u32);
 
 impl Price {
@@ -29,18 +30,22 @@ impl Price {
 
 /// Number of shares.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Quantity(pub u32);
 
 /// Amount of cash in 1/10,000 of the venue's currency.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Notional(pub u64);
 
 /// Number of a record in one of the two logs, from 1; 0 = none yet.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Seq(pub u64);
 
 /// Nanoseconds since 1970-01-01 00:00 UTC (monotonic, anchored to wall time at start).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Nanos(pub u64);
 
 impl Nanos {
@@ -59,10 +64,12 @@ impl Nanos {
 
 /// Stock locate of ITCH: 1 ..= symbols, constant within the day; 0 = not about a symbol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Locate(pub u16);
 
 /// Index of a session in Genesis (and in the gateway's table), from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct SessionSlot(pub u16);
 
 /// Index of an account in Genesis, from 0.
@@ -71,18 +78,22 @@ pub struct AccountSlot(pub u16);
 
 /// OUCH UserRefNum: the client's reference of an order, strictly increasing per session and day.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Urn(pub u32);
 
 /// The exchange's order reference: count of references issued today << 32 | arena slot.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct OrderRef(pub u64);
 
 /// Number of a match, from 1 per day; both executions and ITCH E carry the same one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct MatchNumber(pub u64);
 
 /// Side of an order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 #[repr(u8)]
 pub enum Side {
     /// Bid.
@@ -141,6 +152,14 @@ impl Side {
     Immutable,
     KnownLayout,
     Unaligned,
+)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(
+    feature = "cli",
+    serde(bound(
+        serialize = "[u8; N]: serde::Serialize",
+        deserialize = "[u8; N]: serde::Deserialize<'de>"
+    ))
 )]
 #[repr(transparent)]
 pub struct Alpha<const N: usize>(pub [u8; N]);

@@ -1,8 +1,9 @@
 //! rialto-serve: the market of an exchange over HTTP and WebSocket, and orders for it.
 //!
 //! A process beside the exchange. It reads the event log and never writes into a day's directory; it can be
-//! killed at any moment without any effect on trading. In flow order: [`follow`] reads the log on a thread
-//! of its own and keeps [`records`] up to date; [`market`] answers from them, to each client what the [`entitlements`]
+//! killed at any moment without any effect on trading. In flow order: [`events`] reads the log, and a [`driver`] runs each
+//! service that keeps a day in memory; [`follow`] keeps [`records`] up to date;
+//! [`market`] answers from them, to each client what the [`entitlements`]
 //! allow; [`feeds`] sends multicast feeds of best prices, price levels and candles; [`snapshots`] gives the books to
 //! subscribers who join late; [`store`] keeps trades for SQL, and past days as files; [`report`] makes the reports of
 //! ended days; [`saved`] states spare them the whole day after a restart; [`metrics`] tells operators; [`http`] has the listeners; [`app`] puts the routes of a listener together,
@@ -17,6 +18,8 @@ pub mod records;
 pub mod finished;
 pub mod usage;
 pub mod saved;
+pub mod events;
+pub mod driver;
 pub mod follow;
 pub mod http;
 pub mod entitlements;

@@ -3,18 +3,12 @@
 //!
 //! A file for each service, in the private data. Whoever finds none that fits reads the day from its start, so a file may
 //! always be missing, old or damaged. The thread that follows the log turns the state into bytes; another one writes them.
-//! Must not know what a state means.
-
-mod codec;
-mod restored;
-
-pub use codec::Saved;
-pub(crate) use codec::{saved, saved_choice};
-pub(crate) use restored::restored;
-pub use restored::{Restored, shape_of};
+//! A state is a line of text with version, checksum and place, then a value in postcard's format. Must not know what a
+//! state means.
 
 use crate::database::{DatabaseError, check_room, private_directory};
 use rialto::store::Bookmark;
+use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -25,8 +19,24 @@ pub const SAVE_EVENTS: u64 = 10_000_000;
 /// Written and synced in pieces, as a state may have hundreds of MB: the exchange's archive may lie on the same disk, and
 /// its own fdatasync must not wait for a large one.
 const PIECE_BYTES: usize = 1 << 20;
-/// Begins each file. Raise the number when the meaning of a state changes and its fields do not.
-const MAGIC: &str = "rialto-serve state 1";
+/// Begins each file.
+const MAGIC: &str = "rialto-serve state";
+/// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
+/// changes. The previous closes in the records are not in the day's log: `follow::closes` must then read them from a state
+/// of the earlier version.
+const VERSION: &str = "2";
+
+/// A state as bytes.
+pub fn encode(state: &impl Serialize) -> Vec<u8> {
+    postcard::to_stdvec(state).expect("the length of every list in a state is known")
+}
+
+/// The state that [`encode`] made; `None` when bytes are missing, left over or invalid. Memory is allocated for the values
+/// that are there, not for the length that a list claims.
+pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
+    let (state, rest) = postcard::take_from_bytes(bytes).ok()?;
+    rest.is_empty().then_some(state)
+}
 
 /// A state that was found.
 #[derive(Debug)]
@@ -40,37 +50,40 @@ pub struct Found {
 /// Writes and reads the state of one service.
 #[derive(Debug)]
 pub struct Saver {
-    /// The services' data directory; `None` = nothing is kept.
-    data: Option<PathBuf>,
+    /// The services' data directory.
+    data: PathBuf,
     service: &'static str,
-    /// CRC-32C of what the state consists of: a release with other fields does not take it.
-    shape: u32,
     /// The newest event of the newest state, or the one before the first that was read.
     saved: u64,
     writing: Option<JoinHandle<()>>,
 }
 
 impl Saver {
-    /// For a service with a state of type `T`, in the services' data directory.
-    pub fn new<T: Restored>(data: Option<&Path>, service: &'static str) -> Saver {
-        let mut shape = String::new();
-        T::shape(&mut shape);
-        let shape = crc32c::crc32c(shape.as_bytes());
-        Saver { data: data.map(Path::to_path_buf), service, shape, saved: 0, writing: None }
+    /// For the service of this name, in the services' data directory.
+    pub fn new(data: &Path, service: &'static str) -> Saver {
+        Saver { data: data.into(), service, saved: 0, writing: None }
     }
 
     /// The state that was saved last, if this program understands it. Its day may be over, or gone.
     pub fn find(&self) -> Option<Found> {
-        let path = self.data.as_ref()?.join("private").join(self.name());
-        let bytes = std::fs::read(&path).ok()?;
-        let found = parse(bytes, self.shape);
-        if found.is_none() {
+        let (found, path) = (self.find_version(VERSION), self.path());
+        if found.is_none() && path.exists() {
             tracing::info!(
                 "{}: of another release, or damaged; the day is read from its start",
                 path.display()
             );
         }
         found
+    }
+
+    /// The state that was saved last, if it is undamaged and of this `version`.
+    pub fn find_version(&self, version: &str) -> Option<Found> {
+        let mut state = std::fs::read(self.path()).ok()?;
+        let end = state.iter().position(|byte| *byte == b'\n')?;
+        let first = String::from_utf8(state.drain(..=end).collect()).ok()?;
+        let (_sum, mark) = first.strip_prefix(&format!("{MAGIC} {version} "))?.split_once(' ')?;
+        let mark = mark.parse().ok()?;
+        (head(version, &mark, &state) == first).then_some(Found { mark, state })
     }
 
     /// Tells that the state is that behind event `seq` of a day, after a start or at the beginning of a day.
@@ -80,26 +93,22 @@ impl Saver {
 
     /// True when the state behind event `seq` should be saved now.
     pub fn is_due(&self, seq: u64) -> bool {
-        let writes = self.writing.as_ref().is_some_and(|writing| !writing.is_finished());
-        self.data.is_some() && seq >= self.saved + SAVE_EVENTS && !writes
+        seq >= self.saved + SAVE_EVENTS && self.writing.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
     /// True when the state behind event `seq` has more than the one that was saved last, or found.
     pub fn is_newer(&self, seq: u64) -> bool {
-        self.data.is_some() && seq > self.saved
+        seq > self.saved
     }
 
     /// Writes a state in the background; a crash leaves the one before.
     pub fn save(&mut self, mark: &Bookmark, state: Vec<u8>) {
         self.finish();
         self.saved = mark.seq.0;
-        let Some(data) = &self.data else { return };
-        let path = match private_directory(data) {
-            Ok(directory) => directory.join(self.name()),
-            Err(error) => return self.complain(&error),
-        };
-        let head = head(self.shape, mark, &state);
-        let service = self.service;
+        if let Err(error) = private_directory(&self.data) {
+            return complain(self.service, &error);
+        }
+        let (path, head, service) = (self.path(), head(VERSION, mark, &state), self.service);
         let write = move || {
             if let Err(error) = write(&path, &head, &state) {
                 complain(service, &error);
@@ -107,7 +116,7 @@ impl Saver {
         };
         match std::thread::Builder::new().name("save".into()).spawn(write) {
             Ok(writing) => self.writing = Some(writing),
-            Err(error) => self.complain(&error),
+            Err(error) => complain(service, &error),
         }
     }
 
@@ -119,12 +128,8 @@ impl Saver {
         }
     }
 
-    fn name(&self) -> String {
-        format!("{}.state", self.service)
-    }
-
-    fn complain(&self, error: &dyn std::fmt::Display) {
-        complain(self.service, error);
+    fn path(&self) -> PathBuf {
+        self.data.join(format!("private/{}.state", self.service))
     }
 }
 
@@ -139,17 +144,9 @@ fn complain(service: &str, error: &dyn std::fmt::Display) {
 }
 
 /// The file's first line. Its checksum is that of the place and the state.
-fn head(shape: u32, mark: &Bookmark, state: &[u8]) -> String {
+fn head(version: &str, mark: &Bookmark, state: &[u8]) -> String {
     let sum = crc32c::crc32c_append(crc32c::crc32c(mark.to_string().as_bytes()), state);
-    format!("{MAGIC} {shape:08x} {sum:08x} {mark}\n")
-}
-
-fn parse(mut bytes: Vec<u8>, shape: u32) -> Option<Found> {
-    let end = bytes.iter().position(|byte| *byte == b'\n')?;
-    let first = String::from_utf8(bytes.drain(..=end).collect()).ok()?;
-    let (_, mark) = first.strip_prefix(MAGIC)?.trim().split_at_checked(18)?;
-    let mark = mark.parse().ok()?;
-    (head(shape, &mark, &bytes) == first).then_some(Found { mark, state: bytes })
+    format!("{MAGIC} {version} {sum:08x} {mark}\n")
 }
 
 /// The name is not synced: whatever a power cut leaves there, a damaged file has the wrong checksum.
@@ -180,9 +177,21 @@ fn write_draft(draft: &Path, head: &str, state: &[u8]) -> Result<(), DatabaseErr
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use rialto::types::Seq;
+
+    /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
+    pub(crate) fn assert_layout(service: &str, state: &[u8]) {
+        let known =
+            [("2", "records", 0xc22f2f04), ("2", "books", 0x0b6b4810), ("2", "feeds", 0x5bca4dd0)];
+        let sum = crc32c::crc32c(state);
+        assert!(
+            known.contains(&(VERSION, service, sum)),
+            "the state of {service} has the checksum {sum:#x}. If its layout or meaning has changed, raise \
+             saved::VERSION. Keep the version only if the test's day has changed (rialto.toml, rules of matching)"
+        );
+    }
 
     fn mark(seq: u64) -> Bookmark {
         Bookmark { day: "2026-03-06".into(), log_id: 0xC0FFEE, seq: Seq(seq) }
@@ -191,7 +200,7 @@ mod tests {
     #[test]
     fn the_newest_whole_state_is_found() {
         let dir = tempfile::tempdir().unwrap();
-        let new = || Saver::new::<Vec<u32>>(Some(dir.path()), "books");
+        let new = || Saver::new(dir.path(), "books");
         let mut saver = new();
         assert!(saver.find().is_none());
         assert!(!saver.is_due(SAVE_EVENTS - 1) && saver.is_due(SAVE_EVENTS));
@@ -201,7 +210,7 @@ mod tests {
         drop(saver);
         let found = new().find().unwrap();
         assert_eq!((found.mark, found.state), (mark(SAVE_EVENTS), vec![3, b'\n', 4]));
-        assert!(Saver::new::<Vec<u64>>(Some(dir.path()), "books").find().is_none());
+        assert!(new().find_version("1").is_none());
 
         let path = dir.path().join("private/books.state");
         let whole = std::fs::read(&path).unwrap();
@@ -216,10 +225,8 @@ mod tests {
     }
 
     #[test]
-    fn without_a_directory_nothing_is_kept() {
-        let mut saver = Saver::new::<u8>(None, "books");
-        assert!(!saver.is_due(u64::MAX));
-        saver.save(&mark(7), vec![1]);
-        assert!(saver.find().is_none());
+    fn a_list_gets_no_memory_for_the_length_that_it_claims() {
+        let claim = encode(&(u64::MAX >> 8, [7u8; 20]));
+        assert_eq!(decode::<Vec<[u64; 4]>>(&claim), None);
     }
 }

@@ -17,6 +17,7 @@ const REPAIR_MESSAGES_MAX: u64 = 1 << 24;
 
 /// A feed beside that of all orders.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub enum FeedLevel {
     /// Best bid and offer.
     One,

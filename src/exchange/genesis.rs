@@ -26,6 +26,7 @@ pub const TOTAL_MAX: u64 = 1 << 62;
 
 /// One symbol of the day; its stock locate is its index + 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct SymbolSpec {
     /// Name.
     pub symbol: Symbol,
@@ -43,6 +44,7 @@ pub struct SymbolSpec {
 
 /// Limits of an account. 0 = no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Limits {
     /// Shares per order.
     pub order_quantity_max: u32,

@@ -116,6 +116,7 @@ pub const TIMESTAMP_LIMIT: u64 = 1 << 48;
 
 /// What every message begins with, after its letter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Prefix {
     /// Symbol's number of the day; 0 = about none.
     pub locate: Locate,
@@ -127,6 +128,7 @@ pub struct Prefix {
 
 /// System event (S).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct System {
     /// Locate 0, tracking, time.
     pub prefix: Prefix,
@@ -136,6 +138,7 @@ pub struct System {
 
 /// A symbol of the day (R).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct Directory {
     /// Locate, tracking, time.
     pub prefix: Prefix,
@@ -195,6 +198,7 @@ impl Directory {
 
 /// Trading state of a symbol (H).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct TradingAction {
     /// Locate, tracking, time.
     pub prefix: Prefix,

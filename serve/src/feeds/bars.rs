@@ -4,13 +4,14 @@
 //! those that ended, a last time. Looks at no clock, so the same events always give the same candles.
 
 use crate::records::market::{Candle, Candles, RESOLUTIONS, Resolution, Trade};
-use crate::saved::saved;
 use rialto::types::{Locate, Nanos};
+use serde::{Deserialize, Serialize};
 
 const SECOND: u64 = 1_000_000_000;
 const DAY: u64 = 86_400;
 
 /// The newest candle of each length.
+#[derive(Serialize, Deserialize)]
 struct Symbol {
     candles: Candles,
     /// It was not sent as final.
@@ -32,17 +33,13 @@ pub struct Due<'a> {
 }
 
 /// All symbols.
+#[derive(Serialize, Deserialize)]
 pub struct Bars {
     symbols: Vec<Symbol>,
     /// Second in which the last command was.
     second: u64,
     /// Those with `traded`.
     traded: Vec<Locate>,
-}
-
-saved! {
-    Symbol { candles, open, traded }
-    Bars { symbols, second, traded }
 }
 
 impl Bars {

@@ -4,10 +4,10 @@
 //! best prices that it changed, and the candles that are due. A pure function of the event log: no clock, no memory of
 //! who listens. Must not know numbers, packets or sockets.
 
-mod saved;
 mod state;
 
 use super::bars::{Bars, Due};
+use crate::events::Entry;
 use crate::records::market::{Book, Orders, Trade};
 use rialto::config::FeedLevel;
 use rialto::exchange::event::{Event, EventBody};
@@ -15,6 +15,7 @@ use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use rialto::wire::levels::{TradingState, aggregated, bbo, candle};
 use rialto::wire::{itch, levels};
+use serde::{Deserialize, Serialize};
 
 /// Price and shares, as BBO has them: 0 and 0 = none.
 type Best = (Price, Quantity);
@@ -36,22 +37,15 @@ impl Touched {
     }
 }
 
-/// What the command that is being read has changed, and nobody was told.
-#[derive(Default)]
-struct Untold {
-    touched: Vec<Touched>,
-    /// Its events that every feed tells as they are.
-    notices: Vec<Event>,
-}
-
 /// What the feeds said last of a symbol.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
 struct Stated {
     directory: Option<itch::Directory>,
     state: Option<TradingState>,
 }
 
 /// The state of a day that the messages need.
+#[derive(Serialize, Deserialize)]
 pub struct Content {
     midnight: Nanos,
     names: Vec<Symbol>,
@@ -64,10 +58,12 @@ pub struct Content {
     /// By symbol.
     stated: Vec<Stated>,
     bars: Bars,
-    /// Command whose events are being read, and its time.
+    /// The last command, and its time.
     command: Seq,
     time: Nanos,
-    untold: Untold,
+    /// What the command has changed; empty between commands.
+    #[serde(skip)]
+    touched: Vec<Touched>,
 }
 
 /// Takes each message: its feed and its bytes.
@@ -90,7 +86,7 @@ impl Content {
             bars: Bars::new(symbols, genesis.midnight),
             command: Seq(0),
             time: Nanos(0),
-            untold: Untold::default(),
+            touched: Vec::new(),
         }
     }
 
@@ -99,19 +95,22 @@ impl Content {
         self.system.is_some_and(|system| system.code == END_OF_MESSAGES)
     }
 
-    /// True when the event is of another command than those before: that one is whole.
-    pub fn is_of_next(&self, event: &Event) -> bool {
-        event.head.command != self.command
+    /// Takes the events of the next command, and tells what it changed. O(log levels) for each event.
+    pub fn command(&mut self, events: &[Entry], say: &mut impl Say) {
+        let known = || events.iter().filter_map(|entry| Some((entry, entry.event.as_ref()?)));
+        let Some((first, event)) = known().next() else { return };
+        (self.command, self.time) = (event.head.command, first.time);
+        let Content { bars, names, midnight, .. } = self;
+        bars.advance(first.time, |due| say_candle(&due, names, *midnight, say));
+        known().for_each(|(entry, event)| self.apply(entry.seq, entry.time, event));
+        let prefix = self.prefix();
+        self.say_levels(prefix, say);
+        // The day's last message is a notice.
+        known().for_each(|(_, event)| self.say_notice(prefix, event, say));
     }
 
-    /// Takes the next event, when the command before its own is finished. O(log levels).
-    pub fn apply(&mut self, seq: Seq, time: Nanos, event: &Event, say: &mut impl Say) {
-        if self.is_of_next(event) {
-            (self.command, self.time) = (event.head.command, time);
-            let Content { bars, names, midnight, .. } = self;
-            bars.advance(time, |due| say_candle(&due, names, *midnight, say));
-        }
-        let Content { orders, books, bars, untold: Untold { touched, notices }, .. } = self;
+    fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
+        let Content { orders, books, bars, touched, .. } = self;
         orders.apply(event, |change| {
             let index = usize::from(change.locate.0).checked_sub(1);
             let Some(book) = index.and_then(|index| books.get_mut(index)) else { return };
@@ -120,24 +119,10 @@ impl Content {
             touched.push(Touched { locate, side, price, before });
             book.change(seq, &change);
         });
-        match &event.body {
-            EventBody::Executed(e) if e.liquidity == b'A' => {
-                bars.add(e.locate, &Trade::new(seq, time, e));
-            }
-            EventBody::System(_) | EventBody::Directory(_) | EventBody::TradingAction(_) => {
-                notices.push(*event);
-            }
-            _ => {}
-        }
-    }
-
-    /// The command is whole: tells what it changed. Does nothing when that was told.
-    pub fn finish(&mut self, say: &mut impl Say) {
-        let prefix = self.prefix();
-        self.say_levels(prefix, say);
-        // The day's last message is a notice.
-        for event in std::mem::take(&mut self.untold.notices) {
-            self.say_notice(prefix, &event, say);
+        if let EventBody::Executed(e) = &event.body
+            && e.liquidity == b'A'
+        {
+            bars.add(e.locate, &Trade::new(seq, time, e));
         }
     }
 
@@ -152,7 +137,7 @@ impl Content {
     }
 
     fn say_levels(&mut self, prefix: itch::Prefix, say: &mut impl Say) {
-        let Content { untold: Untold { touched, .. }, books, names, said, .. } = self;
+        let Content { touched, books, names, said, .. } = self;
         // Stable: of several changes the first one knows the shares before the command.
         touched.sort_by_key(Touched::place);
         touched.dedup_by_key(|touched| touched.place());
@@ -245,7 +230,7 @@ fn price_level(
 }
 
 /// ITCH system event that ends the messages of a day.
-pub const END_OF_MESSAGES: u8 = b'C';
+const END_OF_MESSAGES: u8 = b'C';
 
 /// The field has 32 bits: more is said as its largest value.
 fn shares(of_level: u64) -> Quantity {

@@ -3,10 +3,10 @@
 //! A ring of fixed length, reserved when the day begins. Must not know what messages mean.
 
 use crate::records::market::Ring;
-use crate::saved::Saved;
 use rialto::types::SessionName;
 use rialto::wire::levels::{MESSAGE_BYTES_MAX, candle};
 use rialto::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX, PacketBuilder};
+use serde::{Deserialize, Serialize, Serializer};
 
 /// Bytes of a slot.
 const SLOT_BYTES: usize = 64;
@@ -14,8 +14,7 @@ const SLOT_BYTES: usize = 64;
 const ROOM_BYTES: usize = SLOT_BYTES - 2;
 const _: () = assert!(candle::MESSAGE_BYTES_MAX <= ROOM_BYTES && MESSAGE_BYTES_MAX <= ROOM_BYTES);
 
-/// A message as it stands in memory and in a saved state, so that many are copied at once: its length, 1 when it is the
-/// last one of its command, its bytes.
+/// A message: its length, 1 when it is the last one of its command, its bytes.
 #[derive(Clone, Copy)]
 struct Slot([u8; SLOT_BYTES]);
 
@@ -47,11 +46,6 @@ impl History {
     /// Keeps the newest `messages`, 64 bytes each; the kernel gives the memory as it is used.
     pub fn new(messages: usize) -> History {
         History { messages_max: messages, slots: Ring::new(messages), last: 0 }
-    }
-
-    /// How many it keeps.
-    pub fn messages_max(&self) -> usize {
-        self.messages_max
     }
 
     /// Number of the newest message, 0 = none.
@@ -113,44 +107,55 @@ impl History {
         Some((packet.finish(), count))
     }
 
-    /// Appends the newest `messages` as [`History::load`] takes them: a copy of 64 bytes for each.
-    pub fn save_newest(&self, messages: usize, out: &mut Vec<u8>) {
-        let left_out = self.slots.len().saturating_sub(messages);
-        self.messages_max.save(out);
-        self.last.save(out);
-        (self.slots.len() - left_out).save(out);
-        out.reserve((self.slots.len() - left_out) * SLOT_BYTES);
-        self.slots.iter().skip(left_out).for_each(|slot| out.extend_from_slice(&slot.0));
+    /// The newest `messages`, for a saved state.
+    pub fn newest(&self, messages: usize) -> Newest<'_> {
+        let slots = self.slots.iter().skip(self.slots.len().saturating_sub(messages));
+        let messages = slots.map(|slot| Message(slot.message(), slot.ends_command())).collect();
+        Newest { messages_max: self.messages_max, last: self.last, messages }
+    }
+
+    /// A history of `messages_max` that has the `saved` messages. `None` when they are of a history of another length, or
+    /// damaged.
+    pub fn restored(messages_max: usize, saved: &Newest<'_>) -> Option<History> {
+        let count = saved.messages.len();
+        let fits = saved.messages_max == messages_max
+            && count <= messages_max
+            && (count as u64..u64::MAX).contains(&saved.last)
+            && saved.messages.iter().all(|message| message.0.len() <= ROOM_BYTES);
+        let mut history = fits.then(|| History::new(messages_max))?;
+        history.last = saved.last - count as u64;
+        for &Message(bytes, ends_command) in &saved.messages {
+            history.push(bytes);
+            if ends_command {
+                history.end_command();
+            }
+        }
+        Some(history)
     }
 }
 
-impl Saved for History {
-    fn save(&self, out: &mut Vec<u8>) {
-        self.save_newest(self.messages_max, out);
-    }
+/// The newest messages of a [`History`], as they are saved.
+#[derive(Serialize, Deserialize)]
+pub struct Newest<'a> {
+    messages_max: usize,
+    last: u64,
+    #[serde(borrow)]
+    messages: Vec<Message<'a>>,
+}
 
-    fn load(from: &mut &[u8]) -> Option<Self> {
-        let mut history = History::new(usize::load(from)?);
-        history.last = u64::load(from)?;
-        let count = usize::load(from)?;
-        let (slots, rest) = from.split_at_checked(count.checked_mul(SLOT_BYTES)?)?;
-        *from = rest;
-        for slot in slots.as_chunks::<SLOT_BYTES>().0 {
-            let is_message = usize::from(slot[0]) <= ROOM_BYTES;
-            history.slots.push(is_message.then_some(Slot(*slot))?);
-        }
-        let is_whole = history.slots.len() == count && count as u64 <= history.last;
-        is_whole.then_some(history)
-    }
+/// Its bytes, and whether it is the last one of its command.
+#[derive(Serialize, Deserialize)]
+struct Message<'a>(#[serde(serialize_with = "copy_bytes")] &'a [u8], bool);
 
-    fn shape(out: &mut String) {
-        out.push_str("messages of 62 bytes,");
-    }
+/// By default serde writes a slice byte by byte.
+fn copy_bytes<S: Serializer>(bytes: &&[u8], to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_bytes(bytes)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::saved::{decode, encode};
     use rialto::types::Alpha;
     use rialto::wire::mold;
 
@@ -208,17 +213,24 @@ mod tests {
             history.packet(Alpha(*b"RIALT2A007"), first, u64::MAX, &mut out).map(|_| out)
         };
         for (messages, first) in [(0, 11), (3, 8), (6, 5), (100, 5)] {
-            let mut bytes = Vec::new();
-            history.save_newest(messages, &mut bytes);
-            let mut loaded = History::load(&mut &bytes[..]).unwrap();
-            assert_eq!((loaded.first(), loaded.last(), loaded.messages_max()), (first, 10, 6));
+            let bytes = encode(&history.newest(messages));
+            let mut loaded = History::restored(6, &decode(&bytes).unwrap()).unwrap();
+            assert_eq!((loaded.first(), loaded.last()), (first, 10));
             assert_eq!(packet(&loaded, first), packet(&history, first));
             assert_eq!(packet(&loaded, first - 1), None);
             loaded.push(&[11]);
             assert_eq!((loaded.first(), loaded.last()), (first.max(6), 11));
             for end in 0..bytes.len() {
-                assert!(History::load(&mut &bytes[..end]).is_none(), "cut at {end}");
+                assert!(decode::<Newest<'_>>(&bytes[..end]).is_none(), "cut at {end}");
             }
+        }
+        let long = vec![Message(&[0; ROOM_BYTES + 1], true)];
+        for damaged in [
+            Newest { messages_max: usize::MAX, ..history.newest(6) },
+            Newest { last: 5, ..history.newest(6) },
+            Newest { messages: long, ..history.newest(6) },
+        ] {
+            assert!(History::restored(6, &damaged).is_none());
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Feeds with less depth than every order: best prices, price levels, candles, each on groups of its own.
 //!
 //! ```text
-//! [ event log ] -- store::Follower --> content -- messages --> channel: history -- packets --> lines A and B
+//! [ event log ] ------- driver ------> content -- messages --> channel: history -- packets --> lines A and B
 //!                                                                          '---------------> repair
 //! ```
 //!
 //! | module | job |
 //! |---|---|
-//! | [`service`] | the thread: reads the log, gives each feed its turn |
+//! | [`service`] | the thread: gives each feed its turn |
 //! | [`content`] | events -> messages, whole commands; a pure function of the log |
 //! | [`bars`] | trades -> candles that are due |
 //! | [`channel`] | numbers, packets, heartbeats and the end of one feed |

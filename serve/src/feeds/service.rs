@@ -1,46 +1,33 @@
-//! The thread of the feeds: reads the event log, and gives each feed its turn.
+//! The thread of the feeds: makes messages of each command, and gives each feed its turn.
 //!
-//! Consumes the data directory of an exchange, which may start before, after or never, end, restart, or begin the next
-//! day. One process of a host sends a feed: the one that has its repair address. Another one waits for it, and goes on
-//! where that one ended. Must not know what messages mean.
+//! One process of a host sends a feed: the one that has its repair address. Another one waits for it, and goes on where
+//! that one ended. Must not know what messages mean.
 
 mod days;
 mod ports;
 mod restart;
 
 use super::channel::Channel;
-use super::content::{Content, END_OF_MESSAGES};
+use super::content::Content;
 use super::joining::Joining;
 use super::marks::Marks;
 use super::usage::Usage;
-use crate::follow::from_newest;
+use crate::driver::{self, Leave, Progress, Service};
+use crate::events::Entry;
 use crate::snapshots::LevelDesk;
-use restart::Restart;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::{FeedLevel, LevelConfig};
-use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::net::Port;
-use rialto::replay::ReplayError;
-use rialto::store::{Followed, Follower};
+use rialto::store::Bookmark;
 use rialto::types::{Nanos, Seq, SessionName};
-use std::cell::Cell;
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-/// Records read before the lines and repair have their turn: some 100 us.
-const BATCH: usize = 256;
-/// How long it sleeps when there is nothing to do: this much later than the exchange's own feed a message may come.
-const IDLE: Duration = Duration::from_micros(250);
-/// How long it waits after an error of the log before it reads again.
-const AFTER_ERROR_NS: u64 = 200_000_000;
-/// How long it waits after a panic: the same records may cause the next one.
-const AFTER_PANIC: Duration = Duration::from_secs(5);
 const SECOND: u64 = 1_000_000_000;
 /// How often the use of repair is written.
 const SAVE_NS: u64 = 60 * SECOND;
@@ -55,23 +42,9 @@ pub fn start(
     stop: Arc<AtomicBool>,
 ) -> io::Result<JoinHandle<()>> {
     let levels: Vec<LevelConfig> = levels.iter().filter(|level| level.on).cloned().collect();
-    std::thread::Builder::new().name("feeds".into()).spawn(move || {
-        // After a fault the saved state may be what causes it.
-        let trusts_state = Cell::new(true);
-        let run = || {
-            if let Some(channels) = ports::open(&levels, &stop) {
-                let mut feeds = Feeds::new(channels, &data, &own, &desks);
-                if trusts_state.replace(false) {
-                    feeds.find_state();
-                }
-                feeds.run(&stop);
-            }
-        };
-        while !levels.is_empty() && catch_unwind(AssertUnwindSafe(run)).is_err() {
-            tracing::error!("the feeds stopped (error above): they read the day again");
-            desks.iter().for_each(|desk| desk.desk.set_session(None));
-            std::thread::sleep(AFTER_PANIC);
-        }
+    driver::spawn("feeds", data.clone(), own.clone(), stop.clone(), move || {
+        let channels = ports::open(&levels, &stop).filter(|channels| !channels.is_empty())?;
+        Some(Feeds::new(channels, &data, &own, &desks))
     })
 }
 
@@ -90,21 +63,19 @@ pub fn session_name(genesis: &Genesis, level: FeedLevel) -> SessionName {
 pub(super) struct Feeds<P: Port> {
     channels: Vec<Channel<P>>,
     data: PathBuf,
-    follower: Follower,
     content: Option<Content>,
     joining: Joining,
     /// Directory of the services.
     own: PathBuf,
     marks: Marks,
-    restart: Restart,
+    /// Event after which this run began to read its day; 0 = at the start.
+    pub(super) resumed: Seq,
     usage: Option<Usage>,
     /// Everything in the log was read: nobody has sent anything of the day that begins next.
     awaits_day: bool,
     clock: SystemClock,
     renewed: Nanos,
     saved: Nanos,
-    /// When the log may be read again after an error, and what the error was.
-    fault: Option<(Nanos, String)>,
 }
 
 impl<P: Port> Feeds<P> {
@@ -118,38 +89,17 @@ impl<P: Port> Feeds<P> {
         Feeds {
             channels,
             data: data.into(),
-            follower: from_newest(data),
             content: None,
             joining: Joining::new(desks),
             own: own.into(),
             marks: Marks::new(own),
-            restart: Restart::new(own),
+            resumed: Seq(0),
             usage: None,
             awaits_day: false,
             saved: clock.now(),
             clock,
             renewed: Nanos(0),
-            fault: None,
         }
-    }
-
-    fn run(&mut self, stop: &AtomicBool) {
-        while !stop.load(Ordering::Acquire) {
-            let now = self.clock.now();
-            let read = self.channels.iter().all(Channel::has_room) && self.read(now);
-            let sent = self.send(now);
-            self.issue_snapshots();
-            if !(sent || read) {
-                std::thread::sleep(IDLE);
-            }
-            if now.since(self.saved) >= SAVE_NS {
-                self.saved = now;
-                self.save_usage();
-            }
-        }
-        self.joining.close();
-        self.save_usage();
-        self.save_last_state();
     }
 
     /// Those who join late get what the feeds have said so far.
@@ -187,117 +137,84 @@ impl<P: Port> Feeds<P> {
         }
         worked
     }
+}
 
-    /// Reads a batch of the log. False when there was nothing.
-    pub(super) fn read(&mut self, now: Nanos) -> bool {
-        if self.fault.as_ref().is_some_and(|(until, _)| now < *until) {
-            return false;
-        }
-        for read in 0..BATCH {
-            match self.step() {
-                Ok(true) => {}
-                Ok(false) => {
-                    self.fault = None;
-                    return read > 0;
-                }
-                Err(error) => {
-                    let text = error.to_string();
-                    if self.fault.as_ref().is_none_or(|(_, told)| *told != text) {
-                        tracing::warn!(
-                            "the feeds cannot read the event log now, trying again: {text}"
-                        );
-                    }
-                    self.fault = Some((Nanos(now.0 + AFTER_ERROR_NS), text));
-                    return false;
-                }
-            }
-        }
-        self.fault = None;
-        true
-    }
+impl<P: Port> Service for Feeds<P> {
+    /// A message may come this much later than on the exchange's own feed.
+    const IDLE: Duration = Duration::from_micros(250);
 
-    /// Reads one thing; false when there is none.
-    fn step(&mut self) -> Result<bool, ReplayError> {
-        let (day, next) = match self.follower.next()? {
-            Some(Followed::Record(record)) => {
-                if let Some(event) = Event::decode(record.kind, record.payload) {
-                    let (seq, time) = (record.seq, record.time);
-                    self.save_state_before(seq, &event);
-                    self.apply(seq, time, &event);
-                }
-                return Ok(true);
-            }
-            None => {
-                self.on_drained(self.follower.is_at_mark());
-                return Ok(false);
-            }
-            Some(Followed::Begins { day, next }) => (day.to_string(), next),
-            Some(Followed::Ends { .. }) => {
-                self.on_drained(true);
-                self.channels.iter_mut().for_each(Channel::end);
-                return Ok(true);
-            }
-            Some(Followed::Lost { from }) if self.restart.is_behind(from) => {
-                tracing::warn!(
-                    "the exchange lost event {} and all later ones with its memory: the feeds read the day again",
-                    from.0
-                );
-                self.read_again();
-                return Ok(true);
-            }
-            Some(Followed::Lost { from: Seq(from) }) => {
-                tracing::warn!(
-                    "the exchange lost event {from} and all later ones with its memory: the feeds end their sessions"
-                );
-                self.leave();
-                return Ok(true);
-            }
-            Some(Followed::Gone { day }) => {
-                tracing::warn!(
-                    "the directory of day {day} was removed: the feeds continue with the newest day"
-                );
-                self.leave();
-                // The newest day may be one that was sent.
-                self.awaits_day = false;
-                self.follower = from_newest(&self.data);
-                return Ok(true);
-            }
-        };
+    fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
         self.save_usage();
-        self.usage = Some(Usage::open(&self.own, &day));
-        self.begin(&day, next)?;
-        Ok(true)
+        self.usage = Some(Usage::open(&self.own, &place.day));
+        self.resumed = place.seq;
+        let is_over = self.is_over(&place.day);
+        let Some(state) = saved else {
+            self.begin_sessions(&genesis, is_over);
+            return true;
+        };
+        self.restore(state, &genesis, is_over).is_some()
     }
 
-    pub(super) fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
+    fn command(&mut self, events: &[Entry]) {
         let Feeds { channels, content: Some(content), .. } = self else { return };
-        self.restart.is_whole = false;
-        if content.is_of_next(event) {
-            finish(content, channels);
-        }
-        content.apply(seq, time, event, &mut say(channels));
-        if matches!(event.body, EventBody::System(e) if e.code == END_OF_MESSAGES) {
-            finish(content, channels);
+        content.command(events, &mut say(channels));
+        channels.iter_mut().for_each(Channel::end_command);
+        if content.has_ended() {
             channels.iter_mut().for_each(Channel::end);
         }
     }
 
-    /// All that is there was read. `whole`: the last command, too.
-    pub(super) fn on_drained(&mut self, whole: bool) {
-        if let Some(content) = self.content.as_mut().filter(|_| whole) {
-            finish(content, &mut self.channels);
-            self.restart.is_whole = true;
-        }
-        self.channels.iter_mut().for_each(|channel| channel.on_drained(whole));
+    fn caught_up(&mut self, is_whole: bool) {
+        self.channels.iter_mut().for_each(|channel| channel.on_drained(is_whole));
         self.awaits_day = true;
         self.joining.on_drained();
     }
-}
 
-/// The command that is being read is whole.
-fn finish<P: Port>(content: &mut Content, channels: &mut [Channel<P>]) {
-    content.finish(&mut say(channels));
-    channels.iter_mut().for_each(Channel::end_command);
+    fn end_day(&mut self) {
+        self.caught_up(true);
+        self.channels.iter_mut().for_each(Channel::end);
+    }
+
+    fn leave_day(&mut self, why: Leave) {
+        match why {
+            // Subscribers can have repair and snapshots of the day until the next one begins.
+            Leave::NextDay => return,
+            Leave::Reread => self.channels.iter_mut().for_each(Channel::forget),
+            Leave::Lost | Leave::Gone => self.channels.iter_mut().for_each(Channel::end),
+        }
+        // Except after a loss, the day that begins next may be one that was sent.
+        self.awaits_day &= why == Leave::Lost;
+        self.content = None;
+        self.joining.close();
+    }
+
+    fn save(&mut self, is_last: bool) -> Option<Vec<u8>> {
+        self.state(is_last)
+    }
+
+    /// What this run has sent cannot be taken back: then the sessions end. A saved state can be dropped.
+    fn can_take_back(&self, from: Seq) -> bool {
+        from <= self.resumed
+    }
+
+    fn has_room(&self) -> bool {
+        self.channels.iter().all(Channel::has_room)
+    }
+
+    fn work(&mut self, now: Nanos, _: &Progress<'_>) -> bool {
+        let sent = self.send(now);
+        self.issue_snapshots();
+        if now.since(self.saved) >= SAVE_NS {
+            self.saved = now;
+            self.save_usage();
+        }
+        sent
+    }
+
+    fn stop(&mut self) {
+        self.joining.close();
+        self.save_usage();
+    }
 }
 
 fn say<P: Port>(channels: &mut [Channel<P>]) -> impl FnMut(FeedLevel, &[u8]) {

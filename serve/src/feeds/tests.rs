@@ -7,6 +7,8 @@ use super::bars;
 use super::channel::{Channel, RESENT_MESSAGES};
 use super::content::Content;
 use super::service::Feeds;
+use crate::driver::Service;
+use crate::driver::tests::commands;
 use crate::records::market::{RESOLUTIONS, Resolution, Trade};
 use crate::records::tests::Day;
 use crate::snapshots::LevelDesk;
@@ -125,13 +127,7 @@ fn after_each_command_subscribers_know_the_books_of_the_records() {
         let (mut client, mut read) = (Client::default(), 0);
         for _ in 0..2_000 {
             let mut say = |level, message: &[u8]| client.take(level, message);
-            for (seq, time, event) in &day.log[read..] {
-                if content.is_of_next(event) {
-                    content.finish(&mut say);
-                }
-                content.apply(*seq, *time, event, &mut say);
-            }
-            content.finish(&mut say);
+            commands(&day.log[read..]).for_each(|events| content.command(&events, &mut say));
             read = day.log.len();
             client.check_books(&day);
             day.step();
@@ -145,26 +141,18 @@ fn who_joins_late_knows_what_others_know() {
     let mut content = Content::new(day.exchange.genesis());
     let (mut clients, mut read) = (vec![Client::default()], 0);
     for _ in 0..2_000 {
-        for (seq, time, event) in &day.log[read..] {
-            // Also between the events of one command.
-            if seq.0.is_multiple_of(300) {
+        for events in commands(&day.log[read..]) {
+            if events.iter().any(|entry| entry.seq.0.is_multiple_of(300)) {
                 let mut client = Client::default();
                 for level in FeedLevel::ALL {
                     content.tell_state(level, &mut |message: &[u8]| client.take(level, message));
                 }
                 clients.push(client);
             }
-            let mut say = |level, message: &[u8]| {
+            content.command(&events, &mut |level, message: &[u8]| {
                 clients.iter_mut().for_each(|client| client.take(level, message));
-            };
-            if content.is_of_next(event) {
-                content.finish(&mut say);
-            }
-            content.apply(*seq, *time, event, &mut say);
+            });
         }
-        content.finish(&mut |level, message: &[u8]| {
-            clients.iter_mut().for_each(|client| client.take(level, message));
-        });
         read = day.log.len();
         clients.iter().for_each(|client| client.check_books(&day));
         day.step();
@@ -183,14 +171,8 @@ fn each_candle_ends_once_with_all_its_trades() {
             3_000 => end(&mut day),
             _ => day.step(),
         }
-        for (seq, time, event) in &day.log[read..] {
-            let mut say = |level, message: &[u8]| client.take(level, message);
-            if content.is_of_next(event) {
-                content.finish(&mut say);
-            }
-            content.apply(*seq, *time, event, &mut say);
-        }
-        content.finish(&mut |level, message: &[u8]| client.take(level, message));
+        let mut say = |level, message: &[u8]| client.take(level, message);
+        commands(&day.log[read..]).for_each(|events| content.command(&events, &mut say));
         read = day.log.len();
         // The end of the day does not wait for the end of a second.
         for candle in client.told.drain(..).filter(|_| step < 3_000) {
@@ -310,14 +292,12 @@ impl Rig {
     /// A process begins to follow the day.
     fn start(&self, day: &Day) -> Feeds<MemoryPort> {
         let mut feeds = self.launch();
-        feeds.begin_day(day.exchange.genesis(), false);
+        feeds.begin_sessions(day.exchange.genesis(), false);
         feeds
     }
 
     fn apply(&mut self, feeds: &mut Feeds<MemoryPort>, events: &[(Seq, Nanos, Event)]) {
-        for (seq, time, event) in events {
-            feeds.apply(*seq, *time, event);
-        }
+        commands(events).for_each(|events| feeds.command(&events));
     }
 
     /// Time passes until nobody has anything to say.
@@ -355,7 +335,7 @@ fn a_restarted_service_continues_byte_for_byte() {
 
     let mut undisturbed = Rig::new();
     let mut feeds = undisturbed.start(&day);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     undisturbed.apply(&mut feeds, &day.log);
     undisturbed.pass(&mut feeds);
     assert!(undisturbed.subscribers.iter().all(FeedHandler::finished));
@@ -363,15 +343,17 @@ fn a_restarted_service_continues_byte_for_byte() {
 
     let mut rig = Rig::new();
     let mut feeds = rig.start(&day);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.pass(&mut feeds);
-    // Ends anywhere, also within a command.
     for cut in [day.log.len() / 7, day.log.len() / 2, day.log.len() / 2 + 1, day.log.len() - 9] {
+        // The feeds get whole commands only.
+        let command = day.log[cut].2.head.command;
+        let cut = day.log.partition_point(|(.., event)| event.head.command < command);
         let known = rig.heard[1].len() as u64;
         let mut line = rig.network.join(rig.levels[1].feed.a, CLIENT).unwrap();
         let mut next = rig.restart(feeds, &day);
         rig.apply(&mut next, &day.log[..cut]);
-        next.on_drained(false);
+        next.caught_up(false);
         rig.pass(&mut next);
         if known > RESENT_MESSAGES {
             let again = known + 1 - lowest(&mut line).expect("the last messages are repeated");
@@ -407,7 +389,7 @@ fn a_service_that_starts_late_leaves_the_past_to_repair() {
     rig.now.0 += 1_000_000;
     feeds.send(rig.now);
     assert_eq!(lowest(&mut line), None, "it catches up");
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.pass(&mut feeds);
     let known = rig.heard[1].len() as u64;
     assert_eq!(lowest(&mut line), Some(known + 1 - RESENT_MESSAGES));
@@ -424,9 +406,9 @@ fn of_a_day_that_was_over_before_only_the_end_is_sent() {
     let mut rig = Rig::new();
     let mut line = rig.network.join(rig.levels[1].feed.a, CLIENT).unwrap();
     let mut feeds = rig.launch();
-    feeds.begin_day(day.exchange.genesis(), true);
+    feeds.begin_sessions(day.exchange.genesis(), true);
     rig.apply(&mut feeds, &day.log);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     // All of the day comes by repair, packet by packet.
     (0..5).for_each(|_| rig.pass(&mut feeds));
     let (mut messages, mut ends) = (0, 0);
@@ -473,10 +455,10 @@ fn a_day_that_was_waited_for_is_sent_from_its_first_message() {
     let mut rig = Rig::new();
     let mut feeds = rig.launch();
     // There is no day yet.
-    feeds.on_drained(true);
-    feeds.begin_day(day.exchange.genesis(), false);
+    feeds.caught_up(true);
+    feeds.begin_sessions(day.exchange.genesis(), false);
     rig.apply(&mut feeds, &day.log);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.pass(&mut feeds);
     assert!(rig.heard[1].len() > RESENT_MESSAGES as usize);
     assert_eq!(rig.subscribers[1].counters().repaired, 0, "all came on the lines");
@@ -488,14 +470,14 @@ fn a_day_that_began_again_under_its_name_is_sent() {
     (0..6_000).for_each(|_| day.step());
     let mut rig = Rig::new();
     let mut feeds = rig.start(&day);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.apply(&mut feeds, &day.log);
     rig.pass(&mut feeds);
     // Somebody removed its directory: the log is short, and the session has the same name.
     let mut line = rig.network.join(rig.levels[1].feed.a, CLIENT).unwrap();
     let mut feeds = rig.restart(feeds, &day);
     rig.apply(&mut feeds, &day.log[..100]);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.now.0 += 1_000_000;
     feeds.send(rig.now);
     assert_eq!(lowest(&mut line), Some(1));
@@ -508,7 +490,7 @@ fn while_a_day_that_began_again_is_read_no_number_of_the_old_one_is_said() {
     (0..6_000).for_each(|_| day.step());
     let mut rig = Rig::new();
     let mut feeds = rig.start(&day);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.apply(&mut feeds, &day.log);
     rig.pass(&mut feeds);
     let sent = rig.heard[1].len() as u64;
@@ -519,7 +501,7 @@ fn while_a_day_that_began_again_is_read_no_number_of_the_old_one_is_said() {
         rig.now.0 += 1_000_000;
         feeds.send(rig.now);
     }
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.now.0 += 1_000_000;
     feeds.send(rig.now);
     let mut highest = 0;
@@ -538,7 +520,7 @@ fn repair_is_for_allowed_networks() {
     rig.levels[1].allow = vec![(Ipv4Addr::new(10, 0, 0, 2), 32)];
     let mut feeds = rig.start(&day);
     rig.apply(&mut feeds, &day.log);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     let session = super::service::session_name(day.exchange.genesis(), FeedLevel::Two);
     let mut ask = |from: Ipv4Addr, count: u16| {
         let mut port = rig.network.bind(SocketAddrV4::new(from, 0)).unwrap();
@@ -568,7 +550,7 @@ fn a_snapshot_stands_before_the_next_message_of_its_feed() {
     rig.pass(&mut feeds);
     feeds.issue_snapshots();
     assert_eq!(rig.desks[1].desk.session(), None, "the day is being read");
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.pass(&mut feeds);
     feeds.issue_snapshots();
     let mut client = Client::default();

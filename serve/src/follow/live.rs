@@ -1,9 +1,9 @@
 //! The newest records, for everybody who shows them.
 
 use super::Standing;
+use crate::events::Entry;
 use crate::records::Records;
 use crate::records::accounts::Watch;
-use rialto::exchange::event::Event;
 use rialto::types::*;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use tokio::sync::watch;
@@ -86,13 +86,6 @@ pub(super) fn apply(records: &mut Records, events: &[Entry]) {
             None => records.skip(entry.seq, entry.time),
         }
     }
-}
-
-/// An event that was read and not applied yet; `None` = of a kind that this release does not know.
-pub(crate) struct Entry {
-    pub seq: Seq,
-    pub time: Nanos,
-    pub event: Option<Event>,
 }
 
 #[cfg(test)]

@@ -1,83 +1,88 @@
 mod restart;
-pub(crate) mod written;
 
 use super::*;
-use crate::records::tests::Day;
-use rialto::exchange::command::{Command, Phase};
-use rialto::store::Damage;
+use crate::driver::Driver;
+use crate::driver::tests::written::Written;
+use rialto::store::{Start, UpTo};
+use tempfile::TempDir;
 
-/// Of the exchange in `data`; `own`: the services' directory.
-fn following(data: &Path, own: Option<&Path>) -> Following {
-    let mut resume = Resume::new::<Records>(own, "records");
-    let follower = resume.follower(data);
-    Following::new(Arc::default(), data.into(), (resume, follower))
+/// An exchange, and the services' own directory.
+struct Place {
+    home: TempDir,
+    own: TempDir,
+    exchange: Written,
+}
+
+impl Place {
+    fn new() -> Place {
+        let home = tempfile::tempdir().unwrap();
+        let exchange = Written::begin(home.path(), 5, 2_000);
+        Place { home, own: tempfile::tempdir().unwrap(), exchange }
+    }
+
+    fn start(&self) -> Driver<Following> {
+        following(self.home.path(), self.own.path())
+    }
+}
+
+/// Of the exchange in `home`/data; `own`: the services' directory.
+fn following(home: &Path, own: &Path) -> Driver<Following> {
+    let data = home.join("data");
+    let mut driver = Driver::new("records", Following::new(Arc::default(), &data, own), &data, own);
+    driver.resume();
+    driver
+}
+
+/// The newest event that others see.
+fn seen(driver: &Driver<Following>) -> Option<u64> {
+    driver.service.live.read(|records| records.seq().0)
 }
 
 #[test]
 fn nobody_sees_a_day_before_it_is_read_up_to_now() {
-    let mut day = Day::new(1);
-    day.apply(&Command::Phase(Phase::Open));
-    (0..1_000).for_each(|_| day.step());
-    let genesis = day.exchange.genesis().clone();
-    // No exchange has written there: what there is to read is told by hand.
-    let data = tempfile::tempdir().unwrap();
-    let mut following = following(data.path(), None);
-    following.unseen = Some(Records::new("2026-03-06", genesis, &BTreeMap::new()));
-    for &(seq, time, event) in &day.log {
-        following.take(Entry { seq, time, event: Some(event) });
+    let mut place = Place::new();
+    place.exchange.write(place.exchange.len());
+    let mut driver = place.start();
+    while driver.step().unwrap() {
+        assert_eq!(seen(&driver), None);
     }
-    assert!(following.live.read(Records::seq).is_none());
-    following.whole = following.queue.len();
-    assert!(!following.step().unwrap());
-    assert_eq!(following.live.read(Records::seq), day.log.last().map(|(seq, ..)| *seq));
+    assert_eq!(seen(&driver), Some(place.exchange.len() as u64));
 }
 
 #[test]
 fn a_part_of_a_day_is_shown_only_when_the_rest_stays_unreadable() {
-    let genesis = Day::new(1).exchange.genesis().clone();
-    let data = tempfile::tempdir().unwrap();
-    let mut following = following(data.path(), None);
-    following.unseen = Some(Records::new("2026-03-06", genesis, &BTreeMap::new()));
-    let error = ReadError::Damaged { position: 4_096, why: Damage::Checksum };
-    (1..ERRORS_MAX).for_each(|_| following.fail(&error));
-    assert!(following.live.read(Records::seq).is_none());
-    following.fail(&error);
-    assert!(following.live.read(Records::seq).is_some());
+    let mut place = Place::new();
+    place.exchange.write(place.exchange.len());
+    let mut driver = place.start();
+    assert!(driver.read(Nanos(0)));
+    let follower = &crate::events::follower(place.own.path(), UpTo::Committed, Start::Newest);
+    for errors in 1..=ERRORS_MAX {
+        assert_eq!(seen(&driver), None);
+        driver
+            .service
+            .work(Nanos(0), &Progress { follower, pending: 0, fault: Some("damaged"), errors });
+    }
+    assert!(seen(&driver) > Some(0));
 }
 
 #[test]
 fn delayed_events_wait_until_they_are_old_enough() {
-    let mut day = Day::new(1);
-    day.apply(&Command::Phase(Phase::Open));
-    (0..100).for_each(|_| day.step());
-    let genesis = day.exchange.genesis().clone();
-    let data = tempfile::tempdir().unwrap();
-    let mut following = following(data.path(), None);
-    following.unseen = Some(Records::new("2026-03-06", genesis, &BTreeMap::new()));
-    let entry = |index: usize| {
-        let (seq, time, event) = day.log[index];
-        Entry { seq, time, event: Some(event) }
-    };
-    let last = day.log[day.log.len() - 1].2.head.command;
-    let young = day.log.iter().position(|(_, _, event)| event.head.command == last).unwrap();
-
+    let mut place = Place::new();
+    place.exchange.write(place.exchange.len());
+    let young = place.exchange.whole(300);
+    let mut driver = place.start();
     // No event is so old.
-    following.delay_ns = u64::MAX;
-    assert!(!following.receive(entry(0)));
-    assert!(following.live.read(Records::seq).is_none(), "a day without events is not shown");
-    following.delay_ns = 0;
-    assert!(following.step().unwrap(), "it is taken now");
-    (1..young).for_each(|index| following.take(entry(index)));
-    following.delay_ns = u64::MAX;
-    assert!(!following.receive(entry(young)));
-    let shown = day.log[young - 1].0;
-    assert_eq!(following.live.read(Records::seq), Some(shown));
-    assert!(!following.step().unwrap());
-    assert_eq!(following.live.read(Records::seq), Some(shown));
-
-    following.delay_ns = 0;
-    assert!(following.step().unwrap());
-    following.whole = following.queue.len();
-    assert!(!following.step().unwrap());
-    assert_eq!(following.live.read(Records::seq), Some(day.log[young].0));
+    driver.service.delay_ns = u64::MAX;
+    assert!(driver.step().unwrap() && !driver.step().unwrap());
+    assert_eq!(seen(&driver), None, "a day without events is not shown");
+    driver.service.delay_ns = 0;
+    assert!((0..young).all(|_| driver.step().unwrap()));
+    driver.service.delay_ns = u64::MAX;
+    for _ in 0..2 {
+        assert!(!driver.step().unwrap());
+        assert_eq!(seen(&driver), Some(young as u64));
+    }
+    driver.service.delay_ns = 0;
+    while driver.step().unwrap() {}
+    assert_eq!(seen(&driver), Some(place.exchange.len() as u64));
 }

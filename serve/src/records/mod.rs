@@ -11,18 +11,19 @@ pub mod tally;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use crate::saved::{Restored, restored, saved_choice};
+use crate::saved::{decode, encode};
 use accounts::{Accounts, Watch};
 use market::Market;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tally::Tally;
 
 /// Where the market stands, as everybody hears it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum MarketState {
     /// Not open yet, or closed for the day.
     Closed,
@@ -35,8 +36,11 @@ pub enum MarketState {
 }
 
 /// The state of one day after its event number [`Records::seq`].
+#[derive(Serialize)]
 pub struct Records {
+    #[serde(skip)]
     day: Arc<str>,
+    #[serde(skip)]
     genesis: Arc<Genesis>,
     seq: Seq,
     time: Nanos,
@@ -51,12 +55,6 @@ pub struct Records {
     pub accounts: Accounts,
     /// Sums and outages.
     pub tally: Tally,
-}
-
-saved_choice! { MarketState { Closed, Open, CancelsOnly, Halted } }
-
-restored! {
-    Records { seq, time, open, over, state, since, market, accounts, tally } but not { day, genesis }
 }
 
 impl Records {
@@ -85,12 +83,18 @@ impl Records {
         self
     }
 
-    /// Makes records without events those that `state` was saved of, by [`Restored::save`]. `None` when it is damaged, or
-    /// made for other accounts. The day must be the same.
-    pub fn restored(mut self, mut state: &[u8]) -> Option<Records> {
-        let watched = self.accounts.watched();
-        self.restore(&mut state)?;
-        (state.is_empty() && self.accounts.watched() == watched).then_some(self)
+    /// What events have changed, as bytes. O(size of the records).
+    pub fn save(&self) -> Vec<u8> {
+        encode(self)
+    }
+
+    /// Fills new records with a `state` of the same day from [`Records::save`]. `None` when it is damaged, or was made for
+    /// other accounts.
+    pub fn restored(self, state: &[u8]) -> Option<Records> {
+        // The fields of `Records`, in their order.
+        let (seq, time, open, over, state, since, market, accounts, tally) = decode(state)?;
+        let accounts = self.accounts.restored(accounts)?;
+        Some(Records { seq, time, open, over, state, since, market, accounts, tally, ..self })
     }
 
     /// Applies the next event. Between two events of one command the state is none that anybody may see.

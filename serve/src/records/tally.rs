@@ -2,10 +2,10 @@
 //!
 //! Made from the event log alone, so that a restart of the services loses nothing. Knows sums and no account.
 
-use crate::saved::saved;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 
 /// Longest time between two events of an exchange that serves. It writes the time into its log once a second, and looks
 /// at the clock ten times a second.
@@ -14,7 +14,7 @@ const QUIET_MAX_NS: u64 = 1_250_000_000;
 const OPERATIONS: Alpha<4> = Alpha(*b"O1  ");
 
 /// What happened since the day's first event.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Totals {
     /// Orders accepted, without those that replaced others.
     pub accepted: u64,
@@ -29,7 +29,7 @@ pub struct Totals {
 }
 
 /// See the module's head.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tally {
     totals: Totals,
     /// By slot.
@@ -40,11 +40,6 @@ pub struct Tally {
     halted: bool,
     over: bool,
     unserved_ns: u64,
-}
-
-saved! {
-    Totals { accepted, replaced, rejected, canceled, trades }
-    Tally { totals, logged_in, says_time, last, halted, over, unserved_ns }
 }
 
 impl Tally {

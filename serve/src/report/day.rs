@@ -10,13 +10,10 @@ use super::rows::Rows;
 use super::schema::STEPS;
 use super::step;
 use crate::database::{DatabaseError, Writer, open_reader};
+use crate::events::{self, Entry, Item};
 use rialto::exchange::closing::Closing;
-use rialto::exchange::event::Event;
 use rialto::replay::{ReplayError, genesis};
-use rialto::store::{
-    Bookmark, DayView, Followed, Follower, LogIndex, ReadError, Start, StoreError, UpTo,
-    files as disk,
-};
+use rialto::store::{Bookmark, DayView, LogIndex, ReadError, Start, StoreError, UpTo};
 use rusqlite::{Connection, ErrorCode, OptionalExtension};
 use std::fs::DirBuilder;
 use std::io;
@@ -170,45 +167,41 @@ impl DayReport<'_> {
         stop: &AtomicBool,
     ) -> Result<Option<Rows>, ReportError> {
         let start = mark.map_or(Start::Day(self.day.into()), Start::Behind);
-        let mut follower = Follower::new(disk(), self.data, LogIndex::Event, UpTo::Archived, start);
+        let mut follower = events::follower(self.data, UpTo::Archived, start);
         let mut rows = None;
         let (mut batch, mut waits) = (0, 0);
         while !stop.load(Ordering::Acquire) {
-            let news = match follower.next()? {
-                Some(Followed::Record(record)) => {
+            let item = events::next(&mut follower)?;
+            match &item {
+                Some(Item::Event(Entry { seq, time, event })) => {
                     let Some(rows) = &mut rows else { return Err(ReportError::Gone) };
                     if batch == 0 {
                         db.check()?;
                         db.execute_batch("BEGIN IMMEDIATE").map_err(|error| db.fault(error))?;
                     }
                     // Kinds that this release does not know change no balance.
-                    if let Some(event) = Event::decode(record.kind, record.payload) {
-                        let applied = Rows::apply(rows, db, record.seq, record.time, &event);
+                    if let Some(event) = event {
+                        let applied = Rows::apply(rows, db, *seq, *time, event);
                         applied.map_err(|error| db.fault(error))?;
                     }
                     batch += 1;
-                    News::Record
                 }
-                Some(Followed::Begins { day, .. }) if day == self.day => News::Begins,
-                Some(Followed::Begins { .. } | Followed::Gone { .. }) => {
-                    return Err(ReportError::Gone);
+                Some(Item::Begins { day, .. }) if day == self.day => {
+                    let view = follower.day().ok_or(ReportError::Gone)?;
+                    rows = Some(Rows::new(self.day, genesis(view)?));
                 }
-                Some(Followed::Lost { from }) => return Err(ReportError::Lost(from.0)),
-                Some(Followed::Ends { .. }) => News::Ends,
-                None => News::Nothing,
-            };
-            if let News::Begins = news {
-                let view = follower.day().ok_or(ReportError::Gone)?;
-                rows = Some(Rows::new(self.day, genesis(view)?));
+                Some(Item::Begins { .. } | Item::Gone(_)) => return Err(ReportError::Gone),
+                Some(Item::Lost(from)) => return Err(ReportError::Lost(from.0)),
+                Some(Item::Ends) | None => {}
             }
-            if batch >= BATCH || batch > 0 && !matches!(news, News::Record) {
+            if batch >= BATCH || batch > 0 && !matches!(item, Some(Item::Event(_))) {
                 let rows = rows.as_ref().ok_or(ReportError::Gone)?;
                 let mark = follower.bookmark().ok_or(ReportError::Gone)?;
                 commit(db, Bookmark { seq: rows.complete(mark.seq), ..mark })?;
                 batch = 0;
             }
-            match news {
-                News::Ends => {
+            match item {
+                Some(Item::Ends) => {
                     let mark = follower.bookmark().ok_or(ReportError::Gone)?;
                     // Also of a day without any event.
                     if bookmark(db)?.is_none() {
@@ -217,12 +210,12 @@ impl DayReport<'_> {
                     }
                     return Ok(rows);
                 }
-                News::Nothing if !open || waits == WAITS_MAX => return Ok(None),
-                News::Nothing => {
+                None if !open || waits == WAITS_MAX => return Ok(None),
+                None => {
                     waits += 1;
                     std::thread::sleep(IDLE);
                 }
-                News::Record | News::Begins => {}
+                Some(_) => {}
             }
         }
         Ok(None)
@@ -285,14 +278,6 @@ fn remove(path: &Path) -> Result<(), ReportError> {
         }
         _ => Ok(()),
     }
-}
-
-/// What a follower told, without its loan.
-enum News {
-    Record,
-    Begins,
-    Ends,
-    Nothing,
 }
 
 /// Ends the transaction with the place that its rows stand for.

@@ -4,14 +4,14 @@
 //! its arena slot, the low half of its reference: the exchange reuses slots, so the table is as long as its own. Must
 //! not know who asks.
 
-use crate::saved::saved;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use rialto::wire::itch::{Directory, Prefix, System, TIMESTAMP_LIMIT, TradingAction};
+use serde::{Deserialize, Serialize};
 
 /// One open order. 32 bytes.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Row {
     pub order_ref: OrderRef,
     /// Time and tracking number of the message that put it on the book.
@@ -45,13 +45,14 @@ impl Row {
 }
 
 /// A symbol as the feed told it.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Stated {
     pub directory: Directory,
     pub action: Option<TradingAction>,
 }
 
 /// All books after the feed's message before [`Books::next`].
+#[derive(Serialize, Deserialize)]
 pub struct Books {
     pub session: SessionName,
     midnight: Nanos,
@@ -63,12 +64,6 @@ pub struct Books {
     rows_max: usize,
     /// Number of the feed's next message.
     pub next: u64,
-}
-
-saved! {
-    Row { order_ref, timestamp, tracking, price, open, locate, side }
-    Stated { directory, action }
-    Books { session, midnight, system, symbols, rows, rows_max, next }
 }
 
 fn slot(order_ref: OrderRef) -> usize {

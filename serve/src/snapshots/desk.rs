@@ -73,6 +73,13 @@ pub struct Issuer {
     clock: SystemClock,
 }
 
+/// Also after a panic, nobody waits for a snapshot that will not come.
+impl Drop for Issuer {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
 impl Issuer {
     /// With a `pause_factor` of 1, snapshots take half of the thread's time at most; with 9, a tenth.
     pub fn new(desk: Arc<Desk>, pause_factor: u64) -> Issuer {

@@ -10,12 +10,12 @@ use super::routes;
 use super::summary;
 use super::tape::Tape;
 use crate::database::{Health, check_room, private_directory, public_directory};
+use crate::events::{self, Entry, Item};
 use crate::finished;
 use anyhow::{Context, bail};
-use rialto::exchange::event::Event;
 use rialto::replay::genesis;
 use rialto::store::{
-    Bookmark, DayView, Followed, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
+    Bookmark, DayView, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
 };
 use rialto::types::*;
 use std::collections::BTreeSet;
@@ -138,7 +138,8 @@ impl Days {
         let private = Draft::new(&private_directory(&self.data)?, day)?;
         check_room(&public.path)?;
         let mut follower = follower(&self.exchange, Start::Day(day.into()));
-        if !matches!(follower.next()?, Some(Followed::Begins { day: begun, .. }) if begun == day) {
+        if !matches!(events::next(&mut follower)?, Some(Item::Begins { day: begun, .. }) if begun == day)
+        {
             bail!("the day is gone");
         }
         let genesis = genesis(follower.day().context("the day is gone")?)?;
@@ -147,10 +148,9 @@ impl Days {
         let mut mbo = Mbo::create(&public.path, &genesis, times)?;
         let mut orders = Orders::create(&private.path, day, &genesis)?;
         loop {
-            match follower.next()? {
-                Some(Followed::Record(record)) => {
-                    let (seq, time) = (record.seq, record.time);
-                    let Some(event) = Event::decode(record.kind, record.payload) else { continue };
+            match events::next(&mut follower)? {
+                Some(Item::Event(Entry { event: None, .. })) => {}
+                Some(Item::Event(Entry { seq, time, event: Some(event) })) => {
                     if let Some((locate, trade)) = trade_of(seq, time, &event) {
                         tape.take(locate, &trade)?;
                     }
@@ -163,7 +163,7 @@ impl Days {
                         }
                     }
                 }
-                Some(Followed::Ends { .. }) => break,
+                Some(Item::Ends) => break,
                 _ => bail!("the day's log ends before its end"),
             }
         }
@@ -184,27 +184,27 @@ fn log_line(log_id: u64) -> String {
 }
 
 fn follower(exchange: &Path, start: Start) -> Follower {
-    Follower::new(files(), exchange, LogIndex::Event, UpTo::Archived, start)
+    events::follower(exchange, UpTo::Archived, start)
 }
 
 /// Time of the first and the last event of a day that is over; `None` when it has none.
 fn times(exchange: &Path, day: &str) -> anyhow::Result<Option<(Nanos, Nanos)>> {
     let mut start = follower(exchange, Start::Day(day.into()));
-    if !matches!(start.next()?, Some(Followed::Begins { day: begun, .. }) if begun == day) {
+    if !matches!(events::next(&mut start)?, Some(Item::Begins { day: begun, .. }) if begun == day) {
         return Ok(None);
     }
     let count = start.lag()?.records;
-    let first = match start.next()? {
-        Some(Followed::Record(record)) => record.time,
+    let first = match events::next(&mut start)? {
+        Some(Item::Event(entry)) => entry.time,
         _ => return Ok(None),
     };
     let mark = start.bookmark().context("the day is gone")?;
     let before_last = Bookmark { seq: Seq(count - 1), ..mark };
     let mut end = follower(exchange, Start::Behind(before_last));
-    while let Some(next) = end.next()? {
+    while let Some(next) = events::next(&mut end)? {
         match next {
-            Followed::Record(record) => return Ok(Some((first, record.time))),
-            Followed::Begins { .. } => {}
+            Item::Event(entry) => return Ok(Some((first, entry.time))),
+            Item::Begins { .. } => {}
             _ => break,
         }
     }

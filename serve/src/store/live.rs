@@ -6,12 +6,10 @@
 use super::batch::{Batch, DayNames};
 use super::tables;
 use crate::database::{AFTER_ERROR, DatabaseError, Health, Writer, public_directory};
+use crate::events::{self, Entry, Item};
 use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::event::Event;
 use rialto::replay::genesis;
-use rialto::store::{
-    Bookmark, DayView, Followed, Follower, LogIndex, Start, UpTo, files, newest_days,
-};
+use rialto::store::{Bookmark, DayView, Follower, LogIndex, Start, UpTo, files, newest_days};
 use rialto::types::*;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -41,14 +39,6 @@ pub struct Live {
     pub health: Arc<Health>,
 }
 
-/// What a follower tells beside records, without its loan.
-enum News {
-    Begins(String, Seq),
-    Ends,
-    Lost(Seq),
-    Gone(String),
-}
-
 impl Live {
     /// Runs until `stop` is set.
     pub fn run(&self, stop: &AtomicBool) {
@@ -76,8 +66,7 @@ impl Live {
         let path = public_directory(&self.data)?.join(DATABASE);
         let writer = Writer::open(&path, &tables::STEPS)?;
         let start = self.start(tables::marks(&writer)?, failed)?;
-        let follower =
-            Follower::new(files(), &self.exchange, LogIndex::Event, UpTo::Archived, start);
+        let follower = events::follower(&self.exchange, UpTo::Archived, start);
         Ok(Writing {
             writer,
             follower,
@@ -154,23 +143,16 @@ impl Writing<'_> {
 
     /// Reads one thing; false when there is none.
     fn step(&mut self) -> anyhow::Result<bool> {
-        let news = match self.follower.next()? {
-            None => return Ok(false),
-            Some(Followed::Record(record)) => {
+        let Some(item) = events::next(&mut self.follower)? else { return Ok(false) };
+        match item {
+            Item::Event(Entry { seq, time, event }) => {
                 self.records += 1;
                 // Kinds that this release does not know are no trades.
-                if let Some(event) = Event::decode(record.kind, record.payload) {
-                    self.batch.take(record.seq, record.time, &event, self.names.midnight);
+                if let Some(event) = event {
+                    self.batch.take(seq, time, &event, self.names.midnight);
                 }
-                return Ok(true);
             }
-            Some(Followed::Begins { day, next }) => News::Begins(day.into(), next),
-            Some(Followed::Ends { .. }) => News::Ends,
-            Some(Followed::Lost { from }) => News::Lost(from),
-            Some(Followed::Gone { day }) => News::Gone(day.into()),
-        };
-        match news {
-            News::Begins(day, next) => {
+            Item::Begins { day, next } => {
                 // It stands in the day that it has just told.
                 if let Some(view) = self.follower.day() {
                     self.names = DayNames::new(&genesis(view)?);
@@ -184,12 +166,12 @@ impl Writing<'_> {
                     tracing::info!("store: writing day {day}");
                 }
             }
-            News::Ends => self.write(true)?,
-            News::Lost(from) => {
+            Item::Ends => self.write(true)?,
+            Item::Lost(from) => {
                 tracing::warn!("store: events from {} on are lost: removing their trades", from.0);
                 self.take_back(from)?;
             }
-            News::Gone(day) => {
+            Item::Gone(day) => {
                 tracing::warn!(
                     "store: the directory of day {day} was removed: continuing with the other days"
                 );

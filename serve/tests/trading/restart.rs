@@ -3,7 +3,7 @@
 use crate::host::{Host, order};
 use rialto_serve::records::Records;
 use rialto_serve::records::tally::Tally;
-use rialto_serve::saved::{Restored, Saver};
+use rialto_serve::saved::Saver;
 use rialto_serve::trade;
 use std::collections::BTreeMap;
 
@@ -14,14 +14,12 @@ fn accepted(host: &Host) -> u64 {
 
 /// Makes the saved records say that no order was accepted. Whoever reads the log counts more.
 fn forget_totals(host: &Host, new: Records) {
-    let mut saver = Saver::new::<Records>(Some(&host.config.data), "records");
+    let mut saver = Saver::new(&host.config.data, "records");
     let found = saver.find().expect("saved at the end");
     let mut records = new.restored(&found.state).expect("of these accounts");
     assert_eq!(records.seq(), found.mark.seq);
     records.tally = Tally::new(records.genesis());
-    let mut state = Vec::new();
-    records.save(&mut state);
-    saver.save(&found.mark, state);
+    saver.save(&found.mark, records.save());
 }
 
 #[test]

@@ -80,6 +80,7 @@ fn put_directory(message: &Directory, out: &mut [u8]) -> usize {
 
 /// State of a symbol, as H has it in both standards.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct TradingState {
     /// Tracking and time; there is no locate.
     pub prefix: itch::Prefix,

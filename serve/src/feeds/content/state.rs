@@ -3,16 +3,14 @@
 //! Whoever takes these messages, and then those of the feed from there on, has the same books as whoever followed the
 //! feed from its first message. Must not know who asks.
 
-use super::{Best, Content, Touched, price_level, shares};
+use super::{Best, Content, price_level, shares};
 use rialto::config::FeedLevel;
 use rialto::types::*;
 use rialto::wire::levels::{MESSAGE_BYTES_MAX, aggregated, bbo};
-use std::collections::BTreeMap;
 
 impl Content {
     /// Tells the newest system event, every symbol, every trading state, then all best prices or all price levels with
-    /// the time of the last command. What a command that is half read has changed is not in it. Of candles nothing.
-    /// O(levels).
+    /// the time of the last command. Of candles nothing. O(levels).
     pub fn tell_state(&self, level: FeedLevel, tell: &mut impl FnMut(&[u8])) {
         let mut bytes = [0; MESSAGE_BYTES_MAX];
         match level {
@@ -58,27 +56,11 @@ impl Content {
             tell(aggregated::Message::TradingState(state));
         }
         let prefix = self.prefix();
-        // Of a command that is half read nothing was told: these levels are as they were before it.
-        let mut before: BTreeMap<_, &Touched> = BTreeMap::new();
-        for touched in &self.untold.touched {
-            before.entry(touched.place()).or_insert(touched);
-        }
-        let books = self.names.iter().zip(&self.books).zip((1..).map(Locate));
-        for ((&symbol, book), locate) in books {
+        for (&symbol, book) in self.names.iter().zip(&self.books) {
             for side in [Side::Buy, Side::Sell] {
                 for (price, level) in book.levels(side) {
-                    let shares = shares(level.shares);
-                    let now = Touched { locate, side, price, before: shares };
-                    if !before.contains_key(&now.place()) {
-                        tell(price_level(prefix, symbol, side, price, shares));
-                    }
+                    tell(price_level(prefix, symbol, side, price, shares(level.shares)));
                 }
-            }
-        }
-        for &Touched { locate, side, price, before } in before.into_values() {
-            if before.0 > 0 {
-                let symbol = self.names[usize::from(locate.0) - 1];
-                tell(price_level(prefix, symbol, side, price, before));
             }
         }
     }

@@ -1,49 +1,27 @@
-//! How the feeds begin and leave a day.
+//! How the feeds begin a day.
 
-use super::{Feeds, IDLE, session_name};
+use super::{Feeds, session_name};
+use crate::driver::Service;
 use crate::feeds::channel::Channel;
 use crate::feeds::content::Content;
 use rialto::clock::Clock;
 use rialto::exchange::genesis::Genesis;
 use rialto::net::Port;
-use rialto::replay::{ReplayError, genesis};
 use rialto::store::{files, newest_days};
-use rialto::types::Seq;
 
 /// The feeds of a day that another one follows have this long to send their last messages.
 const LAST_WORDS_NS: u64 = 10_000_000_000;
 
 impl<P: Port> Feeds<P> {
-    /// What was sent has no continuation.
-    pub(super) fn leave(&mut self) {
-        self.content = None;
-        self.joining.close();
-        self.channels.iter_mut().for_each(Channel::end);
-    }
-
-    /// `next`: number of the first event that will be told.
-    pub(super) fn begin(&mut self, day: &str, next: Seq) -> Result<(), ReplayError> {
-        let is_over = self.is_over(day);
-        match self.follower.day().map(genesis) {
-            Some(Ok(genesis)) => self.enter_day(&genesis, next, is_over),
-            Some(Err(error)) => {
-                self.follower = self.restart.again(&self.data);
-                return Err(error);
-            }
-            None => {}
-        }
-        Ok(())
-    }
-
     /// True when the exchange has ended the day of this name, or a later one.
-    fn is_over(&self, day: &str) -> bool {
+    pub(super) fn is_over(&self, day: &str) -> bool {
         // If that cannot be read now, the last messages are sent again.
         let ended = newest_days(&*files(), &self.data).ok().and_then(|(_, ended)| ended);
         ended.is_some_and(|ended| ended.date.as_str() >= day)
     }
 
     /// `is_over`: the exchange has ended the day.
-    pub(in crate::feeds) fn begin_day(&mut self, genesis: &Genesis, is_over: bool) {
+    pub(in crate::feeds) fn begin_sessions(&mut self, genesis: &Genesis, is_over: bool) {
         self.joining.begin(genesis.feed_session());
         self.say_last_words();
         let is_new = std::mem::take(&mut self.awaits_day);
@@ -71,7 +49,7 @@ impl<P: Port> Feeds<P> {
             if self.channels.iter().all(Channel::is_silent) || now.since(since) > LAST_WORDS_NS {
                 return;
             }
-            std::thread::sleep(IDLE);
+            std::thread::sleep(Self::IDLE);
         }
     }
 }

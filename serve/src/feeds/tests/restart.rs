@@ -2,14 +2,17 @@
 //! a run that never ended.
 
 use super::*;
+use crate::driver::Driver;
 use crate::feeds::marks::Marks;
 use crate::feeds::service::session_name;
+use crate::saved::tests::assert_layout;
 use rialto::random::SplitMix64;
 use rialto::store::{self, Archiver, ArchiverOptions, CommitPolicy, DaySpec, LogIndex, Writer};
 use std::path::PathBuf;
 
 /// Messages or datagrams of one feed.
 type Packets = Vec<Vec<u8>>;
+type Process = Driver<Feeds<MemoryPort>>;
 type Change<'a> = &'a dyn Fn(&mut Rig);
 
 /// The logs of an exchange, with events that were made before.
@@ -74,18 +77,24 @@ fn next_command(day: &Day, index: usize) -> usize {
 }
 
 impl Rig {
-    /// The next process, with the state of the one before.
-    fn relaunch(&mut self, feeds: Feeds<MemoryPort>) -> Feeds<MemoryPort> {
+    /// A process with the state of the one before, if there was one.
+    fn drive(&self) -> Process {
+        let mut process = Driver::new("feeds", self.launch(), self.data.path(), self.data.path());
+        process.resume();
+        process
+    }
+
+    /// The next process.
+    fn relaunch(&mut self, feeds: Process) -> Process {
         drop(feeds);
-        let mut feeds = self.launch();
-        feeds.find_state();
+        let mut feeds = self.drive();
         feeds.read(self.now);
         feeds
     }
 
-    fn read_all(&mut self, feeds: &mut Feeds<MemoryPort>) {
+    fn read_all(&mut self, feeds: &mut Process) {
         while feeds.read(self.now) {}
-        self.pass(feeds);
+        self.pass(&mut feeds.service);
     }
 
     /// All packets that repair gives, by feed.
@@ -116,7 +125,7 @@ impl Rig {
 fn undisturbed(day: &Day) -> (Vec<Packets>, Vec<Packets>) {
     let mut rig = Rig::new();
     let mut feeds = rig.start(day);
-    feeds.on_drained(true);
+    feeds.caught_up(true);
     rig.apply(&mut feeds, &day.log);
     rig.pass(&mut feeds);
     let repaired = rig.repaired(&mut feeds, day);
@@ -131,14 +140,13 @@ fn whole_day(seed: u64) -> Day {
 }
 
 /// A process that has sent the day's first messages, and the whole day in the log.
-fn begin(rig: &mut Rig, day: &Day) -> (Venue, Feeds<MemoryPort>) {
+fn begin(rig: &mut Rig, day: &Day) -> (Venue, Process) {
     let mut venue = Venue::open(rig, "2026-03-06", day);
     let begun = next_command(day, 20);
     venue.write(&day.log[..begun]);
-    let mut feeds = rig.launch();
-    feeds.find_state();
+    let mut feeds = rig.drive();
     rig.read_all(&mut feeds);
-    assert_eq!(feeds.resumed(), Seq(0));
+    assert_eq!(feeds.service.resumed, Seq(0));
     venue.write(&day.log[begun..]);
     (venue, feeds)
 }
@@ -158,27 +166,34 @@ fn a_run_goes_on_where_the_one_before_ended() {
                 is_left = feeds.read(rig.now);
             }
             match random.draw() % 3 {
-                0 => rig.pass(&mut feeds),
-                1 => _ = feeds.send(rig.now),
+                0 => rig.pass(&mut feeds.service),
+                1 => _ = feeds.service.send(rig.now),
                 _ => {}
             }
-            feeds.save_last_state();
+            feeds.save_last();
             if random.draw() % 2 == 0 {
                 // It is killed later.
                 feeds.read(rig.now);
-                rig.pass(&mut feeds);
+                rig.pass(&mut feeds.service);
             }
             feeds = rig.relaunch(feeds);
-            assert!(feeds.resumed() >= resumed, "{:?} behind {resumed:?}", feeds.resumed());
-            resumed = feeds.resumed();
+            assert!(
+                feeds.service.resumed >= resumed,
+                "{:?} behind {resumed:?}",
+                feeds.service.resumed
+            );
+            resumed = feeds.service.resumed;
             assert_ne!(resumed, Seq(0), "the state was taken");
         }
         rig.read_all(&mut feeds);
+        if seed == 1 {
+            assert_layout("feeds", &feeds.service.save(true).unwrap());
+        }
         assert!(rig.subscribers.iter().all(FeedHandler::finished));
         assert!(rig.heard == heard, "the same messages under the same numbers");
         let counters = rig.subscribers.iter().map(FeedHandler::counters);
         assert_eq!(counters.map(|c| c.lost + c.gaps).sum::<u64>(), 0, "nothing was missing");
-        assert!(rig.repaired(&mut feeds, &day) == repaired, "the same repair");
+        assert!(rig.repaired(&mut feeds.service, &day) == repaired, "the same repair");
     }
 }
 
@@ -202,18 +217,17 @@ fn a_state_that_does_not_fit_is_not_taken() {
         let mut rig = Rig::new();
         let (_venue, mut feeds) = begin(&mut rig, &day);
         (0..20).for_each(|_| _ = feeds.read(rig.now));
-        rig.pass(&mut feeds);
-        feeds.save_last_state();
+        rig.pass(&mut feeds.service);
+        feeds.save_last();
         // Before the ports are free.
         change(&mut rig);
         drop(feeds);
-        let mut feeds = rig.launch();
-        feeds.find_state();
+        let mut feeds = rig.drive();
         rig.read_all(&mut feeds);
-        assert_eq!(feeds.resumed(), Seq(0), "{name}");
+        assert_eq!(feeds.service.resumed, Seq(0), "{name}");
         assert!(rig.heard == heard, "{name}: the same messages");
         rig.levels.sort_by_key(|level| level.level);
-        assert!(rig.repaired(&mut feeds, &day) == repaired, "{name}: the same repair");
+        assert!(rig.repaired(&mut feeds.service, &day) == repaired, "{name}: the same repair");
     }
 }
 
@@ -221,9 +235,9 @@ fn a_state_that_does_not_fit_is_not_taken() {
 #[test]
 fn a_run_without_a_place_in_the_log_ends_and_saves_nothing() {
     let rig = Rig::new();
-    let mut feeds = rig.start(&open(1));
-    feeds.on_drained(true);
-    feeds.save_last_state();
+    let mut feeds = rig.drive();
+    feeds.service.begin_sessions(open(1).exchange.genesis(), false);
+    feeds.save_last();
     assert!(!rig.data.path().join("private").exists());
 }
 
@@ -236,13 +250,13 @@ fn a_state_without_unsent_messages_is_not_taken() {
         rig.levels[1].repair_messages = 2_000;
         let (_venue, mut feeds) = begin(&mut rig, &day);
         rig.read_all(&mut feeds);
-        feeds.save_last_state();
+        feeds.save_last();
         if let Some(sent) = sent {
             let session = session_name(day.exchange.genesis(), FeedLevel::Two);
             Marks::new(rig.data.path()).write(FeedLevel::Two, session, sent, rig.now);
         }
         let feeds = rig.relaunch(feeds);
-        assert_eq!(feeds.resumed() > Seq(0), is_taken, "{sent:?}");
+        assert_eq!(feeds.service.resumed > Seq(0), is_taken, "{sent:?}");
     }
 }
 
@@ -256,13 +270,13 @@ fn a_state_with_lost_events_is_not_taken() {
     venue.write(&day.log[..kept]);
     let archive = venue.archive();
     venue.write(&day.log[kept..read]);
-    let mut feeds = rig.launch();
+    let mut feeds = rig.drive();
     rig.read_all(&mut feeds);
-    feeds.save_last_state();
+    feeds.save_last();
     venue.lose_memory(archive);
 
     let mut feeds = rig.relaunch(feeds);
-    assert_eq!(feeds.resumed(), day.log[read - 1].0, "they may still come back");
+    assert_eq!(feeds.service.resumed, day.log[read - 1].0, "they may still come back");
     // The exchange gives the day up.
     let mut line = rig.network.join(rig.levels[1].feed.a, CLIENT).unwrap();
     let mut next = Venue::open(&rig, "2026-03-07", &day);
@@ -270,9 +284,9 @@ fn a_state_with_lost_events_is_not_taken() {
     while feeds.read(rig.now) {}
     let mut fresh = Rig::new();
     let mut expected = fresh.start(&day);
-    expected.on_drained(true);
+    expected.caught_up(true);
     fresh.apply(&mut expected, &day.log[..kept]);
-    expected.on_drained(true);
+    expected.caught_up(true);
     fresh.pass(&mut expected);
     let mut ends = BTreeSet::new();
     while line.receive(|datagram, _| {

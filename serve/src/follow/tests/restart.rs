@@ -1,51 +1,30 @@
 //! What a restart of the services finds of its last run, on the files of a day.
 
-use super::written::Written;
 use super::*;
 use crate::records::accounts::Watch;
-use tempfile::TempDir;
-
-/// An exchange, and the services' own directory.
-struct Place {
-    home: TempDir,
-    own: TempDir,
-    exchange: Written,
-}
 
 impl Place {
-    fn new() -> Place {
-        let home = tempfile::tempdir().unwrap();
-        let exchange = Written::begin(home.path(), 5, 2_000);
-        Place { home, own: tempfile::tempdir().unwrap(), exchange }
-    }
-
-    fn start(&self) -> Following {
-        following(&self.home.path().join("data"), Some(self.own.path()))
-    }
-
     /// The records of somebody who has nothing saved.
     fn all(&self) -> Vec<u8> {
-        let mut following = following(&self.home.path().join("data"), None);
+        let mut following = following(self.home.path(), self.home.path());
         read(&mut following);
         shown(&following)
     }
 }
 
 /// Reads all that is there.
-fn read(following: &mut Following) {
+fn read(following: &mut Driver<Following>) {
     while following.step().unwrap() {}
 }
 
-fn shown(following: &Following) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    following.live.read(|records| records.save(&mut bytes)).unwrap();
-    bytes
+fn shown(following: &Driver<Following>) -> Vec<u8> {
+    following.service.live.read(Records::save).unwrap()
 }
 
 /// What the first step makes of the last run's state.
-fn resumed(following: &mut Following) -> Option<Seq> {
+fn resumed(following: &mut Driver<Following>) -> Option<Seq> {
     assert!(following.step().unwrap());
-    following.unseen.as_ref().map(Records::seq)
+    following.service.unseen.as_ref().map(Records::seq)
 }
 
 #[test]
@@ -55,12 +34,14 @@ fn only_what_came_since_is_read() {
     place.exchange.write(half);
     let mut following = place.start();
     read(&mut following);
-    following.save(true);
-    drop(following);
+    following.save_last();
     place.exchange.write(place.exchange.len());
     let mut following = place.start();
     assert_eq!(resumed(&mut following), Some(Seq(half as u64)));
-    assert!(following.live.read(Records::seq).is_none(), "not shown before it is read up to now");
+    assert!(
+        following.service.live.read(Records::seq).is_none(),
+        "not shown before it is read up to now"
+    );
     read(&mut following);
     assert!(shown(&following) == place.all());
 }
@@ -73,7 +54,7 @@ fn stopped_at_any_place_it_goes_on_behind_a_whole_command() {
     for steps in (BATCH * 2..).step_by(37) {
         let mut following = place.start();
         let has_more = (0..steps).all(|_| following.step().unwrap());
-        following.save(true);
+        following.save_last();
         starts += 1;
         if !has_more {
             assert!(shown(&following) == place.all());
@@ -84,27 +65,13 @@ fn stopped_at_any_place_it_goes_on_behind_a_whole_command() {
 }
 
 #[test]
-fn a_state_outlives_a_genesis_that_could_not_be_read() {
-    let mut place = Place::new();
-    place.exchange.write(place.exchange.len());
-    let mut following = place.start();
-    read(&mut following);
-    following.save(true);
-    drop(following);
-    let mut following = place.start();
-    let data = place.home.path().join("data");
-    following.follower = following.resume.again(&data);
-    assert_eq!(resumed(&mut following), Some(Seq(place.exchange.len() as u64)));
-}
-
-#[test]
 fn a_state_that_does_not_fit_is_not_taken() {
     let mut place = Place::new();
     place.exchange.write(place.exchange.len());
     let save = |place: &Place| {
         let mut following = place.start();
         read(&mut following);
-        following.save(true);
+        following.save_last();
     };
     save(&place);
     let mut following = place.start();
@@ -114,20 +81,20 @@ fn a_state_that_does_not_fit_is_not_taken() {
     let accounts = place.exchange.random.exchange.genesis().accounts.iter().map(|a| a.name);
     let watch = Watch { accounts: accounts.collect(), services: Vec::new() };
     let mut following = place.start();
-    following.live = Arc::new(Live::watching(watch));
+    following.service.live = Arc::new(Live::watching(watch));
     assert_eq!(resumed(&mut following), None);
     assert_eq!(resumed(&mut following), Some(Seq(0)), "the day is read from its start");
 
     // Made with a shorter delay: its last event is younger.
     let mut following = place.start();
-    following.delay_ns = following.clock.now().0;
+    following.service.delay_ns = following.service.clock.now().0;
     assert_eq!(resumed(&mut following), None);
 
     // Of another day of this name.
     let other = Place::new();
     let mut exchange = other.exchange;
     exchange.write(exchange.len());
-    let mut following = super::following(&other.home.path().join("data"), Some(place.own.path()));
+    let mut following = super::following(other.home.path(), place.own.path());
     assert_eq!(resumed(&mut following), None);
     assert_eq!(resumed(&mut following), Some(Seq(0)));
 
@@ -148,16 +115,15 @@ fn of_lost_events_nothing_stays() {
     place.exchange.write(place.exchange.len());
     let mut following = place.start();
     read(&mut following);
-    assert_eq!(following.live.read(Records::seq), Some(Seq(place.exchange.len() as u64)));
-    following.save(true);
+    assert_eq!(following.service.live.read(Records::seq), Some(Seq(place.exchange.len() as u64)));
+    following.save_last();
     drop(following);
     let Place { home, own, exchange } = place;
     exchange.lose_memory();
-    let mut following = super::following(&home.path().join("data"), Some(own.path()));
+    let mut following = super::following(home.path(), own.path());
     read(&mut following);
-    assert_eq!(following.live.read(Records::seq), Some(Seq(half as u64)));
-    following.save(true);
-    drop(following);
-    let mut following = super::following(&home.path().join("data"), Some(own.path()));
+    assert_eq!(following.service.live.read(Records::seq), Some(Seq(half as u64)));
+    following.save_last();
+    let mut following = super::following(home.path(), own.path());
     assert_eq!(resumed(&mut following), Some(Seq(half as u64)), "the new state took the place");
 }

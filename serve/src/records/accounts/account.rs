@@ -2,13 +2,13 @@
 
 use super::{CHANGES_KEPT, DONE_OF_OTHERS_KEPT, EXECUTIONS_KEPT, SCANNED_MAX};
 use super::{Ledger, Order, OrderKey};
-use crate::saved::saved;
 use rialto::exchange::genesis::Limits;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// One side of a match.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Execution {
     /// Number of its event; executions of a day are listed by it.
     pub seq: Seq,
@@ -78,7 +78,7 @@ pub struct Page<T> {
 pub struct TooLate;
 
 /// A watched account.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Account {
     /// Name.
     pub name: AccountName,
@@ -99,15 +99,6 @@ pub struct Account {
     changes: VecDeque<(Seq, Seq)>,
     /// Changes through this number are not kept any more.
     forgotten: [Seq; 2],
-}
-
-saved! {
-    Execution {
-        seq, time, match_number, order, cl_ord_id, locate, side, price, shares, executed, leaves, added,
-    }
-    Account {
-        name, firm, limits, ledger, orders, open, service_orders, done_of_others, executions, changes, forgotten,
-    }
 }
 
 impl<T> Default for Page<T> {

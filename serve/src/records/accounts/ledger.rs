@@ -3,12 +3,12 @@
 //! A resting buy order holds price x open shares in cash, a resting sell order its open shares. Every operation is
 //! O(log symbols).
 
-use crate::saved::saved;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Shares of one symbol.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Position {
     /// Shares that an order may sell.
     pub free: u64,
@@ -32,7 +32,7 @@ impl Position {
 }
 
 /// Cash and positions.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Ledger {
     /// Cash that an order may use.
     pub free: Notional,
@@ -40,11 +40,6 @@ pub struct Ledger {
     pub held: Notional,
     /// By symbol.
     pub positions: BTreeMap<Locate, Position>,
-}
-
-saved! {
-    Position { free, held, bought, sold, spent, open }
-    Ledger { free, held, positions }
 }
 
 impl Ledger {

@@ -15,10 +15,10 @@ pub use account::{Account, Execution, Filter, Page, TooLate, Which};
 pub use ledger::{Ledger, Position};
 pub use order::{DayCode, Lives, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms};
 
-use crate::saved::{restored, saved};
 use rialto::exchange::event::*;
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -44,7 +44,7 @@ pub struct Watch {
 }
 
 /// How far the exchange is with a session of the services.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceSession {
     /// Generation of its last login, 0 = none today.
     pub generation: u32,
@@ -52,14 +52,15 @@ pub struct ServiceSession {
     pub applied: u64,
 }
 
-saved! { ServiceSession { generation, applied } }
-
 /// The watched accounts of one day.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub struct Accounts {
+    #[serde(skip)]
     genesis: Arc<Genesis>,
+    #[serde(skip)]
     day: DayCode,
     /// Index in `accounts` by the exchange's.
+    #[serde(skip)]
     slots: BTreeMap<AccountSlot, usize>,
     accounts: Vec<Account>,
     services: BTreeMap<SessionSlot, ServiceSession>,
@@ -71,9 +72,14 @@ pub struct Accounts {
     working: Option<OrderKey>,
 }
 
-restored! {
-    Accounts { accounts, services, places, by_client, working } but not { genesis, day, slots }
-}
+/// The fields of [`Accounts`] that are saved, in their order.
+type SavedAccounts = (
+    Vec<Account>,
+    BTreeMap<SessionSlot, ServiceSession>,
+    BTreeMap<OrderKey, (usize, Seq)>,
+    BTreeMap<ClOrdId, OrderKey>,
+    Option<OrderKey>,
+);
 
 impl Accounts {
     /// The day `day` (its directory's name) before its first event. Names of `watch` that the day does not have are
@@ -186,10 +192,14 @@ impl Accounts {
         self.account(name).is_some_and(|account| account.service_orders >= SERVICE_ORDERS_MAX)
     }
 
-    /// Accounts that are watched, in their order, and sessions of services.
-    pub(super) fn watched(&self) -> (Vec<AccountName>, Vec<SessionSlot>) {
-        let names = self.accounts.iter().map(|account| account.name).collect();
-        (names, self.services.keys().copied().collect())
+    /// These accounts with their saved orders and balances. `None` when other accounts or sessions were watched then.
+    pub(super) fn restored(self, saved: SavedAccounts) -> Option<Accounts> {
+        let (accounts, services, places, by_client, working) = saved;
+        let name = |account: &Account| account.name;
+        let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
+            && services.keys().eq(self.services.keys())
+            && places.values().all(|(account, _)| *account < accounts.len());
+        fits.then_some(Accounts { accounts, services, places, by_client, working, ..self })
     }
 
     fn place(&self, key: OrderKey) -> Option<(usize, Seq)> {

@@ -1,12 +1,12 @@
 //! One order as its owner sees it, and the id under which the world outside knows it.
 
-use crate::saved::{Saved, saved, saved_choice};
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
 /// An order within a day: the session that entered it and its reference there.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct OrderKey {
     /// Session.
     pub session: SessionSlot,
@@ -75,7 +75,7 @@ impl FromStr for OrderId {
 }
 
 /// What became of an order.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Status {
     /// It can still trade.
     Open,
@@ -90,7 +90,7 @@ pub enum Status {
 }
 
 /// Why an order ended, or lost shares.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Reason {
     /// Letter of the cancel.
     Canceled(u8),
@@ -101,7 +101,7 @@ pub enum Reason {
 }
 
 /// What its owner asked for: enough to tell whether a repeated request is the same.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Terms {
     /// Symbol.
     pub symbol: Symbol,
@@ -127,7 +127,7 @@ impl Terms {
 }
 
 /// How long an order lives.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Lives {
     /// Until it is filled or canceled, or the day ends.
     Day,
@@ -138,7 +138,7 @@ pub enum Lives {
 }
 
 /// An order as it stands.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Order {
     /// Within the day.
     pub key: OrderKey,
@@ -174,43 +174,6 @@ pub struct Order {
     pub replaces: Option<Urn>,
     /// The order that took its place.
     pub replaced_by: Option<Urn>,
-}
-
-saved! {
-    OrderKey { session, urn }
-    Terms { symbol, side, price, shares, lives }
-    Order {
-        key, account, cl_ord_id, terms, locate, shares, executed, notional, open, status, reason, created, created_seq,
-        changed, changed_seq, replaces, replaced_by,
-    }
-}
-
-saved_choice! {
-    Status { Open, Filled, Canceled, Rejected, Replaced }
-    Lives { Day, Immediate, FillOrKill }
-}
-
-/// Which kind, and its number.
-impl Saved for Reason {
-    fn save(&self, out: &mut Vec<u8>) {
-        let pair: (u8, u16) = match *self {
-            Reason::Canceled(letter) => (0, letter.into()),
-            Reason::Rejected(number) => (1, number),
-            Reason::ReplaceRefused(number) => (2, number),
-        };
-        pair.save(out);
-    }
-    fn load(from: &mut &[u8]) -> Option<Self> {
-        match <(u8, u16)>::load(from)? {
-            (0, letter) => Some(Reason::Canceled(letter.try_into().ok()?)),
-            (1, number) => Some(Reason::Rejected(number)),
-            (2, number) => Some(Reason::ReplaceRefused(number)),
-            _ => None,
-        }
-    }
-    fn shape(out: &mut String) {
-        out.push_str("Reason,");
-    }
 }
 
 impl Order {

@@ -1,12 +1,12 @@
 //! One symbol's book by price, and which prices changed lately.
 
 use super::{Change, ChangeKind, Ring};
-use crate::saved::saved;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Shares and orders at one price.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Level {
     /// Open shares of all its orders; 0 = there is no order at this price.
     pub shares: u64,
@@ -15,7 +15,7 @@ pub struct Level {
 }
 
 /// A price at which something changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Touched {
     seq: Seq,
     key: Key,
@@ -38,6 +38,7 @@ fn price(side: Side, key: Key) -> Price {
 }
 
 /// Bids and offers.
+#[derive(Serialize, Deserialize)]
 pub struct Book {
     sides: [BTreeMap<Key, Level>; 2],
     touched: Ring<Touched>,
@@ -45,12 +46,6 @@ pub struct Book {
     forgotten: Seq,
     changed: Seq,
     top_changed: Seq,
-}
-
-saved! {
-    Level { shares, orders }
-    Touched { seq, key, side }
-    Book { sides, touched, forgotten, changed, top_changed }
 }
 
 impl Book {

@@ -1,8 +1,8 @@
 //! Candles of a symbol, made from its trades.
 
 use super::{Ring, Trade};
-use crate::saved::saved;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -52,7 +52,7 @@ impl Resolution {
 }
 
 /// What traded within a length of time. Without a trade there is no candle.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Candle {
     /// Its first moment. That of the day's candle is the midnight before the day began, in the venue's zone;
     /// all others start at whole multiples of their length in UTC.
@@ -115,14 +115,10 @@ impl Candle {
 }
 
 /// All resolutions of one symbol.
+#[derive(Serialize, Deserialize)]
 pub struct Candles {
     midnight: Nanos,
     rings: [Ring<Candle>; RESOLUTIONS.len()],
-}
-
-saved! {
-    Candle { start, open, high, low, close, trades, volume, turnover, changed }
-    Candles { midnight, rings }
 }
 
 impl Candles {

@@ -17,10 +17,10 @@ pub use ring::Ring;
 pub use statistics::Statistics;
 pub use trades::Trade;
 
-use crate::saved::saved;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Trades kept of each symbol, where there are up to 400 symbols.
@@ -31,6 +31,7 @@ pub const TOUCHED_KEPT: usize = 16_384;
 const FULL_RINGS: usize = 400;
 
 /// One symbol.
+#[derive(Serialize, Deserialize)]
 pub struct SymbolRecords {
     /// Its name and rules.
     pub spec: SymbolSpec,
@@ -56,15 +57,11 @@ impl SymbolRecords {
 }
 
 /// All symbols.
+#[derive(Serialize, Deserialize)]
 pub struct Market {
     symbols: Vec<SymbolRecords>,
     by_name: BTreeMap<Symbol, Locate>,
     orders: Orders,
-}
-
-saved! {
-    SymbolRecords { spec, state, stated, book, trades, candles, statistics }
-    Market { symbols, by_name, orders }
 }
 
 impl Market {

@@ -1,11 +1,11 @@
 //! The table of resting orders, by arena slot; and what each event changes at which price.
 
-use crate::saved::{Saved, saved};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 
 /// One resting order, as far as the books need it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Resting {
     pub order_ref: OrderRef,
     pub price: Price,
@@ -13,8 +13,6 @@ pub struct Resting {
     pub locate: Locate,
     pub side: Side,
 }
-
-saved! { Resting { order_ref, price, open, locate, side } }
 
 /// What one resting order changes at its price.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,6 +49,7 @@ const FREE: Resting = Resting {
 };
 
 /// 24 bytes for each order that the exchange can hold.
+#[derive(Serialize, Deserialize)]
 pub struct Orders {
     rows: Vec<Resting>,
     slots_max: usize,
@@ -126,28 +125,5 @@ impl Orders {
         self.rows
             .get_mut(slot(order_ref))
             .filter(|order| order.order_ref == order_ref && order.open.0 > 0)
-    }
-}
-
-/// The orders that rest, without the free places between them.
-impl Saved for Orders {
-    fn save(&self, out: &mut Vec<u8>) {
-        let resting = self.rows.iter().filter(|order| order.open.0 > 0);
-        self.slots_max.save(out);
-        resting.clone().count().save(out);
-        resting.for_each(|order| order.save(out));
-    }
-
-    fn load(from: &mut &[u8]) -> Option<Self> {
-        let mut orders = Orders { rows: Vec::new(), slots_max: usize::load(from)? };
-        for _ in 0..usize::load(from)? {
-            orders.put(Resting::load(from)?).then_some(())?;
-        }
-        Some(orders)
-    }
-
-    fn shape(out: &mut String) {
-        out.push_str("orders ");
-        Resting::shape(out);
     }
 }

@@ -1,12 +1,11 @@
 //! The newest values of a kind, up to a fixed number.
 
-use crate::saved::Saved;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
 
-/// No ring is longer: a damaged length must not take all memory.
-const RING_MAX: usize = 1 << 24;
-
-/// Reserved at the start; the kernel gives the memory as it is used.
-#[derive(Debug)]
+/// Reserved at the start; the kernel gives the memory as it is used. A ring from a saved state grows with its values
+/// instead, so that a length in a file cannot reserve memory.
+#[derive(Debug, Serialize)]
 pub struct Ring<T> {
     values: Vec<T>,
     length_max: usize,
@@ -21,7 +20,7 @@ impl<T: Copy> Ring<T> {
         Ring { values: Vec::with_capacity(length_max), length_max, oldest: 0 }
     }
 
-    /// Adds the newest value; in a full ring it takes the place of the oldest. O(1), does not allocate.
+    /// Adds the newest value; in a full ring it takes the place of the oldest. Amortised O(1).
     pub fn push(&mut self, value: T) {
         if self.values.len() < self.length_max {
             self.values.push(value);
@@ -83,30 +82,30 @@ impl<T: Copy> Ring<T> {
     }
 }
 
-/// How many it keeps, how many it has, then these, oldest first.
-impl<T: Saved + Copy> Saved for Ring<T> {
-    fn save(&self, out: &mut Vec<u8>) {
-        self.length_max.save(out);
-        self.len().save(out);
-        self.iter().for_each(|value| value.save(out));
-    }
-    fn load(from: &mut &[u8]) -> Option<Self> {
-        let length_max = usize::load(from)?;
-        let values: Vec<T> = Vec::load(from)?;
-        let fits = (values.len()..=RING_MAX).contains(&length_max) && length_max > 0;
-        let mut ring = fits.then(|| Ring::new(length_max))?;
-        ring.values.extend(values);
-        Some(ring)
-    }
-    fn shape(out: &mut String) {
-        out.push_str("newest ");
-        T::shape(out);
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Ring<T> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let (values, length_max, oldest): (Vec<T>, usize, usize) = Deserialize::deserialize(from)?;
+        let is_filling = values.len() < length_max && oldest == 0;
+        let is_full = values.len() == length_max && oldest < length_max;
+        let ring = (is_filling || is_full).then_some(Ring { values, length_max, oldest });
+        ring.ok_or_else(|| D::Error::custom("the lengths of a ring contradict each other"))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::saved::{decode, encode};
+
+    #[test]
+    fn saved_lengths_are_checked_and_reserve_nothing() {
+        let load = |values: &[u64], length_max: usize, oldest: usize| {
+            decode::<Ring<u64>>(&encode(&(values, length_max, oldest)))
+        };
+        assert!(load(&[], 0, 0).is_none() && load(&[1, 2], 1, 0).is_none());
+        assert!(load(&[1, 2], 2, 2).is_none() && load(&[1, 2], 3, 1).is_none());
+        assert!(load(&[1, 2], usize::MAX, 0).unwrap().values.capacity() < 100);
+    }
 
     #[test]
     fn a_ring_keeps_the_newest_in_order() {
@@ -121,9 +120,7 @@ mod tests {
             assert_eq!(ring.last_mut().copied(), Some(n));
             assert_eq!(ring.get(0), expected.first());
             assert_eq!(ring.get(3), None);
-            let mut bytes = Vec::new();
-            ring.save(&mut bytes);
-            ring = Ring::load(&mut &bytes[..]).unwrap();
+            ring = decode(&encode(&ring)).unwrap();
             assert!(ring.iter().eq(&expected) && ring.is_full() == (n >= 3));
             for bound in 0..=8 {
                 let found = ring.partition_point(|&value| value < bound);

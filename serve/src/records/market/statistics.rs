@@ -1,11 +1,11 @@
 //! A symbol's figures of the day.
 
 use super::Trade;
-use crate::saved::saved;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 
 /// Since the day's begin. Prices are `None` before the first trade.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Statistics {
     /// Last price of the day before; `None` = not known.
     pub previous_close: Option<Price>,
@@ -25,10 +25,6 @@ pub struct Statistics {
     pub trades: u64,
     /// Event of the newest trade.
     pub changed: Seq,
-}
-
-saved! {
-    Statistics { previous_close, open, high, low, last, volume, turnover, trades, changed }
 }
 
 impl Statistics {

@@ -1,11 +1,11 @@
 //! One trade, as the tape has it.
 
-use crate::saved::saved;
 use rialto::exchange::event::Executed;
 use rialto::types::*;
+use serde::{Deserialize, Serialize};
 
 /// A match: once, though both sides have an event.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Trade {
     /// Match number of the day.
     pub match_number: MatchNumber,
@@ -20,8 +20,6 @@ pub struct Trade {
     /// Side of the order that came in and traded.
     pub aggressor: Side,
 }
-
-saved! { Trade { match_number, seq, time, price, quantity, aggressor } }
 
 impl Trade {
     /// Of the resting side's event.

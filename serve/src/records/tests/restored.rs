@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::records::accounts::Watch;
+use crate::saved::tests::assert_layout;
 
 /// All accounts that sessions of the day trade for; the first session is a service's.
 fn watch(genesis: &Genesis) -> Watch {
@@ -9,12 +10,6 @@ fn watch(genesis: &Genesis) -> Watch {
         accounts: genesis.accounts.iter().map(|account| account.name).collect(),
         services: vec![genesis.sessions[0].user],
     }
-}
-
-fn bytes(records: &Records) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    records.save(&mut bytes);
-    bytes
 }
 
 #[test]
@@ -33,13 +28,16 @@ fn saved_and_restored_at_any_place_they_are_the_same() {
             all.apply(seq, time, &event);
             resumed.apply(seq, time, &event);
             if day.random.draw().is_multiple_of(500) {
-                let state = bytes(&resumed);
-                assert!(state == bytes(&all), "after event {}", seq.0);
+                let state = resumed.save();
+                assert!(state == all.save(), "after event {}", seq.0);
                 resumed = new().restored(&state).unwrap();
                 places += 1;
             }
         }
-        assert!(places > 3 && bytes(&resumed) == bytes(&all));
+        assert!(places > 3 && resumed.save() == all.save());
+        if seed == 1 {
+            assert_layout("records", &all.save());
+        }
         let open = |records: &Records| -> Vec<_> {
             let accounts = watch.accounts.iter().filter_map(|name| records.accounts.account(*name));
             accounts.flat_map(|account| account.open_orders().copied()).collect()
@@ -60,7 +58,7 @@ fn a_state_of_other_accounts_or_with_missing_bytes_is_not_taken() {
     };
     let mut records = new(&all);
     day.log.iter().for_each(|(seq, time, event)| records.apply(*seq, *time, event));
-    let state = bytes(&records);
+    let state = records.save();
     let restored = |watch: &Watch, state: &[u8]| new(watch).restored(state).map(|r| r.seq());
     assert_eq!(restored(&all, &state), Some(records.seq()));
     let fewer = Watch { accounts: all.accounts[1..].to_vec(), ..all.clone() };
@@ -70,4 +68,10 @@ fn a_state_of_other_accounts_or_with_missing_bytes_is_not_taken() {
     }
     assert_eq!(restored(&all, &state[..state.len() - 1]), None);
     assert_eq!(restored(&all, &[&state[..], &[0]].concat()), None);
+    // With a right checksum a file may still have any bytes: no length or index in it may cause a panic here.
+    for place in (0..state.len()).step_by(23) {
+        let huge = [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F];
+        let changed = [&state[..place], &huge, &state[place + 1..]].concat();
+        restored(&all, &changed);
+    }
 }

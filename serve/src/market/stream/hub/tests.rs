@@ -1,7 +1,7 @@
 //! A hub without sockets: rounds are made by hand, and clients take what they got when the test says so.
 
 use super::*;
-use crate::follow::Entry;
+use crate::events::Entry;
 use crate::records::Records;
 use crate::records::tests::{Day, Row};
 use rialto::exchange::command::{Command, Phase};
