@@ -33,6 +33,9 @@ pub mod config;
 pub mod host;
 #[cfg(feature = "cli")]
 pub mod topology;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod status;
 pub mod broker;
 pub mod subscriber;
 #[cfg(feature = "cli")]

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use rialto::clock::{Clock, SystemClock};
-use serde_json::Value;
+use rialto::status::Status;
 
 /// Longest wait; it is written every 200 ms.
 const PATIENCE_NS: u64 = 60_000_000_000;
 
 /// The status file, written after this call began. Err: none comes.
-pub fn anew(path: &Path) -> Result<Value, String> {
+pub fn anew(path: &Path) -> Result<Status, String> {
     let (clock, file) = (SystemClock::new(), path.display());
     let written = || std::fs::metadata(path).and_then(|m| m.modified()).ok();
     let begun = clock.now();
@@ -25,6 +25,5 @@ pub fn anew(path: &Path) -> Result<Value, String> {
         }
         last = written();
     }
-    let text = std::fs::read_to_string(path).map_err(|e| format!("read {file}: {e}"))?;
-    serde_json::from_str(&text).map_err(|e| format!("{file}: {e}"))
+    Status::read(path).map_err(|e| format!("read {file}: {e}"))
 }

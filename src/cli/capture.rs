@@ -5,8 +5,8 @@ use super::text::{counted, grouped, say, size};
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use rialto::net::capture::Switch;
+use rialto::status::{State, Status};
 use rialto::store::{FileStorage, newest_days};
-use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -94,7 +94,7 @@ fn word(on: bool) -> &'static str {
 
 /// What the newest day's status file says, and how old it is.
 struct Standing {
-    status: Value,
+    status: Status,
     age: Duration,
 }
 
@@ -113,14 +113,14 @@ impl Standing {
         Ok(Standing { status, age: written.elapsed().unwrap_or_default() })
     }
 
-    /// `running`, `over`, `stopped`, `ended` or `died` (by its own fault: exit code 1).
-    fn state(&self) -> &str {
-        self.status["state"].as_str().unwrap_or("unknown")
+    /// True when the venue has written its last status.
+    fn has_ended(&self) -> bool {
+        matches!(self.status.state, State::Stopped | State::Ended | State::Died)
     }
 
     /// True when the venue says it runs but has not said so for a while.
     fn is_stale(&self) -> bool {
-        self.age > STALE && !matches!(self.state(), "stopped" | "ended" | "died")
+        self.age > STALE && !self.has_ended()
     }
 
     fn stale(&self) -> String {
@@ -133,25 +133,24 @@ impl Standing {
 
     /// Whether it captures; `None` = it cannot.
     fn is_on(&self) -> Option<bool> {
-        self.status["capture"]["on"].as_bool()
+        self.status.capture.as_ref().map(|capture| capture.on)
     }
 
     /// Why a request would be in vain, where that is known beforehand.
     fn refusal(&self) -> Option<&'static str> {
-        match self.state() {
-            "stopped" | "ended" | "died" => Some("no venue is running here"),
-            _ if !self.is_stale() && self.is_on().is_none() => Some(
-                "the venue was started without capture: start it again with --pcap DIR, or with a \
-                 directory in [capture]",
-            ),
-            _ => None,
+        if self.has_ended() {
+            return Some("no venue is running here");
         }
+        (!self.is_stale() && self.is_on().is_none()).then_some(
+            "the venue was started without capture: start it again with --pcap DIR, or with a \
+             directory in [capture]",
+        )
     }
 }
 
 fn tell(data: &Path) -> anyhow::Result<ExitCode> {
     let now = Standing::read(data)?;
-    let (state, status) = (now.state(), &now.status);
+    let (state, status) = (now.status.state, &now.status);
     if now.is_stale() {
         say!("{}", now.stale());
     }
@@ -159,7 +158,7 @@ fn tell(data: &Path) -> anyhow::Result<ExitCode> {
         say!("the venue ({state}) was started without capture");
         return Ok(ExitCode::from(1));
     };
-    let counter = |name: &str| status["agents"]["capture"][name].as_u64().unwrap_or(0);
+    let counter = |name: &str| status.counter("capture", name);
     say!("the venue is {state}, its capture {}", word(on));
     say!("  {:>12}  frames written", grouped(counter("frames_written")));
     say!(
@@ -172,8 +171,8 @@ fn tell(data: &Path) -> anyhow::Result<ExitCode> {
         grouped(counter("frames_dropped"))
     );
     say!("  {:>12}  frames missing: the disk refused them", grouped(counter("frames_unwritten")));
-    if let Some(error) = status["capture"]["error"].as_i64() {
-        let why = std::io::Error::from_raw_os_error(error as i32);
+    if let Some(error) = status.capture.as_ref().and_then(|capture| capture.error) {
+        let why = std::io::Error::from_raw_os_error(error);
         say!("  the disk refuses frames now: {why}");
     }
     Ok(ExitCode::SUCCESS)
@@ -182,27 +181,28 @@ fn tell(data: &Path) -> anyhow::Result<ExitCode> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use rialto::status::Capture;
 
     #[test]
     fn what_a_request_would_meet_is_known_beforehand() {
-        let of = |status: Value, seconds| Standing { status, age: Duration::from_secs(seconds) };
-        let captures = json!({ "on": false, "error": null });
+        let status: Status = serde_json::from_str(include_str!("../status/0.2.0.json")).unwrap();
+        let captures = Some(Capture { on: false, error: None });
         for (state, capture, seconds, refusal) in [
-            ("running", &captures, 0, None),
-            ("over", &captures, 0, None),
-            ("running", &Value::Null, 0, Some("without capture")),
+            (State::Running, &captures, 0, None),
+            (State::Over, &captures, 0, None),
+            (State::Running, &None, 0, Some("without capture")),
             // What a venue that was killed could do says nothing of the next one.
-            ("running", &Value::Null, 60, None),
-            ("stopped", &captures, 0, Some("no venue is running")),
-            ("ended", &Value::Null, 60, Some("no venue is running")),
-            ("died", &Value::Null, 60, Some("no venue is running")),
+            (State::Running, &None, 60, None),
+            (State::Stopped, &captures, 0, Some("no venue is running")),
+            (State::Ended, &None, 60, Some("no venue is running")),
+            (State::Died, &None, 60, Some("no venue is running")),
         ] {
-            let standing = of(json!({ "state": state, "capture": capture }), seconds);
+            let status = Status { state, capture: capture.clone(), ..status.clone() };
+            let standing = Standing { status, age: Duration::from_secs(seconds) };
             let found = standing.refusal();
-            assert_eq!(found.is_some(), refusal.is_some(), "{state} {capture}: {found:?}");
+            assert_eq!(found.is_some(), refusal.is_some(), "{state} {capture:?}: {found:?}");
             assert!(found.unwrap_or("").contains(refusal.unwrap_or("")), "{found:?}");
-            assert_eq!(standing.is_stale(), state == "running" && seconds > 3);
+            assert_eq!(standing.is_stale(), state == State::Running && seconds > 3);
         }
     }
 }

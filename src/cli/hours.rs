@@ -1,8 +1,8 @@
 //! The venue's hours in words, with their zone: nobody should have to guess whose clock is meant.
 
 use rialto::config::{Config, DayEnd, DayTimes, Schedule, date_text};
+use rialto::status;
 use rialto::types::Nanos;
-use serde_json::{Value, json};
 
 /// "open 09:30, close 16:00, the day ends 17:00, all America/New_York (UTC-05:00)".
 pub fn hours(config: &Config, now: Nanos) -> String {
@@ -81,7 +81,7 @@ pub fn next(config: &Config, now: Nanos) -> Option<Change> {
 }
 
 /// For status.json: zone, hours of the day and the next change, each time as RFC 3339 has it, local.
-pub fn status(config: &Config, times: &DayTimes, now: Nanos) -> Value {
+pub fn status(config: &Config, times: &DayTimes, now: Nanos) -> status::Hours {
     let text = |at: Nanos| {
         let ahead = match config.utc_offset_minutes(at) {
             0 => "Z".into(),
@@ -92,18 +92,17 @@ pub fn status(config: &Config, times: &DayTimes, now: Nanos) -> Value {
     let (opens, closes) = times.market.unzip();
     // This is also what an ended day says until the next one begins.
     let next = next_of(times, now).or_else(|| next(config, now));
-    let next = next.map(|change| json!({ "what": change.what, "at": text(change.at) }));
-    json!({
-        "zone": config.zone.as_ref().map_or_else(
-            || offset(config.utc_offset_minutes(now)),
-            |zone| zone.name().to_string(),
-        ),
-        "begins": text(times.begins),
-        "opens": opens.map(text),
-        "closes": closes.map(text),
-        "ends": times.ends.map(text),
-        "next": next,
-    })
+    status::Hours {
+        zone: config
+            .zone
+            .as_ref()
+            .map_or_else(|| offset(config.utc_offset_minutes(now)), |zone| zone.name().to_string()),
+        begins: text(times.begins),
+        opens: opens.map(text),
+        closes: closes.map(text),
+        ends: times.ends.map(text),
+        next: next.map(|change| status::Change { what: change.what.into(), at: text(change.at) }),
+    }
 }
 
 const SECOND: u64 = 1_000_000_000;
@@ -180,12 +179,12 @@ mod tests {
         assert_eq!(told(71), "the market closes 2026-03-09 16:00 America/New_York (20:00 UTC)");
         let times = config.day_times(date_days("2026-03-09")).unwrap();
         let status = status(&config, &times, times.begins);
-        assert_eq!(status["opens"], "2026-03-09T09:30:00-04:00");
-        assert_eq!(status["next"]["what"], "the market opens");
-        assert_eq!(status["zone"], "America/New_York");
-        let ended = super::status(&config, &times, times.ends.unwrap());
-        assert_eq!(ended["next"]["what"], "the day begins");
-        assert_eq!(ended["next"]["at"], "2026-03-10T00:00:00-04:00");
+        assert_eq!(status.opens.unwrap(), "2026-03-09T09:30:00-04:00");
+        assert_eq!(status.next.unwrap().what, "the market opens");
+        assert_eq!(status.zone, "America/New_York");
+        let ended = super::status(&config, &times, times.ends.unwrap()).next.unwrap();
+        assert_eq!(ended.what, "the day begins");
+        assert_eq!(ended.at, "2026-03-10T00:00:00-04:00");
     }
 
     #[test]

@@ -21,6 +21,7 @@ use rialto::clock::Clock;
 use rialto::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::{Sandbox, attempts};
+use rialto::status::State;
 use rialto::topology::Venue;
 use status::{scheduling, status, write_status};
 use std::path::PathBuf;
@@ -210,7 +211,7 @@ fn serve(
         &venue,
         &scheduling,
         (&run.sandbox, &run.shadows, &run.disk),
-        ("running", clock.wall()),
+        (State::Running, clock.wall()),
     );
     run.alarms.status(write_status(&file, &first));
     let mut minutes = Recorder::new(&venue, clock.now());
@@ -235,7 +236,7 @@ fn serve(
             );
         }
         watch_disk(config, run, &clock);
-        let state = if over { "over" } else { "running" };
+        let state = if over { State::Over } else { State::Running };
         let state = (state, clock.wall());
         let now =
             status(config, &venue, &scheduling, (&run.sandbox, &run.shadows, &run.disk), state);
@@ -256,7 +257,7 @@ fn serve(
         // A day found over at the start is served for one interval at least.
         ended = over && !venue.is_served(linger_ns, clock.now());
     }
-    let state = if ended { "ended" } else { "stopped" };
+    let state = if ended { State::Ended } else { State::Stopped };
     let state = (state, clock.wall());
     let mut last =
         status(config, &venue, &scheduling, (&run.sandbox, &run.shadows, &run.disk), state);
@@ -289,7 +290,7 @@ fn serve(
         );
     }
     if archived.is_err() {
-        last["state"] = "died".into();
+        last.state = State::Died;
     }
     run.alarms.status(write_status(&file, &last));
     let archived = archived?;

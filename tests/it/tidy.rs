@@ -85,6 +85,7 @@ const TABLE: &[(&str, &[&str])] = &[
         "shadow",
         &["types", "agent", "counters", "store", "guard", "exchange", "applier", "snapshot"],
     ),
+    ("status", &[]),
     ("topology", &["*"]),
     ("sim", &["*"]),
     ("cli", &["*"]),
@@ -142,8 +143,18 @@ fn modules_name_only_what_the_table_allows() {
 }
 
 /// What the program beside the exchange may name of this one: the logs, `broker`, `subscriber`, and plain values.
-const SERVICES: &[&str] =
-    &["types", "clock", "config", "store", "replay", "broker", "subscriber", "net", "wire"];
+const SERVICES: &[&str] = &[
+    "types",
+    "clock",
+    "config",
+    "store",
+    "replay",
+    "broker",
+    "subscriber",
+    "net",
+    "wire",
+    "status",
+];
 /// Rules that they share with the exchange: of every feed and its repair, and which CPUs are left for others.
 const SHARED_RULES: &[&str] = &[
     "host::aside",

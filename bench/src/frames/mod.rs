@@ -18,7 +18,7 @@ use beside::Seen;
 use clap::Args;
 use model::{Model, frame_max};
 use mutants::{Attacker, KINDS, Seed};
-use serde_json::Value;
+use rialto::status::Status;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
@@ -256,7 +256,7 @@ fn attack<'scope, 'env>(
     let lost_on_wire =
         || interface_number(&args.interface, "statistics/tx_dropped").map_err(text("statistics"));
 
-    let counters = || status::anew(&args.status).map(|status| status["agents"].clone());
+    let counters = || status::anew(&args.status);
 
     // Nothing passes between the reading and the first frame that is heard: else both again.
     let (mut listener, before) = loop {
@@ -424,14 +424,13 @@ struct Account {
     wire_lost: u64,
     /// Honest frames that the listener was too slow for.
     unheard: u64,
-    nic_before: Value,
-    nic: Value,
+    nic_before: Status,
+    nic: Status,
 }
 
 impl Account {
     fn moved(&self, agent: &str, counter: &str) -> u64 {
-        let value = |v: &Value| v[agent][counter].as_u64().unwrap_or(0);
-        value(&self.nic) - value(&self.nic_before)
+        self.nic.counter(agent, counter) - self.nic_before.counter(agent, counter)
     }
 
     #[allow(clippy::disallowed_methods)] // a tool's table
@@ -458,8 +457,8 @@ impl Account {
             "  program and model said the same of each; of {} tagged ones also with a VLAN",
             sent.in_vlan
         );
-        for (agent, values) in self.nic.as_object().into_iter().flatten() {
-            for name in values.as_object().into_iter().flat_map(|o| o.keys()) {
+        for (agent, values) in &self.nic.agents {
+            for name in values.keys() {
                 let moved = self.moved(agent, name);
                 if moved > 0 && ["nic", "gateway_ingress", "retransmitter"].contains(&&**agent) {
                     println!("  {moved:>12}  {agent}.{name}");

@@ -267,8 +267,8 @@ fn table(svg: &mut Svg, results: &Results, part: usize, area: Area) {
 pub fn whereabouts(results: &Results) -> Option<String> {
     let median = |row| Some(results.cell(row, 0)?.all.latency.value_at_quantile(0.5) as f64);
     let (whole, floor) = (median(Row::VenueXdp)?, median(Row::Floor)?);
-    let inside = results.stage(RESIDENCE, "p50")?;
-    let kick = results.stage(STAGES[STAGES.len() - 1], "p50")?;
+    let inside = results.stage(RESIDENCE, |t| t.p50)?;
+    let kick = results.stage(STAGES[STAGES.len() - 1], |t| t.p50)?;
     Some(format!(
         "p50 of f {}: kick {}, the rest inside {}, client and wire {}; c takes {}",
         time(whole),
@@ -286,7 +286,7 @@ fn breakdown(svg: &mut Svg, results: &Results, verdicts: &[Verdict], area: Area)
     let bars: Vec<(&str, f64, f64)> = STAGES
         .iter()
         .chain([&RESIDENCE])
-        .filter_map(|s| Some((*s, results.stage(s, "p50")?, results.stage(s, "p99")?)))
+        .filter_map(|s| Some((*s, results.stage(s, |t| t.p50)?, results.stage(s, |t| t.p99)?)))
         .collect();
     let mut line = y + 12.0;
     if bars.is_empty() {

@@ -44,7 +44,7 @@ pub fn verdicts(results: &Results) -> Vec<Verdict> {
     all.push(Verdict { held: Some(value >= limit), text });
     for (quantile, limit) in [Quantile::P50, Quantile::P99].into_iter().zip(RESIDENCE_NS) {
         let name = quantile.name();
-        let residence = results.stage(BEFORE_KICK, name).unwrap_or(f64::NAN);
+        let residence = results.stage(BEFORE_KICK, |t| quantile.of(t)).unwrap_or(f64::NAN);
         all.push(at_most(&format!("{name} inside, before the kick:"), residence, limit, " ns"));
     }
     let parts = 0..results.parts.len();

@@ -95,7 +95,7 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
         "rows": results.rows_json(),
         "ratios": results.ratios_json(),
         "stages_ns": results.stages_json(),
-        "inside_ns": { "p50": results.inside("p50"), "p99": results.inside("p99") },
+        "inside_ns": { "p50": results.inside(|t| t.p50), "p99": results.inside(|t| t.p99) },
         "conditions": conditions,
         "within_targets": within,
         "missed_targets": missed,

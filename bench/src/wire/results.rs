@@ -2,6 +2,7 @@
 //!
 //! Consumes the runs of every round; produces medians and JSON. Must not know how a run is made.
 
+use rialto::status::{Percentiles, Status};
 use serde_json::{Map, Value, json};
 
 use super::client::Outcome;
@@ -36,7 +37,7 @@ pub struct Results {
     /// By row: the way that the server's datagrams took.
     pub paths: Vec<String>,
     /// By round: what the venue of row f said behind the part with one order in flight.
-    statuses: Vec<Value>,
+    statuses: Vec<Status>,
 }
 
 /// p50 or p99.
@@ -52,6 +53,11 @@ impl Quantile {
     /// As it is called.
     pub fn name(self) -> &'static str {
         ["p50", "p99"][self as usize]
+    }
+
+    /// Its value in a distribution of the venue.
+    pub fn of(self, times: &Percentiles) -> u64 {
+        [times.p50, times.p99][self as usize]
     }
 }
 
@@ -108,17 +114,17 @@ impl Results {
 
     /// Median over the rounds of a stage's figure with one order in flight, ns; `None` when the venue
     /// says nothing of it.
-    pub fn stage(&self, stage: &str, figure: &str) -> Option<f64> {
-        self.told(|status| status["stages_ns"][stage][figure].as_f64())
+    pub fn stage(&self, stage: &str, figure: impl Fn(&Percentiles) -> u64) -> Option<f64> {
+        self.told(|status| status.stages_ns.get(stage).map(&figure))
     }
 
     /// As [`Results::stage`] for what the venue calls inside: datagram received to report written.
-    pub fn inside(&self, figure: &str) -> Option<f64> {
-        self.told(|status| status["inside_ns"][figure].as_f64())
+    pub fn inside(&self, figure: impl Fn(&Percentiles) -> u64) -> Option<f64> {
+        self.told(|status| Some(figure(&status.inside_ns)))
     }
 
-    fn told(&self, figure: impl Fn(&Value) -> Option<f64>) -> Option<f64> {
-        let values: Vec<f64> = self.statuses.iter().filter_map(figure).collect();
+    fn told(&self, figure: impl Fn(&Status) -> Option<u64>) -> Option<f64> {
+        let values: Vec<f64> = self.statuses.iter().filter_map(figure).map(|n| n as f64).collect();
         (!values.is_empty()).then(|| median(values))
     }
 
@@ -193,14 +199,13 @@ impl Results {
     pub fn stages_json(&self) -> Value {
         let mut stages = Map::new();
         for stage in STAGES.iter().chain([&RESIDENCE, &BEFORE_KICK]) {
-            let mut figures = Map::new();
-            for figure in ["p50", "p90", "p99", "p999", "max", "samples"] {
-                if let Some(value) = self.stage(stage, figure) {
-                    figures.insert(figure.into(), value.round().into());
-                }
-            }
-            if !figures.is_empty() {
-                stages.insert((*stage).into(), figures.into());
+            let of = |figure: fn(&Percentiles) -> u64| self.stage(stage, figure).map(f64::round);
+            if let Some(p50) = of(|t| t.p50) {
+                let figures = json!({
+                    "p50": p50, "p90": of(|t| t.p90), "p99": of(|t| t.p99), "p999": of(|t| t.p999),
+                    "max": of(|t| t.max), "samples": of(|t| t.samples),
+                });
+                stages.insert((*stage).into(), figures);
             }
         }
         match stages.is_empty() {

@@ -12,7 +12,7 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::host::wire::{INTERFACE, Side};
 use rialto::net::xdp::{Nic, NicConfig, Path, PathWish};
 use rialto::net::{Port, UdpPort};
-use serde_json::Value;
+use rialto::status::Status;
 
 use super::client::{Client, Outcome, PATIENCE_NS, SILENCE_NS, Seat, name};
 use super::flow::Flow;
@@ -149,7 +149,7 @@ pub struct Run {
     /// The way that the server's datagrams took.
     pub path: String,
     /// The venue's status behind the first part, and behind the last.
-    pub status: Option<[Value; 2]>,
+    pub status: Option<[Status; 2]>,
     /// When each part began and ended, CLOCK_MONOTONIC, ns.
     pub windows: Vec<[u64; 2]>,
     /// Number and name of each thread of the server's process.

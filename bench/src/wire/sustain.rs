@@ -5,6 +5,7 @@
 
 use clap::Args;
 use rialto::clock::SystemClock;
+use rialto::status::Status;
 use rialto::types::Nanos;
 use serde_json::{Map, Value, json};
 
@@ -212,10 +213,11 @@ const THREAD: &str = "rialto-ingress";
 
 impl Share {
     /// From the end of `quiet`, in which nothing was asked for, to `last`.
-    fn between(quiet: &[(Nanos, Value); 2], last: &(Nanos, Value)) -> Share {
-        let get =
-            |status: &Value, name: &str| status["threads"][THREAD][name].as_u64().unwrap_or(0);
-        let idle = |status: &Value| get(status, "cycles") - get(status, "busy_cycles");
+    fn between(quiet: &[(Nanos, Status); 2], last: &(Nanos, Status)) -> Share {
+        let get = |status: &Status, name: &str| {
+            status.threads.get(THREAD).map_or(0, |t| t.counters[name])
+        };
+        let idle = |status: &Status| get(status, "cycles") - get(status, "busy_cycles");
         let [(begun, first), (from, second)] = quiet;
         let cycle_ns = from.since(*begun) as f64 / (idle(second) - idle(first)).max(1) as f64;
         let idle_ns = (idle(&last.1) - idle(second)) as f64 * cycle_ns;
@@ -228,7 +230,7 @@ impl Share {
 }
 
 /// Counters of the exchange that tell of something lost, refused or dropped, where they are not 0.
-fn faults(status: &Value) -> Vec<(String, u64)> {
+fn faults(status: &Status) -> Vec<(String, u64)> {
     const NAMES: [(&str, &[&str]); 4] = [
         ("nic", &["frames_crowded_out", "kick_refusals", "kernel_lost", "frames_refused"]),
         ("gateway_ingress", &["floods", "no_room", "throttled_messages", "jumps"]),
@@ -238,7 +240,7 @@ fn faults(status: &Value) -> Vec<(String, u64)> {
     let mut all = Vec::new();
     for (agent, names) in NAMES {
         for name in names {
-            let count = status["agents"][agent][*name].as_u64().unwrap_or(0);
+            let count = status.counter(agent, name);
             if count > 0 {
                 all.push((format!("{agent}.{name}"), count));
             }

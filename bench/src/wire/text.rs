@@ -1,5 +1,6 @@
 //! The results for people: tables, ratios, stages, verdicts, conditions.
 
+use rialto::status::Percentiles;
 use serde_json::Value;
 
 use super::judge::Verdict;
@@ -15,7 +16,8 @@ pub fn print(results: &Results, verdicts: &[Verdict], conditions: &Value) {
     eprintln!("\ninside the venue, one order in flight, ns      p50      p99    p99.9      max");
     let mut missing = true;
     for stage in STAGES.iter().chain([&BEFORE_KICK, &RESIDENCE]) {
-        let figures = ["p50", "p99", "p999", "max"].map(|figure| results.stage(stage, figure));
+        let of = |figure: fn(&Percentiles) -> u64| results.stage(stage, figure);
+        let figures = [of(|t| t.p50), of(|t| t.p99), of(|t| t.p999), of(|t| t.max)];
         if let [Some(p50), Some(p99), Some(p999), Some(max)] = figures {
             missing = false;
             eprintln!("  {stage:<40} {p50:8.0} {p99:8.0} {p999:8.0} {max:8.0}");
@@ -24,7 +26,7 @@ pub fn print(results: &Results, verdicts: &[Verdict], conditions: &Value) {
     if missing {
         eprintln!("  this venue does not measure its stages: status.json has no stages_ns");
     }
-    if let (Some(p50), Some(p99)) = (results.inside("p50"), results.inside("p99")) {
+    if let (Some(p50), Some(p99)) = (results.inside(|t| t.p50), results.inside(|t| t.p99)) {
         eprintln!("  {:<40} {p50:8.0} {p99:8.0}", "received to report written, no kick");
     }
     if let Some(text) = super::chart::whereabouts(results) {

@@ -12,8 +12,8 @@ use std::time::Duration;
 use rialto::clock::{Clock, SystemClock};
 use rialto::host::wire::place;
 use rialto::net::xdp::PathWish;
+use rialto::status::Status;
 use rialto::types::Nanos;
-use serde_json::Value;
 
 use crate::status;
 
@@ -128,7 +128,7 @@ impl Venue {
 
     /// Its status file, written after this call began, and when that was, to some ms. Err: none comes,
     /// or the venue has ended.
-    pub fn status(&self) -> Result<(Nanos, Value), String> {
+    pub fn status(&self) -> Result<(Nanos, Status), String> {
         let status = status::anew(&self.status)?;
         Ok((self.clock.now(), status))
     }

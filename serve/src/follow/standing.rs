@@ -1,8 +1,8 @@
 //! Where the exchange stands, seen from outside: its process, its status file, its marks.
 
+use rialto::status::{Hours, State, Status};
 use rialto::store::{DayView, Follower};
 use rialto::types::Nanos;
-use serde_json::Value;
 use std::path::Path;
 
 /// What the exchange does now.
@@ -40,8 +40,8 @@ pub struct Standing {
     pub behind_records: u64,
     /// Age of the newest event that was applied, ms; 0 when none is waiting.
     pub behind_ms: u64,
-    /// `hours` of the exchange's status file; null when there is none.
-    pub hours: Value,
+    /// `hours` of the exchange's status file.
+    pub hours: Option<Hours>,
     /// Why the log cannot be read now.
     pub fault: Option<String>,
 }
@@ -56,8 +56,7 @@ impl Standing {
         now: Nanos,
     ) -> Standing {
         let lag = follower.lag().unwrap_or_default();
-        let status = day.and_then(|day| read_status(&data.join(day).join("status.json")));
-        let status = status.unwrap_or_default();
+        let status = day.and_then(|day| Status::read(&data.join(day).join("status.json")).ok());
         let written = follower.day().filter(|day| day.is_running()).and_then(DayView::control);
         let writer = written.map(|page| page.writer_pid());
         // Between two days the follower has none open.
@@ -66,10 +65,10 @@ impl Standing {
         // Before the day's first event there is no time.
         let applied = applied.filter(|time| behind && *time > Nanos(0));
         Standing {
-            exchange: state(writer, &status, over),
+            exchange: state(writer, status.as_ref().map(|s| (s.state, s.pid)), over),
             behind_records: lag.records,
             behind_ms: applied.map_or(0, |time| now.since(time) / 1_000_000),
-            hours: status["hours"].clone(),
+            hours: status.and_then(|status| status.hours),
             fault: None,
         }
     }
@@ -80,16 +79,13 @@ impl Standing {
     }
 }
 
-fn read_status(path: &Path) -> Option<Value> {
-    serde_json::from_slice(&std::fs::read(path).ok()?).ok()
-}
-
-/// `writer`: the process that writes the day. `over`: the day was read to its end.
-fn state(writer: Option<u32>, status: &Value, over: bool) -> ExchangeState {
-    let serves = matches!(status["state"].as_str(), Some("running" | "over"));
+/// `writer`: the process that writes the day. `status`: state and process in the status file. `over`: the day was read
+/// to its end.
+fn state(writer: Option<u32>, status: Option<(State, u32)>, over: bool) -> ExchangeState {
+    let serving = status.filter(|(state, _)| matches!(state, State::Running | State::Over));
     match writer {
         // Until it is ready, a process has the file of the one before it, which may have been killed.
-        Some(pid) if serves && status["pid"] == pid => ExchangeState::Running,
+        Some(writer) if serving.is_some_and(|(_, pid)| pid == writer) => ExchangeState::Running,
         Some(_) => ExchangeState::Starting,
         None if over => ExchangeState::Ended,
         None => ExchangeState::NotRunning,
@@ -99,20 +95,19 @@ fn state(writer: Option<u32>, status: &Value, over: bool) -> ExchangeState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     #[test]
     fn an_exchange_that_starts_after_a_crash_does_not_serve_yet() {
-        let file = |text: &str| json!({ "state": text, "pid": 7 });
+        let file = |state| Some((state, 7));
         for (writer, status, over, expected) in [
-            (Some(7), file("running"), false, ExchangeState::Running),
-            (Some(7), file("over"), false, ExchangeState::Running),
-            (Some(8), file("running"), false, ExchangeState::Starting),
-            (Some(8), Value::Null, false, ExchangeState::Starting),
-            (None, file("running"), false, ExchangeState::NotRunning),
-            (None, file("ended"), true, ExchangeState::Ended),
+            (Some(7), file(State::Running), false, ExchangeState::Running),
+            (Some(7), file(State::Over), false, ExchangeState::Running),
+            (Some(8), file(State::Running), false, ExchangeState::Starting),
+            (Some(8), None, false, ExchangeState::Starting),
+            (None, file(State::Running), false, ExchangeState::NotRunning),
+            (None, file(State::Ended), true, ExchangeState::Ended),
         ] {
-            assert_eq!(state(writer, &status, over), expected, "{writer:?} {status}");
+            assert_eq!(state(writer, status, over), expected, "{writer:?} {status:?}");
         }
     }
 }

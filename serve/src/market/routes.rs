@@ -85,16 +85,16 @@ pub async fn status(
 #[utoipa::path(get, path = "/v1/hours", tag = "market data", responses((status = 200, body = Hours)))]
 pub async fn hours(State(data): State<MarketData>) -> Fresh<Hours> {
     let hours = data.live.standing().hours;
-    let text = |key: &str| hours[key].as_str().map(String::from);
-    let next = hours["next"]["at"].as_str().zip(hours["next"]["what"].as_str());
+    let hours = hours.as_ref();
+    let next = hours.and_then(|hours| hours.next.clone());
     Fresh::always(Hours {
-        zone: text("zone"),
+        zone: hours.map(|hours| hours.zone.clone()),
         now: Time(SystemClock::new().wall()),
         state: data.status().market,
-        opens: text("opens"),
-        closes: text("closes"),
-        ends: text("ends"),
-        next: next.map(|(at, what)| Next { at: at.into(), what: what.into() }),
+        opens: hours.and_then(|hours| hours.opens.clone()),
+        closes: hours.and_then(|hours| hours.closes.clone()),
+        ends: hours.and_then(|hours| hours.ends.clone()),
+        next: next.map(|next| Next { at: next.at, what: next.what }),
         desk: data.desk.as_deref().map(String::from),
     })
 }

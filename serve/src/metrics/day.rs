@@ -80,8 +80,9 @@ fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 3]
         orders.put(&[("what", what)], Some(count as f64));
     }
     // Who is behind does not know what has happened since. A dead exchange owes nothing once its day would be over.
+    let ends = standing.hours.as_ref().and_then(|hours| Time::of(hours.ends.as_deref()?));
     let until = match standing.behind_records {
-        0 => standing.hours["ends"].as_str().and_then(Time::of).map_or(now, |end| now.min(end.0)),
+        0 => ends.map_or(now, |end| now.min(end.0)),
         _ => records.time(),
     };
     let unserved = tally.knows_outages().then(|| tally.unserved_ns(until) as f64 / 1e9);

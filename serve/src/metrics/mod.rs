@@ -28,8 +28,8 @@ use prometheus_client::encoding::{prometheus_text, text};
 use prometheus_client::registry::Registry;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::Config;
+use rialto::status::Status;
 use rialto::types::Nanos;
-use serde_json::Value;
 use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -106,12 +106,11 @@ impl Sources {
 }
 
 fn of_file(path: &Path) -> Vec<Family> {
-    let Ok(bytes) = std::fs::read(path) else { return Vec::new() };
     let age = path.metadata().and_then(|meta| meta.modified());
     let age = age.ok().map(|written| written.elapsed().unwrap_or_default().as_secs_f64());
     let help = "Age of the exchange's status file, which it writes five times a second";
     let mut all = vec![Family::gauge("rialto_status_age_seconds", help).value(age)];
-    all.extend(exchange::families(&serde_json::from_slice(&bytes).unwrap_or(Value::Null)));
+    all.extend(Status::read(path).iter().flat_map(exchange::families));
     all
 }
 

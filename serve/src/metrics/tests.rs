@@ -3,7 +3,7 @@ use crate::config::Config as ServeConfig;
 use crate::page::Page;
 use crate::records::Records;
 use crate::services;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -32,18 +32,21 @@ fn has(text: &str, line: &str) {
 
 #[test]
 fn the_status_file_in_numbers() {
-    let distribution = json!({ "p50": 1_500, "p99": 2_000, "samples": 7 });
-    let text = written(exchange::families(&json!({
+    let mut file: Value =
+        serde_json::from_str(include_str!("../../../src/status/0.1.0.json")).unwrap();
+    let changes = json!({
         "mode": "cancel_only",
         "feed_next": 12,
         "halted_before": null,
         "archive_waits": 28,
-        "command_log": { "written": 5, "backlog_percent": 25 },
-        "stages_ns": { "engine": distribution },
+        "command_log": { "written": 5, "committed": 4, "archived": 3, "backlog_percent": 25 },
+        "stages_ns": { "engine": { "p50": 1, "p90": 2, "p99": 3, "p999": 4, "max": 5, "samples": 7 } },
         "sandbox": { "files": "full", "system_calls": "missing: old kernel" },
-        "threads": { "rialto-ingress": { "cpu": 3, "overruns": 4, "longest_cycle_ns": 1_000_000_000 } },
+        "threads": { "rialto-ingress": { "cpu": 3, "scheduling": "", "overruns": 4, "longest_cycle_ns": 1_000_000_000 } },
         "agents": { "gateway_ingress": { "refusals": 9 }, "engine": { "apply_batch_max": 5 } },
-    })));
+    });
+    file.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+    let text = written(exchange::families(&serde_json::from_value(file).unwrap()));
     for line in [
         "rialto_mode{mode=\"normal\"} 0.0",
         "rialto_mode{mode=\"cancel_only\"} 1.0",
@@ -52,6 +55,7 @@ fn the_status_file_in_numbers() {
         "rialto_archive_waits 1.0",
         "rialto_log_records_total{log=\"command\",mark=\"written\"} 5.0",
         "rialto_log_backlog_ratio{log=\"command\"} 0.25",
+        "rialto_stage_seconds{stage=\"engine\",percentile=\"99.9\"} 4e-9",
         "rialto_stage_samples_total{stage=\"engine\"} 7.0",
         "rialto_sandbox{layer=\"files\"} 1.0",
         "rialto_sandbox{layer=\"system_calls\"} 0.0",
@@ -63,11 +67,9 @@ fn the_status_file_in_numbers() {
         has(&text, line);
     }
     // Keys that an older exchange has not: no number is better than a wrong one.
-    for absent in ["rialto_open_orders", "archived", "rialto_snapshot", "percentile=\"90\"", "cpu"]
-    {
+    for absent in ["rialto_disk_full_in_seconds", "rialto_capture", "cpu"] {
         assert!(!text.contains(absent), "{absent} in\n{text}");
     }
-    assert_eq!(written(exchange::families(&Value::Null)), "# EOF\n");
 }
 
 #[test]

@@ -131,7 +131,7 @@ fn list(data: &Path, json: bool) -> anyhow::Result<ExitCode> {
     let room = room::look(data, SystemClock::new().wall());
     if json {
         let days: Vec<_> = days.iter().map(FoundDay::json).collect();
-        say!("{:#}", json!({ "days": days, "disk": room.as_ref().map(room::Room::json) }));
+        say!("{:#}", json!({ "days": days, "disk": room.as_ref().map(room::Room::status) }));
         return Ok(ExitCode::SUCCESS);
     }
     say!("{:<13} {:>10}  {:<12} {:>4}  release", "day", "size", "state", "core");

@@ -5,9 +5,9 @@
 //! anything.
 
 use crate::cli::text::{counted, size};
+use rialto::status::Disk;
 use rialto::store::files;
 use rialto::types::Nanos;
-use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;
 use std::fs::Metadata;
@@ -58,12 +58,9 @@ impl Room {
     }
 
     /// For programs.
-    pub fn json(&self) -> Value {
-        json!({
-            "free_bytes": self.free_bytes,
-            "bytes_per_day": self.bytes_per_day,
-            "full_in_hours": self.full_in_hours(),
-        })
+    pub fn status(&self) -> Disk {
+        let Room { free_bytes, bytes_per_day } = *self;
+        Disk { free_bytes, bytes_per_day, full_in_hours: self.full_in_hours() }
     }
 }
 

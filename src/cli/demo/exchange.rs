@@ -4,7 +4,7 @@ use super::interrupt::Interrupt;
 use super::plan::Plan;
 use anyhow::{Context, bail};
 use rialto::host::wire;
-use serde_json::Value;
+use rialto::status::Status;
 use std::io::{BufRead, BufReader};
 use std::os::fd::RawFd;
 use std::path::PathBuf;
@@ -121,13 +121,10 @@ impl Exchange {
     }
 
     /// When it last spoke about itself, and what it says at least as late as that.
-    pub fn status(&self) -> anyhow::Result<(SystemTime, Value)> {
+    pub fn status(&self) -> anyhow::Result<(SystemTime, Status)> {
         let path = self.day.join("status.json");
-        let read = || Ok((std::fs::metadata(&path)?.modified()?, std::fs::read_to_string(&path)?));
-        let said: std::io::Result<(SystemTime, String)> = read();
-        let (written, text) = said.with_context(|| format!("cannot read {}", path.display()))?;
-        let status = serde_json::from_str(&text);
-        Ok((written, status.with_context(|| format!("{} is not valid JSON", path.display()))?))
+        let read = || std::io::Result::Ok((path.metadata()?.modified()?, Status::read(&path)?));
+        read().with_context(|| format!("cannot read {}", path.display()))
     }
 }
 

@@ -342,8 +342,7 @@ fn settled_feed(
             interrupt.check()?;
         }
         let (written, status) = exchange.status()?;
-        let next =
-            status["feed_next"].as_u64().context("the exchange's status has no feed_next")?;
+        let next = status.feed_next;
         match last {
             // It has had no CPU since: the same words again say nothing.
             Some((before, _)) if before == written => {}

@@ -10,6 +10,7 @@ use rialto::exchange::Exchange;
 use rialto::gateway::report_of;
 use rialto::publisher::feed;
 use rialto::replay::{Until, genesis, replay};
+use rialto::status::Status;
 use rialto::store::DayView;
 use rialto::subscriber::BookDigest;
 use rialto::types::*;
@@ -21,7 +22,7 @@ pub struct Evidence<'a> {
     pub desks: &'a Desks,
     pub seen: &'a Seen,
     pub viewed: &'a Viewed,
-    pub status: &'a Value,
+    pub status: &'a Status,
     pub day: &'a Path,
     pub feed_next: u64,
     pub nanos: u64,
@@ -114,9 +115,9 @@ impl Outcome {
         if expected > 0 {
             check(exact == expected, "a recorded execution hit another order or size");
         }
-        let inside = &e.status["inside_ns"];
+        let inside = &e.status.inside_ns;
         let mut json = json!({
-            "path": e.status["path"],
+            "path": e.status.path,
             "seconds": round3(e.nanos),
             "orders_sent": tally.sent,
             "acks": tally.acks,
@@ -139,7 +140,7 @@ impl Outcome {
                 "messages_equal": messages_equal,
             },
             "latency_ns": { "wire": percentiles(&e.desks.latency), "inside": inside },
-            "scheduling": e.status["scheduling"],
+            "scheduling": e.status.scheduling,
             "state_hash": format!("{:016x}", x.state_hash()),
             "commands": replayed.seq.0,
             "events": replayed.events,

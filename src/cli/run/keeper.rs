@@ -13,9 +13,9 @@ use clap::Args;
 use rialto::clock::{Clock, SystemClock};
 use rialto::host::sandbox;
 use rialto::snapshot;
+use rialto::status;
 use rialto::store::files;
 use rialto::types::Nanos;
-use serde_json::{Value, json};
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
@@ -167,18 +167,14 @@ impl Shadows {
     }
 
     /// For status.json: the newest snapshot, its age, and whether a shadow runs.
-    pub fn status(&self) -> Value {
+    pub fn status(&self) -> status::Snapshot {
         let newest = snapshot::list(&*files(), &self.dir).ok().and_then(|l| l.first().copied());
         let age = newest.and_then(|seq| {
             let meta = std::fs::metadata(self.dir.join(snapshot::name_of(seq))).ok()?;
             Some(meta.modified().ok()?.elapsed().unwrap_or_default().as_secs())
         });
-        json!({
-            "command": newest.map(|seq| seq.0),
-            "age_s": age,
-            "shadow_pid": self.pid,
-            "diverged": self.diverged,
-        })
+        let command = newest.map(|seq| seq.0);
+        status::Snapshot { command, age_s: age, shadow_pid: self.pid, diverged: self.diverged }
     }
 }
 

@@ -1,6 +1,6 @@
 //! `status.json`: where the venue stands, for operators and tools.
 //!
-//! Consumes counters, boards and marks of a running venue; produces one JSON object. Must not change
+//! Consumes counters, boards and marks of a running venue; produces a [`Status`]. Must not change
 //! anything of the venue.
 
 use super::alarms::disk::Disk;
@@ -11,11 +11,14 @@ use rialto::agent::{IdleStrategy, RunnerHandle};
 use rialto::config::{AgentName, Config, ThreadConfig};
 use rialto::counters::Distribution;
 use rialto::exchange::command::Mode;
-use rialto::host::sandbox::{Layer, Sandbox};
+use rialto::host::sandbox::Sandbox;
+use rialto::status::{
+    self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
+};
 use rialto::store::LogIndex;
 use rialto::topology::Venue;
 use rialto::types::Nanos;
-use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Each `[[thread]]` and what runs it; threads that the venue adds by itself come before these.
@@ -42,37 +45,40 @@ pub(super) fn scheduling(config: &Config, venue: &Venue, cpus: usize) -> String 
     format!("{} threads ({}), {cpus} CPUs", config.threads.len(), each.join("; "))
 }
 
-/// Everything at this moment, `now`. `state`: running, over, ended, stopped.
+/// Everything at this moment, `now`.
 pub(super) fn status(
     config: &Config,
     venue: &Venue,
     scheduling: &str,
     (sandbox, shadows, disk): (&Sandbox, &Shadows, &Disk),
-    (state, now): (&str, Nanos),
-) -> Value {
-    let mut agents = Map::new();
+    (state, now): (State, Nanos),
+) -> Status {
+    let mut agents = BTreeMap::new();
     for set in &venue.counters {
-        let mut values = Map::new();
+        let mut values = BTreeMap::new();
         set.visit(&mut |name, value| {
-            values.insert(name.into(), value.into());
+            values.insert(name.into(), value);
         });
-        agents.insert(set.agent().into(), values.into());
+        agents.insert(set.agent().into(), values);
     }
-    let mut by_thread = Map::new();
-    let mut stages = Map::new();
-    let mut duties = Map::new();
+    let mut by_thread = BTreeMap::new();
+    let mut stages = BTreeMap::new();
+    let mut duties = BTreeMap::new();
     for runner in venue.runners() {
         for duty in runner.duties() {
-            let mut values = percentiles(duty.took());
-            values["budget_us"] = (duty.budget_ns() / 1_000).into();
-            values["overruns"] = duty.overruns().into();
-            duties.insert(duty.agent().into(), values);
+            let cycles = DutyCycles {
+                took: percentiles(duty.took()),
+                budget_us: duty.budget_ns() / 1_000,
+                overruns: duty.overruns(),
+            };
+            duties.insert(duty.agent().into(), cycles);
         }
-        let mut values: Map<String, Value> =
-            runner.counters().values().iter().map(|(n, v)| ((*n).into(), (*v).into())).collect();
-        values.insert("cpu".into(), runner.pinned_core().into());
-        values.insert("scheduling".into(), runner.scheduling().to_string().into());
-        by_thread.insert(runner.name().into(), values.into());
+        let thread = Thread {
+            cpu: runner.pinned_core(),
+            scheduling: runner.scheduling().to_string(),
+            counters: runner.counters().values().map(|(name, value)| (name.into(), value)).into(),
+        };
+        by_thread.insert(runner.name().into(), thread);
         if let Some(measured) = runner.stages() {
             for (agent, distribution) in measured.agents() {
                 stages.insert(agent.into(), percentiles(distribution));
@@ -89,70 +95,58 @@ pub(super) fn status(
         stages.insert("residence_before_last".into(), percentiles(measured.before_last()));
     }
     let control = venue.control();
-    let log = |log| {
-        json!({
-            "written": control.written(log).seq.0,
-            "committed": control.committed(log).seq.0,
-            "archived": control.archived(log).seq.0,
-            "backlog_percent": control.backlog(log).percent(),
-        })
+    let log = |log| Log {
+        written: control.written(log).seq.0,
+        committed: control.committed(log).seq.0,
+        archived: control.archived(log).seq.0,
+        backlog_percent: control.backlog(log).percent(),
     };
-    let layers = sandbox.layers();
-    let layer = |(name, layer): &(&str, &Layer)| ((*name).to_string(), layer.text().into());
-    let layers: Map<String, Value> = layers.iter().map(layer).collect();
-    let sandbox = sandbox.is_wanted().then_some(layers);
-    let capture = venue.capture().map(|c| json!({ "on": c.is_on(), "error": c.error() }));
-    let (hashed, state_hash) = venue.status.state_hash();
-    json!({
-        "state": state,
-        "hours": hours::status(config, &venue.facts.times, now),
-        "halted_before": venue.status.halted_before().map(|seq| seq.0),
-        "mode": mode_text(venue.status.mode()),
-        "pid": std::process::id(),
-        "path": venue.path.to_string(),
-        "packets_on_huge_pages": venue.packets_on_huge_pages,
-        "scheduling": scheduling,
-        "commands_applied": venue.status.applied().0,
-        "open_orders": venue.status.open_orders(),
-        "state_hash": { "command": hashed.0, "hash": format!("{state_hash:016x}") },
-        "snapshot": shadows.status(),
-        "disk": disk.status(),
-        "sandbox": sandbox,
-        "capture": capture,
-        "feed_next": venue.released.get() + 1,
-        "command_log": log(LogIndex::Command),
-        "event_log": log(LogIndex::Event),
-        "archive_error": control.archive_failed(),
-        "archive_waits": control.archive_waits(),
-        "hot_tier_waits": control.prepare_failed(),
-        "inside_ns": percentiles(&venue.inside),
-        "stages_ns": stages,
-        "duty_cycles_ns": duties,
-        "memory_locked": venue.memory_locked.text(),
-        "agents": agents,
-        "threads": by_thread,
-    })
-}
-
-/// What the venue takes, in a word.
-fn mode_text(mode: Mode) -> &'static str {
-    match mode {
-        Mode::Normal => "normal",
-        Mode::CancelOnly => "cancel_only",
-        Mode::Halt => "halt",
+    let layers = sandbox.layers().map(|(name, layer)| (name.into(), layer.text()));
+    let (hashed, hash) = venue.status.state_hash();
+    Status {
+        state,
+        hours: Some(hours::status(config, &venue.facts.times, now)),
+        halted_before: venue.status.halted_before().map(|seq| seq.0),
+        mode: match venue.status.mode() {
+            Mode::Normal => status::Mode::Normal,
+            Mode::CancelOnly => status::Mode::CancelOnly,
+            Mode::Halt => status::Mode::Halt,
+        },
+        pid: std::process::id(),
+        path: venue.path.to_string(),
+        packets_on_huge_pages: venue.packets_on_huge_pages,
+        scheduling: scheduling.into(),
+        commands_applied: venue.status.applied().0,
+        open_orders: venue.status.open_orders(),
+        state_hash: StateHash { command: hashed.0, hash: format!("{hash:016x}") },
+        snapshot: shadows.status(),
+        disk: disk.status(),
+        sandbox: sandbox.is_wanted().then(|| layers.into()),
+        capture: venue.capture().map(|c| Capture { on: c.is_on(), error: c.error() }),
+        feed_next: venue.released.get() + 1,
+        command_log: log(LogIndex::Command),
+        event_log: log(LogIndex::Event),
+        archive_error: control.archive_failed(),
+        archive_waits: control.archive_waits(),
+        hot_tier_waits: control.prepare_failed(),
+        inside_ns: percentiles(&venue.inside),
+        stages_ns: stages,
+        duty_cycles_ns: duties,
+        memory_locked: venue.memory_locked.text().into(),
+        agents,
+        threads: by_thread,
     }
 }
 
-fn percentiles(d: &Distribution) -> Value {
-    let at = |per_million| d.at_per_million(per_million);
-    json!({
-        "p50": at(500_000), "p90": at(900_000), "p99": at(990_000), "p999": at(999_000),
-        "max": d.max(), "samples": d.count(),
-    })
+fn percentiles(d: &Distribution) -> Percentiles {
+    let [p50, p90, p99, p999] = [500_000, 900_000, 990_000, 999_000].map(|at| d.at_per_million(at));
+    Percentiles { p50, p90, p99, p999, max: d.max(), samples: d.count() }
 }
 
 /// Whole or not at all, for whoever reads at the same time.
-pub(super) fn write_status(path: &Path, status: &Value) -> anyhow::Result<()> {
+pub(super) fn write_status(path: &Path, status: &Status) -> anyhow::Result<()> {
+    // A `Value` prints its keys in alphabetical order.
+    let status = serde_json::to_value(status)?;
     let temporary = path.with_extension("json.new");
     std::fs::write(&temporary, format!("{status:#}\n"))
         .and_then(|()| std::fs::rename(&temporary, path))

@@ -2,8 +2,8 @@
 
 use crate::cli::days::room::{ALARM_HOURS, Room, Watch};
 use crate::cli::text::{counted, size};
+use rialto::status;
 use rialto::types::Nanos;
-use serde_json::Value;
 use std::path::Path;
 
 const MINUTE_NS: u64 = 60_000_000_000;
@@ -20,9 +20,9 @@ pub(in crate::cli) struct Disk {
 }
 
 impl Disk {
-    /// For `status.json`; null = the disk tells no size.
-    pub fn status(&self) -> Value {
-        self.room.as_ref().map(Room::json).into()
+    /// For `status.json`; `None` = the disk tells no size.
+    pub fn status(&self) -> Option<status::Disk> {
+        self.room.as_ref().map(Room::status)
     }
 
     /// Looks once a minute; the line to tell when the alarm begins. `now` is the host's time.
@@ -78,7 +78,7 @@ mod tests {
         }
         disk.room = None;
         assert_eq!(disk.judge(Path::new("data")), None);
-        assert_eq!(disk.status(), Value::Null);
+        assert!(disk.status().is_none());
     }
 
     #[test]

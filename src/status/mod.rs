@@ -1,0 +1,230 @@
+//! `status.json`: the state of a venue, as `rialto run` writes it and other programs read it.
+//!
+//! The field names are the keys of the file; docs/monitor.md explains them to operators. Readers must accept the files
+//! of other releases. So a new field is an `Option` or has a default, and unknown keys are ignored. Must not know where
+//! the values come from.
+
+#![allow(missing_docs)] // a field has a comment only where its name does not say enough
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The whole file. Counters and distributions begin with the process; errors are `errno` values.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Status {
+    pub state: State,
+    /// Since 0.2.0.
+    pub hours: Option<Hours>,
+    /// The command that crashed the exchange, while the venue waits for operators.
+    pub halted_before: Option<u64>,
+    pub mode: Mode,
+    pub pid: u32,
+    /// How datagrams travel.
+    pub path: String,
+    /// `None` with sockets. Since 0.2.0.
+    pub packets_on_huge_pages: Option<bool>,
+    pub scheduling: String,
+    pub commands_applied: u64,
+    pub open_orders: u64,
+    pub state_hash: StateHash,
+    pub snapshot: Snapshot,
+    /// `None` if the file system reports no size. Since 0.2.0.
+    pub disk: Option<Disk>,
+    /// The state of each layer, `full` if it is complete. `None` without a sandbox.
+    pub sandbox: Option<BTreeMap<String, String>>,
+    /// `None` if the venue was started without capture.
+    pub capture: Option<Capture>,
+    /// Number of the next message on the feed.
+    pub feed_next: u64,
+    pub command_log: Log,
+    pub event_log: Log,
+    /// Why the archiver has stopped.
+    pub archive_error: Option<i32>,
+    /// Why the archiver is trying again.
+    pub archive_waits: Option<i32>,
+    /// Why the next segment cannot be prepared.
+    pub hot_tier_waits: Option<i32>,
+    /// From receiving a datagram to handing over its report.
+    pub inside_ns: Percentiles,
+    /// By stage; empty unless stages are measured.
+    pub stages_ns: BTreeMap<String, Percentiles>,
+    /// By agent. Since 0.2.0.
+    #[serde(default)]
+    pub duty_cycles_ns: BTreeMap<String, DutyCycles>,
+    pub memory_locked: String,
+    /// Counters by agent and name.
+    pub agents: BTreeMap<String, BTreeMap<String, u64>>,
+    pub threads: BTreeMap<String, Thread>,
+}
+
+impl Status {
+    /// Reads the file at `path`. Errors: those of the file system, and `InvalidData` or `UnexpectedEof` for other content.
+    pub fn read(path: &Path) -> std::io::Result<Status> {
+        Ok(serde_json::from_slice(&std::fs::read(path)?)?)
+    }
+
+    /// A counter of an agent; 0 if this venue does not have it.
+    pub fn counter(&self, agent: &str, name: &str) -> u64 {
+        self.agents.get(agent).and_then(|counters| counters.get(name)).copied().unwrap_or(0)
+    }
+}
+
+/// What the process was doing when it wrote the file. One that was killed leaves `Running` or `Over`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    Running,
+    /// The day has ended; replay and repair requests are still answered.
+    Over,
+    /// The day is closed.
+    Ended,
+    /// The process stopped before the end of the day.
+    Stopped,
+    /// The process stopped because of a fault of its own.
+    Died,
+    /// A state of a later release.
+    #[serde(other)]
+    Unknown,
+}
+
+impl std::fmt::Display for State {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.serialize(f)
+    }
+}
+
+/// Which orders the exchange accepts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    Normal,
+    CancelOnly,
+    Halt,
+    /// A mode of a later release.
+    #[serde(other)]
+    Unknown,
+}
+
+/// The hours of the day, each in local time as in RFC 3339; `None` if the configuration has no such hour.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Hours {
+    pub zone: String,
+    pub begins: String,
+    pub opens: Option<String>,
+    pub closes: Option<String>,
+    pub ends: Option<String>,
+    pub next: Option<Change>,
+}
+
+/// The next change of the market's state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Change {
+    pub what: String,
+    pub at: String,
+}
+
+/// The hash of the exchange's state after `command`, as 16 hexadecimal digits.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct StateHash {
+    pub command: u64,
+    pub hash: String,
+}
+
+/// The newest snapshot, and the shadow that writes snapshots.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Snapshot {
+    pub command: Option<u64>,
+    pub age_s: Option<u64>,
+    pub shadow_pid: Option<u32>,
+    /// The shadow computed other events than the venue.
+    pub diverged: bool,
+}
+
+/// The disk of the data directory.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Disk {
+    pub free_bytes: u64,
+    pub bytes_per_day: u64,
+    /// `None` if nothing was written yet.
+    pub full_in_hours: Option<u64>,
+}
+
+/// The packet capture.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Capture {
+    pub on: bool,
+    pub error: Option<i32>,
+}
+
+/// The last record of a log at each mark, and the part of the hot tier that is not archived.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Log {
+    pub written: u64,
+    pub committed: u64,
+    pub archived: u64,
+    pub backlog_percent: u64,
+}
+
+/// A distribution of times, in ns.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Percentiles {
+    pub p50: u64,
+    pub p90: u64,
+    pub p99: u64,
+    pub p999: u64,
+    pub max: u64,
+    pub samples: u64,
+}
+
+/// The duty cycles of one agent that had work.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct DutyCycles {
+    #[serde(flatten)]
+    pub took: Percentiles,
+    pub budget_us: u64,
+    pub overruns: u64,
+}
+
+/// One thread of agents.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Thread {
+    /// `None` if it is not pinned.
+    pub cpu: Option<usize>,
+    pub scheduling: String,
+    /// All other keys. So a new key of a thread must be a number.
+    #[serde(flatten)]
+    pub counters: BTreeMap<String, u64>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, from_str, from_value, json, to_value};
+
+    #[test]
+    fn the_keys_of_released_versions_are_read_and_written_again() {
+        let mut full: Value = from_str(include_str!("0.2.0.json")).unwrap();
+        let released = [from_str(include_str!("0.1.0.json")).unwrap(), full.clone()];
+        full["capture"] = json!({ "on": true, "error": 28 });
+        full["hours"]["next"] = json!({ "what": "the day ends", "at": "2026-12-21T17:00:00Z" });
+        full["mode"] = json!("cancel_only");
+        for file in released.into_iter().chain([full]) {
+            let written = to_value(from_value::<Status>(file.clone()).unwrap()).unwrap();
+            for (key, value) in file.as_object().unwrap() {
+                assert_eq!(written.get(key), Some(value), "{key}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_file_of_a_later_release_is_read() {
+        let mut file: Value = from_str(include_str!("0.2.0.json")).unwrap();
+        for key in ["state", "mode", "new_key"] {
+            file[key] = json!("new");
+        }
+        let status: Status = from_value(file).unwrap();
+        assert_eq!((status.state, status.mode), (State::Unknown, Mode::Unknown));
+        assert_eq!(State::Over.to_string(), "over");
+    }
+}
