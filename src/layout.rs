@@ -1,6 +1,6 @@
 //! Fixed little-endian layouts of log payloads: one table per structure, checked at compile time.
 //!
-//! `layout!` takes fields with their offsets and writes the structure, `put` and `get`. The
+//! `layout!` takes fields with their offsets and writes the structure, `put`, `get` and `fields`. The
 //! offsets stand in the source so that the table can be read, and the compiler refuses a gap, an
 //! overlap or a wrong total. A structure grows at its end: `: 40, first 28` is 40 bytes long, and was 28
 //! in the first release that stored it. `get` reads both. Names only `types`.
@@ -15,6 +15,28 @@ pub trait Field: Sized + Copy {
     fn put(self, out: &mut [u8]);
     /// Reads from exactly [`Field::SIZE`] bytes; `None` for a value the type does not have.
     fn get(bytes: &[u8]) -> Option<Self>;
+    /// The value without its type.
+    fn value(self) -> Value;
+}
+
+/// The value of a field, for programs that print records.
+pub enum Value {
+    /// An integer in the unit of its field, or a letter that is stored as a byte.
+    Number(i128),
+    /// A name without its trailing blanks.
+    Text(String),
+    /// Bytes that are no text.
+    Bytes(Vec<u8>),
+    /// The side of an order.
+    Side(Side),
+}
+
+/// A structure as its table describes it.
+pub struct Fields {
+    /// Name of the structure.
+    pub name: &'static str,
+    /// Name and value of each field, in the order of their offsets.
+    pub values: Vec<(&'static str, Value)>,
 }
 
 macro_rules! integer_field {
@@ -28,6 +50,9 @@ macro_rules! integer_field {
             #[inline(always)]
             fn get(bytes: &[u8]) -> Option<Self> {
                 Some(<$ty>::from_le_bytes(bytes[..Self::SIZE].try_into().ok()?))
+            }
+            fn value(self) -> Value {
+                Value::Number(self.into())
             }
         }
     )*};
@@ -45,6 +70,9 @@ macro_rules! newtype_field {
             #[inline(always)]
             fn get(bytes: &[u8]) -> Option<Self> {
                 <$inner>::get(bytes).map($ty)
+            }
+            fn value(self) -> Value {
+                self.0.value()
             }
         }
     )*};
@@ -73,6 +101,9 @@ impl<const N: usize> Field for Alpha<N> {
     fn get(bytes: &[u8]) -> Option<Self> {
         Some(Alpha(bytes[..N].try_into().ok()?))
     }
+    fn value(self) -> Value {
+        Value::Text(self.text())
+    }
 }
 
 impl<const N: usize> Field for [u8; N] {
@@ -84,6 +115,9 @@ impl<const N: usize> Field for [u8; N] {
     #[inline(always)]
     fn get(bytes: &[u8]) -> Option<Self> {
         bytes[..N].try_into().ok()
+    }
+    fn value(self) -> Value {
+        Value::Bytes(self.into())
     }
 }
 
@@ -97,9 +131,12 @@ impl Field for Side {
     fn get(bytes: &[u8]) -> Option<Self> {
         Side::from_letter(bytes[0])
     }
+    fn value(self) -> Value {
+        Value::Side(self)
+    }
 }
 
-/// Writes a structure with `SIZE`, `put` and `get` from a table of offset, field and type.
+/// Writes a structure with `SIZE`, `put`, `get` and `fields` from a table of offset, field and type.
 macro_rules! layout {
     (
         $(#[$meta:meta])*
@@ -151,6 +188,15 @@ macro_rules! layout {
                         &bytes[$offset..$offset + <$ty as $crate::layout::Field>::SIZE],
                     )?, )*
                 })
+            }
+
+            /// All fields, secrets included. Allocates.
+            #[doc(hidden)]
+            pub fn fields(&self) -> $crate::layout::Fields {
+                $crate::layout::Fields {
+                    name: stringify!($name),
+                    values: vec![$( (stringify!($field), $crate::layout::Field::value(self.$field)), )*],
+                }
             }
         }
 

@@ -1,7 +1,8 @@
 //! rialto: a stock exchange as one appliance. Modules stand in the order in which an order flows.
 
 #[macro_use]
-mod layout;
+#[doc(hidden)]
+pub mod layout;
 pub mod types;
 pub mod random;
 pub mod planted;

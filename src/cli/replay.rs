@@ -176,7 +176,7 @@ fn print_order(
     let midnight = x.genesis().midnight;
     for (time, event) in history {
         let at = time_of_day(time.since(midnight));
-        let what = plain(&format!("{:?}", event.body));
+        let what = plain(event.body.fields());
         say!("  {at}  command {:>9}  {what}", event.head.command.0);
     }
     let symbols = x.genesis().symbols.len() as u16;

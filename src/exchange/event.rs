@@ -466,6 +466,12 @@ macro_rules! events {
                 } )* }
             }
 
+            /// All fields, secrets included. Allocates.
+            #[doc(hidden)]
+            pub fn fields(&self) -> crate::layout::Fields {
+                match self { $( EventBody::$name(b) => b.fields(), )* }
+            }
+
             #[inline]
             fn put(&self, out: &mut [u8]) {
                 match self { $( EventBody::$name(b) => b.put(out), )* }

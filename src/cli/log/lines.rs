@@ -4,7 +4,7 @@
 
 use crate::cli::record::plain;
 use crate::cli::text::time_of_day;
-use rialto::exchange::command::Command;
+use rialto::exchange::command::{Command, MessageBody, Mode, Phase};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::store::Record;
@@ -36,7 +36,13 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
             head.generation,
             head.client_seq,
             head.verdict,
-            plain(&format!("{body:?}"))
+            match body {
+                MessageBody::Enter(m) => plain(m.fields()),
+                MessageBody::Replace(m) => plain(m.fields()),
+                MessageBody::Cancel(m) => plain(m.fields()),
+                MessageBody::Query => "Query".into(),
+                MessageBody::Unparsed(m) => plain(m.fields()),
+            }
         )?,
         // Token and nonces are secrets of a live session.
         Some(Command::Login(l)) => writeln!(
@@ -53,7 +59,18 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
             l.ip[3],
             l.port
         )?,
-        Some(other) => writeln!(out, "{}", plain(&format!("{other:?}")))?,
+        Some(Command::Logoff(c)) => writeln!(out, "{}", plain(c.fields()))?,
+        Some(Command::SessionDown(c)) => writeln!(out, "{}", plain(c.fields()))?,
+        Some(Command::SymbolState(c)) => writeln!(out, "{}", plain(c.fields()))?,
+        Some(Command::Tick) => writeln!(out, "Tick")?,
+        Some(Command::Continue) => writeln!(out, "Continue")?,
+        Some(Command::EndOfDay) => writeln!(out, "EndOfDay")?,
+        Some(Command::Phase(Phase::PreOpen)) => writeln!(out, "Phase(PreOpen)")?,
+        Some(Command::Phase(Phase::Open)) => writeln!(out, "Phase(Open)")?,
+        Some(Command::Phase(Phase::Closed)) => writeln!(out, "Phase(Closed)")?,
+        Some(Command::Mode(Mode::Normal)) => writeln!(out, "Mode(Normal)")?,
+        Some(Command::Mode(Mode::CancelOnly)) => writeln!(out, "Mode(CancelOnly)")?,
+        Some(Command::Mode(Mode::Halt)) => writeln!(out, "Mode(Halt)")?,
     }
     Ok(())
 }
@@ -78,7 +95,50 @@ pub fn print_event(
             " LoggedIn session {} generation {} next report {} token (redacted)",
             event.head.session.0, l.generation, l.next_report
         )?,
-        body => writeln!(out, " {}", plain(&format!("{body:?}")))?,
+        body => writeln!(out, " {}", plain(body.fields()))?,
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rialto::exchange::command::kind;
+    use rialto::types::Price;
+
+    /// Scripts read these lines. `lines.txt` has what 0.2.0 prints for the same records.
+    #[test]
+    fn each_kind_of_record_is_printed_as_released() {
+        let example = include_str!("../../../rialto.toml");
+        let day = rialto::config::Config::parse("rialto.toml".as_ref(), example).unwrap();
+        let (day, seq, mut out) = (day.genesis(Nanos(1 << 60), b'A', 1), Seq(2), Vec::new());
+        let time = day.midnight.plus(1);
+        // Every byte differs from its neighbours, so a field that is printed under another name shows.
+        let ramp = |first: u8| -> Vec<u8> { (0..128).map(|at| first.wrapping_add(at)).collect() };
+
+        let mut command = |kind, at: usize, bytes: &[u8]| {
+            let mut payload = ramp(0);
+            payload[at..][..bytes.len()].copy_from_slice(bytes);
+            let record = Record { seq, time, term: 0, kind, flags: 0, payload: &payload, position: 1 };
+            print_command(&mut out, &day, &record).unwrap();
+        };
+        b"OUXQ?".iter().for_each(|&body| command(kind::MESSAGE, 3, &[body]));
+        let market = u64::from(Price::MARKET.0).to_le_bytes();
+        command(kind::MESSAGE, 3, &[b"O".as_slice(), &[0; 28], &market, b"a, (\")  ", &[0; 32]].concat());
+        for kind in [kind::PHASE, kind::MODE] {
+            (0..3).for_each(|value| command(kind, 0, &[value]));
+        }
+        (kind::GENESIS..=kind::MODE).for_each(|kind| command(kind, 0, &[9]));
+
+        for kind in 1..=17 {
+            // Records with a side can be decoded only where its byte is `B` or `S`.
+            let mut events = (0..=255).filter_map(|first| Event::decode(kind, &ramp(first)));
+            for event in [events.next(), events.next_back()] {
+                print_event(&mut out, day.midnight, (seq, time, &event.unwrap())).unwrap();
+            }
+        }
+        let out = String::from_utf8(out).unwrap();
+        assert_eq!(out.lines().count(), include_str!("lines.txt").lines().count());
+        out.lines().zip(include_str!("lines.txt").lines()).for_each(|(new, old)| assert_eq!(new, old));
+    }
 }
