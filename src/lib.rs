@@ -43,3 +43,5 @@ pub mod subscriber;
 pub mod flow;
 #[cfg(feature = "cli")]
 pub mod sim;
+#[doc(hidden)]
+pub mod testing;

@@ -12,9 +12,9 @@ use rialto::config::Config;
 use rialto::host::wire::Wire;
 use rialto::net::UdpPort;
 use rialto::net::xdp::Path;
+use rialto::testing::{MustReplace, skipped};
 use rialto::topology::Venue;
 use rialto::types::*;
-use std::io::Write;
 use std::net::SocketAddrV4;
 
 /// Orders before counting begins: every buffer has been as long as it gets.
@@ -30,8 +30,7 @@ fn the_order_path_over_af_xdp_allocates_nothing() {
     let wire = match Wire::new() {
         Ok(wire) => wire,
         Err(why) => {
-            // Past the test harness, which shows only what failing tests print.
-            let _ = writeln!(std::io::stderr(), "SKIPPED: needs root and ip (iproute2): {why}");
+            skipped(&format!("needs root and ip (iproute2): {why}"));
             return;
         }
     };
@@ -39,15 +38,15 @@ fn the_order_path_over_af_xdp_allocates_nothing() {
     let path = dir.path().join("rialto.toml");
     let text = std::fs::read_to_string("rialto.toml").unwrap();
     let text = text
-        .replace("127.0.0.1\"]", &format!("{}\"]", wire.clients.ip))
-        .replace("127.0.0.1", &wire.exchange.ip.to_string())
-        .replace("degraded = false", "degraded = true")
-        .replace("[snapshot]", "[network]\npath = \"af_xdp\"\n[snapshot]")
+        .must_replace("127.0.0.1\"]", &format!("{}\"]", wire.clients.ip))
+        .must_replace("127.0.0.1", &wire.exchange.ip.to_string())
+        .must_replace("degraded = false", "degraded = true")
+        .must_replace("[snapshot]", "[network]\npath = \"af_xdp\"\n[snapshot]")
         // Segments end while it is counted, and all of them fit into the hot tier: a slow disk must
         // not have the venue refuse orders. The session may send as fast as it is answered.
-        .replace("segment_mib = 16", "segment_mib = 1")
-        .replace("hot_segments_max = 16", "hot_segments_max = 128")
-        .replace("allow = [", "rate = 1000000\nburst = 1000000\nallow = [");
+        .must_replace("segment_mib = 4", "segment_mib = 1")
+        .must_replace("hot_segments_max = 64", "hot_segments_max = 128")
+        .must_replace("allow = [", "rate = 1000000\nburst = 1000000\nallow = [");
     std::fs::write(&path, text).unwrap();
     let mut config = Config::load(&path).unwrap();
     config.hot = rialto::config::HotTier::Directory(dir.path().join("hot"));

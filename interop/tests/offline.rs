@@ -88,7 +88,7 @@ fn captures_are_read_as_written() {
 #[test]
 fn tshark_dissects_both_directions() {
     if std::process::Command::new("tshark").arg("--version").output().is_err() {
-        eprintln!("SKIPPED: no tshark here (apt-get install --no-install-recommends tshark)");
+        rialto::testing::skipped("no tshark here (apt-get install --no-install-recommends tshark)");
         return;
     }
     let datagrams = sample::capture(8, 9001, 30001, 9002);

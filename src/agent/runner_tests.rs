@@ -192,7 +192,7 @@ fn a_parked_runner_wakes_when_its_descriptor_is_readable() {
 #[test]
 fn a_core_is_pinned_or_the_handle_says_no() {
     let Some(&core) = available_cores().first() else {
-        eprintln!("SKIPPED: this host does not list its cores");
+        crate::testing::skipped("this host does not list its cores");
         return;
     };
     let (mut wanted, stop) = options(IdleStrategy::Yield);
@@ -239,7 +239,7 @@ fn who_cannot_spin_on_a_core_of_his_own_parks_and_wakes_sharply() {
 #[test]
 fn a_core_that_nobody_starts_out_on_is_usable() {
     let [first, .., last] = available_cores()[..] else {
-        eprintln!("SKIPPED: needs two cores");
+        crate::testing::skipped("needs two cores");
         return;
     };
     // As on a host with isolcpus: what this thread starts inherits one core.

@@ -136,13 +136,14 @@ fn day_notes(config: &Config) -> Result<Vec<String>, StartError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto::testing::MustReplace;
 
     #[test]
     fn a_rate_of_repair_that_nobody_can_have_is_told() {
         for (rate, told) in [(5_000_000, false), (40_000_000, false), (10_000_000_000_u64, true)] {
             let repair = "repair = \"127.0.0.1:9103\"";
             let with_rate = format!("{repair}\nrepair_bytes_per_second = {rate}");
-            let text = practice::EXAMPLE.replace(repair, &with_rate);
+            let text = practice::EXAMPLE.must_replace(repair, &with_rate);
             let config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
             assert_eq!(config.feed.repair_bytes_per_second, rate);
             assert_eq!(repair_note(&config).is_some(), told, "{rate}");

@@ -144,10 +144,11 @@ fn offset(minutes: i32) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto::testing::MustReplace;
     use std::path::Path;
 
     fn config(keys: &str) -> Config {
-        let text = include_str!("../../rialto.toml").replace("open = \"immediate\"", keys);
+        let text = include_str!("../../rialto.toml").must_replace("open = \"immediate\"", keys);
         Config::parse(Path::new("rialto.toml"), &text).unwrap()
     }
 

@@ -248,6 +248,7 @@ fn check_addresses(
 mod tests {
     use super::*;
     use crate::config::Config;
+    use crate::testing::MustReplace;
     use std::collections::BTreeSet;
 
     const EXAMPLE: &str = include_str!("../../rialto.toml");
@@ -301,7 +302,7 @@ mod tests {
     fn a_default_leaves_ports_that_the_file_names() {
         let path = Path::new("x.toml");
         let repairs = |gateway: &str, serve: &str| {
-            let text = EXAMPLE.replace("listen = \"127.0.0.1:9001\"", gateway);
+            let text = EXAMPLE.must_replace("listen = \"127.0.0.1:9001\"", gateway);
             let text = format!("{text}\n{serve}");
             let exchange = Config::parse(path, &text).unwrap().feed;
             let levels = LevelConfig::parse(path, &text, &exchange).unwrap();

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::exchange::genesis::Genesis;
+use crate::testing::MustReplace;
 use std::collections::{BTreeMap, BTreeSet};
 
 const GOOD: &str = r#"
@@ -60,7 +61,7 @@ fn a_file_as_editors_save_it() {
 #[test]
 fn hours_of_a_day() {
     let hours = |keys: &str| {
-        let text = GOOD.replace("test_keys = true", &format!("test_keys = true\n{keys}"));
+        let text = GOOD.must_replace("test_keys = true", &format!("test_keys = true\n{keys}"));
         Config::parse(Path::new("x.toml"), &text).map(|c| c.day).map_err(|e| e.to_string())
     };
     let end = |keys| hours(keys).unwrap().end;
@@ -88,7 +89,7 @@ fn hours_of_a_day() {
 
 /// A configuration with these keys in `[venue]`.
 fn with(keys: &str) -> Result<Config, String> {
-    let text = GOOD.replace("test_keys = true", &format!("test_keys = true\n{keys}"));
+    let text = GOOD.must_replace("test_keys = true", &format!("test_keys = true\n{keys}"));
     Config::parse(Path::new("x.toml"), &text).map_err(|e| e.to_string())
 }
 
@@ -232,11 +233,11 @@ fn a_good_text_becomes_a_genesis() {
 #[test]
 fn every_fault_is_told_at_once_with_file_key_value_and_mend() {
     let text = GOOD
-        .replace("127.0.0.1:9001", "nonsense")
-        .replace("0.01", "0.00001")
-        .replace("firm = \"ALFA\"\ncash", "firm = \"XXXX\"\ncash")
-        .replace("0101", "01zz")
-        .replace("[venue]", "[venue]\ncolour = \"red\"\nopen = \"25:00\"");
+        .must_replace("127.0.0.1:9001", "nonsense")
+        .must_replace("0.01", "0.00001")
+        .must_replace("firm = \"ALFA\"\ncash", "firm = \"XXXX\"\ncash")
+        .must_replace("0101", "01zz")
+        .must_replace("[venue]", "[venue]\ncolour = \"red\"\nopen = \"25:00\"");
     let found = faults(&text);
     for (key, part) in [
         ("gateway.listen", "\"nonsense\""),
@@ -261,7 +262,7 @@ fn every_fault_is_told_at_once_with_file_key_value_and_mend() {
 fn orders_and_repair_have_a_port_each() {
     let listen = |address: &str| {
         let keys = format!("listen = \"{address}:9103\"\npublic = \"10.0.0.1:9103\"");
-        faults(&GOOD.replace("listen = \"127.0.0.1:9001\"", &keys))
+        faults(&GOOD.must_replace("listen = \"127.0.0.1:9001\"", &keys))
     };
     for address in ["127.0.0.1", "0.0.0.0"] {
         let told =
@@ -291,7 +292,7 @@ fn a_layout_beside_thread_tables_is_told_first_and_alone() {
     );
     let told = faults(&format!("{GOOD}{layout}[[thread]]\nagents = [\"nobody\"]\n"));
     assert!(told.len() == 2 && told[0].contains("host.layout"), "{told:?}");
-    let shared = layout.replace('2', "shared");
+    let shared = layout.must_replace("2", "shared");
     let told = faults(&format!("{GOOD}{shared}[[thread]]\nagents = [\"ingress\"]\n"));
     assert!(told.len() == 8 && told[0].contains("is missing: add it to the agents"), "{told:?}");
 }
@@ -382,23 +383,25 @@ fn what_no_day_can_hold_is_a_fault_of_the_file() {
 
 #[test]
 fn names_are_found_and_told_once() {
-    let text = with_accounts(2, "positions = { ALPH = 3 }\nshares = 9").replace("G001", "G000");
+    let text =
+        with_accounts(2, "positions = { ALPH = 3 }\nshares = 9").must_replace("G001", "G000");
     let told = faults(&text);
     assert!(
         told.len() == 1 && told[0].contains("account[2].name = G000: is already the name"),
         "{told:?}"
     );
-    let config = Config::parse(Path::new("x.toml"), &text.replacen("G000", "G007", 1)).unwrap();
+    let config =
+        Config::parse(Path::new("x.toml"), &text.must_replacen("G000", "G007", 1)).unwrap();
     assert_eq!(config.accounts[2].positions, [(Locate(1), 3)]);
     assert_eq!(config.sessions[0].spec.default_account, AccountSlot(0));
-    let other = text.replacen("account = \"A001\"", "account = \"A002\"", 1);
+    let other = text.must_replacen("account = \"A001\"", "account = \"A002\"", 1);
     assert!(faults(&other).iter().any(|f| f.contains("account of the firm: A001, G000, G000")));
 }
 
 #[test]
 fn paths_and_keys_as_people_write_them() {
     let home = std::env::var("HOME").unwrap_or_default();
-    let with = |line: &str| GOOD.replacen("[venue]", &format!("[venue]\n{line}"), 1);
+    let with = |line: &str| GOOD.must_replacen("[venue]", &format!("[venue]\n{line}"), 1);
     let data = |line: &str| Config::parse(Path::new("/etc/x.toml"), &with(line)).unwrap().data;
     assert_eq!(data("data = \"days\""), Path::new("/etc/days"));
     if !home.is_empty() {
@@ -407,7 +410,7 @@ fn paths_and_keys_as_people_write_them() {
     let told = faults(&with("data = \"~somebody/days\""));
     assert!(told.len() == 1 && told[0].contains("venue.data"), "{told:?}");
     // Some parsers take a sign before each pair.
-    let told = faults(&GOOD.replace(&"01".repeat(32), &"+1".repeat(32)));
+    let told = faults(&GOOD.must_replace(&"01".repeat(32), &"+1".repeat(32)));
     assert!(told.len() == 1 && told[0].contains("key"), "{told:?}");
 }
 
@@ -434,7 +437,7 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
     for table in root {
         let head = format!("[{table}]\n");
         text = match text.contains(&head) {
-            true => text.replace(&head, &format!("{head}nokey = 1\n")),
+            true => text.must_replace(&head, &format!("{head}nokey = 1\n")),
             false => format!("{text}\n{head}nokey = 1\n"),
         };
     }
@@ -474,13 +477,13 @@ fn the_page_has_the_keys_that_are_read() {
 
 /// GOOD with other keys of its symbol.
 fn with_symbol(keys: &str) -> String {
-    GOOD.replace("tick = \"0.01\"\n", &format!("{keys}\n"))
+    GOOD.must_replace("tick = \"0.01\"\n", &format!("{keys}\n"))
 }
 
 #[test]
 fn numbers_as_programs_print_them() {
     let read = |key: &str, value: &str| {
-        let text = GOOD.replace("cash = \"1000000.00\"", &format!("{key} = {value}"));
+        let text = GOOD.must_replace("cash = \"1000000.00\"", &format!("{key} = {value}"));
         Config::parse(Path::new("x.toml"), &text).map(|config| config.accounts[0].clone())
     };
     for (value, cash) in [
@@ -507,17 +510,17 @@ fn numbers_as_programs_print_them() {
 #[test]
 fn symbols_as_markets_write_them() {
     for name in ["BRK.B", "BF/B", "BAC-L", "AAC=", "7203", "ABCDEFGH"] {
-        let text = GOOD.replace("name = \"ALPH\"", &format!("name = {name:?}"));
-        let text = text.replace("{ ALPH = 500 }", &format!("{{ {name:?} = 500 }}"));
+        let text = GOOD.must_replace("name = \"ALPH\"", &format!("name = {name:?}"));
+        let text = text.must_replace("{ ALPH = 500 }", &format!("{{ {name:?} = 500 }}"));
         let config = Config::parse(Path::new("x.toml"), &text).unwrap();
         assert_eq!(config.symbols[0].symbol.text(), name);
         assert_eq!(config.accounts[0].positions, [(Locate(1), 500)]);
     }
-    let dotted = GOOD.replace("\"ALPH\"", "\"BRK.B\"").replace("ALPH =", "BRK.B =");
+    let dotted = GOOD.must_replace("\"ALPH\"", "\"BRK.B\"").must_replace("ALPH =", "BRK.B =");
     let config = Config::parse(Path::new("x.toml"), &dotted).unwrap();
     assert_eq!(config.accounts[0].positions, [(Locate(1), 500)]);
     for name in ["", ".B", "brk.b", "BRK B", "ABCDEFGHI", "B\\tA", "\u{e4}"] {
-        let told = faults(&GOOD.replace("name = \"ALPH\"", &format!("name = \"{name}\"")));
+        let told = faults(&GOOD.must_replace("name = \"ALPH\"", &format!("name = \"{name}\"")));
         assert!(told[0].contains("symbol[0].name"), "{name}: {told:?}");
     }
 }
@@ -579,6 +582,6 @@ fn the_appliance_file_is_good_but_for_its_key() {
     let text = include_str!("../../sysconfig/appliance.toml");
     let told = faults(text);
     assert!(told.len() == 1 && told[0].contains("session[0].key"), "{told:?}");
-    let text = text.replace("CHANGE: openssl rand -hex 32", &"0a".repeat(32));
+    let text = text.must_replace("CHANGE: openssl rand -hex 32", &"0a".repeat(32));
     Config::parse(Path::new("/etc/rialto/rialto.toml"), &text).unwrap();
 }

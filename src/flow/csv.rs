@@ -153,6 +153,7 @@ impl<W: Write> CommandWriter<W> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::MustReplace;
     use std::io::Cursor;
 
     fn read(rows: &str) -> Result<Vec<FlowCommand>, String> {
@@ -211,10 +212,10 @@ mod tests {
             ("quotes", quoted.collect()),
             ("semicolons", plain.replace(',', ";")),
             ("tabs", plain.replace(',', "\t")),
-            ("upper case", plain.replace(HEADER, &HEADER.to_uppercase())),
-            ("whole numbers with a point", plain.replace(",18,", ",18.0,")),
+            ("upper case", plain.must_replace(HEADER, &HEADER.to_uppercase())),
+            ("whole numbers with a point", plain.must_replace(",18,", ",18.0,")),
             ("an index", first(&plain, "1")),
-            ("nothing as a word", plain.replace(",18,\n", ",18,NA\n")),
+            ("nothing as a word", plain.must_replace(",18,\n", ",18,NA\n")),
         ] {
             let found: Result<Vec<_>, _> =
                 CommandReader::new("f", Cursor::new(text)).and_then(Iterator::collect);

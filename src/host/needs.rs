@@ -148,13 +148,15 @@ pub(crate) fn spins_with_priority(config: &Config) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::MustReplace;
     use std::path::Path;
 
     #[test]
     fn a_start_asks_for_no_segment_that_the_hot_tier_never_has() {
         for (max, needed) in [(3, 3), (4, 4), (64, 4)] {
             let text = include_str!("../../rialto.toml");
-            let text = text.replace("hot_segments_max = 64", &format!("hot_segments_max = {max}"));
+            let text =
+                text.must_replace("hot_segments_max = 64", &format!("hot_segments_max = {max}"));
             let config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
             assert_eq!(config.hot_segments_max, max);
             assert_eq!(hot_bytes_min(&config), 2 * needed * config.segment_bytes, "{max}");

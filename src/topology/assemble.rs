@@ -399,6 +399,7 @@ fn schedule(market: Option<(Nanos, Nanos)>) -> timer::Schedule {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::MustReplace;
     use std::path::Path;
 
     #[test]
@@ -415,8 +416,11 @@ mod tests {
         };
         assert_eq!(open(text), [true; 4]);
         let other = format!("{user}firm = \"BRVO\"\naccount = \"B001\"\n");
-        assert_eq!(open(&text.replace(&old, &other)), [false, true, true, true]);
-        assert_eq!(open(&text.replace(user, "user = \"ALFA09\"\n")), [false, true, true, true]);
-        assert_eq!(open(&text.replace("\"ALFA\"", "\"ALFB\"")), [true; 4], "a new name");
+        assert_eq!(open(&text.must_replace(&old, &other)), [false, true, true, true]);
+        assert_eq!(
+            open(&text.must_replace(user, "user = \"ALFA09\"\n")),
+            [false, true, true, true]
+        );
+        assert_eq!(open(&text.must_replace("\"ALFA\"", "\"ALFB\"")), [true; 4], "a new name");
     }
 }

@@ -226,12 +226,13 @@ pub(super) fn lacks_room(config: &Config) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::MustReplace;
 
     #[test]
     fn a_directory_without_a_day_takes_the_same_room_as_none() {
         let text = include_str!("../../rialto.toml");
-        let huge = text.replace("segment_mib = 4", "segment_mib = 4096");
-        let huge = huge.replace("hot_segments_max = 64", "hot_segments_max = 4096");
+        let huge = text.must_replace("segment_mib = 4", "segment_mib = 4096");
+        let huge = huge.must_replace("hot_segments_max = 64", "hot_segments_max = 4096");
         let config = Config::parse(Path::new("/nowhere/x.toml"), &huge).unwrap();
         let hot = tempfile::tempdir().unwrap();
         // No host of a test has 32 GiB free there, or then there is room for both.

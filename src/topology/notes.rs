@@ -107,6 +107,7 @@ fn way(config: &Config, host: &dyn Interfaces) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::MustReplace;
     use std::path::Path;
 
     struct Host(&'static [(&'static str, [u8; 4])]);
@@ -123,9 +124,9 @@ mod tests {
 
     fn told(listen: &str, repair: &str, network: &str) -> Vec<String> {
         let text = include_str!("../../rialto.toml")
-            .replacen("127.0.0.1:9001", &format!("{listen}:9001"), 1)
-            .replacen("127.0.0.1:9103", &format!("{repair}:9103"), 1)
-            .replacen("interface = \"127.0.0.1\"", &format!("interface = \"{listen}\""), 1);
+            .must_replacen("127.0.0.1:9001", &format!("{listen}:9001"), 1)
+            .must_replacen("127.0.0.1:9103", &format!("{repair}:9103"), 1)
+            .must_replacen("interface = \"127.0.0.1\"", &format!("interface = \"{listen}\""), 1);
         let text = format!("{text}\n[network]\n{network}\n");
         let config = Config::parse(Path::new("x.toml"), &text).unwrap();
         way(&config, &Host(&[("eth1", [10, 0, 0, 1]), ("eth2", [10, 0, 1, 1])]))
@@ -134,8 +135,8 @@ mod tests {
     #[test]
     fn a_hot_tier_that_finds_no_memory_is_told() {
         let text = include_str!("../../rialto.toml");
-        let huge = text.replace("segment_mib = 4", "segment_mib = 4096");
-        let huge = huge.replace("hot_segments_max = 64", "hot_segments_max = 4096");
+        let huge = text.must_replace("segment_mib = 4", "segment_mib = 4096");
+        let huge = huge.must_replace("hot_segments_max = 64", "hot_segments_max = 4096");
         let parse = |text: &str| Config::parse(Path::new("/nowhere/x.toml"), text).unwrap();
         // No host of a test has 32 GiB free there, or then the note is not due.
         let config = parse(&huge);
@@ -146,9 +147,9 @@ mod tests {
             told(&config, "32768 MiB free in /dev/shm for the first segments of each log"),
             due
         );
-        let allowed = parse(&huge.replace("degraded = false", "degraded = true"));
+        let allowed = parse(&huge.must_replace("degraded = false", "degraded = true"));
         assert_eq!(told(&allowed, "would be on a disk"), due);
-        let named = parse(&huge.replace("hot = \"auto\"", "hot = \"/nowhere/hot\""));
+        let named = parse(&huge.must_replace("hot = \"auto\"", "hot = \"/nowhere/hot\""));
         assert!(!told(&named, "MiB free"));
     }
 

@@ -171,6 +171,7 @@ impl Drop for Raised {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::MustReplace;
     use std::path::Path;
 
     fn placed(threads: &str, realtime: &str, isolated: &[usize]) -> Placement {
@@ -212,7 +213,7 @@ mod tests {
     #[test]
     fn a_cpu_that_is_not_there_is_told_and_needs_no_isolation() {
         for realtime in ["off", "isolated"] {
-            let notes = placed(&TABLES.replace("cpu = 1", "cpu = 4"), realtime, &[]).notes;
+            let notes = placed(&TABLES.must_replace("cpu = 1", "cpu = 4"), realtime, &[]).notes;
             assert_eq!(notes.len(), 1, "{notes:?}");
             assert!(notes[0].contains("cannot use CPU 4, only 0-1") && notes[0].contains("sleeps"));
         }

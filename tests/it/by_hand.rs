@@ -2,6 +2,7 @@
 
 use crate::host::{free_port, loopback, noon};
 use crate::program::{Program, rialto};
+use rialto::testing::MustReplace;
 use std::path::Path;
 
 /// Writes a configuration with one session, ALFA01, and its key as a file; returns the gateway's address.
@@ -98,7 +99,7 @@ fn who_follows_an_order_hears_of_the_days_end_and_stops() {
     configure(dir);
     let file = dir.join("rialto.toml");
     let short = "degraded = true\nopen = \"immediate\"\ntrial_day_seconds = 4\nlinger_seconds = 1";
-    let text = std::fs::read_to_string(&file).unwrap().replace("degraded = true", short);
+    let text = std::fs::read_to_string(&file).unwrap().must_replace("degraded = true", short);
     std::fs::write(&file, text).unwrap();
     let (venue, _) = Program::serve(dir);
     let (code, said) = order(dir, "buy ALPH 10 10.00 --follow");

@@ -1,15 +1,9 @@
 //! What a host may not give: a test that cannot run says so past the harness's capture.
 
 use rialto::clock::{Clock, SystemClock};
-use std::io::Write;
+use rialto::testing::skipped;
 use std::net::UdpSocket;
 use std::sync::atomic::{AtomicU32, Ordering};
-
-/// Says on the terminal, whatever the harness captures, that a test proved nothing.
-pub fn skipped(why: &str) {
-    // Not eprintln!: that is captured and thrown away when the test passes.
-    let _ = writeln!(std::io::stderr(), "SKIPPED: {why}");
-}
 
 /// True when datagrams reach this host over the loopback interface; else says that it was skipped.
 pub fn loopback() -> bool {

@@ -1,11 +1,12 @@
 //! The venue's network interface is removed and made again while it runs, and two venues meet on one feed group: on
 //! hosts of the test's own (network namespaces).
 
-use crate::host::{noon, skipped};
+use crate::host::noon;
 use crate::program::{Program, rialto};
 use rialto::clock::{Clock, SystemClock};
 use rialto::host::wire::{Side, Wire, place};
 use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
+use rialto::testing::{MustReplace, skipped};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -39,12 +40,12 @@ fn venue(address: Ipv4Addr, path: &str) -> tempfile::TempDir {
     let shm = Path::new("/dev/shm");
     let dir = if shm.is_dir() { tempfile::tempdir_in(shm) } else { tempfile::tempdir() }.unwrap();
     let text = include_str!("../../rialto.toml")
-        .replace("127.0.0.1", &address.to_string())
-        .replace("[venue]\n", &format!("[venue]\n{}", noon()))
-        .replace("hot = \"auto\"", "hot = \"hot\"")
-        .replace("degraded = false", "degraded = true")
-        .replace("segment_mib = 16", "segment_mib = 1")
-        .replace("hot_segments_max = 16", "hot_segments_max = 4")
+        .must_replace("127.0.0.1", &address.to_string())
+        .must_replace("[venue]\n", &format!("[venue]\n{}", noon()))
+        .must_replace("hot = \"auto\"", "hot = \"hot\"")
+        .must_replace("degraded = false", "degraded = true")
+        .must_replace("segment_mib = 4", "segment_mib = 1")
+        .must_replace("hot_segments_max = 64", "hot_segments_max = 4")
         + &format!("\n[network]\npath = \"{path}\"\n");
     std::fs::write(dir.path().join("rialto.toml"), text).unwrap();
     dir
@@ -132,7 +133,7 @@ fn a_second_venue_on_the_groups_is_refused_on_this_host_and_on_another() {
         let file = second.path().join("rialto.toml");
         // Everything is its own but the groups.
         let text = std::fs::read_to_string(&file).unwrap();
-        let text = text.replace(":9001\"", ":9011\"").replace(":9103\"", ":9113\"");
+        let text = text.must_replace(":9001\"", ":9011\"").must_replace(":9103\"", ":9113\"");
         std::fs::write(&file, text).unwrap();
         let output = on(side, second.path(), &["run"]).stdin(Stdio::null()).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -4,6 +4,7 @@ use crate::host::{free_port, noon};
 use crate::program::{Program, rialto};
 use rialto::guard::{command_checksum, crash};
 use rialto::store::{DayView, LogIndex};
+use rialto::testing::MustReplace;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -47,8 +48,7 @@ impl Place {
     fn set(&self, from: &str, to: &str) {
         let file = self.path("rialto.toml");
         let text = std::fs::read_to_string(&file).unwrap();
-        assert!(text.contains(from));
-        std::fs::write(&file, text.replace(from, to)).unwrap();
+        std::fs::write(&file, text.must_replace(from, to)).unwrap();
     }
 
     /// Starts it, and returns when it serves: the process and the line that says so.

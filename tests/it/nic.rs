@@ -6,8 +6,8 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::host::wire::{INTERFACE, Side, Wire};
 use rialto::net::xdp::{Duties, Nic, NicConfig};
 use rialto::net::{BURST, DATAGRAM_BYTES_MAX, Port, XdpPort};
+use rialto::testing::skipped;
 use rialto::types::Nanos;
-use std::io::Write;
 use std::net::{SocketAddrV4, UdpSocket};
 use std::os::fd::RawFd;
 use std::time::Duration;
@@ -24,14 +24,7 @@ struct Host {
 }
 
 fn wire() -> Option<Wire> {
-    match Wire::new() {
-        Ok(wire) => Some(wire),
-        Err(why) => {
-            // Past the test harness, which shows only what failing tests print.
-            let _ = writeln!(std::io::stderr(), "SKIPPED: needs root and ip (iproute2): {why}");
-            None
-        }
-    }
+    Wire::new().map_err(|why| skipped(&format!("needs root and ip (iproute2): {why}"))).ok()
 }
 
 fn host() -> Option<Host> {

@@ -16,6 +16,8 @@ const TABLE: &[(&str, &[&str])] = &[
     ("random", &[]),
     // Its hooks may stand anywhere: see `modules_name_only_what_the_table_allows`.
     ("planted", &[]),
+    // For the tests of any module.
+    ("testing", &[]),
     ("clock", &["types"]),
     ("agent", &["types", "clock", "counters"]),
     ("ring", &["types", "sync"]),
@@ -95,9 +97,23 @@ const TABLE: &[(&str, &[&str])] = &[
 /// Modules of the exchange whose values stand in a day's files.
 const DATA: &[&str] = &["command", "event", "genesis", "closing", "rules", "ticks"];
 
-/// Words that hot modules may not contain: a log line or a formatted text allocates and waits.
-const HOT: &[&str] = &["exchange", "wire", "ring", "gateway", "sequencer", "engine", "publisher"];
-const HOT_WORDS: &[&str] = &["tracing::", "println!", "eprintln!", "print!", "dbg!"];
+/// Modules and files that are not on the order path and may log. All others may not: a log line allocates and waits.
+const COLD: &[&str] = &[
+    "src/cli",
+    "src/main.rs",
+    "src/host",
+    "src/topology",
+    "src/sim",
+    "src/guard",
+    "src/shadow.rs",
+    "src/testing.rs",
+    // Agents with threads of their own.
+    "src/store/archiver.rs",
+    "src/store/preparer.rs",
+];
+/// Functions in other files that may log. This one does so only for the copy of a day, never in a venue.
+const COLD_FUNCTIONS: &[(&str, &str)] = &[("src/store/reader.rs", "fn stop(")];
+const LOG_WORDS: &[&str] = &["tracing", "println!", "print!", "dbg!", "stdout(", "stderr("];
 
 #[test]
 fn modules_name_only_what_the_table_allows() {
@@ -116,7 +132,7 @@ fn modules_name_only_what_the_table_allows() {
         };
         for named in named_modules(&text, &module) {
             let target = &named[0];
-            let anywhere = target == "planted" && top != "types";
+            let anywhere = target == "testing" || (target == "planted" && top != "types");
             if anywhere
                 || *target == top
                 || !table.contains_key(target.as_str())
@@ -170,11 +186,7 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
     let files = sources_below("serve/src");
     assert!(files.iter().any(|file| file.ends_with("follow.rs")), "sources were not found");
     for file in files {
-        if file.ends_with("tests.rs") || file.parent().is_some_and(|dir| dir.ends_with("tests")) {
-            continue;
-        }
-        let text = code_only(&std::fs::read_to_string(&file).unwrap());
-        let live = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let live = product_code(&file);
         // Its own modules are no matter here.
         let live = live.replace("crate::", "").replace("super::", "");
         for named in named_modules(&live, &[]) {
@@ -192,23 +204,29 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
 #[test]
 fn hot_modules_do_not_log_or_print() {
     let mut faults = Vec::new();
-    for file in sources() {
-        let module = module_path(&file);
-        if !module.first().is_some_and(|top| HOT.contains(&top.as_str())) {
+    for file in [sources(), sources_below("xdp/src")].concat() {
+        let name = file.strip_prefix(env!("CARGO_MANIFEST_DIR")).unwrap();
+        if COLD.iter().any(|cold| name.starts_with(cold)) {
             continue;
         }
-        let text = code_only(&std::fs::read_to_string(&file).unwrap());
-        let live = text.split("#[cfg(test)]").next().unwrap();
-        if module.iter().any(|m| m == "tests" || m == "naive") {
-            continue;
-        }
-        for word in HOT_WORDS {
-            if live.contains(word) {
-                faults.push(format!("{} contains {word}", file.display()));
-            }
-        }
+        let cold = COLD_FUNCTIONS.iter().filter(|(place, _)| name == Path::new(place));
+        let code = cold.fold(product_code(&file), |code, (_, start)| without_items(&code, start));
+        let found = LOG_WORDS.iter().filter(|word| code.contains(**word));
+        faults.extend(found.map(|word| format!("{} contains {word}", name.display())));
     }
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+}
+
+/// The test harness captures what `eprintln!` prints, so CI would not see that a test was skipped.
+#[test]
+fn skipped_tests_say_so_through_the_helper() {
+    // The second is a program without that harness.
+    let allowed = ["src/testing.rs", "xdp/tests/veth/main.rs", file!()];
+    for file in ["src", "tests", "serve", "bench", "interop", "xdp"].map(sources_below).concat() {
+        let says = std::fs::read_to_string(&file).unwrap().contains("\"SKIPPED");
+        let allowed = allowed.iter().any(|name| file.ends_with(name));
+        assert!(allowed || !says, "{}: call rialto::testing::skipped", file.display());
+    }
 }
 
 #[test]
@@ -254,6 +272,13 @@ fn the_reader_sees_paths_through_super_braces_and_comments() {
     assert_eq!(named, ["net", "net", "wire", "store"]);
 }
 
+#[test]
+fn the_reader_goes_on_behind_code_for_tests() {
+    let text =
+        "a { # f(x, y); b # field: u8, c # if x { y; } d # last } e # fn t() -> R<A, B> { {} } f";
+    assert_eq!(without_items(text, "#").replace(' ', ""), "a{bcd}ef");
+}
+
 pub fn sources() -> Vec<PathBuf> {
     sources_below("src")
 }
@@ -287,6 +312,36 @@ fn module_path(file: &Path) -> Vec<String> {
     parts
 }
 
+/// The code of a file without comments, literals, and what only tests compile.
+fn product_code(file: &Path) -> String {
+    let name = file.strip_prefix(env!("CARGO_MANIFEST_DIR")).unwrap().to_str().unwrap();
+    if name.ends_with("tests.rs") || name.contains("/tests/") {
+        return String::new();
+    }
+    let code = code_only(&std::fs::read_to_string(file).unwrap());
+    without_items(&without_items(&code, "#[cfg(test)]"), "#[cfg(all(test,")
+}
+
+/// Removes each item, statement or field that begins with `start`.
+fn without_items(mut code: &str, start: &str) -> String {
+    let mut kept = String::new();
+    while let Some(at) = code.find(start) {
+        kept += &code[..at];
+        let mut depth = 0;
+        let end = code[at..].char_indices().find_map(|(i, c)| {
+            depth += i32::from("([{".contains(c)) - i32::from(")]}".contains(c));
+            match depth {
+                ..0 => Some(i),
+                0 if c == ',' && code[at..at + i].contains("fn ") => None,
+                0 if ";,}".contains(c) => Some(i + 1),
+                _ => None,
+            }
+        });
+        code = &code[at + end.expect("an item has an end")..];
+    }
+    kept + code
+}
+
 /// Blanks out comments, string and character literals.
 fn code_only(text: &str) -> String {
     let bytes = text.as_bytes();
@@ -299,6 +354,9 @@ fn code_only(text: &str) -> String {
         } else if rest.starts_with(b"/*") {
             let end = text[i..].find("*/").map_or(rest.len(), |n| n + 2);
             i += end;
+        } else if rest.starts_with(b"r#\"") {
+            out.extend_from_slice(b"\"\"");
+            i += text[i + 3..].find("\"#").map_or(rest.len(), |n| n + 5);
         } else if rest[0] == b'"' {
             let mut j = 1;
             while j < rest.len() && rest[j] != b'"' {

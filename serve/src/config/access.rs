@@ -157,6 +157,7 @@ pub(super) fn check_sessions(
 #[cfg(test)]
 mod tests {
     use super::super::tests::parse;
+    use rialto::testing::MustReplace;
 
     #[test]
     fn a_key_that_trades_needs_a_session_of_its_firm() {
@@ -165,6 +166,6 @@ mod tests {
         let faults = parse(&format!("[[serve.firm]]\nuser = \"ALFA02\"\n{key}")).err().unwrap();
         assert!(faults.contains("serve.firm") && faults.contains("B001"), "{faults}");
         assert!(parse(&format!("[[serve.firm]]\nuser = \"BRVO02\"\n{key}")).is_ok());
-        assert!(parse(&key.replace("trade", "read")).is_ok());
+        assert!(parse(&key.must_replace("trade", "read")).is_ok());
     }
 }

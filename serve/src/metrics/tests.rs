@@ -3,6 +3,7 @@ use crate::config::Config as ServeConfig;
 use crate::page::Page;
 use crate::records::Records;
 use crate::services;
+use rialto::testing::MustReplace;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -13,7 +14,7 @@ const FRIDAY: Nanos = Nanos(1_772_809_200_000_000_000);
 const HOUR: u64 = 3_600_000_000_000;
 
 fn config(hours: &str) -> Config {
-    let text = include_str!("../../../rialto.toml").replace("open = \"immediate\"", hours);
+    let text = include_str!("../../../rialto.toml").must_replace("open = \"immediate\"", hours);
     Config::parse(Path::new("rialto.toml"), &text).unwrap()
 }
 

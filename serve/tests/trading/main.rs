@@ -8,6 +8,7 @@ mod levels;
 mod restart;
 
 use host::{Host, order, signed};
+use rialto::testing::MustReplace;
 use rialto::types::*;
 use rialto_serve::config::TlsConfig;
 use rialto_serve::records::accounts::{Filter, Which};
@@ -135,7 +136,7 @@ fn refusals_say_why_and_keys_see_their_own_account_only() {
         );
         assert_eq!(answer["message"], answer["detail"]);
     }
-    let quoted = order("6", "buy", 1, "10.00").replace(":1,", ":\"1\",");
+    let quoted = order("6", "buy", 1, "10.00").must_replace(":1,", ":\"1\",");
     let (_, answer) = host.insist("a", "POST /v1/orders", &quoted);
     assert!(text(&answer, "message").contains("shares: \"1\" is no whole number"), "{answer}");
     // The same session serves both accounts of the firm.
@@ -157,7 +158,7 @@ fn who_begins_tomorrow_is_told_so() {
     let account = "[[account]]\nname = \"A003\"\nfirm = \"ALFA\"\n";
     let firm = "[[firm]]\nname = \"CHLO\"\n[[account]]\nname = \"C001\"\nfirm = \"CHLO\"\n[[session]]\nuser = \"CHLO01\"\n\
                 firm = \"CHLO\"\naccount = \"C001\"\nallow = [\"127.0.0.1\"]\n[[serve.firm]]\nuser = \"CHLO01\"\n";
-    let firm = firm.replace("[[serve", &format!("key = \"{}\"\n[[serve", "03".repeat(32)));
+    let firm = firm.must_replace("[[serve", &format!("key = \"{}\"\n[[serve", "03".repeat(32)));
     let keys = key("a3", "A003") + &key("c", "C001");
     host.configure_services(&format!("{account}{firm}{keys}"));
     // Until the day has been read, nobody can know it: then 503.

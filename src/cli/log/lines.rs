@@ -119,12 +119,17 @@ mod tests {
         let mut command = |kind, at: usize, bytes: &[u8]| {
             let mut payload = ramp(0);
             payload[at..][..bytes.len()].copy_from_slice(bytes);
-            let record = Record { seq, time, term: 0, kind, flags: 0, payload: &payload, position: 1 };
+            let record =
+                Record { seq, time, term: 0, kind, flags: 0, payload: &payload, position: 1 };
             print_command(&mut out, &day, &record).unwrap();
         };
         b"OUXQ?".iter().for_each(|&body| command(kind::MESSAGE, 3, &[body]));
         let market = u64::from(Price::MARKET.0).to_le_bytes();
-        command(kind::MESSAGE, 3, &[b"O".as_slice(), &[0; 28], &market, b"a, (\")  ", &[0; 32]].concat());
+        command(
+            kind::MESSAGE,
+            3,
+            &[b"O".as_slice(), &[0; 28], &market, b"a, (\")  ", &[0; 32]].concat(),
+        );
         for kind in [kind::PHASE, kind::MODE] {
             (0..3).for_each(|value| command(kind, 0, &[value]));
         }
@@ -139,6 +144,8 @@ mod tests {
         }
         let out = String::from_utf8(out).unwrap();
         assert_eq!(out.lines().count(), include_str!("lines.txt").lines().count());
-        out.lines().zip(include_str!("lines.txt").lines()).for_each(|(new, old)| assert_eq!(new, old));
+        out.lines()
+            .zip(include_str!("lines.txt").lines())
+            .for_each(|(new, old)| assert_eq!(new, old));
     }
 }

@@ -5,6 +5,7 @@ use crate::host::doctor::tests::{TUNED, UNTUNED, needs, plant};
 use crate::host::machine::Machine;
 use crate::host::{Live, Needs};
 use crate::net::xdp::PathWish;
+use crate::testing::MustReplace;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
@@ -434,7 +435,7 @@ fn a_record_that_others_could_write_is_refused() {
     assert!(error.contains("its mode 666"), "{error}");
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
     for place in ["/etc/shadow", "/proc/sys/../../etc/shadow", "relative"] {
-        std::fs::write(&path, good.replace("/proc/sys/vm/stat_interval", place)).unwrap();
+        std::fs::write(&path, good.must_replace("/proc/sys/vm/stat_interval", place)).unwrap();
         let error = fini(&f, &f, |_| true).unwrap_err().to_string();
         assert!(error.contains("is not a host setting"), "{place}: {error}");
     }

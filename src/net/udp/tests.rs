@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::net::port::DATAGRAM_BYTES_MAX;
+use crate::testing::skipped;
 
 /// A port on the loopback, or a loud reason why the test says nothing here.
 fn loopback() -> Option<UdpPort> {
@@ -14,12 +15,6 @@ fn loopback() -> Option<UdpPort> {
             None
         }
     }
-}
-
-/// Past the harness's capture, which throws away what a passing test prints.
-fn skipped(why: &str) {
-    use std::io::Write;
-    let _ = writeln!(std::io::stderr(), "SKIPPED: {why}");
 }
 
 fn opened(result: Result<UdpPort>) -> Option<UdpPort> {

@@ -195,9 +195,7 @@ impl SmallDisk {
         let mounted = disk.call(size, 0);
         if !mounted {
             std::mem::forget(disk);
-            // Past the harness's capture, which throws away what a passing test prints.
-            use std::io::Write;
-            let _ = writeln!(std::io::stderr(), "SKIPPED: mounting a tmpfs is not permitted here");
+            crate::testing::skipped("mounting a tmpfs is not permitted here");
             return None;
         }
         Some(disk)

@@ -6,6 +6,7 @@ use crate::exchange::command::Command;
 use crate::exchange::fixture::POISON;
 use crate::guard::{Guard, Operator, Place, Void, crash};
 use crate::replay::{Until, replay, voids};
+use crate::testing::MustReplace;
 
 fn poison() -> NewOrder {
     NewOrder { cl_ord_id: POISON, ..order(Side::Sell, 10_0000) }
@@ -37,7 +38,7 @@ impl World {
         let text = String::from_utf8(self.storage.look(&path).unwrap()).unwrap();
         let own = format!("release {}\n", env!("CARGO_PKG_VERSION"));
         assert!(text.contains(&own), "{text}");
-        let text = text.replace(&own, release);
+        let text = text.must_replace(&own, release);
         let text = &text[..text.rfind("crc ").unwrap()];
         let crc = crc32c::crc32c(text.as_bytes());
         self.storage.put(&path, format!("{text}crc {crc:08x}\n").as_bytes()).unwrap();

@@ -8,6 +8,7 @@ use rialto::broker::SendError;
 use rialto::exchange::command::kind;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Day, DayView, LogIndex};
+use rialto::testing::MustReplace;
 use rialto::topology::{Assembly, close_day};
 use rialto::types::*;
 
@@ -15,7 +16,7 @@ use rialto::types::*;
 const ORDERS: u32 = 900;
 
 fn world() -> World {
-    let text = TEXT.replace("linger_seconds = 10", "linger_seconds = 1");
+    let text = TEXT.must_replace("linger_seconds = 10", "linger_seconds = 1");
     let mut world = World::open(&text);
     trade(&mut world);
     for i in 0..ORDERS {
@@ -187,7 +188,7 @@ fn a_day_whose_memory_is_lost_is_not_begun_under_the_same_names_again() {
     let error = world.start().unwrap_err().to_string();
     assert!(error.contains("set `incarnation = \"B\"` in [venue]"), "{error}");
     world.configure(|text| {
-        text.replace("name = \"RIALTO\"", "name = \"RIALTO\"\nincarnation = \"B\"")
+        text.must_replace("name = \"RIALTO\"", "name = \"RIALTO\"\nincarnation = \"B\"")
     });
     for _ in 0..2 {
         world.start().unwrap();
@@ -211,7 +212,7 @@ fn a_day_whose_memory_is_lost_is_not_begun_under_the_same_names_again() {
         assert!(error.contains("set `incarnation = \"C\"` in [venue]"), "{error}");
     }
     world.configure(|text| {
-        text.replace("name = \"RIALTO\"", "name = \"RIALTO\"\nincarnation = \"C\"")
+        text.must_replace("name = \"RIALTO\"", "name = \"RIALTO\"\nincarnation = \"C\"")
     });
     world.start().unwrap();
     assert!(world.venue().facts.day.ends_with("2025-01-04-C"));

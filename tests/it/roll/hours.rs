@@ -6,6 +6,7 @@ use rialto::clock::{Clock, ManualClock};
 use rialto::config::date_days;
 use rialto::exchange::command::Phase;
 use rialto::store::{DayView, LogIndex, files};
+use rialto::testing::MustReplace;
 use rialto::topology::{Next, StartError, next_day};
 use rialto::types::*;
 
@@ -15,7 +16,7 @@ const HOURS: &str =
 /// [`TEXT`] with these hours.
 fn with(keys: &str) -> String {
     assert!(TEXT.contains(HOURS));
-    TEXT.replace(HOURS, keys)
+    TEXT.must_replace(HOURS, keys)
 }
 
 /// An instant of UTC.

@@ -3,6 +3,7 @@
 use super::world::*;
 use super::{moved, trade};
 use rialto::store::files;
+use rialto::testing::MustReplace;
 use rialto::topology::{Next, ignored_values, next_day, rehearse};
 use rialto::types::*;
 
@@ -21,17 +22,17 @@ fn evening() -> World {
 fn carried_holdings_win_and_limits_are_the_configurations() {
     let mut world = evening();
     world.configure(|text| {
-        text.replace("order_quantity_max = 5000", "order_quantity_max = 7000")
+        text.must_replace("order_quantity_max = 5000", "order_quantity_max = 7000")
             // Configured cash and shares of an account that exists: the carried ones win.
-            .replace("cash = \"1000000.00\"\nshares = 100000", "cash = \"5.00\"\nshares = 5")
+            .must_replace("cash = \"1000000.00\"\nshares = 100000", "cash = \"5.00\"\nshares = 5")
             // The symbols change places, and one is new.
-            .replace("name = \"AAPL\"\nprice_max", "name = \"NEWS\"\nprice_max")
-            .replace(
+            .must_replace("name = \"AAPL\"\nprice_max", "name = \"NEWS\"\nprice_max")
+            .must_replace(
                 "name = \"MSFT\"\nprice_max = \"1000.00\"",
                 "name = \"MSFT\"\n[[symbol]]\nname = \"AAPL\"\nband_percent = 10\nreference = 7",
             )
             // An account without anything goes, another one is new.
-            .replace(
+            .must_replace(
                 "name = \"A02\"\nfirm = \"F01\"",
                 "name = \"A03\"\nfirm = \"F01\"\ncash = \"77.00\"\nshares = 3",
             )
@@ -59,7 +60,7 @@ fn carried_holdings_win_and_limits_are_the_configurations() {
     world.run(SECOND);
     world.crash();
     let changed =
-        |text: &str| text.replace("order_quantity_max = 5000", "order_quantity_max = 9000");
+        |text: &str| text.must_replace("order_quantity_max = 5000", "order_quantity_max = 9000");
     world.configure(changed);
     world.start().unwrap();
     assert!(world.venue().facts.configuration_differs);
@@ -74,12 +75,12 @@ fn changes_that_wait_for_the_next_day_are_named() {
     assert_eq!(told(&world), Vec::<String>::new());
     world.configure(|text| {
         // The hours apply from the next start on: they are not among the changes.
-        text.replace("close = \"16:30\"", "close = \"16:00\"")
-            .replace("orders_max = 20000", "orders_max = 30000")
-            .replace("order_quantity_max = 5000", "order_quantity_max = 7000")
-            .replace("name = \"MSFT\"", "name = \"NEWS\"")
-            .replace("name = \"A02\"", "name = \"A03\"")
-            .replace("user = \"FIRM01\"", "user = \"FIRM07\"")
+        text.must_replace("close = \"16:30\"", "close = \"16:00\"")
+            .must_replace("orders_max = 20000", "orders_max = 30000")
+            .must_replace("order_quantity_max = 5000", "order_quantity_max = 7000")
+            .must_replace("name = \"MSFT\"", "name = \"NEWS\"")
+            .must_replace("name = \"A02\"", "name = \"A03\"")
+            .must_replace("user = \"FIRM01\"", "user = \"FIRM07\"")
     });
     let expected = [
         "the configuration has changed since this day began. From the next day on: \
@@ -100,9 +101,9 @@ fn an_end_that_has_passed_is_told_before_a_start_is_refused() {
     let mut world = World::open(TEXT);
     world.run(SECOND);
     world.configure(|text| {
-        text.replace("open = \"09:00\"", "open = \"08:10\"")
-            .replace("close = \"16:30\"", "close = \"08:40\"")
-            .replace("end = \"17:00\"", "end = \"08:45\"")
+        text.must_replace("open = \"09:00\"", "open = \"08:10\"")
+            .must_replace("close = \"16:30\"", "close = \"08:40\"")
+            .must_replace("end = \"17:00\"", "end = \"08:45\"")
     });
     let told = ignored_values(&world.config, &files(), world.now()).unwrap();
     assert!(told.len() == 1 && told[0].contains("end was 15 minutes ago"), "{told:?}");
@@ -119,7 +120,7 @@ fn what_holds_something_cannot_be_taken_out_of_the_configuration() {
         let (_, rest) = rest.split_once("[[account]]").unwrap();
         let (rest, _) = rest.split_once("[[session]]\nuser = \"FIRM01\"").unwrap();
         format!("{head}[[account]]{rest}")
-            .replace("[[symbol]]\nname = \"MSFT\"\nprice_max = \"1000.00\"\n", "")
+            .must_replace("[[symbol]]\nname = \"MSFT\"\nprice_max = \"1000.00\"\n", "")
     };
     world.configure(without);
     let told = world.start().unwrap_err().to_string();
@@ -153,17 +154,19 @@ fn a_day_begins_and_ends_at_its_hours() {
     assert_eq!(next(TEXT, 17 * HOUR - 1), (name("2025-01-02"), None));
     assert_eq!(next(TEXT, 17 * HOUR), (name("2025-01-03"), Some(32)));
     // Two hours ahead of UTC, 8 o'clock is 6.
-    let zone = TEXT.replace("begin =", "zone_offset_minutes = 120\nbegin =");
+    let zone = TEXT.must_replace("begin =", "zone_offset_minutes = 120\nbegin =");
     assert_eq!(next(&zone, 6 * HOUR), (name("2025-01-02"), None));
     assert_eq!(next(&zone, 15 * HOUR), (name("2025-01-03"), Some(30)));
-    let always =
-        TEXT.replace("begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"", "");
+    let always = TEXT.must_replace(
+        "begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"",
+        "",
+    );
     assert_eq!(next(&always, 23 * HOUR), (name("2025-01-02"), None));
 }
 
 #[test]
 fn trial_days_follow_each_other_under_the_next_dates() {
-    let trial = TEXT.replace(
+    let trial = TEXT.must_replace(
         "begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"\nlinger_seconds = 10",
         "open = \"immediate\"\ntrial_day_seconds = 2\nlinger_seconds = 1",
     );

@@ -96,10 +96,12 @@ pub async fn calendar(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto::testing::MustReplace;
     use std::path::Path;
 
     fn config(open: &str) -> Config {
-        let text = include_str!("../../../../rialto.toml").replace("open = \"immediate\"", open);
+        let text =
+            include_str!("../../../../rialto.toml").must_replace("open = \"immediate\"", open);
         Config::parse(Path::new("rialto.toml"), &text).unwrap()
     }
 
