@@ -31,7 +31,8 @@ counters! {
     }
 }
 
-/// Commands applied per duty cycle at most: bounds the cycle at about 100 us of ordinary orders.
+/// Most commands applied in one duty cycle. The budget of a cycle is 50 us; a full batch, which only a backlog gives, can
+/// take longer and then counts as an overrun.
 pub const BATCH: usize = 256;
 
 /// Why the engine cannot start.

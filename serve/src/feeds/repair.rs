@@ -17,7 +17,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 const ALL: Rate = Rate { bytes_per_second: 40_000_000, burst_bytes: 4 << 20 };
 /// Clients that can be repaired at a time.
 const CLIENTS_MAX: usize = 256;
-/// A tenth of a second's worth may be had at once, but at least some packets.
+/// A client may get an eighth of its bytes per second at once, but at least this much.
 const BURST_BYTES_MIN: u64 = 16 * PAYLOAD_BYTES_MAX as u64;
 /// Sources whose use is counted one by one; the others share the row of 0.0.0.0.
 const SOURCES_MAX: usize = 4_096;
