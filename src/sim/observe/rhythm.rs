@@ -51,34 +51,39 @@ impl Beats {
 /// The ends of a day, said again and again: at least every second (feed.md, session.md 17).
 #[derive(Default)]
 pub struct Ends {
-    /// The first and the last of this life of the exchange.
-    said: Option<(Nanos, Nanos)>,
+    /// The first of this life of the exchange. The 30 s count from it, also when the exchange stalls in between.
+    first: Option<Nanos>,
+    /// Since when the next one is awaited; `None` after it was reported as missing.
+    since: Option<Nanos>,
 }
 
 impl Ends {
     /// The stream begins anew.
     pub fn restart(&mut self) {
-        self.said = None;
+        *self = Ends::default();
     }
 
     /// An end left.
     pub fn on(&mut self, at: Nanos, who: &str, faults: &mut Faults) {
         self.until(at, who, faults);
-        self.said = Some((self.said.map_or(at, |said| said.0), at));
+        self.first.get_or_insert(at);
+        self.since = Some(at);
     }
 
     /// No more left before `now`. For so long as the shorter of the two is said again.
     pub fn until(&mut self, now: Nanos, who: &str, faults: &mut Faults) {
-        let Some((first, last)) = self.said else { return };
-        let due = last.plus(END_NS + END_SLACK_NS);
-        if now <= due || due > first.plus(ENDS_NS) {
-            return;
+        while let Some((first, since)) = self.first.zip(self.since) {
+            let due = since.plus(END_NS + END_SLACK_NS);
+            if now <= due || due > first.plus(ENDS_NS) {
+                return;
+            }
+            // A stall excuses only the interval that it touches.
+            self.since = faults.stalled(since, due).then_some(due);
+            if self.since.is_none() {
+                let what = format!("{who}: since {}", since.0);
+                faults.at("the end of a day was not said again", what, now);
+            }
         }
-        if !faults.stalled(last, due) {
-            let what = format!("{who}: since {}", last.0);
-            faults.at("the end of a day was not said again", what, now);
-        }
-        self.said = None;
     }
 }
 
@@ -169,6 +174,21 @@ mod tests {
         ends.until(Nanos(3_300 * MS), "a line", &mut faults);
         ends.until(Nanos(9_300 * MS), "a line", &mut faults);
         assert_eq!(faults.found.len(), 1, "once");
+    }
+
+    #[test]
+    fn a_stall_neither_extends_the_30_seconds_nor_ends_them() {
+        // The first end leaves at 1 s, and the publisher stalls from 1.5 s to 3 s.
+        let faults_if_last_at = |last: u64| {
+            let stalls = vec![(Nanos(1_500 * MS), Nanos(3_000 * MS))];
+            let (mut ends, mut faults) = (Ends::default(), Faults { stalls, ..Faults::default() });
+            for second in [1].into_iter().chain(3..=last) {
+                ends.on(Nanos(second * 1_000 * MS), "a line", &mut faults);
+            }
+            ends.until(Nanos(40_000 * MS), "a line", &mut faults);
+            faults.found.len()
+        };
+        assert_eq!([30, 29, 1].map(faults_if_last_at), [0, 1, 1]);
     }
 
     #[test]
