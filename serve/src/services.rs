@@ -173,7 +173,7 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
         let sources = Sources {
             exchange: config.exchange.clone(),
             live: live.clone(),
-            trading: orders,
+            firms_closed: Box::new(move || orders.as_ref().map_or(0, |o| o.firms_closed())),
             listeners,
             reports,
             health,

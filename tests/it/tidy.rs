@@ -201,6 +201,107 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
+/// Module of `serve/` -> those of its modules, or parts of them, that it may name. The services share the modules of the
+/// first part and do not name each other, except where a comment gives the reason.
+const SERVE: &[(&str, &[&str])] = &[
+    ("values", &[]),
+    ("config", &[]),
+    ("host", &[]),
+    ("home", &[]),
+    ("page", &[]),
+    ("events", &[]),
+    ("database", &["home"]),
+    ("finished", &["home"]),
+    ("usage", &["home"]),
+    ("saved", &["database"]),
+    ("records", &["saved"]),
+    ("driver", &["events", "saved"]),
+    ("follow", &["driver", "events", "records", "saved"]),
+    ("http", &["config"]),
+    ("entitlements", &["config", "follow", "http", "usage"]),
+    ("app", &["http", "page"]),
+    // The services.
+    ("market", &["config", "entitlements", "follow", "http", "records", "values"]),
+    ("snapshots", &["config", "driver", "events", "saved"]),
+    ("report", &["config", "database", "events", "finished", "values"]),
+    (
+        "store",
+        &[
+            "config",
+            "database",
+            "entitlements",
+            "events",
+            "finished",
+            "follow",
+            "http",
+            "records",
+            "values",
+        ],
+    ),
+    (
+        "trade",
+        &[
+            "config",
+            "entitlements",
+            "follow",
+            "http",
+            "records",
+            "values",
+            // Private channels use the WebSocket of the public ones, and answers name a side with the same words.
+            "market::stream",
+            "market::answers",
+        ],
+    ),
+    (
+        "feeds",
+        &[
+            "driver",
+            "events",
+            "home",
+            "records",
+            "saved",
+            "usage",
+            // Only a feed's thread can make a snapshot that matches its numbers. `snapshots` sends it to the clients.
+            "snapshots::Image",
+            "snapshots::Issuer",
+            "snapshots::LevelDesk",
+            "snapshots::Packets",
+        ],
+    ),
+    (
+        "metrics",
+        &[
+            "database",
+            "follow",
+            "http",
+            "records",
+            "values",
+            // The counters that `report` keeps for this purpose.
+            "report::Standing",
+        ],
+    ),
+    ("services", &["*"]),
+    ("main", &[]),
+];
+
+#[test]
+fn services_do_not_name_each_other() {
+    let mut faults = Vec::new();
+    for file in sources_below("serve/src") {
+        let module = module_path(&file);
+        let Some(top) = module.first() else { continue }; // lib.rs declares only
+        let row = SERVE.iter().find(|(name, _)| name == top);
+        let (_, allowed) = row.unwrap_or_else(|| panic!("module {top} is not in the table"));
+        for named in named_modules(&product_code(&file).replace("rialto::", ""), &module) {
+            let path = named.join("::");
+            if named[0] != *top && !["*", &named[0], &path].iter().any(|n| allowed.contains(n)) {
+                faults.push(format!("{}: {top} names {path}", file.display()));
+            }
+        }
+    }
+    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+}
+
 #[test]
 fn hot_modules_do_not_log_or_print() {
     let mut faults = Vec::new();
@@ -302,7 +403,7 @@ fn sources_below(root: &str) -> Vec<PathBuf> {
 
 /// `src/gateway/ingress.rs` -> [gateway, ingress]; `src/lib.rs` -> [].
 fn module_path(file: &Path) -> Vec<String> {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let src = file.ancestors().find(|dir| dir.ends_with("src")).unwrap();
     let relative = file.strip_prefix(src).unwrap().with_extension("");
     let mut parts: Vec<String> =
         relative.iter().map(|p| p.to_string_lossy().into_owned()).collect();

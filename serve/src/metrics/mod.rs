@@ -17,7 +17,6 @@ use crate::database::Health;
 use crate::follow::{ExchangeState, Live};
 use crate::http::Traffic;
 use crate::report::Standing;
-use crate::trade::Trading;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -41,8 +40,8 @@ pub struct Sources {
     pub exchange: Config,
     /// The records.
     pub live: Arc<Live>,
-    /// Orders over HTTP; `None` = none are taken.
-    pub trading: Option<Arc<Trading>>,
+    /// Counts the firms whose orders over HTTP are refused now.
+    pub firms_closed: Box<dyn Fn() -> usize + Send + Sync>,
     /// Listeners by name.
     pub listeners: Vec<(&'static str, Arc<Traffic>)>,
     /// The reports for settlement; `None` = none are made.
@@ -85,7 +84,7 @@ impl Sources {
     fn families(&self, now: Nanos) -> Vec<Family> {
         let mut all = day::families(&self.exchange, &self.live, now);
         all.extend(day::traffic(&self.listeners));
-        let closed = self.trading.as_ref().map_or(0, |trading| trading.firms_closed());
+        let closed = (self.firms_closed)();
         let help =
             "Firms whose orders over HTTP are refused, because their session is not logged in";
         all.push(Family::gauge("rialto_trade_firms_closed", help).value(Some(closed as f64)));
