@@ -30,5 +30,8 @@ mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
     examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner
 
 cargo fmt --all --check
-# rialto-peers is linted by its own suite: it has 80 crates that nothing else needs.
-cargo clippy --workspace --exclude rialto-peers --all-targets --features rialto/planted-bugs -- -D warnings
+# Two packages would change the features of shared crates, which the tests would then compile again. The suite `peers`
+# lints the second one.
+cargo clippy --workspace --exclude rialto-interop --exclude rialto-peers --all-targets -- -D warnings
+cargo clippy -p rialto-interop --all-targets -- -D warnings
+cargo clippy --features planted-bugs -- -D warnings

@@ -27,6 +27,7 @@ if [ "${1:-}" != inside ]; then
 fi
 
 work=$2
+unset TMPDIR # the new root has a /tmp of its own
 mount -t proc proc /proc
 mount -t tmpfs tmpfs "$work" -o size=2G 2>/dev/null && cp target/package/rialto_*.deb "$work/rialto.deb" &&
     cp target/package/rialto-engines_*.deb "$work/engines.deb" &&

@@ -23,9 +23,6 @@ client=127.0.0.1
 # It is noon where a venue of these suites is: none finds at a restart that its day is over.
 zone="zone_offset_minutes = $(((43200 - $(date +%s) % 86400) / 60))"
 
-# Ends a process as it stands, with no word from the shell.
-end() { { kill -9 "$1" && wait "$1"; } 2>/dev/null || true; }
-
 venue_end() {
     local pid
     for pid in "${others[@]}" "${witnesses[@]}" $exchange; do

@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from .config import SECRET
-from .process import until
+from .process import TIMEOUT_SECONDS
 
 
 @dataclass(frozen=True)
@@ -46,12 +46,11 @@ class Api:
 
     def insist(self, method: str, path: str, body: object = None) -> tuple[int | None, Any]:
         """Repeats a request while there is no answer, or one that says to try again."""
-
-        def final() -> tuple[int | None, Any] | None:
-            status, answer = self.ask(method, path, body)
-            return None if status in (None, 429, 503) else (status, answer)
-
-        return until(f"an answer to {method} {path}", final)
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while (answer := self.ask(method, path, body))[0] in (None, 429, 503):
+            assert time.monotonic() < deadline, f"{method} {path}: still {answer} after {TIMEOUT_SECONDS} s"
+            time.sleep(0.1)
+        return answer
 
     def get(self, path: str) -> Any:
         """The JSON of an answer, whose status must be 200."""

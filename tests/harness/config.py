@@ -24,9 +24,11 @@ def read(path: Path) -> Config:
 
 
 def write(path: Path, config: Config) -> Path:
-    path.touch(0o600)
-    path.write_text(tomli_w.dumps(config))
-    return path
+    """Replaces the file in one step, because a program may be reading it. Only its owner may read it."""
+    draft = path.with_suffix(".new")
+    draft.touch(0o600)
+    draft.write_text(tomli_w.dumps(config))
+    return draft.replace(path)
 
 
 def example() -> Config:

@@ -53,7 +53,9 @@ def faketime(now: float) -> dict[str, str]:
     """The environment of programs whose clock shows `now` (Unix time) at this moment, and runs on from there."""
     library = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
     assert library, "needs Debian's package faketime"
-    return {"LD_PRELOAD": str(library), "FAKETIME": f"{round(now - time.time()):+d}"}
+    # Timed waits give the kernel deadlines on the monotonic clock, so that one must stay true.
+    offset = f"{round(now - time.time()):+d}"
+    return {"LD_PRELOAD": str(library), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
 class Process:
@@ -93,10 +95,11 @@ class Process:
     def signal(self, number: int) -> None:
         self._child.send_signal(number)
 
-    def wait(self, *codes: int, seconds: float = TIMEOUT_SECONDS) -> None:
-        """Waits for its end. The exit code must be one of `codes`; without any, 0."""
+    def wait(self, *codes: int, seconds: float = TIMEOUT_SECONDS) -> int:
+        """Waits for its end, and returns the exit code. It must be one of `codes`; without any, 0."""
         code = self._child.wait(seconds)
         assert code in (codes or (0,)), f"{self.log.stem}: exit code {code}\n{self.output()[-3000:]}"
+        return code
 
     def stop(self, *codes: int) -> None:
         """SIGTERM, then `wait`."""

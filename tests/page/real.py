@@ -1,21 +1,12 @@
 """A real exchange with its services, and a crowd that trades on it through the API like everybody else."""
 
-import base64
-import hashlib
-import hmac
-import http.client
-import json
 import random
-import socket
-import subprocess
 import threading
-import time
 from datetime import datetime
-from types import TracebackType
 from typing import Self
 from zoneinfo import ZoneInfo
 
-import serve_host
+from harness import Api, Venue, config
 from market import BUYERS, NAMES, SELLERS, text, units
 
 # It is about noon in one of them at any time, so that no day ends while the suite runs.
@@ -24,64 +15,36 @@ NOON = range(10, 15)
 STILL = "BETA"  # nobody trades in it unless a check says so
 BUSY = "ALPH"  # the crowd's favourite
 KEYS = {"alfa-1": "A001", "crowd": "C001"}
-SECRET = base64.b64encode(serve_host.SECRET).decode()
+SECRET = config.SECRET
 
 
-def configuration(public: int, trade: int) -> str:
-    """For `serve_host`, which fills in the exchange's ports."""
-    zone = next(zone for zone in ZONES if datetime.now(ZoneInfo(zone)).hour in NOON)
-    parts = [
-        f'[venue]\ndata = "data"\nhot = "hot"\ndegraded = true\ntest_keys = true\nzone = "{zone}"',
-        "[capacity]\norders_max = 50000\nprice_pages_max = 16\nsegment_mib = 4",
-        '[gateway]\nlisten = "127.0.0.1:{0}"',
-        '[feed]\ninterface = "127.0.0.1"\nrepair = "127.0.0.1:{3}"',
-        'a = "239.195.{4}.1:{1}"\nb = "239.195.{4}.2:{2}"',
-    ]
-    for row in NAMES.split(","):
-        name, _, previous = row.split()
-        parts.append(f'[[symbol]]\nname = "{name}"\nreference = "{previous}"\nband_percent = 5')
-    for firm, account, cash, shares, key in (
-        ("ALFA", "A001", "496102.40", 2400, "01"),
-        ("CRWD", "C001", "9000000000.00", 100_000_000, "02"),
-    ):
-        parts.append(
-            f'[[firm]]\nname = "{firm}"\n[[account]]\nname = "{account}"\nfirm = "{firm}"\ncash = "{cash}"\n'
-            f'shares = {shares}\n[[session]]\nuser = "{firm}01"\nfirm = "{firm}"\naccount = "{account}"\n'
-            f'allow = ["127.0.0.1"]\nkey = "{key * 32}"'
-        )
-    parts.append(
-        f'[serve]\npublic = "127.0.0.1:{public}"\ntrade = "127.0.0.1:{trade}"\nrequests_per_second = 100000\n'
-        '[[serve.firm]]\nuser = "ALFA01"\n[[serve.firm]]\nuser = "CRWD01"'
-    )
-    for key, account in KEYS.items():
-        parts.append(f'[[serve.key]]\nid = "{key}"\nsecret = "{SECRET}"\naccount = "{account}"\nrole = "trade"')
-    return "\n".join(parts)
+def configuration() -> config.Config:
+    rows = [row.split() for row in NAMES.split(",")]
+    settings = config.market([])
+    del settings["venue"]["zone_offset_minutes"]
+    settings["venue"]["zone"] = next(zone for zone in ZONES if datetime.now(ZoneInfo(zone)).hour in NOON)
+    settings["capacity"] |= {"orders_max": 50_000, "segment_mib": 4}
+    settings["symbol"] = [{"name": name, "reference": previous, "band_percent": 5} for name, _, previous in rows]
+    config.add_firm(settings, "ALFA", "A001", "ALFA01", cash="496102.40", shares=2400)
+    config.add_firm(settings, "CRWD", "C001", "CRWD01", cash="9000000000.00", shares=100_000_000)
+    config.trading(settings, KEYS)
+    return settings
 
 
 class Trader:
     """Places orders through the API. `name` keeps its orders apart from those of others with the same key."""
 
-    def __init__(self, port: int, name: str) -> None:
+    def __init__(self, url: str, name: str) -> None:
         self.who, self.number = name, 0
-        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+        self.api = Api(url, "crowd")
         self.ended = threading.Event()
 
     def ask(self, method: str, path: str, body: dict[str, object] | None = None) -> dict:
         """A signed request, repeated until the exchange has answered it."""
-        data = json.dumps(body).encode() if body else b""
         while not self.ended.is_set():
-            now = str(int(time.time()))
-            mac = hmac.new(serve_host.SECRET, (now + method + path).encode() + data, hashlib.sha256)
-            signature = base64.b64encode(mac.digest()).decode()
-            headers = {"X-Rialto-Key": "crowd", "X-Rialto-Timestamp": now, "X-Rialto-Signature": signature}
-            try:
-                self.connection.request(method, path, data, headers)
-                answer = self.connection.getresponse()
-                said = json.loads(answer.read())
-                if answer.status not in (429, 503):
-                    return said
-            except (OSError, http.client.HTTPException):
-                self.connection.close()
+            status, answer = self.api.ask(method, path, body)
+            if status not in (None, 429, 503):
+                return answer
             self.ended.wait(0.2)
         return {}
 
@@ -95,9 +58,9 @@ class Trader:
 class Crowd(Trader, threading.Thread):
     """Builds the books, then moves all of them but one."""
 
-    def __init__(self, port: int, seed: int = 7) -> None:
+    def __init__(self, url: str, seed: int = 7) -> None:
         threading.Thread.__init__(self, daemon=True)
-        Trader.__init__(self, port, "crowd")
+        Trader.__init__(self, url, "crowd")
         self.random = random.Random(seed)
         self.built = threading.Event()
         self.lean = 0.0
@@ -143,37 +106,29 @@ class Crowd(Trader, threading.Thread):
 class Exchange:
     """Exchange, services and crowd, from the start until the `with` ends."""
 
-    def __init__(self, build: str) -> None:
-        self.build = build
-        ports = serve_host.free_ports(socket.SOCK_STREAM, 2)  # where the services come back
-        self.public, self.address = (f"http://127.0.0.1:{port}/" for port in ports)
-        self.port = ports[1]
-        serve_host.CONFIG = configuration(*ports)
-        self.programs: dict[str, subprocess.Popen[str]] = {}
-
     def __enter__(self) -> Self:
-        serve_host.start_exchange(self.build)
-        self.programs["rialto"] = serve_host.children[-1]
+        self.venue = Venue(configuration())
+        (self.node,) = self.venue.nodes
+        self.start("rialto")
         self.start("rialto-serve")
-        self.crowd = Crowd(self.port)
+        self.public, self.address = (self.node.services.url(name) + "/" for name in ("market data", "trading"))
+        self.crowd = Crowd(self.address)
         self.crowd.start()
         return self
 
-    def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:
+    def __exit__(self, *failure: object) -> None:
         self.crowd.ended.set()
         self.crowd.join()
-        serve_host.clean_up()
+        self.venue.__exit__(*failure)
 
     def trader(self) -> Trader:
         """Somebody else, for one check."""
-        return Trader(self.port, "somebody")
+        return Trader(self.address, "somebody")
 
     def start(self, program: str) -> None:
         """`rialto` or `rialto-serve`, after `kill`."""
-        arguments = ["run"] if program == "rialto" else []
-        self.programs[program], _ = serve_host.start(self.build, program, *arguments)
+        (self.node if program == "rialto" else self.node.services).start()
 
     def kill(self, program: str) -> None:
         """At once, with no word to it."""
-        self.programs[program].kill()
-        self.programs[program].wait()
+        (self.node if program == "rialto" else self.node.services).process.kill()

@@ -1,8 +1,8 @@
 """The page in a real browser: contents, not only pictures.
 
-    python3 tests/page/suite.py [--real DIRECTORY] [--picture FILE] [--only TEXT] [--shots DIRECTORY]
+    tests/run page -- [--picture docs/page.png] [--only TEXT] [--shots DIRECTORY]
 
-`--real`: where the programs `rialto` and `rialto-serve` are. A trader's day is checked on them. The other checks need
+With `--real`, which tests/run gives, a trader's day is checked on a real exchange. The other checks need
 states that a real exchange seldom has, and use the mock server. `--picture` makes README's picture of the real one.
 """
 
@@ -481,7 +481,7 @@ def market(browser: Browser, address: str | None) -> None:
 
 def main() -> None:
     options = argparse.ArgumentParser()
-    options.add_argument("--real", metavar="DIRECTORY")
+    options.add_argument("--real", action="store_true")
     options.add_argument("--picture", type=Path)
     options.add_argument("--only", default="")
     options.add_argument("--shots", type=Path)
@@ -500,7 +500,7 @@ def main() -> None:
 
     with ExitStack() as ends:
         # First: by the end it has traded for a while.
-        exchange = ends.enter_context(Exchange(wanted.real)) if wanted.real else None
+        exchange = ends.enter_context(Exchange()) if wanted.real else None
         playwright = ends.enter_context(sync_playwright())
         browser = launch(playwright)
         for function in CHECKS:

@@ -7,7 +7,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from . import prepare, schedule
-from .suite import LOGS, Suite
+from .suite import LOGS
 from .table import GROUPS
 
 SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
@@ -23,17 +23,13 @@ def print_list() -> None:
         print()
 
 
-def install(suites: list[Suite]) -> None:
-    prepare.install_debian(suites)
-    prepare.install_pypi(suites)
-
-
 def main() -> int:
     """Exit code 0: all passed. 1: one failed or skipped a check. 2: they could not be started."""
     parser = argparse.ArgumentParser(prog="tests/run", description="Builds and runs suites.", epilog=EPILOG)
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all suites that are not marked --long")
     parser.add_argument("--list", action="store_true", help="name each suite, what it shows and what it needs")
     parser.add_argument("--long", action="store_true", help="full lengths; without NAME, also the long suites")
+    parser.add_argument("--prepare", action="store_true", help="install and build, and run nothing")
     parser.add_argument("--jobs", type=int, default=3, help="suites that run side by side (default: 3)")
     end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
     given, arguments = parser.parse_args(sys.argv[1:end]), sys.argv[end + 1 :]
@@ -53,7 +49,7 @@ def main() -> int:
         if not arguments:  # they may choose a part that needs less
             prepare.check_host(suites)
         with ThreadPoolExecutor() as pool:
-            installed = pool.submit(install, suites)
+            installed = pool.submit(prepare.install, suites)
             if os.geteuid() != 0:
                 installed.result()  # names missing packages before the build, not after it
             programs = prepare.build_programs(suites)
@@ -63,6 +59,8 @@ def main() -> int:
         return 2
     except KeyboardInterrupt:
         return 130
+    if given.prepare:
+        return 0
     prepared = time.monotonic() - began
 
     namespaces = schedule.namespaces()

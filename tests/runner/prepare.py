@@ -60,18 +60,24 @@ def install_pypi(suites: list[Suite]) -> None:
     lines = (REPOSITORY / "tests/requirements.txt").read_text().splitlines()
     pins = {line.partition("==")[0]: line for line in lines}
     wanted = {pins[name] for name in words([PYPI, *(suite.pypi for suite in suites)])}
+    record = VENV / "installed"
+    if not record.exists():
+        call(sys.executable, "-m", "venv", VENV)
+        record.touch()
+    installed = set(record.read_text().split())
+    if not wanted <= installed:
+        wanted |= installed & set(lines)
+        call(VENV / "bin/python", "-m", "pip", "install", "--quiet", *sorted(wanted))
+        record.write_text("\n".join(wanted))
+
+
+def install(suites: list[Suite]) -> None:
+    """Installs the packages of Debian and PyPI. Waits while another run does so."""
     VENV.mkdir(parents=True, exist_ok=True)
-    with open(VENV / "installed", "a+") as record:
-        fcntl.flock(record, fcntl.LOCK_EX)
-        record.seek(0)
-        installed = set(record.read().split())
-        if not installed:
-            call(sys.executable, "-m", "venv", VENV)
-        if not wanted <= installed:
-            wanted |= installed & set(lines)
-            call(VENV / "bin/python", "-m", "pip", "install", "--quiet", *sorted(wanted))
-            record.truncate(0)
-            record.write("\n".join(wanted))
+    with open(VENV / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        install_debian(suites)
+        install_pypi(suites)
 
 
 def build_programs(suites: list[Suite]) -> Path:

@@ -13,7 +13,7 @@ from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
-from .suite import LOGS, REPOSITORY, SHARED, VENV, Lane, Suite
+from .suite import LOGS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
 
 # After SIGINT a suite has this long to restore what it changed, such as a frozen disk.
 CLEAN_UP_SECONDS = 30
@@ -52,7 +52,7 @@ class Job:
     def __init__(self, suite: Suite, options: Options) -> None:
         self.suite, self.began = suite, time.monotonic()
         # Only a suite that hangs reaches it, also on a slow and busy host.
-        self.deadline = self.began + max(900, suite.seconds * 10) * (4 if options.long else 1)
+        self.deadline = self.began + max(1800, suite.seconds * 10) * (4 if options.long else 1)
         self.interrupted: str | None = None
         self.directory = Path(tempfile.mkdtemp(prefix=f"rialto-{suite.name}-"))
         self.directory.chmod(0o1777)  # some suites start programs as other users
@@ -70,6 +70,8 @@ class Job:
         }
         bash = ["bash", "-euo", "pipefail", "-c"]
         isolation = options.namespaces if suite.isolated else []
+        if suite.unprivileged and os.geteuid() == 0:
+            isolation = [*isolation, *UNPRIVILEGED.split()]
         line = shlex.join([*isolation, *bash, f"{suite.command} {shlex.join(options.arguments)}"])
         if suite.build:
             line = f"{shlex.join(['nice', '-n', '19', *bash, suite.build])}\nexec {line}"
@@ -125,7 +127,7 @@ def may_start(suite: Suite, running: list[Job], jobs: int) -> bool:
     lanes = Counter(job.suite.lane for job in running)
     if jobs == 1 or suite.lane is Lane.ALONE or lanes[Lane.ALONE]:
         return not running
-    return lanes[suite.lane] < (jobs if suite.lane is Lane.SHARED else 1)
+    return lanes[suite.lane] < (jobs if suite.lane is Lane.SHARED else 1 if lanes[Lane.SHARED] else 2)
 
 
 def run(suites: list[Suite], options: Options) -> list[Result]:

@@ -10,13 +10,14 @@ TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
 VENV = TARGET / "suites/venv"
 LOGS = TARGET / "suites/logs"
 SHARED = REPOSITORY / os.environ.get("RIALTO_SHARED", "../shared")
+UNPRIVILEGED = "setpriv --inh-caps=-all --bounding-set=-all"
 
 
 class Lane(Enum):
     """What may run at the same time as a suite."""
 
     SHARED = "It mostly waits. Several of these run side by side."
-    BACKGROUND = "It compiles or computes. One of these runs beside the shared ones."
+    BACKGROUND = "It compiles or computes. One of these runs beside the shared ones, two without them."
     ALONE = "It needs quiet CPUs, or changes the host. Nothing runs beside it."
 
 
@@ -38,6 +39,8 @@ class Suite:
     pypi: str = ""
     """Names from tests/requirements.txt, beside pytest and what the harness needs."""
     root: bool = False
+    unprivileged: bool = False
+    """It runs without capabilities, also as root."""
     recording: bool = False
     """It needs the recorded hour in ../shared/data."""
     long: bool = False

@@ -1,10 +1,11 @@
 """Every suite."""
 
-from .suite import Lane, Suite
+from .suite import UNPRIVILEGED, Lane, Suite
 
 ALONE, BACKGROUND = Lane.ALONE, Lane.BACKGROUND
 SERVICES = "rialto rialto-serve"
 BENCH = "rialto rialto-bench"
+LOOM = "RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom"
 # Prometheus is unpacked, because installing its package would start a service.
 UNPACK_PROMETHEUS = """place=${CARGO_TARGET_DIR:-target}/suites/prometheus
 [ ! -x "$place/usr/bin/promtool" ] || exit 0
@@ -24,22 +25,23 @@ GROUPS = {
               "cargo test -- nic:: over_af_xdp store::tests::archiver", BACKGROUND, 15, programs="",
               build="cargo test --no-run", root=True),
         Suite("rust-long", "the long Rust tests at full length: naive model, attacks, a crash at every step",
-              "cargo test --release --test it", BACKGROUND, 180, programs="",
-              build="cargo test --release --test it --no-run", root=True, long=True),
+              "cargo test --release --test it -- --skip nic:: --skip over_af_xdp", BACKGROUND, 180, programs="",
+              build="cargo test --release --test it --no-run", unprivileged=True, long=True),
         Suite("xdp", "the crate af_xdp: frames, program, modes, errors, a crash of the process",
-              "cargo test -p af_xdp", BACKGROUND, 30, programs="", build="cargo test -p af_xdp --no-run", root=True),
+              # Without privileges the tests must pass too. They then say that they skip, so that output is left out.
+              f"{UNPRIVILEGED} cargo test -p af_xdp >/dev/null && cargo test -p af_xdp",
+              BACKGROUND, 30, programs="", build="cargo test -p af_xdp --no-run", root=True),
         Suite("rust-serve", "the Rust tests of the services: configuration, records, answers, limits, streams",
               "cargo test -p rialto-serve", BACKGROUND, 240, programs="",
-              build="cargo test -p rialto-serve --no-run", debian="openssl"),
+              build="cargo test -p rialto-serve --no-run", debian="openssl", unprivileged=True),
         Suite("rust-bench", "the benchmark's generator and checksums",
               "cargo test -p rialto-bench", BACKGROUND, 30, programs="", build="cargo test -p rialto-bench --no-run"),
         Suite("loom", "rings, lanes and the publishing of log records, in every order of the threads' steps",
-              "RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom",
-              BACKGROUND, 100, programs="", isolated=False),
+              f"nice -n 19 env {LOOM}", BACKGROUND, 100, programs="", build=f"{LOOM} --no-run"),
         Suite("sim", "whole venues simulated under faults: 200 fixed seeds, 200 from the commit's hash",
               "tests/sim.sh", BACKGROUND, 90),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
-              "cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs $(nproc)",
+              "nice -n 19 cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs 2",
               BACKGROUND, 420, programs="", long=True, isolated=False),
         Suite("mutate", "1 million mutants for each decoder, through a venue and through repair (--long: 10 million)",
               'nice -n 19 "$RIALTO_PROGRAMS/rialto-bench" mutate --count 1000000${RIALTO_LONG:+0}', BACKGROUND, 30,
@@ -47,15 +49,15 @@ GROUPS = {
     ],
     "Trading": [
         Suite("hour", "a recorded hour, then with 5% loss; over sockets and AF_XDP",
-              "tests/hour.sh", seconds=90, root=True, recording=True),
+              "pytest tests/suites/test_demo.py::test_hour", seconds=120, root=True, recording=True),
         Suite("rate", "43,000 orders/s in 100 symbols; over sockets and AF_XDP",
-              "tests/rate.sh", ALONE, 50, root=True),
+              "pytest tests/suites/test_demo.py::test_rate", ALONE, 50, root=True),
         Suite("days", "days one after the other; a venue that runs over a weekend",
-              "tests/days.sh", debian="faketime"),
+              "pytest tests/suites/test_days.py", seconds=45, debian="faketime"),
         Suite("size", "60,000 accounts with shares in 100 symbols: checked, started, traded, carried over",
               "tests/size.sh"),
-        Suite("released", "days that released versions stored: read, continued, followed by the next day",
-              "tests/released.sh", seconds=40, debian="faketime xz-utils"),
+        Suite("released", "days, answers and reports that released versions stored: read, continued, followed",
+              "pytest tests/suites/test_released.py", seconds=40, programs=SERVICES, debian="faketime xz-utils"),
         Suite("cases", "mistakes that users made, each with the right result",
               'RIALTO="$RIALTO_PROGRAMS/rialto" tests/cases/run', seconds=90, debian="faketime", root=True),
         Suite("docs", "every command and program that README.md and docs/connect.md show",
@@ -68,9 +70,8 @@ GROUPS = {
               pypi="itchfeed", root=True),
     ],
     "Faults": [
-        Suite("crash", "kill -9 under load, 70 times; nothing is lost or doubled",
-              "tests/crash.sh", seconds=150),
-        Suite("xdp_crash", "kill -9 over AF_XDP", "tests/xdp_crash.sh", seconds=60, root=True),
+        Suite("crash", "kill -9 under load, 70 times over sockets and 20 times over AF_XDP: nothing is lost or doubled",
+              "pytest tests/suites/test_crash.py", seconds=200, root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "tests/drills.sh", seconds=100, debian="e2fsprogs", root=True),
         Suite("long_day", "restarts late in a long day", "tests/long_day.sh", seconds=40),
@@ -81,19 +82,20 @@ GROUPS = {
         Suite("flood", "what brokers notice of a flood of datagrams",
               "tests/flood.sh", ALONE, 240, programs=BENCH, long=True),
         Suite("busy_core", "the exchange on a core that it shares with a busy loop",
-              "tests/busy_core.sh", ALONE, 180, recording=True, long=True),
+              "pytest tests/suites/test_demo.py::test_busy_core", ALONE, 180, recording=True, long=True),
     ],
     "Services": [
-        Suite("serve", "books by REST, stream and multicast", "tests/serve.sh",
+        Suite("market", "REST, stream and all feeds show the same books while exchange and services are killed",
+              "pytest tests/suites/test_market.py -k 'not under_load'", seconds=45,
               programs=f"{SERVICES} examples/witness", debian="curl"),
-        Suite("levels", "feeds of levels", "tests/levels.sh", programs=f"{SERVICES} examples/witness", debian="curl"),
-        Suite("market_load", "the services under load", "tests/market_load.sh", ALONE,
-              programs=f"{SERVICES} examples/witness examples/crowd", debian="curl"),
+        Suite("market_load", "the same books at 43,000 orders/s; 1,300 good and bad clients (--long: 10,000)",
+              "pytest tests/suites/test_market.py::test_under_load", ALONE,
+              programs=f"{SERVICES} examples/witness examples/crowd"),
         Suite("api", "the stock clients ccxt and alpaca-py trade; schemathesis compares answers with the OpenAPI document",
-              'for client in ccxt alpaca openapi; do python3 tests/serve_$client.py "$RIALTO_PROGRAMS"; done', seconds=60,
+              "pytest tests/suites/api", seconds=60,
               programs=SERVICES, pypi="ccxt alpaca-py schemathesis"),
         Suite("serve_kill", "kill -9 of the services between orders and answers: each order is placed exactly once",
-              'python3 tests/serve_kill.py "$RIALTO_PROGRAMS"', seconds=20, programs=SERVICES),
+              "pytest tests/suites/test_serve_kill.py", seconds=20, programs=SERVICES),
         Suite("late", "subscribers join late, 20 at once; their books equal those of the whole feed",
               "tests/late.sh", programs=f"{SERVICES} rialto-bench", pypi="nasdaq-protocols"),
         Suite("store", "kill -9 of the services while they write trades; analysts' tools read the day's files",
@@ -103,7 +105,7 @@ GROUPS = {
         Suite("metrics", "metrics, alerts and dashboard with a real Prometheus, while programs are killed",
               "tests/metrics.sh", programs=SERVICES, build=UNPACK_PROMETHEUS, debian="curl"),
         Suite("page", "the page in a browser: a trader's day on a real exchange, rare states on a mock server",
-              'python3 tests/page/suite.py --real "$RIALTO_PROGRAMS" --picture "$TMPDIR/page.png"', seconds=100,
+              'python3 tests/page/suite.py --real --picture "$TMPDIR/page.png"', seconds=100,
               programs=SERVICES, debian="chromium fonts-inter", pypi="playwright"),
     ],
     "Host and speed": [
@@ -129,8 +131,8 @@ GROUPS = {
         Suite("core", "matching and core against the totals of the benchmark's workload",
               "nice -n 19 tests/core.sh", BACKGROUND, 20, programs=BENCH),
         Suite("peers", "matching engines by others agree on small streams",
-              "cargo clippy -p rialto-peers --all-targets -- -D warnings && cargo test -p rialto-peers", BACKGROUND, 180,
-              programs="", long=True, isolated=False),
+              "cargo test -p rialto-peers", BACKGROUND, 180, programs="", long=True,
+              build="cargo clippy -p rialto-peers --all-targets -- -D warnings; cargo test -p rialto-peers --no-run"),
     ],
 }
 # fmt: on

@@ -1,21 +1,28 @@
-"""What the builds promise: one compile of rialto, a small library without `cli`, documentation without warnings."""
+"""What the builds promise: one compile of rialto, a small library without `cli`, true and complete documentation."""
 
 import json
+import re
 
 from harness import REPOSITORY, run
+from runner.table import GROUPS
 
 
 def cargo(line, **env):
     return run("cargo", *line.split(), "--locked", cwd=REPOSITORY, env=env, seconds=3600)
 
 
+def files_of_rialto(selection):
+    """The files of the library that a release build uses. Their names have a hash of all that went into them."""
+    messages = map(json.loads, cargo(f"build --release --message-format=json {selection}").splitlines())
+    built = [message for message in messages if message["reason"] == "compiler-artifact"]
+    (library,) = [crate for crate in built if (crate["target"]["name"], crate["target"]["kind"]) == ("rialto", ["lib"])]
+    return {file for file in library["filenames"] if "/deps/" in file}
+
+
 def test_adding_the_services_does_not_compile_rialto_again():
-    cargo("build --release")
     # Features follow from the packages. With --bin, cargo leaves out the services themselves, which take minutes.
-    output = cargo("build --release -p rialto -p rialto-serve --bin rialto --message-format=json")
-    crates = [message for message in map(json.loads, output.splitlines()) if message["reason"] == "compiler-artifact"]
-    assert [crate["target"]["name"] for crate in crates if not crate["fresh"]] == [], "see features-of-serve"
-    assert any(crate["target"]["name"] == "rialto" for crate in crates)
+    alone, with_services = files_of_rialto(""), files_of_rialto("-p rialto -p rialto-serve --bin rialto")
+    assert alone & with_services, "rialto-serve changes features of a shared crate: see features-of-serve in Cargo.toml"
 
 
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
@@ -28,3 +35,9 @@ def test_the_library_builds_without_its_default_features():
 
 def test_the_documentation_has_no_warnings():
     cargo("doc --no-deps -p rialto -p rialto-serve -p af_xdp", RUSTDOCFLAGS="-D warnings")
+
+
+def test_the_readme_lists_every_suite():
+    rows = [row for row in (REPOSITORY / "tests/README.md").read_text().splitlines() if re.match(r"\| `[\w-]+`", row)]
+    suites = [suite for group in GROUPS.values() for suite in group]
+    assert rows == [f"| `{s.name}`{' (long)' * s.long} | {s.shows} | {s.needs()} |" for s in suites]

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Each round measures orders without the crowd and then with it. All connections come from addresses of this host's
-//! loopback, 127.0.0.0/8, so that each stays within the limits of an address. `tests/market_load.sh` starts it all.
+//! loopback, 127.0.0.0/8, so that each stays within the limits of an address. `tests/run market_load` starts it all.
 
 mod bad;
 mod gathering;

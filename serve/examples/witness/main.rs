@@ -8,7 +8,7 @@
 //!
 //! Arguments: the venue's configuration (all its sessions are used), the public address of rialto-serve, seconds, and
 //! if wanted orders a second (2,000), and the longest time that an answer may take, ms. Exchange and rialto-serve may
-//! be killed and started again meanwhile: `tests/serve.sh` does so. `tests/market_load.sh` has the high rate.
+//! be killed and started again meanwhile: `tests/run market` does so. `market_load` has the high rate.
 
 mod books;
 mod feed;

@@ -1,6 +1,6 @@
 //! AF_XDP over veth pairs in namespaces that live and die with this process. Needs root.
 //!
-//! Without root it prints SKIPPED and passes; tests/xdp.sh of the repository runs it as root and
+//! Without root it prints SKIPPED and passes; `tests/run xdp` of the repository runs it as root and
 //! fails on that word. Arguments select tests by a part of their name.
 
 mod allocation;

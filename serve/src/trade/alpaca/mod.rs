@@ -1,6 +1,6 @@
 //! The routes that stock clients for Alpaca use, over the same handlers as `/v1`.
 //!
-//! Tested with the package `alpaca-py` as it is (tests/serve_alpaca.py). These clients sign nothing: key and secret
+//! Tested with the package `alpaca-py` as it is (tests/suites/api). These clients sign nothing: key and secret
 //! stand in the headers of each request. That is why the listener for orders takes plain HTTP on loopback only
 //! (`config`), and why no other route accepts a secret.
 

@@ -1,6 +1,6 @@
 //! The routes that stock clients for Coinbase Exchange use, over the same handlers as `/v1`.
 //!
-//! Tested with the class `coinbaseexchange` of the package `ccxt` as it is (tests/serve_ccxt.py). A product is a
+//! Tested with the class `coinbaseexchange` of the package `ccxt` as it is (tests/suites/api). A product is a
 //! symbol and the currency: `ALPH-USD`; a slash in a symbol is a minus here. Signatures are those of `/v1`, in other
 //! headers.
 

@@ -1,0 +1,177 @@
+"""What released versions stored (tests/released/COMMIT, made by that commit's programs) is read with the same result.
+An open day continues by its old rules, and the next day begins with what it left."""
+
+import contextlib
+import csv
+import json
+import re
+import sqlite3
+import sys
+import time
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+
+import pytest
+from harness import REPOSITORY, Api, Venue, config, faketime, rialto, run, until
+
+RELEASES = sorted((REPOSITORY / "tests/released").iterdir())
+DAY_IS_OVER = 10  # exit code
+# An order that asks not to be displayed, by the client that brokers' developers start from.
+HIDDEN_ORDER = """
+import sys, client
+session = client.Client(("127.0.0.1", int(sys.argv[1])), "ALFA01", bytes([1] * 32))
+session.login()
+order = bytearray(client.order(session.next_urn, b"B", 10, "ALPH", 99000, False))
+order[27:28] = b"N"
+session.message(bytes(order))
+while True:
+    for _, report in session.poll():
+        if report[:1] in b"AJ" and int.from_bytes(report[9:13]) == session.next_urn:
+            print("accepted" if report[:1] == b"A" else "refused " + report[13:15].hex())
+            sys.exit()
+"""
+
+
+def each(releases):
+    return pytest.mark.parametrize("release", releases, ids=lambda release: release.name)
+
+
+@contextlib.contextmanager
+def stored(release, data):
+    """A node with the directories and the configuration of a release. It is not started."""
+    with Venue(config.read(release / f"{data}.toml")) as venue:
+        run("tar", "-xf", release / f"{data}.tar.xz", "-C", venue.nodes[0].directory)
+        yield venue.nodes[0]
+
+
+def set_clock(node, day, hours):
+    """Programs of the node start so many hours after the beginning of a day. Returns their clock's offset."""
+    now = (datetime.fromisoformat(day.name).replace(tzinfo=UTC) + timedelta(hours=hours)).timestamp()
+    node.env = faketime(now)
+    return round(now - time.time())
+
+
+def hidden_order(node):
+    port = node.config["gateway"]["listen"].rpartition(":")[2]
+    return run(sys.executable, "-c", HIDDEN_ORDER, port, cwd=REPOSITORY / "examples", env=node.env, seconds=60).strip()
+
+
+def holdings(day, account):
+    """Cash and shares of an account, with what its open orders hold."""
+    held = {"cash": 0}
+    for line in rialto("replay", day, "--account", account).splitlines():
+        words = line.replace(",", "").split()
+        if words[:1] == ["cash"]:
+            held["cash"] += Decimal(words[2])
+        elif len(words) == 5 and words[2] == "free":
+            held[words[0]] = int(words[1]) + int(words[3])
+    assert held["cash"] > 0 and len(held) > 1
+    return held
+
+
+def check_replay(day, text):
+    parts = re.split(r"^## (.*)\n", text.read_text(), flags=re.MULTILINE)
+    assert len(parts) > 1
+    for arguments, printed in zip(parts[1::2], parts[2::2], strict=True):
+        assert rialto("replay", day, *arguments.split()) == printed
+
+
+@each(RELEASES)
+def test_days_are_read_as_they_were(release):
+    with stored(release, "open-day") as node:
+        check_replay(*node.days(), release / "open-day.txt")
+    with stored(release, "two-days") as node:
+        ended, following = node.days()
+        check_replay(ended, release / "ended-day.txt")
+        check_replay(following, release / "next-day.txt")
+        trades = list(csv.DictReader(rialto("log", ended, "--trades", "--csv").splitlines()))
+        assert 2 * len(trades) == rialto("log", ended, "--log", "event").count("Executed") > 0
+        assert {trade["buyer"] for trade in trades} == {"A001", "B001"}
+        assert all(trade["time"].startswith(ended.name) for trade in trades)
+
+
+@each(RELEASES)
+@pytest.mark.parametrize("data", ["open-day", "two-days"])
+def test_the_day_continues_and_the_next_one_follows(release, data):
+    with stored(release, data) as node:
+        last = node.days()[-1]
+        set_clock(node, last, 21)
+        node.start()
+        # The first release accepted hidden orders, and its days keep that rule.
+        assert hidden_order(node) == ("accepted" if release.name == "e519da3" else "refused 0003")
+        assert "accepted: order" in node.rialto("order", "sell", "BETA", 10, "20.40")
+        node.stop()
+        rialto("replay", last, "--verify")
+
+        # On the next morning the first start ends the old day. It may then end, or go on to the new day.
+        set_clock(node, last, 32)
+        node.start()
+        until("the end of the old day", (last / "ended").exists)
+        until("an exit, or the new day", lambda: not node.process.alive() or node.process.output().count("ready:") > 1)
+        node.process.stop(0, DAY_IS_OVER)
+        set_clock(node, last, 33)
+        node.start()
+        following = node.days()[-1]
+        assert following.name == str(datetime.fromisoformat(last.name).date() + timedelta(days=1))
+        assert hidden_order(node) == "refused 0003"
+        assert "accepted: order" in node.rialto("order", "buy", "ALPH", 100, "1.00")
+        node.stop()
+        for day in (last, following):
+            rialto("replay", day, "--verify")
+        for account in ("A001", "B001"):
+            assert holdings(following, account) == holdings(last, account)
+
+
+def known_part(now, then):
+    """`now` without the fields that `then` lacks: a later program may add fields, but no rows."""
+    if isinstance(now, dict) and isinstance(then, dict):
+        return {name: known_part(now[name], then[name]) for name in then if name in now}
+    if isinstance(now, list) and isinstance(then, list):
+        return [known_part(*pair) for pair in zip(now, then, strict=False)] + now[len(then) :]
+    return now
+
+
+def stored_rows(directory, name):
+    """The rows of a CSV file, or of `FILE TABLE` for a database."""
+    file, _, table = name.partition(" ")
+    if not table:
+        return list(csv.DictReader((directory / file).read_text().splitlines()))
+    with contextlib.closing(sqlite3.connect(f"file:{directory / file}?mode=ro", uri=True)) as database:
+        database.row_factory = sqlite3.Row
+        return [dict(row) for row in database.execute(f"SELECT * FROM {table}")]
+
+
+def check_answers(node, api, then):
+    for request, answer in then["answers"].items():
+        key, route = request.split()
+        answer = {name: value for name, value in answer.items() if name not in ("seq", "time", "next")}
+        assert known_part(api[key].get(route), answer) == answer, request
+    for name, rows in then["stored"].items():
+        if name == "files":
+            assert {file: (node.directory / file).is_file() for file in rows} == rows
+        else:
+            assert known_part(stored_rows(node.directory, name), rows) == rows, name
+
+
+@each([release for release in RELEASES if (release / "answers.json").exists()])
+@pytest.mark.parametrize("data", ["open-day", "two-days"])
+def test_the_services_answer_as_they_did(release, data):
+    then = json.loads((release / "answers.json").read_text())[data]
+    with stored(release, data) as node:
+        assert node.days()[-1].name == then["day"]
+        offset = set_clock(node, node.days()[-1], 21)
+        node.start()
+        node.services.start()
+        url = node.services.url("trading")
+        api = {key["id"]: Api(url, key["id"], key["secret"], offset) for key in node.config["serve"]["key"]}
+        current = {"exchange": "running", "trading": True, "behind_records": 0}
+        until("the services have read the log", lambda: Api(url).get("/v1/status").items() >= current.items())
+        check_answers(node, api, then)
+        for key, order, order_id in then["placed"]:
+            status, answer = api[key].insist("POST", "/v1/orders", order)
+            assert (status, answer.get("id")) == (200, order_id), answer
+        # The repeated requests have placed nothing. A new one does.
+        check_answers(node, api, then)
+        assert api[key].insist("POST", "/v1/orders", order | {"client_order_id": "new"})[0] == 201
+        node.services.process.stop()
+        node.stop()
