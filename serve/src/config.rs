@@ -1,26 +1,28 @@
 //! `[serve]` of rialto.toml, checked: everything that the services need, or every fault at once.
 //!
-//! The rest of the file is the exchange's, and is read by its own code. Secrets are never printed.
+//! The values are read with the exchange's reader, so they have the forms of all other tables. Secrets are never printed.
+//!
+//! A file without `[feed]` is for the services only, on hosts where they must not read the keys of all brokers. It
+//! repeats what they need of the exchange's tables: data directory, hours, gateway, and who trades through them.
 
 mod access;
-mod alone;
 mod entitlement;
-mod section;
 
 pub use access::{FirmConfig, KeyConfig, Role};
 pub use entitlement::{DataLevel, Entitlement};
 pub use rialto::config::SnapshotsConfig;
-pub use section::Network;
+pub use rialto::config::serve::Network;
 
 use access::{check_sessions, read_firms, read_keys};
+use rialto::config::serve::{self, Section};
 use rialto::config::{
-    Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, overlap,
+    Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, Table,
+    overlap,
 };
-use section::Section;
 use std::net::SocketAddr;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use toml::Table;
 
 /// Where to look when nobody names a file.
 pub const DEFAULT_PATH: &str = "rialto.toml";
@@ -118,14 +120,11 @@ impl Config {
         if path == Path::new(DEFAULT_PATH) && path.symlink_metadata().is_err() {
             return Config::parse(path, ExchangeConfig::parse(path, EXAMPLE)?, EXAMPLE);
         }
-        let text = std::fs::read_to_string(path).map_err(|error| {
-            let allowed = format!("must be readable: {error}; --config names the file");
-            let faults = vec![Fault { key: "file".into(), value: None, allowed }];
-            ConfigError { path: path.into(), faults }
-        })?;
-        let exchange = match alone::is_alone(&text) {
-            true => alone::check_mode(path).and_then(|()| alone::parse(path, &text))?,
-            false => ExchangeConfig::load(path)?,
+        let text = serve::read_text(path)?;
+        let values = serve::values_of(path, &text)?;
+        let exchange = match values.contains_key("feed") {
+            true => ExchangeConfig::load(path)?,
+            false => check_mode(path).and_then(|()| serve::exchange_part(path, values))?,
         };
         Config::parse(path, exchange, &text)
     }
@@ -133,23 +132,37 @@ impl Config {
     /// Checks the `[serve]` of a text whose other tables are `exchange`.
     pub fn parse(path: &Path, exchange: ExchangeConfig, text: &str) -> Result<Config, ConfigError> {
         let mut faults = Vec::new();
-        // The exchange's reader has been through it: it is TOML.
-        let mut root: Table = text.parse().unwrap_or_default();
-        let table = match root.remove("serve") {
-            Some(toml::Value::Table(table)) => table,
-            _ => Table::new(),
-        };
+        let values = serve::values_of(path, text)?;
         // `rialto feed` reads these two, so the exchange's program has their readers.
-        let feeds = LevelConfig::parse(path, text, &exchange.feed);
+        let feeds = LevelConfig::of_values(path, values.clone(), &exchange.feed);
         let feeds = feeds.map_err(|error| faults.extend(error.faults)).ok();
-        let snapshots = SnapshotsConfig::parse(path, text, &exchange.feed);
+        let snapshots = SnapshotsConfig::of_values(path, values.clone(), &exchange.feed);
         let snapshots = snapshots.map_err(|error| faults.extend(error.faults)).ok();
         let beside = feeds.zip(snapshots);
-        match read(path, exchange, table, beside, &mut faults) {
+        match read(path, exchange, serve::table(values), beside, &mut faults) {
             Some(config) if faults.is_empty() => Ok(config),
             _ => Err(ConfigError { path: path.into(), faults }),
         }
     }
+}
+
+/// A file for the services only holds secrets. Its group may read it, so that the services' user need not own it.
+fn check_mode(path: &Path) -> Result<(), ConfigError> {
+    let mode = path.metadata().map_or(0, |meta| meta.mode() & 0o777);
+    if mode & 0o027 == 0 {
+        return Ok(());
+    }
+    let allowed = format!(
+        "must be for its owner and readers of its group, as it holds keys (mode is {mode:03o}); run: chmod 640 {}",
+        path.display()
+    );
+    Err(ConfigError::of_file(path, allowed))
+}
+
+/// Unlike the exchange's addresses, these may be IPv6, and port 0 means any free port.
+fn address(s: &mut Section, key: &'static str) -> Option<SocketAddr> {
+    let allowed = "must be an address and port such as \"127.0.0.1:8080\" or \"[::1]:8080\"";
+    s.optional(key, allowed, |text| text.parse().ok())
 }
 
 fn read(
@@ -159,23 +172,22 @@ fn read(
     beside: Option<([LevelConfig; 3], SnapshotsConfig)>,
     faults: &mut Vec<Fault>,
 ) -> Option<Config> {
-    let base = path.parent().unwrap_or(Path::new(""));
-    let file = |text: &str| (!text.is_empty()).then(|| base.join(text));
+    let file = |text: &str| serve::path(path, text);
     let mut s = Section::new("serve", table);
-    let public = s.address("public").unwrap_or(SERVE_PUBLIC.into());
-    let trade = s.address("trade").unwrap_or(SERVE_TRADE.into());
+    let public = address(&mut s, "public").unwrap_or(SERVE_PUBLIC.into());
+    let trade = address(&mut s, "trade").unwrap_or(SERVE_TRADE.into());
     if overlap(public, trade) {
         s.fault("trade", Some(trade.to_string()), "must differ from serve.public");
     }
-    let metrics = s.address("metrics");
+    let metrics = address(&mut s, "metrics");
     if let Some(metrics) = metrics
         && (overlap(metrics, public) || overlap(metrics, trade))
     {
         let allowed = "must differ from serve.public and serve.trade: it is for operators alone";
         s.fault("metrics", Some(metrics.to_string()), allowed);
     }
-    let certificate = s.text("tls_certificate", "must name a PEM file", file);
-    let key = s.text("tls_key", "must name a PEM file", file);
+    let certificate = s.optional("tls_certificate", "must name a PEM file", file);
+    let key = s.optional("tls_key", "must name a PEM file", file);
     let tls = match (certificate, key) {
         (Some(certificate), Some(key)) => Some(TlsConfig { certificate, key }),
         (None, None) => None,
@@ -196,37 +208,33 @@ fn read(
              tls_key, or listen on 127.0.0.1 behind a proxy that has them",
         );
     }
-    let data = s.text("data", "must name a directory", file).unwrap_or(base.join("serve"));
-    if data.starts_with(&exchange.data) {
+    let data = serve::data(&mut s, path);
+    if let Some(data) = data.as_ref().filter(|data| data.starts_with(&exchange.data)) {
         let allowed = "must not lie in the exchange's data directory (venue.data)";
         s.fault("data", Some(data.display().to_string()), allowed);
     }
     let store = s.flag("store", true);
-    let allow = s.networks("allow");
-    let block = s.networks("block");
+    let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
+    let [allow, block] = ["allow", "block"].map(|key| s.list(key, allowed, Network::of));
+    let mut limit = |key, default, unit| s.number_or(key, default, 1..=1_000_000, unit);
     let limits = Limits {
-        requests_per_second: s.number("requests_per_second", 100, 1..=1_000_000, "requests") as u32,
-        connections_per_address: s.number(
-            "connections_per_address",
-            256,
-            1..=1_000_000,
-            "connections",
-        ) as u32,
-        connections_max: s.number("connections_max", 12_000, 1..=1_000_000, "connections") as u32,
+        requests_per_second: limit("requests_per_second", 100, "requests"),
+        connections_per_address: limit("connections_per_address", 256, "connections"),
+        connections_max: limit("connections_max", 12_000, "connections"),
     };
     let everybody =
         entitlement::read(&mut s, "public_level", "public_delayed", Entitlement::default());
-    let delay_seconds = s.number("delay_seconds", 900, 1..=86_400, "seconds") as u32;
-    let desk = s.text("desk", "must be a text", |text| Some(text.into()));
+    let delay_seconds = s.number_or("delay_seconds", 900, 1..=86_400, "seconds");
+    let desk = s.optional("desk", "must be a text", |text| Some(text.into()));
     let allowed = "must be \"daily\" (after the day has ended), \"live\" or \"off\"";
-    let reports = s.text("reports", allowed, Reports::of).unwrap_or(Reports::Daily);
-    let gateway = s.address("gateway").unwrap_or(SocketAddr::V4(exchange.gateway.public));
-    let firms = read_firms(&mut s, &exchange, faults);
-    let keys = read_keys(&mut s, &exchange, everybody, faults);
+    let reports = s.optional("reports", allowed, Reports::of).unwrap_or(Reports::Daily);
+    let gateway = address(&mut s, "gateway").unwrap_or(SocketAddr::V4(exchange.gateway.public));
+    let firms = read_firms(&mut s, &exchange);
+    let keys = read_keys(&mut s, &exchange, everybody);
     check_sessions(&mut s, &exchange, &firms, &keys);
     // Their own readers have checked them.
-    s.pass("feeds");
-    s.pass("snapshots");
+    s.take("feeds");
+    s.take("snapshots");
     s.finish(faults);
     let (feeds, snapshots) = beside?;
     Some(Config {
@@ -235,7 +243,7 @@ fn read(
         trade,
         metrics,
         tls,
-        data,
+        data: data?,
         store,
         allow,
         block,
@@ -318,7 +326,7 @@ mod tests {
                      secret = \"MDEyMzQ1Njc4OWFiY2RlZg==\"\ncolour = 1";
         for unknown in ["[serve]\ncolour = 1", table] {
             let faults = parse(unknown).err().unwrap();
-            let (_, known) = faults.split_once("known are: ").unwrap();
+            let (_, known) = faults.split_once("the known keys are: ").unwrap();
             for key in known.lines().next().unwrap().split(", ") {
                 assert!(pages.iter().any(|page| has(page, key)), "{key}");
             }
@@ -382,6 +390,60 @@ mod tests {
         assert_eq!((config.keys[0].role, config.limits.requests_per_second), (Role::Trade, 7));
     }
 
+    #[test]
+    fn whole_numbers_have_the_forms_of_the_other_tables() {
+        let text = |form: &str| {
+            format!(
+                "[serve]\nrequests_per_second = {form}\nconnections_per_address = {form}\nconnections_max = {form}\n\
+                 delay_seconds = {form}\nsnapshots.joiners_max = {form}"
+            )
+        };
+        for form in ["1000", "1_000", "0x3e8", "+1000", "\"1000\"", "1000.0", "1e3", "'1_000'"] {
+            let Config { limits, delay_seconds, snapshots, .. } = parse(&text(form)).unwrap();
+            let Limits { requests_per_second: a, connections_per_address: b, connections_max: c } =
+                limits;
+            assert_eq!([a, b, c, delay_seconds, snapshots.joiners_max], [1_000; 5], "{form}");
+        }
+        for bad in ["1.5", "-1", "\"1,000\"", "true", "99999999999999999999"] {
+            let faults = parse(&text(bad)).err().unwrap();
+            assert_eq!(
+                faults.matches(&format!(" = {bad}: must be a whole number")).count(),
+                5,
+                "{faults}"
+            );
+        }
+    }
+
+    #[test]
+    fn paths_have_the_forms_of_the_other_tables_and_keep_what_was_stored() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("rialto.toml");
+        let is_read_as = |form: &str, meant: PathBuf| {
+            let text =
+                format!("[serve]\ndata = '{form}'\ntls_certificate = '{form}'\ntls_key = '{form}'");
+            let exchange = ExchangeConfig::parse(&path, EXAMPLE).unwrap();
+            let Config { data, tls, .. } = Config::parse(&path, exchange, &text).unwrap();
+            let TlsConfig { certificate, key } = tls.unwrap();
+            assert_eq!([&data, &certificate, &key], [&meant; 3], "{form}");
+        };
+        is_read_as("/srv/own", "/srv/own".into());
+        is_read_as("own", dir.path().join("own"));
+        is_read_as("~own", dir.path().join("~own"));
+        if let Some(home) = std::env::var_os("HOME").filter(|home| !home.is_empty()) {
+            is_read_as("~/own", Path::new(&home).join("own"));
+        }
+        std::fs::create_dir_all(dir.path().join("~/own")).unwrap();
+        is_read_as("~/own", dir.path().join("~/own"));
+    }
+
+    #[test]
+    fn addresses_and_networks_may_be_ipv6() {
+        let text = "[serve]\npublic = '[::]:0'\nallow = []\nblock = ['2001:db8::/32']";
+        let config = parse(text).unwrap();
+        assert_eq!((config.public.to_string().as_str(), config.allow.len()), ("[::]:0", 0));
+        assert!(config.block[0].has("2001:db8::1".parse().unwrap()));
+    }
+
     /// The package's file, as it comes and with all that it shows.
     #[test]
     fn a_file_for_the_services_alone() {
@@ -401,6 +463,11 @@ mod tests {
         let config = load(&lines.collect::<Vec<_>>().join("\n"), 0o600).unwrap();
         assert_eq!((config.keys.len(), config.firms.len()), (1, 1));
         assert_eq!(config.exchange.accounts.len(), 1);
+        assert!(config.exchange.symbols.is_empty() && config.exchange.firms.len() == 1);
+        // No table is required. The addresses are then those of the example.
+        let (least, example) = (load("", 0o600).unwrap(), parse("").unwrap());
+        assert_eq!((least.gateway, least.feeds), (example.gateway, example.feeds));
+        assert_eq!(least.snapshots.listen, example.snapshots.listen);
         let refused = load(text, 0o644).err().unwrap().to_string();
         assert!(refused.contains("chmod 640"), "{refused}");
     }
@@ -428,5 +495,8 @@ mod tests {
             assert_eq!(faults.matches(key).count(), 1, "{key} in:\n{faults}");
         }
         assert!(!faults.contains("c2hvcnQ"), "{faults}");
+        let faults = parse("[serve]\nkey = ['c2hvcnQ=']").err().unwrap();
+        assert_eq!(faults, "here/rialto.toml: serve.key = string: must be tables [[serve.key]]");
+        assert!(parse("[[serve.key]]").err().unwrap().contains("serve.key[0].secret: is missing"));
     }
 }

@@ -16,8 +16,20 @@ fn text_of(bytes: Vec<u8>) -> Result<String, String> {
     })
 }
 
+/// Reads a file. Err: it cannot be read, or is not UTF-8.
+pub fn read_text(path: &Path) -> Result<String, ConfigError> {
+    let bytes = std::fs::read(path).map_err(|e| {
+        let remedy = match e.kind() {
+            std::io::ErrorKind::PermissionDenied => "Run the command as the owner of the file",
+            _ => "Name the right file with --config",
+        };
+        format!("cannot be read: {e}. {remedy}")
+    });
+    bytes.and_then(text_of).map_err(|why| ConfigError::of_file(path, why))
+}
+
 /// The values of a text; `path` is only named in faults.
-pub(super) fn values_of(path: &Path, text: &str) -> Result<Table, ConfigError> {
+pub fn values_of(path: &Path, text: &str) -> Result<Table, ConfigError> {
     value::parse(text).map_err(|e| {
         let allowed = format!("is not valid TOML: {e}");
         let faults = vec![Fault { key: "text".into(), value: None, allowed }];
@@ -28,20 +40,9 @@ pub(super) fn values_of(path: &Path, text: &str) -> Result<Table, ConfigError> {
 impl Config {
     /// Reads and checks a file.
     pub fn load(path: &Path) -> Result<Config, ConfigError> {
-        let fail = |why: String| ConfigError {
-            path: path.to_path_buf(),
-            faults: vec![Fault { key: "file".into(), value: None, allowed: why }],
-        };
-        let bytes = std::fs::read(path).map_err(|e| {
-            let remedy = match e.kind() {
-                std::io::ErrorKind::PermissionDenied => "Run the command as the owner of the file",
-                _ => "Name the right file with --config",
-            };
-            fail(format!("cannot be read: {e}. {remedy}"))
-        })?;
-        let text = text_of(bytes).map_err(fail)?;
+        let text = read_text(path)?;
         let config = Config::parse(path, &text)?;
-        config.check_mode(&text).map_err(fail)?;
+        config.check_mode(&text).map_err(|why| ConfigError::of_file(path, why))?;
         Ok(config)
     }
 

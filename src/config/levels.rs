@@ -3,8 +3,10 @@
 //! The program rialto-serve sends them, and `rialto feed` receives them: both read the same table here. What it leaves
 //! out comes from `[feed]`. The exchange itself does not use it.
 
+use super::network::is_allowed;
 use super::ports::{UsedPorts, overlap};
-use super::table::{Fault, Section, serve_table};
+use super::serve::sub_table;
+use super::table::{Fault, Section};
 use super::value::Table;
 use super::{ConfigError, FeedConfig};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -80,7 +82,7 @@ impl LevelConfig {
     ) -> Result<[LevelConfig; 3], ConfigError> {
         let mut faults = Vec::new();
         let mut used = UsedPorts::new(&values, exchange);
-        let feeds = serve_table(values, "feeds", &mut faults);
+        let feeds = sub_table(values, "feeds", &mut faults);
         let levels = read(feeds, exchange, &mut used, &mut faults);
         match faults.is_empty() {
             true => Ok(levels),
@@ -97,15 +99,6 @@ impl LevelConfig {
     ) -> Result<[LevelConfig; 3], ConfigError> {
         LevelConfig::of_values(path, super::file::values_of(path, text)?, exchange)
     }
-}
-
-/// True when one of the networks (address, prefix length) has `address`, or when there is none.
-pub(super) fn is_allowed(networks: &[(Ipv4Addr, u8)], address: Ipv4Addr) -> bool {
-    let has = |&(network, prefix): &(Ipv4Addr, u8)| {
-        let mask = u32::MAX.checked_shl(32 - u32::from(prefix.min(32))).unwrap_or(0);
-        (network.to_bits() ^ address.to_bits()) & mask == 0
-    };
-    networks.is_empty() || networks.iter().any(has)
 }
 
 fn read(

@@ -14,9 +14,12 @@ mod file;
 mod genesis;
 mod hours;
 mod levels;
+mod network;
 mod placement;
 mod ports;
 mod read;
+#[doc(hidden)]
+pub mod serve;
 mod sizing;
 mod snapshots;
 mod symbols;
@@ -357,6 +360,15 @@ pub struct ConfigError {
     pub faults: Vec<Fault>,
 }
 
+impl ConfigError {
+    /// A fault of the file as a whole; `allowed` says what is wrong.
+    #[doc(hidden)]
+    pub fn of_file(path: &Path, allowed: String) -> ConfigError {
+        let faults = vec![Fault { key: "file".into(), value: None, allowed }];
+        ConfigError { path: path.into(), faults }
+    }
+}
+
 impl std::fmt::Display for ConfigError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         for (i, fault) in self.faults.iter().enumerate() {
@@ -375,7 +387,7 @@ impl Config {
     /// Checks values that a program has put together, by the keys of a text: `rialto.toml` has them.
     /// `path` is only named in faults and anchors relative paths.
     pub fn of_values(path: &Path, values: Table) -> Result<Config, ConfigError> {
-        read::read(path, values)
+        read::read(path, values, read::Purpose::Exchange)
     }
 
     /// Memory and disk that a day takes.

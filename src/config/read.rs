@@ -15,21 +15,47 @@ const REPAIR_RATE_DEFAULT: u64 = 5_000_000;
 
 type Faults = Vec<Fault>;
 
-pub(super) fn read(path: &Path, values: Table) -> Result<Config, ConfigError> {
-    let mut faults = Vec::new();
-    match read_root(path, values, &mut faults) {
-        Some(mut config) if faults.is_empty() => match config.check_genesis() {
-            Ok(()) => Ok(config),
-            Err(error) => {
-                let fault = Fault { key: "file".into(), value: None, allowed: error.to_string() };
-                Err(ConfigError { path: path.to_path_buf(), faults: vec![fault] })
-            }
-        },
-        _ => Err(ConfigError { path: path.to_path_buf(), faults }),
-    }
+/// `[gateway]` of a file for the services that has none: that of the built-in example.
+const EXAMPLE_GATEWAY: GatewayConfig = {
+    let listen = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 9001);
+    GatewayConfig { listen, public: listen, key: None }
+};
+
+/// The same for `[feed]`. The services' own feeds and snapshots default to addresses beside these.
+const EXAMPLE_FEED: FeedConfig = FeedConfig {
+    interface: Ipv4Addr::LOCALHOST,
+    a: SocketAddrV4::new(Ipv4Addr::new(239, 192, 0, 1), 9101),
+    b: SocketAddrV4::new(Ipv4Addr::new(239, 192, 0, 2), 9102),
+    repair: SocketAddrV4::new(Ipv4Addr::LOCALHOST, 9103),
+    repair_bytes_per_second: REPAIR_RATE_DEFAULT,
+    ttl: 1,
+};
+
+/// Which program a file is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// A day must be able to begin with it.
+    Exchange,
+    /// rialto-serve only: every table is optional.
+    Services,
 }
 
-fn read_root(path: &Path, table: Table, faults: &mut Faults) -> Option<Config> {
+pub(super) fn read(path: &Path, values: Table, purpose: Purpose) -> Result<Config, ConfigError> {
+    let mut faults = Vec::new();
+    let config = read_root(path, values, purpose, &mut faults);
+    let Some(mut config) = config.filter(|_| faults.is_empty()) else {
+        return Err(ConfigError { path: path.to_path_buf(), faults });
+    };
+    if purpose == Purpose::Exchange {
+        config.check_genesis().map_err(|error| ConfigError::of_file(path, error.to_string()))?;
+    }
+    Ok(config)
+}
+
+fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -> Option<Config> {
+    let [reads_gateway, reads_feed, reads_symbols, reads_accounts] =
+        ["gateway", "feed", "symbol", "account"]
+            .map(|key| purpose == Purpose::Exchange || table.contains_key(key));
     let mut root = Section::new("", table);
     let venue = root.table("venue");
     let capacity = root.table("capacity");
@@ -53,8 +79,8 @@ fn read_root(path: &Path, table: Table, faults: &mut Faults) -> Option<Config> {
     let base = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let venue = read_venue(base, venue, faults);
     let capacity = read_capacity(capacity, faults);
-    let gateway = read_gateway(gateway, faults);
-    let feed = read_feed(feed, faults);
+    let gateway = if reads_gateway { read_gateway(gateway, faults) } else { Some(EXAMPLE_GATEWAY) };
+    let feed = if reads_feed { read_feed(feed, faults) } else { Some(EXAMPLE_FEED) };
     if let (Some(gateway), Some(feed)) = (&gateway, &feed)
         && overlap(gateway.listen, feed.repair)
     {
@@ -92,11 +118,14 @@ fn read_root(path: &Path, table: Table, faults: &mut Faults) -> Option<Config> {
                     .into(),
         });
     }
-    let symbols = read_symbols(symbols, faults);
+    let symbols = if reads_symbols { read_symbols(symbols, faults) } else { Symbols::default() };
     let firms = read_firms(firms, faults);
     let by_name = Firms::new(&firms);
     let Symbols { specs: symbols, ranges: tick_ranges, bands } = symbols;
-    let (accounts, openings) = read_accounts(accounts, &symbols, &by_name, faults);
+    let (accounts, openings) = match reads_accounts {
+        true => read_accounts(accounts, &symbols, &by_name, faults),
+        false => Default::default(),
+    };
     let sessions = read_sessions(sessions, &by_name, &accounts, faults);
     let operators = read_operators(operators, faults);
     let (venue, capacity) = (venue?, capacity?);

@@ -3,9 +3,10 @@
 //! The program rialto-serve gives them, and `rialto feed` takes them: both read the same table here. The exchange itself
 //! does not use it.
 
-use super::levels::is_allowed;
+use super::network::is_allowed;
 use super::ports::{UsedPorts, overlap};
-use super::table::{Fault, Section, serve_table};
+use super::serve::sub_table;
+use super::table::{Fault, Section};
 use super::value::Table;
 use super::{ConfigError, FeedConfig};
 use crate::types::{Alpha, User};
@@ -50,7 +51,7 @@ impl SnapshotsConfig {
     ) -> Result<SnapshotsConfig, ConfigError> {
         let mut faults = Vec::new();
         let mut used = UsedPorts::new(&values, feed);
-        let table = serve_table(values, "snapshots", &mut faults);
+        let table = sub_table(values, "snapshots", &mut faults);
         let section = Section::new("serve.snapshots", table);
         let config = read(section, feed, &mut used, &mut faults);
         match faults.is_empty() {
@@ -116,13 +117,9 @@ fn read(
     let named = s.host_address("listen", Some(default));
     let listen = named.unwrap_or(default);
     let allow = s.networks_or_any("allow");
-    let mut number = |key, default: u32, range, unit| {
-        // The ranges end far below 2^32.
-        s.number(key, Some(default.into()), range, unit).map_or(default, |number| number as u32)
-    };
-    let joiners_max = number("joiners_max", 64, 0..=10_000, "joiners");
-    let joiners_per_address = number("joiners_per_address", 32, 1..=10_000, "joiners");
-    let seconds_max = number("seconds_max", 30, 1..=3_600, "seconds");
+    let joiners_max = s.number_or("joiners_max", 64, 0..=10_000, "joiners");
+    let joiners_per_address = s.number_or("joiners_per_address", 32, 1..=10_000, "joiners");
+    let seconds_max = s.number_or("seconds_max", 30, 1..=3_600, "seconds");
     if let Some(named) = named.filter(|_| is_named && joiners_max > 0) {
         for key in LISTENERS {
             if let Some(other) = used.of(key).filter(|other| overlap(*other, named)) {

@@ -1,6 +1,7 @@
 //! Reads values out of a TOML table and collects every fault instead of stopping at the first.
 
 use super::address::parse_address;
+use super::network::Network;
 use super::value::{Table, Value};
 use crate::guard::parse_hex;
 use crate::types::{self, Alpha, parse_decimal};
@@ -31,7 +32,7 @@ impl Display for Fault {
 }
 
 /// One table of the text; takes keys out of it, so that what is left is unknown.
-pub(super) struct Section {
+pub struct Section {
     path: String,
     table: Table,
     faults: Vec<Fault>,
@@ -39,7 +40,8 @@ pub(super) struct Section {
 }
 
 impl Section {
-    pub(super) fn new(path: impl Into<String>, table: Table) -> Section {
+    /// `path`: the dotted key of the table, empty for the whole file.
+    pub fn new(path: impl Into<String>, table: Table) -> Section {
         Section { path: path.into(), table, faults: Vec::new(), known: Vec::new() }
     }
 
@@ -47,12 +49,19 @@ impl Section {
         if self.path.is_empty() { key.to_string() } else { format!("{}.{key}", self.path) }
     }
 
-    pub(super) fn fault(&mut self, key: &str, value: Option<String>, allowed: impl Into<String>) {
+    /// The name of the table `key` as its header has it, without the indexes of arrays.
+    fn header(&self, key: &str) -> String {
+        if self.path.ends_with(']') { key.to_string() } else { self.key(key) }
+    }
+
+    /// Notes a fault of `key`.
+    pub fn fault(&mut self, key: &str, value: Option<String>, allowed: impl Into<String>) {
         let key = self.key(key);
         self.faults.push(Fault { key, value, allowed: allowed.into() });
     }
 
-    fn take(&mut self, key: &'static str) -> Option<Value> {
+    /// Takes a value out unchecked, and counts the key as known.
+    pub fn take(&mut self, key: &'static str) -> Option<Value> {
         self.known.push(key);
         self.table.remove(key)
     }
@@ -67,8 +76,18 @@ impl Section {
         self.text_with(key, default, allowed, |t| t.parse().ok())
     }
 
-    /// A text that `read` accepts.
-    pub(super) fn text_with<T>(
+    /// A text that `read` accepts; `None` when it is absent or has a fault.
+    pub fn optional<T>(
+        &mut self,
+        key: &'static str,
+        allowed: &str,
+        read: impl FnOnce(&str) -> Option<T>,
+    ) -> Option<T> {
+        self.text_with(key, Some(None), allowed, |text| read(text).map(Some))?
+    }
+
+    /// A text that `read` accepts; `default` when absent (`None` = the key is required).
+    pub fn text_with<T>(
         &mut self,
         key: &'static str,
         default: Option<T>,
@@ -96,7 +115,7 @@ impl Section {
     }
 
     /// A secret: 64 hex digits; its value is never repeated.
-    pub(super) fn secret(&mut self, key: &'static str, required: bool) -> Option<[u8; 32]> {
+    pub fn secret(&mut self, key: &'static str, required: bool) -> Option<[u8; 32]> {
         match self.take(key) {
             None => {
                 if required {
@@ -118,17 +137,18 @@ impl Section {
         }
     }
 
-    /// A secret text that `read` accepts; its value is never repeated.
-    pub(super) fn password<T>(
+    /// A required secret text that `read` accepts; its value is never repeated.
+    pub fn password<T>(
         &mut self,
         key: &'static str,
         allowed: &str,
         read: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
-        let found = match self.take(key) {
-            Some(Value::String(text)) => read(&text),
-            _ => None,
+        let Some(value) = self.take(key) else {
+            self.fault(key, None, format!("is missing; {allowed}"));
+            return None;
         };
+        let found = value.as_str().and_then(read);
         if found.is_none() {
             self.fault(key, None, format!("{allowed}; value not shown"));
         }
@@ -160,6 +180,18 @@ impl Section {
         }
     }
 
+    /// A whole number of `unit`; `default` when it is absent or has a fault.
+    pub fn number_or(
+        &mut self,
+        key: &'static str,
+        default: u32,
+        range: RangeInclusive<u32>,
+        unit: &str,
+    ) -> u32 {
+        let range = u64::from(*range.start())..=u64::from(*range.end());
+        self.number(key, Some(default.into()), range, unit).map_or(default, |number| number as u32)
+    }
+
     pub(super) fn signed(
         &mut self,
         key: &'static str,
@@ -167,22 +199,18 @@ impl Section {
         range: RangeInclusive<i64>,
         unit: &str,
     ) -> Option<i64> {
-        match self.take(key) {
-            None => Some(default),
-            Some(Value::Integer(n)) if range.contains(&n) => Some(n),
-            Some(other) => {
-                let allowed = format!(
-                    "must be a whole number of {unit}, {} to {}",
-                    range.start(),
-                    range.end()
-                );
-                self.fault(key, Some(other.to_string()), allowed);
-                None
-            }
+        let Some(value) = self.take(key) else { return Some(default) };
+        let read = signed_decimal(&value).filter(|n| range.contains(n));
+        if read.is_none() {
+            let allowed =
+                format!("must be a whole number of {unit}, {} to {}", range.start(), range.end());
+            self.fault(key, Some(value.to_string()), allowed);
         }
+        read
     }
 
-    pub(super) fn flag(&mut self, key: &'static str, default: bool) -> bool {
+    /// `true` or `false`; `default` when it is absent or has a fault.
+    pub fn flag(&mut self, key: &'static str, default: bool) -> bool {
         match self.take(key) {
             None => default,
             Some(Value::Boolean(b)) => b,
@@ -298,20 +326,14 @@ impl Section {
     pub(super) fn networks(&mut self, key: &'static str) -> Vec<(Ipv4Addr, u8)> {
         let allowed = "must be a list of IPv4 addresses or networks such as [\"10.0.0.7\", \
                        \"10.1.0.0/16\"]; [\"0.0.0.0/0\"] = any";
-        let mut out = Vec::new();
-        match self.take(key) {
-            Some(Value::Array(items)) if !items.is_empty() => {
-                for item in items {
-                    match item.as_str().and_then(network) {
-                        Some(network) => out.push(network),
-                        None => self.fault(key, Some(item.to_string()), allowed),
-                    }
-                }
-            }
+        match self.table.get(key) {
             None => self.fault(key, None, format!("is missing; {allowed}")),
-            Some(other) => self.fault(key, Some(other.to_string()), allowed),
+            Some(Value::Array(items)) if items.is_empty() => {
+                self.fault(key, Some("[]".into()), allowed)
+            }
+            Some(_) => {}
         }
-        out
+        self.list(key, allowed, |text| Network::of(text)?.ipv4())
     }
 
     /// The same; none when the key is absent.
@@ -324,18 +346,31 @@ impl Section {
     }
 
     pub(super) fn texts(&mut self, key: &'static str, allowed: &str) -> Vec<String> {
+        if !self.has(key) {
+            self.fault(key, None, format!("is missing; {allowed}"));
+        }
+        self.list(key, allowed, |text| Some(text.to_string()))
+    }
+
+    /// A list of texts that `read` accepts, with a fault for each other item; empty when absent.
+    pub fn list<T>(
+        &mut self,
+        key: &'static str,
+        allowed: &str,
+        read: impl Fn(&str) -> Option<T>,
+    ) -> Vec<T> {
         let mut out = Vec::new();
         match self.take(key) {
+            None => {}
             Some(Value::Array(items)) => {
                 for item in items {
-                    match item.as_str() {
-                        Some(text) => out.push(text.to_string()),
+                    match item.as_str().and_then(&read) {
+                        Some(value) => out.push(value),
                         None => self.fault(key, Some(item.to_string()), allowed),
                     }
                 }
             }
             Some(other) => self.fault(key, Some(other.to_string()), allowed),
-            None => self.fault(key, None, format!("is missing; {allowed}")),
         }
         out
     }
@@ -363,15 +398,15 @@ impl Section {
             Some(Value::Table(t)) => t,
             Some(other) => {
                 let value = Some(other.type_str().to_string());
-                self.fault(key, value, format!("must be a table [{key}]"));
+                self.fault(key, value, format!("must be a table [{}]", self.header(key)));
                 Table::new()
             }
         }
     }
 
     /// An array of tables `[[key]]`.
-    pub(super) fn tables(&mut self, key: &'static str) -> Vec<Table> {
-        let allowed = format!("must be tables [[{key}]]");
+    pub fn tables(&mut self, key: &'static str) -> Vec<Table> {
+        let allowed = format!("must be tables [[{}]]", self.header(key));
         let mut out = Vec::new();
         match self.take(key) {
             None => {}
@@ -379,7 +414,11 @@ impl Section {
                 for item in items {
                     match item {
                         Value::Table(t) => out.push(t),
-                        other => self.fault(key, Some(other.to_string()), allowed.clone()),
+                        // `key = ["..."]` in place of `[[serve.key]]` may hold a secret.
+                        other if key == "key" => {
+                            self.fault(key, Some(other.type_str().into()), &allowed)
+                        }
+                        other => self.fault(key, Some(other.to_string()), &allowed),
                     }
                 }
             }
@@ -394,19 +433,19 @@ impl Section {
     }
 
     /// One table of the list under `key`; [`Section::end_inner`] takes it back.
-    pub(super) fn inner(&self, key: &str, index: usize, table: Table) -> Section {
+    pub fn inner(&self, key: &str, index: usize, table: Table) -> Section {
         Section::new(self.key(&format!("{key}[{index}]")), table)
     }
 
     /// Takes over the faults of a table inside; true when there were none.
-    pub(super) fn end_inner(&mut self, inner: Section) -> bool {
+    pub fn end_inner(&mut self, inner: Section) -> bool {
         let before = self.faults.len();
         inner.finish(&mut self.faults);
         self.faults.len() == before
     }
 
     /// Hands over the faults, with one for every key that nobody asked for.
-    pub(super) fn finish(mut self, faults: &mut Vec<Fault>) {
+    pub fn finish(mut self, faults: &mut Vec<Fault>) {
         let left: Vec<String> = self.table.keys().cloned().collect();
         let known = self.known.join(", ");
         for key in left {
@@ -414,20 +453,6 @@ impl Section {
         }
         faults.append(&mut self.faults);
     }
-}
-
-/// The table `[serve.NAME]` of a whole file, empty where it has none. The program rialto-serve reads the other keys of
-/// `[serve]`.
-pub(super) fn serve_table(mut values: Table, name: &'static str, faults: &mut Vec<Fault>) -> Table {
-    let mut serve = match values.remove("serve") {
-        Some(Value::Table(serve)) => serve,
-        _ => Table::new(),
-    };
-    let found = serve.remove(name).map(|table| (name.to_string(), table));
-    let mut alone = Section::new("serve", found.into_iter().collect());
-    let table = alone.table(name);
-    alone.finish(faults);
-    table
 }
 
 /// Counts the tables of an array; false with a fault when there are more than `max`.
@@ -449,12 +474,6 @@ fn flatten(before: &str, table: Table, pairs: &mut Vec<(String, Value)>) {
             value => pairs.push((format!("{before}{key}"), value)),
         }
     }
-}
-
-fn network(text: &str) -> Option<(Ipv4Addr, u8)> {
-    let (address, prefix) = text.split_once('/').unwrap_or((text, "32"));
-    let prefix = prefix.parse().ok().filter(|&p| p <= 32)?;
-    Some((address.parse().ok()?, prefix))
 }
 
 /// A left-justified name of A-Z and 0-9.
@@ -490,6 +509,13 @@ pub(super) fn decimal(value: &Value, decimals: u8) -> Option<u64> {
         Value::String(text) | Value::Other(text) => parse_decimal(text, decimals),
         _ => None,
     }
+}
+
+/// A whole number in the forms of [`decimal`], with or without a minus.
+fn signed_decimal(value: &Value) -> Option<i64> {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_string);
+    let (sign, digits) = text.strip_prefix('-').map_or((1, &text[..]), |digits| (-1, digits));
+    Some(sign * i64::try_from(parse_decimal(digits, 0)?).ok()?)
 }
 
 /// As it stands in the file.

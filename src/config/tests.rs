@@ -105,6 +105,10 @@ fn times(config: &Config, date: &str) -> Option<[f64; 4]> {
 fn hours_in_a_named_zone_on_both_sides_of_a_change_of_clocks() {
     let day = "begin = \"08:00\"\nopen = \"09:30\"\nclose = \"16:00\"\nend = \"17:00\"\n";
     let config = with(&format!("{day}zone = \"America/New_York\"")).unwrap();
+    let ahead =
+        |form| with(&format!("zone_offset_minutes = {form}")).map(|c| c.zone_offset_minutes);
+    assert_eq!(["\"-300\"", "-3e2", "60.0"].map(ahead), [Ok(-300), Ok(-300), Ok(60)]);
+    assert!(["-841.0", "0.5", "\"--1\"", "true"].map(ahead).iter().all(Result::is_err));
     let offset = |minutes| with(&format!("{day}zone_offset_minutes = {minutes}")).unwrap();
     for (date, minutes) in
         [("2026-03-06", -300), ("2026-03-09", -240), ("2026-10-30", -240), ("2026-11-02", -300)]

@@ -4,11 +4,11 @@
 //! produces [`KeyConfig`]s and [`FirmConfig`]s. Must not know requests.
 
 use super::entitlement::{self, Entitlement};
-use super::section::Section;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rialto::config::{Config as ExchangeConfig, Fault};
-use rialto::types::{AccountName, User, parse_hex};
+use rialto::config::Config as ExchangeConfig;
+use rialto::config::serve::Section;
+use rialto::types::{AccountName, User};
 use std::collections::BTreeSet;
 
 /// What a key may do.
@@ -62,20 +62,17 @@ pub struct KeyConfig {
 }
 
 /// The tables `[[serve.firm]]`.
-pub(super) fn read_firms(
-    s: &mut Section,
-    exchange: &ExchangeConfig,
-    faults: &mut Vec<Fault>,
-) -> Vec<FirmConfig> {
+pub(super) fn read_firms(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<FirmConfig> {
     let mut firms = Vec::new();
     let mut seen = BTreeSet::new();
-    for mut s in s.tables("firm") {
+    for (index, table) in serve.tables("firm").into_iter().enumerate() {
+        let mut s = serve.inner("firm", index, table);
         let allowed = "must be the user of a [[session]] of this file";
-        let session = s.required("user", allowed, |text| {
+        let session = s.text_with("user", None, allowed, |text| {
             let user = User::new(text)?;
             exchange.sessions.iter().find(|session| session.spec.user == user)
         });
-        let key = s.secret("key", "must be 64 hex digits (32 bytes)", parse_hex);
+        let key = s.secret("key", false);
         if let Some(session) = session {
             if !seen.insert(session.spec.firm) {
                 let user = Some(format!("{:?}", session.spec.user.text()));
@@ -84,23 +81,24 @@ pub(super) fn read_firms(
             let key = key.unwrap_or(session.key);
             firms.push(FirmConfig { user: session.spec.user, key });
         }
-        s.finish(faults);
+        serve.end_inner(s);
     }
     firms
 }
 
 /// The tables `[[serve.key]]`. `everybody`: what a key may see of the market where its table does not say it.
 pub(super) fn read_keys(
-    s: &mut Section,
+    serve: &mut Section,
     exchange: &ExchangeConfig,
     everybody: Entitlement,
-    faults: &mut Vec<Fault>,
 ) -> Vec<KeyConfig> {
     let mut keys = Vec::new();
     let mut seen = BTreeSet::new();
-    for mut s in s.tables("key") {
+    for (index, table) in serve.tables("key").into_iter().enumerate() {
+        let mut s = serve.inner("key", index, table);
         let plain = |b: u8| b.is_ascii_alphanumeric() || b"._-".contains(&b);
-        let id = s.required("id", "must have 1 to 64 of A-Z, a-z, 0-9, `.`, `_`, `-`", |text| {
+        let allowed = "must have 1 to 64 of A-Z, a-z, 0-9, `.`, `_`, `-`";
+        let id = s.text_with("id", None, allowed, |text| {
             let good = (1..=64).contains(&text.len()) && text.bytes().all(plain);
             good.then(|| text.to_string())
         });
@@ -110,20 +108,17 @@ pub(super) fn read_keys(
             s.fault("id", Some(format!("{id:?}")), "is there twice");
         }
         let allowed = "must be at least 16 bytes in base64; make one with: openssl rand -base64 32";
-        let secret = s.secret("secret", allowed, |text| {
+        let secret = s.password("secret", allowed, |text| {
             STANDARD.decode(text).ok().filter(|secret| secret.len() >= 16)
         });
-        if secret.is_none() && !s.has_fault("secret") {
-            s.fault("secret", None, format!("is missing; {allowed}"));
-        }
-        let account = s.required("account", "must be an [[account]] of this file", |text| {
+        let account = s.text_with("account", None, "must be an [[account]] of this file", |text| {
             let name = AccountName::new(text)?;
             exchange.accounts.iter().any(|account| account.name == name).then_some(name)
         });
         let allowed = "must be \"market\", \"read\" or \"trade\"";
-        let role = s.required("role", allowed, Role::of);
+        let role = s.text_with("role", None, allowed, Role::of);
         let entitled = entitlement::read(&mut s, "level", "delayed", everybody);
-        s.finish(faults);
+        serve.end_inner(s);
         if let (Some(id), Some(secret), Some(account), Some(role)) = (id, secret, account, role) {
             keys.push(KeyConfig { id, secret, account, role, entitled });
         }

@@ -1,6 +1,6 @@
 //! How much market data somebody may see, as the configuration says it.
 
-use super::section::Section;
+use rialto::config::serve::Section;
 
 const ALLOWED: &str = "must be \"L1\" (best prices), \"L2-5\" or \"L2-10\" (so many price levels), \"L2\" (all price \
                        levels) or \"L3\" (every order)";
@@ -81,7 +81,7 @@ pub fn read(
     default: Entitlement,
 ) -> Entitlement {
     Entitlement {
-        level: s.text(level, ALLOWED, DataLevel::of).unwrap_or(default.level),
+        level: s.optional(level, ALLOWED, DataLevel::of).unwrap_or(default.level),
         delayed: s.flag(delayed, default.delayed),
     }
 }

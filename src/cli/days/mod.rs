@@ -17,7 +17,8 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use found::FoundDay;
 use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
+use rialto::config::serve::{self, Section};
+use rialto::config::{Config, Value};
 use serde_json::json;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -196,26 +197,9 @@ fn each(
 /// `serve.toml` beside it, which the package installs. Err: one of them cannot be read, or there is no configuration and
 /// no note where services keep theirs by default: some service may need every day.
 fn services(config: Option<&Config>, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
-    let base = path.parent().unwrap_or(Path::new(""));
-    let told = |file: &Path| {
-        let wrong = || {
-            format!(
-                "{} says where the services note which days they need, and cannot be read (run this as root, or name \
-                 that directory with --services)",
-                file.display()
-            )
-        };
-        let text = match std::fs::read_to_string(file) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            text => text.with_context(wrong)?,
-        };
-        // The error would show a line, perhaps one with a secret.
-        let root = text.parse::<toml::Table>().ok().with_context(wrong)?;
-        let data = root.get("serve").and_then(|serve| serve.get("data")?.as_str());
-        anyhow::Ok(data.map(|data| base.join(data)))
-    };
-    let mut places = vec![told(path)?.unwrap_or(base.join("serve"))];
-    places.extend(told(&base.join("serve.toml"))?);
+    let own = serve_data(path)?.unwrap_or(path.with_file_name("serve"));
+    let packaged = serve_data(&path.with_file_name("serve.toml"))?.filter(|place| *place != own);
+    let places: Vec<PathBuf> = [own].into_iter().chain(packaged).collect();
     if config.is_none() && !places.iter().any(|place| place.join("read").is_dir()) {
         bail!(
             "there is no {}, so nothing says which days the services of `rialto serve` still need: name the \
@@ -225,6 +209,34 @@ fn services(config: Option<&Config>, path: &Path) -> anyhow::Result<Vec<PathBuf>
         );
     }
     Ok(places)
+}
+
+/// `serve.data` of a configuration, as the services read it; `None` when there is no such file.
+fn serve_data(file: &Path) -> anyhow::Result<Option<PathBuf>> {
+    let wrong = || {
+        format!(
+            "{} says where the services note which days they need, and cannot be read (run this as root, or name \
+             that directory with --services)",
+            file.display()
+        )
+    };
+    let text = match std::fs::read_to_string(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        text => text.with_context(wrong)?,
+    };
+    // The error would show a line, perhaps one with a secret.
+    let table = serve::table(serve::values_of(file, &text).ok().with_context(wrong)?);
+    let is_in_home =
+        matches!(table.get("data"), Some(Value::String(text)) if serve::is_in_home(text));
+    match serve::data(&mut Section::new("serve", table), file) {
+        // The services may run as another user, who has another home directory.
+        Some(place) if !is_in_home || place.is_dir() => Ok(Some(place)),
+        _ => bail!(
+            "{}: serve.data names no directory for this user: correct it, run this as the user of the services, or \
+             name their directory with --services",
+            file.display()
+        ),
+    }
 }
 
 #[cfg(test)]

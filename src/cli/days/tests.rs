@@ -127,6 +127,27 @@ fn without_a_configuration_services_still_keep_their_days() {
 }
 
 #[test]
+fn the_directory_of_the_services_is_the_one_that_they_use() {
+    let etc = tempfile::tempdir().unwrap();
+    let path = etc.path().join("rialto.toml");
+    let places = |data: &str| {
+        fs::write(&path, format!("[serve]\ndata = {data}")).unwrap();
+        services(None, &path).map_err(|error| error.to_string())
+    };
+    // Without `data`, the package's file has the default.
+    fs::write(etc.path().join("serve.toml"), "").unwrap();
+    let default = etc.path().join("serve");
+    fs::create_dir_all(default.join("read")).unwrap();
+    assert_eq!(places("'own'").unwrap(), [etc.path().join("own"), default]);
+    if let Some(home) = std::env::var_os("HOME").filter(|home| Path::new(home).is_dir()) {
+        assert_eq!(places("'~'").unwrap()[0], Path::new(&home));
+    }
+    for bad in ["5", "''", "'~/of-another-user'"] {
+        assert!(places(bad).unwrap_err().contains("serve.data"), "{bad}");
+    }
+}
+
+#[test]
 fn a_day_without_room_leaves_nothing_behind() {
     let home = tempfile::tempdir().unwrap();
     let day = stored(home.path());
