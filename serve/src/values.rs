@@ -1,14 +1,13 @@
 //! Amounts and times as they stand in requests and answers.
 
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
 use rialto::broker::Decimal;
-use rialto::config::{date_days, date_text};
 use rialto::types::{Nanos, Notional, Price};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt::{self, Display};
 use utoipa::ToSchema;
-
-const SECOND: u64 = 1_000_000_000;
-const DAY_SECONDS: u64 = 86_400;
 
 /// An amount in 1/10,000 of the venue's currency; in JSON a text such as `10.05`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ToSchema)]
@@ -41,55 +40,35 @@ pub struct Time(pub Nanos);
 impl Time {
     /// Reads RFC 3339 with any offset. `None` for what it is not, and for times before 1970.
     pub fn of(text: &str) -> Option<Time> {
-        let (date, time) = text.split_at_checked(10)?;
         // A `+` in an address comes as a blank.
-        let time = time.strip_prefix(['T', 't', ' '])?;
-        let at = time.find(['Z', 'z', '+', '-', ' '])?;
-        let (clock, offset) = time.split_at(at);
-        let (clock, fraction) = clock.split_once('.').unwrap_or((clock, "0"));
-        let [hour, minute, second] = two_digits(clock)?;
-        if hour > 23 || minute > 59 || second > 60 || !(1..=9).contains(&fraction.len()) {
-            return None;
-        }
-        let digits = fraction.bytes().all(|b| b.is_ascii_digit());
-        let ns: u64 = format!("{fraction:0<9}").parse().ok().filter(|_| digits)?;
-        let seconds = date_days(date)? * DAY_SECONDS + hour * 3_600 + minute * 60 + second;
-        let utc = match offset.split_at(1) {
-            ("Z" | "z", "") => seconds,
-            (sign, offset) => {
-                let [hours, minutes] = two_digits(offset)?;
-                let ahead = hours * 3_600 + minutes * 60;
-                if sign == "-" { seconds + ahead } else { seconds.checked_sub(ahead)? }
-            }
-        };
-        Some(Time(Nanos(utc.checked_mul(SECOND)?.checked_add(ns)?)))
+        let (local, offset) = text.split_at(19 + text.get(19..)?.find(['Z', 'z', '+', '-', ' '])?);
+        // jiff also reads other forms of ISO 8601, such as a time without seconds.
+        let [.., b':', _, _, b':', tens, _] = local.as_bytes()[..19] else { return None };
+        let local = local.parse::<DateTime>().ok().filter(|_| !local.contains([',', '[']))?;
+        // jiff reads a leap second as the second before it. Here it is the first of the next minute.
+        let seconds = i128::from(tens == b'6') - seconds_ahead(offset)?;
+        let ns = Offset::UTC.to_timestamp(local).ok()?.as_nanosecond() + seconds * 1_000_000_000;
+        Some(Time(Nanos(ns.try_into().ok()?)))
     }
 }
 
-/// `13:30:00` -> [13, 30, 0].
-fn two_digits<const N: usize>(text: &str) -> Option<[u64; N]> {
-    let part = |part: &str| {
-        let good = part.len() == 2 && part.bytes().all(|b| b.is_ascii_digit());
-        part.parse().ok().filter(|_| good)
+/// `Z` or `-04:00`, in seconds. Clients may send up to 99:99, which jiff refuses.
+fn seconds_ahead(offset: &str) -> Option<i128> {
+    let number =
+        |tens, ones| Some(char::from(tens).to_digit(10)? * 10 + char::from(ones).to_digit(10)?);
+    let [sign, h1, h0, b':', m1, m0] = *offset.as_bytes() else {
+        return offset.eq_ignore_ascii_case("Z").then_some(0);
     };
-    let parts: Option<Vec<u64>> = text.split(':').map(part).collect();
-    parts?.try_into().ok()
+    let seconds = i128::from(number(h1, h0)? * 3_600 + number(m1, m0)? * 60);
+    Some(if sign == b'-' { -seconds } else { seconds })
 }
 
 /// RFC 3339 without needless zeros; `{:#}` has nine decimals always, so that texts sort like times.
 impl Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (seconds, ns) = (self.0.0 / SECOND, self.0.0 % SECOND);
-        let (days, of_day) = (seconds / DAY_SECONDS, seconds % DAY_SECONDS);
-        let [hour, minute, second] = [of_day / 3_600, of_day / 60 % 60, of_day % 60];
-        write!(f, "{}T{hour:02}:{minute:02}:{second:02}", date_text(days))?;
-        if f.alternate() {
-            write!(f, ".{ns:09}")?;
-        } else if ns > 0 {
-            let text = format!("{ns:09}");
-            write!(f, ".{}", text.trim_end_matches('0'))?;
-        }
-        f.write_str("Z")
+        let time =
+            Timestamp::from_nanosecond(self.0.0.into()).expect("2^64 ns end in the year 2554");
+        if f.alternate() { write!(f, "{time:.9}") } else { write!(f, "{time}") }
     }
 }
 
@@ -137,6 +116,8 @@ mod tests {
             "2026-03-09T09:30:00.00000025-04:00",
             "2026-03-09t19:00:00.000000250+05:30",
             "2026-03-09T19:00:00.00000025 05:30",
+            "2026-03-09 13:29:60.00000025z",
+            "2026-03-10T19:30:00.00000025+30:00",
         ];
         for text in same {
             assert_eq!(Time::of(text), Some(Time(Nanos(1_773_063_000_000_000_250))), "{text}");
@@ -146,6 +127,8 @@ mod tests {
             "2026-03-09",
             "2026-03-09T13:30:00",
             "2026-03-09T13:30Z",
+            "20260309T133000.000Z",
+            "2026-03-09T13:30:00[UTC]Z",
             "2026-02-30T13:30:00Z",
             "2026-03-09T24:30:00Z",
             "2026-03-09T13:30:00.Z",

@@ -12,7 +12,7 @@ use rialto::exchange::genesis::Genesis;
 use rialto::types::Nanos;
 use rusqlite::{Connection, Row};
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
@@ -247,7 +247,7 @@ fn plain(text: String) -> String {
 
 /// A CSV file that gets its name when it is complete.
 struct Draft {
-    out: BufWriter<File>,
+    out: csv::Writer<File>,
     draft: std::path::PathBuf,
     path: std::path::PathBuf,
 }
@@ -257,20 +257,13 @@ impl Draft {
         let (draft, path) = (dir.join(format!("{name}.tmp")), dir.join(name));
         let file =
             File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
-        let mut out = BufWriter::new(file);
-        write!(out, "{head}\r\n")?;
+        let mut out = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(file);
+        out.write_record(head.split(','))?;
         Ok(Draft { out, draft, path })
     }
 
     fn line(&mut self, fields: &[String]) -> io::Result<()> {
-        for (at, field) in fields.iter().enumerate() {
-            let comma = if at > 0 { "," } else { "" };
-            match field.contains([',', '"', '\r', '\n']) {
-                true => write!(self.out, "{comma}\"{}\"", field.replace('"', "\"\""))?,
-                false => write!(self.out, "{comma}{field}")?,
-            }
-        }
-        self.out.write_all(b"\r\n")
+        Ok(self.out.write_record(fields)?)
     }
 
     fn finish(mut self) -> io::Result<()> {
@@ -293,6 +286,16 @@ impl Drop for Draft {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_fields_that_need_quotes_have_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut out = Draft::new(dir.path(), "x.csv", "a,b,c,d,e,f").unwrap();
+        out.line(&["", " '#", "1,2", "\"", "\r", "\n"].map(String::from)).unwrap();
+        out.finish().unwrap();
+        let text = std::fs::read_to_string(dir.path().join("x.csv")).unwrap();
+        assert_eq!(text, "a,b,c,d,e,f\r\n, '#,\"1,2\",\"\"\"\",\"\r\",\"\n\"\r\n");
+    }
 
     #[test]
     fn what_a_client_wrote_is_no_formula() {

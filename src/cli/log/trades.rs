@@ -76,19 +76,12 @@ impl Trades {
         let price = money(incoming.price.0.into());
         let number = incoming.match_number.0;
         if self.csv {
-            return writeln!(
-                out,
-                "{}T{}Z,{number},{},{price},{},{},{},{},{},{}",
-                date_text(time.0 / NANOS_PER_DAY),
-                time_of_day(time.0 % NANOS_PER_DAY),
-                field(&symbol),
-                incoming.quantity.0,
-                if incoming.side == Side::Buy { "buyer" } else { "seller" },
-                field(&name(buy)),
-                buy.order_ref.0,
-                field(&name(sell)),
-                sell.order_ref.0
-            );
+            let (date, clock) = (time.0 / NANOS_PER_DAY, time.0 % NANOS_PER_DAY);
+            let time = format!("{}T{}Z", date_text(date), time_of_day(clock));
+            let aggressor = if incoming.side == Side::Buy { "buyer" } else { "seller" };
+            let trade = (time, number, symbol, price, incoming.quantity.0, aggressor);
+            let parties = [buy, sell].map(|side| (name(side), side.order_ref.0));
+            return out.write_all(&csv_line((trade, parties))?);
         }
         writeln!(
             out,
@@ -103,12 +96,11 @@ impl Trades {
     }
 }
 
-/// A name as a field of a CSV file (RFC 4180).
-fn field(name: &str) -> String {
-    match name.contains([',', '"']) {
-        true => format!("\"{}\"", name.replace('"', "\"\"")),
-        false => name.to_string(),
-    }
+/// One line of a CSV file. It is made in memory: csv would hide the kind of a write error, such as a closed pipe.
+fn csv_line(fields: impl serde::Serialize) -> io::Result<Vec<u8>> {
+    let mut line = csv::WriterBuilder::new().has_headers(false).from_writer(Vec::new());
+    line.serialize(fields)?;
+    line.into_inner().map_err(|error| error.into_error())
 }
 
 #[cfg(test)]
@@ -117,7 +109,7 @@ mod tests {
 
     #[test]
     fn a_name_with_a_comma_stays_one_field() {
-        assert_eq!(field("A001"), "A001");
-        assert_eq!(field("A,\"1"), "\"A,\"\"1\"");
+        let line = csv_line((("A001", 7), [("A,\"1", 8)])).unwrap();
+        assert_eq!(line, b"A001,7,\"A,\"\"1\",8\n");
     }
 }
