@@ -7,10 +7,10 @@
 use crate::home::{self, HomeError};
 use rialto::store::spare_bytes;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
+use rustix::fs::{FlockOperation, flock};
 use std::fmt::Display;
 use std::fs::{DirBuilder, File, Permissions};
 use std::ops::{Deref, DerefMut};
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -118,8 +118,7 @@ impl Writer {
         // Whoever may read this file can lock it, and `public` is open to everybody.
         let lock = File::options().create(true).append(true).mode(0o600).open(&lock_path);
         let lock = lock.map_err(files(&lock_path))?;
-        // SAFETY: the descriptor is open; the call touches no memory.
-        if unsafe { libc::flock(lock.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) } != 0 {
+        if flock(&lock, FlockOperation::NonBlockingLockExclusive).is_err() {
             return Err(DatabaseError::Taken(path.into()));
         }
         let sqlite = |error| DatabaseError::sqlite(path, error);

@@ -191,18 +191,11 @@ fn clock() -> io::Result<ClockState> {
 fn room(path: &Path) -> io::Result<Room> {
     let mut place = std::path::absolute(path)?;
     while !place.exists() && place.pop() {}
-    let file = std::fs::File::open(&place)?;
-    // SAFETY: zeroes are a valid value; the kernel fills the structure that we own.
-    let mut stat: libc::statfs = unsafe { std::mem::zeroed() };
-    // SAFETY: the same structure, and a descriptor that lives through the call.
-    if unsafe { libc::fstatfs(file.as_raw_fd(), &raw mut stat) } != 0 {
-        return Err(io::Error::last_os_error());
-    }
-    Ok(room_of(&stat))
+    Ok(room_of(&rustix::fs::fstatfs(std::fs::File::open(&place)?)?))
 }
 
 /// As a start judges it (`store`): tmpfs with `size=0` and hugetlbfs without `size=` tell 0 of 0 or -1 of -1 blocks.
-fn room_of(stat: &libc::statfs) -> Room {
+fn room_of(stat: &rustix::fs::StatFs) -> Room {
     const TMPFS: i64 = 0x0102_1994; // linux/magic.h
     const HUGETLBFS: i64 = 0x9584_58f6;
     // The unit of both counts: statvfs(3). Where it is not told, they are blocks.
@@ -272,8 +265,7 @@ mod tests {
 
     #[test]
     fn a_file_system_without_a_size_is_not_full() {
-        // SAFETY: zeroes are a valid value of this plain C structure.
-        let mut stat: libc::statfs = unsafe { std::mem::zeroed() };
+        let mut stat = rustix::fs::statfs("/").unwrap();
         stat.f_bsize = 2 << 20;
         stat.f_frsize = 2 << 20;
         for (blocks, available, free) in [

@@ -3,10 +3,7 @@
 //! Consumes what a file system says of itself; produces the bytes that a program beside the exchange may write. The
 //! archive of the exchange may lie there too, and with a full disk trading stops.
 
-use std::ffi::CString;
 use std::io;
-use std::mem::MaybeUninit;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 /// The exchange's share is 1/50 of a disk, but not more than this: it has room for 4 million messages.
@@ -15,15 +12,7 @@ const SHARE_BYTES_MAX: u64 = 1 << 30;
 /// Bytes that others may still write to the disk of `path`, which exists: what is free, less the exchange's share. `None` =
 /// the file system tells no size. To be called again and again while a large file is written.
 pub fn spare_bytes(path: &Path) -> io::Result<Option<u64>> {
-    let name = CString::new(path.as_os_str().as_bytes())?;
-    let mut disk = MaybeUninit::<libc::statvfs>::zeroed();
-    // SAFETY: the name ends with a zero; the call fills the structure that we own, and zeroes are a valid value of it.
-    let disk = unsafe {
-        if libc::statvfs(name.as_ptr(), disk.as_mut_ptr()) != 0 {
-            return Err(io::Error::last_os_error());
-        }
-        disk.assume_init()
-    };
+    let disk = rustix::fs::statvfs(path)?;
     Ok(spare(disk.f_blocks, disk.f_bavail, disk.f_frsize))
 }
 

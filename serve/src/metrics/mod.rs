@@ -29,8 +29,6 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::config::Config;
 use rialto::status::Status;
 use rialto::types::Nanos;
-use std::ffi::CString;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -115,14 +113,9 @@ fn of_file(path: &Path) -> Vec<Family> {
 
 /// The file system with the exchange's days.
 fn disk(data: &Path) -> [Family; 2] {
-    let sizes = CString::new(data.as_os_str().as_bytes()).ok().and_then(|path| {
-        // SAFETY: zeroes are a valid value; the kernel fills what we own and reads a text that ends with zero.
-        let (told, disk) = unsafe {
-            let mut disk: libc::statvfs = std::mem::zeroed();
-            (libc::statvfs(path.as_ptr(), &mut disk) == 0, disk)
-        };
-        let bytes = |blocks: libc::fsblkcnt_t| blocks as f64 * disk.f_frsize as f64;
-        told.then(|| (bytes(disk.f_bavail), bytes(disk.f_blocks)))
+    let sizes = rustix::fs::statvfs(data).ok().map(|disk| {
+        let bytes = |blocks: u64| blocks as f64 * disk.f_frsize as f64;
+        (bytes(disk.f_bavail), bytes(disk.f_blocks))
     });
     let (free, size) = sizes.unzip();
     [

@@ -52,11 +52,11 @@ use rialto::clock::SystemClock;
 use rialto::config::Config as ExchangeConfig;
 use rialto::net::UdpPort;
 use rialto::types::*;
+use rustix::fs::{FlockOperation, flock};
 use session::{Session, broker_config, pace_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
-use std::os::fd::AsRawFd;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::thread::JoinHandle;
@@ -144,8 +144,7 @@ fn lock(config: &Config) -> anyhow::Result<File> {
     let path = config.data.join("lock");
     let file = File::options().create(true).append(true).open(&path);
     let file = file.with_context(|| format!("{}: cannot be opened", path.display()))?;
-    // SAFETY: the descriptor is that of `file`, which is open.
-    if unsafe { libc::flock(file.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) } != 0 {
+    if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
         bail!(
             "{}: another rialto-serve uses this directory. End it, or give this one another serve.data and other \
              sessions",

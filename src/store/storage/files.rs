@@ -5,6 +5,8 @@
 use super::{FileSystem, Mapping, OpenMode, Storage, StorageFile};
 use crate::store::Medium;
 use memmap2::MmapOptions;
+use rustix::fs::{FlockOperation, FsWord, StatFs, flock, fstatfs};
+use rustix::io::Errno;
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -14,8 +16,8 @@ use std::path::{Path, PathBuf};
 use std::ptr::NonNull;
 
 /// Kinds of file system as statfs(2) tells them. Source: linux/magic.h.
-const HUGETLBFS_MAGIC: libc::__fsword_t = 0x9584_58F6;
-const TMPFS_MAGIC: libc::__fsword_t = 0x0102_1994;
+const HUGETLBFS_MAGIC: FsWord = 0x9584_58F6;
+const TMPFS_MAGIC: FsWord = 0x0102_1994;
 /// Signal for news of a descriptor. Source: asm-generic/fcntl.h.
 const F_SETSIG: libc::c_int = 10;
 
@@ -135,15 +137,7 @@ impl Storage for FileStorage {
 
 /// What an open file or directory lies on.
 fn file_system_of(file: &File) -> io::Result<FileSystem> {
-    let mut stat = std::mem::MaybeUninit::<libc::statfs>::zeroed();
-    // SAFETY: the kernel fills the structure that we own; zeroes are a valid value of it.
-    let stat = unsafe {
-        if libc::fstatfs(file.as_raw_fd(), stat.as_mut_ptr()) != 0 {
-            return Err(io::Error::last_os_error());
-        }
-        stat.assume_init()
-    };
-    Ok(file_system(&stat))
+    Ok(file_system(&fstatfs(file)?))
 }
 
 /// Bytes to map for a mapping of `bytes`. Of less than a huge page munmap takes nothing back, and nobody is told: the
@@ -154,7 +148,7 @@ fn mapped_bytes(file_system: FileSystem, bytes: usize) -> usize {
     bytes.next_multiple_of(page_bytes)
 }
 
-fn file_system(stat: &libc::statfs) -> FileSystem {
+fn file_system(stat: &StatFs) -> FileSystem {
     let medium = match stat.f_type {
         HUGETLBFS_MAGIC => Medium::HugePages,
         TMPFS_MAGIC => Medium::Memory,
@@ -299,22 +293,17 @@ impl StorageFile for HostFile {
     }
 
     fn try_lock(&self) -> io::Result<bool> {
-        // SAFETY: plain system call on a descriptor that `self` keeps open.
-        if unsafe { libc::flock(self.0.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) } == 0 {
-            return Ok(true);
-        }
-        match io::Error::last_os_error() {
-            error if error.raw_os_error() == Some(libc::EWOULDBLOCK) => Ok(false),
-            error => Err(error),
+        match flock(&self.0, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) => Ok(true),
+            Err(Errno::WOULDBLOCK) => Ok(false),
+            Err(error) => Err(error.into()),
         }
     }
 
     fn unlock(&self) {
         // Closing is not enough: a child process between fork and exec still has the descriptor, and
-        // the lock with it.
-        // SAFETY: plain system call on a descriptor that is still open. Its failure would leave what
-        // closing does.
-        unsafe { libc::flock(self.0.as_raw_fd(), libc::LOCK_UN) };
+        // the lock with it. If this fails, closing still ends the lock.
+        let _ = flock(&self.0, FlockOperation::Unlock);
     }
 }
 
@@ -339,8 +328,7 @@ mod tests {
 
     #[test]
     fn free_bytes_are_counted_in_fragments() {
-        // SAFETY: zeroes are a valid value of this plain C structure.
-        let mut stat: libc::statfs = unsafe { std::mem::zeroed() };
+        let mut stat = rustix::fs::statfs("/").unwrap();
         stat.f_blocks = 1_000;
         stat.f_bavail = 10;
         for (block, fragment, block_bytes, free) in [
