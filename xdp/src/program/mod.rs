@@ -163,6 +163,9 @@ impl Program {
     pub fn insert_for_test(&self) -> Result<TestSocket> {
         let socket = sys::socket(libc::AF_XDP, libc::SOCK_RAW, 0)
             .map_err(|error| Error::os("opening a socket for", "a test of the program", error))?;
+        // Newer kernels refuse a socket without a receive ring, with ENOBUFS.
+        sys::set_option(socket.as_fd(), libc::SOL_XDP, libc::XDP_RX_RING, &1u32)
+            .map_err(|error| Error::os("making a ring for", "a test of the program", error))?;
         self.insert_fd(0, socket.as_raw_fd())?;
         Ok(TestSocket { _socket: socket })
     }
