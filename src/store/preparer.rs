@@ -14,7 +14,7 @@ use crate::types::Nanos;
 use std::sync::Arc;
 
 /// Segments kept ready behind the one being written.
-const AHEAD: u64 = 2;
+pub(super) const AHEAD: u64 = 2;
 /// After a failure (hot tier full) tried again this much later.
 const RETRY_NS: u64 = 100_000_000;
 /// An archived segment is waited for so long before a new file is made: a few times what the archive takes to confirm.

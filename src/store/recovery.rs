@@ -5,12 +5,14 @@
 //! Rules: `store.md`, Recovery. Runs in the writing process, before any writer is open.
 
 use super::confirmed::ConfirmedFile;
-use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, list, sync_dir};
+use super::preparer::AHEAD;
+use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, is_zero, list, sync_dir};
 use super::target::{clear_marks, vouched};
 use super::window::Window;
 use super::{Damage, Log, LogOptions, Mark, OpenMode, ReadError, Reader, Storage, StoreError};
 use crate::planted::{self, Bug};
 use crate::types::{Nanos, Seq};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -104,8 +106,9 @@ pub(super) fn recover(log: &Log, wanted: Place) -> Result<Recovered, StoreError>
     if let Some(dir) = &options.archive {
         cleared |= clear_archive(dir, &options, index, offset, Marks::Keep)?;
     }
-    cleared |= clear_hot(&hot, &options, index, offset)?;
     let why = walk.why.unwrap_or(Damage::Absent);
+    let at_last_record = why == Damage::Absent && is_behind_all_written(&log, walk.position);
+    cleared |= clear_hot(&hot, &options, index, offset, at_last_record)?;
     let cut = (cleared || why != Damage::Absent).then(|| Cut {
         at: walk.position,
         path: place(&options, index),
@@ -150,7 +153,7 @@ pub(super) fn cut(
         sync_dir(&*options.storage, dir)?;
         clear_archive(dir, options, index, offset, Marks::Clear)?;
     }
-    clear_hot(hot, options, index, offset)?;
+    clear_hot(hot, options, index, offset, false)?;
     recovered.records -= recovered.next_seq.0.saturating_sub(next_seq.0).min(recovered.records);
     recovered.next_seq = next_seq;
     recovered.position = position;
@@ -297,21 +300,37 @@ fn refuse_later_records(log: &Log, index: u64, walk: &Walk) -> Result<(), StoreE
     Ok(())
 }
 
+/// True when the memory has lasted since a writer set its mark, and that mark is not behind `position`. The writer then
+/// has begun one record there at most.
+fn is_behind_all_written(log: &Log, position: u64) -> bool {
+    let Some(control) = log.control.as_ref().filter(|_| !log.hot_doubtful) else { return false };
+    (1..=position).contains(&control.written(log.options.log).position)
+}
+
 /// Zeroes the hot tier from there on; true when something was not zero.
+///
+/// `at_last_record`: no more than one record was begun there. Then the work does not depend on the size of a segment: only
+/// the room of that record is looked at, and the prepared segments stay for the next writer.
 fn clear_hot(
     hot: &Path,
     options: &LogOptions,
     index: u64,
     offset: usize,
+    at_last_record: bool,
 ) -> Result<bool, StoreError> {
     let storage = &*options.storage;
-    for later in list(storage, hot, options.log)?.into_iter().rev().filter(|&i| i > index) {
+    let indices = list(storage, hot, options.log)?;
+    let (kept, bytes) = match at_last_record && indices.contains(&index) {
+        true => (index + AHEAD, options.record_bytes_max()),
+        false => (index, usize::MAX),
+    };
+    for later in indices.into_iter().rev().filter(|&i| i > kept) {
         unlink(storage, &hot.join(file_name(options.log, later)))?;
     }
     match Segment::open(hot, options, index, true)? {
         // SAFETY: no writer is open in this process, the data directory's lock keeps others out, and
         // readers stop at the committed mark, which is not behind this place.
-        Some(segment) => Ok(unsafe { segment.clear_from(offset) }),
+        Some(segment) => Ok(unsafe { segment.clear_from(offset, bytes) }),
         None => Ok(false),
     }
 }
@@ -352,20 +371,22 @@ fn clear_archive(
     let mut cleared = false;
     let mut block = [0u8; 64 << 10];
     let zeros = [0u8; 64 << 10];
-    let mut at = offset as u64;
-    loop {
-        let rest = options.segment_bytes.saturating_sub(at).min(block.len() as u64) as usize;
-        let len =
-            file.read_at(&mut block[..rest], at).map_err(|e| StoreError::io("read", &path, e))?;
-        if len == 0 {
-            break;
+    for Range { start: mut at, end } in file.written_parts(offset as u64..options.segment_bytes) {
+        while at < end {
+            let rest = (end - at).min(block.len() as u64) as usize;
+            let len = file
+                .read_at(&mut block[..rest], at)
+                .map_err(|e| StoreError::io("read", &path, e))?;
+            if len == 0 {
+                break;
+            }
+            if !is_zero(&block[..len]) && !planted::is(Bug::TailNotCleared) {
+                cleared = true;
+                file.write_all_at(&zeros[..len], at)
+                    .map_err(|e| StoreError::io("clear", &path, e))?;
+            }
+            at += len as u64;
         }
-        let stale = block[..len].iter().any(|&b| b != 0);
-        if stale && !planted::is(Bug::TailNotCleared) {
-            cleared = true;
-            file.write_all_at(&zeros[..len], at).map_err(|e| StoreError::io("clear", &path, e))?;
-        }
-        at += len as u64;
     }
     // Also when nothing was cleared: the records before may be in the page cache only.
     file.sync_data().map_err(|e| StoreError::io("sync", &path, e))?;

@@ -6,6 +6,7 @@
 use super::confirmed::ConfirmedFile;
 use super::draft::Draft;
 use super::pool::Pool;
+use super::preparer::AHEAD;
 use super::publish::Receiver;
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_BYTES_MAX, record_bytes};
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, list};
@@ -43,7 +44,7 @@ pub struct Writer {
 
 impl Writer {
     /// Continues the log where recovery ended: maps its last segment (copied back from the archive
-    /// when the hot tier is gone, made when the log is new), prepares the next one, sets the written
+    /// when the hot tier is gone, made when the log is new), takes or prepares the next one, sets the written
     /// mark. Panics on a second writer of the same log, or on a log opened for reading.
     pub fn open(log: &Log, recovered: &Recovered) -> Result<Writer, StoreError> {
         let control = Arc::clone(log.control().expect("a log opened for writing"));
@@ -75,8 +76,17 @@ impl Writer {
             Err(super::Damage::Absent),
             "recovery ends where nothing is published"
         );
+        segment.map.populate(offset);
         let segment = pool.start(segment);
-        pool.add(make_segment(log, hot, index + 1, &[])?);
+        // Recovery has left only segments that nobody has written to. One that cannot be opened is made again.
+        for next in index + 1..=index + AHEAD {
+            let Ok(Some(prepared)) = Segment::open(hot, options, next, true) else { break };
+            prepared.map.populate(0);
+            pool.add(prepared);
+        }
+        if pool.prepared() == index + 1 {
+            pool.add(make_segment(log, hot, index + 1, &[])?);
+        }
 
         control.set_written(
             options.log,

@@ -10,6 +10,7 @@ use rustix::io::Errno;
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -254,6 +255,25 @@ impl StorageFile for HostFile {
         };
         // SAFETY: plain system call on a descriptor that `self` keeps open. It is advice: a refusal changes nothing.
         unsafe { libc::posix_fadvise(self.0.as_raw_fd(), start, len, libc::POSIX_FADV_DONTNEED) };
+    }
+
+    /// Blocks that are allocated and were never written count as holes on ext4, XFS and tmpfs, until a read brings them
+    /// into the page cache: so all parts are found before any is read. Source: lseek(2).
+    fn written_parts(&self, range: Range<u64>) -> Vec<Range<u64>> {
+        use rustix::fs::{SeekFrom, seek};
+        let (mut parts, mut at) = (Vec::new(), range.start);
+        loop {
+            let start = match seek(&self.0, SeekFrom::Data(at)) {
+                Err(rustix::io::Errno::NXIO) => range.end,
+                found => found.unwrap_or(at),
+            };
+            if start >= range.end {
+                return parts;
+            }
+            let hole = seek(&self.0, SeekFrom::Hole(start)).ok().filter(|&hole| hole > start);
+            at = hole.unwrap_or(range.end).min(range.end);
+            parts.push(start..at);
+        }
     }
 
     fn map(&self, bytes: usize, writable: bool) -> io::Result<Mapping> {

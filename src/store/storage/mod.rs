@@ -17,6 +17,7 @@ use std::any::Any;
 use std::ffi::OsString;
 use std::fmt::Debug;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::ptr::NonNull;
 use std::sync::Arc;
@@ -157,6 +158,11 @@ pub trait StorageFile: Send + Sync {
     /// Nobody will read these bytes soon: the system's copy in memory may go, where it is on the disk. May wait until
     /// the kernel has run a task of its own on every CPU. Source: mm/fadvise.c, lru_add_drain_all.
     fn forget_copy(&self, _offset: u64, _bytes: u64) {}
+    /// The parts of `range` that may hold something else than zeros, ascending. Where the file system does not know what
+    /// was never written, that is all of it.
+    fn written_parts(&self, range: Range<u64>) -> Vec<Range<u64>> {
+        vec![range]
+    }
     /// Maps its first `bytes`, shared with everyone who maps them.
     fn map(&self, bytes: usize, writable: bool) -> io::Result<Mapping>;
     /// True when nobody has the file open or mapped but this handle, which may write, and one mapping made from it.
@@ -221,6 +227,18 @@ impl Mapping {
     #[allow(clippy::len_without_is_empty)] // never empty
     pub fn len(&self) -> usize {
         self.len
+    }
+
+    /// Enters the pages that the file has already into this mapping, from byte `at` on, so that nobody meets a page
+    /// fault there. It reads and changes no byte. Kernels before 5.14 do nothing.
+    pub fn populate(&self, at: usize) {
+        let first = at.min(self.len) / PAGE_BYTES * PAGE_BYTES;
+        // SAFETY: whole pages inside the mapping, whose content stays. For reading: the kernel then enters 16 pages at
+        // a time, and those of a file in memory are writable too.
+        unsafe {
+            let from = self.base.add(first).as_ptr();
+            libc::madvise(from.cast(), self.len - first, libc::MADV_POPULATE_READ);
+        }
     }
 
     /// Has the kernel make the pages of these bytes now, so that whoever writes there meets no page fault. The mapping

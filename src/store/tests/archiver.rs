@@ -254,8 +254,7 @@ fn a_hot_tier_whose_mappings_find_no_room_works_with_what_it_has() {
     assert_eq!(check_read(&mut reader, 1), 3_000);
 }
 
-/// Somebody else has taken what was free, and what recovery gives back: a start makes room as the
-/// preparer does.
+/// Somebody else has taken what was free, and no segment was prepared: a start makes room as the preparer does.
 #[test]
 fn a_start_on_a_hot_tier_full_of_archived_segments_makes_room() {
     for mapping_reserves in [false, true] {
@@ -269,10 +268,14 @@ fn a_start_on_a_hot_tier_full_of_archived_segments_makes_room() {
         }
         store.commit();
         store.step();
-        let before = segment::list(&*storage, store.day.hot_dir(), LOG).unwrap();
+        let (hot, writing) = (store.day.hot_dir().to_owned(), store.writer.position() >> 16);
+        let before = segment::list(&*storage, &hot, LOG).unwrap();
         store.kill();
         storage.crash();
         let used = storage.used(Tier::Memory);
+        for &prepared in before.iter().filter(|&&index| index > writing) {
+            storage.unlink(&hot.join(file_name(LOG, prepared))).unwrap();
+        }
         let limit_bytes = used - 4 * (64 << 10);
         let full = Faults { limit_bytes, mapping_reserves, ..Faults::default() };
         storage.set_faults(Tier::Memory, full);
