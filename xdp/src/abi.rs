@@ -27,7 +27,10 @@ pub const BPF_MAP_CREATE: libc::c_int = 0;
 pub const BPF_MAP_UPDATE_ELEM: libc::c_int = 2;
 pub const BPF_PROG_LOAD: libc::c_int = 5;
 pub const BPF_PROG_TEST_RUN: libc::c_int = 10;
+pub const BPF_OBJ_GET_INFO_BY_FD: libc::c_int = 15;
 pub const BPF_LINK_CREATE: libc::c_int = 28;
+pub const BPF_LINK_UPDATE: libc::c_int = 29;
+pub const BPF_LINK_DETACH: libc::c_int = 34;
 
 pub const BPF_MAP_TYPE_XSKMAP: u32 = 17;
 pub const BPF_PROG_TYPE_XDP: u32 = 6;
@@ -117,6 +120,33 @@ pub struct LinkCreate {
     pub flags: u32,
 }
 
+/// Member of `BPF_LINK_UPDATE`. Its first field alone is the member of `BPF_LINK_DETACH`.
+#[repr(C)]
+#[derive(Default)]
+pub struct LinkUpdate {
+    pub link_fd: u32,
+    pub new_prog_fd: u32,
+}
+
+/// Member of `BPF_OBJ_GET_INFO_BY_FD`.
+#[repr(C)]
+pub struct GetInfo {
+    pub bpf_fd: u32,
+    pub info_len: u32,
+    pub info: u64,
+}
+
+/// `struct bpf_link_info`, as far as XDP needs it.
+#[repr(C)]
+#[derive(Default)]
+pub struct LinkInfo {
+    pub link_type: u32,
+    pub id: u32,
+    pub prog_id: u32,
+    pub pad: u32,
+    pub ifindex: u32,
+}
+
 /// `struct ethtool_channels`.
 #[repr(C)]
 #[derive(Default)]
@@ -148,6 +178,8 @@ const _: () = {
     assert!(size_of::<TestRun>() == 80);
     assert!(std::mem::offset_of!(TestRun, ctx_in) == 48);
     assert!(size_of::<LinkCreate>() == 16);
+    assert!(size_of::<GetInfo>() == 16);
+    assert!(std::mem::offset_of!(LinkInfo, ifindex) == 16);
     assert!(size_of::<EthtoolChannels>() == 36);
     assert!(size_of::<EthtoolDrvinfo>() == 196);
     assert!(size_of::<libc::xdp_desc>() == 16);

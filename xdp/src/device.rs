@@ -8,6 +8,7 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use crate::abi;
 use crate::error::{Error, Result};
+use crate::socket::Copying;
 use crate::sys;
 
 /// Ethernet header, bytes.
@@ -121,6 +122,18 @@ impl Interface {
             transmit_queues,
             driver: ask.driver(),
         })
+    }
+
+    /// Longest frame, bytes, that arrives whole in a chunk of `chunk_bytes`. The kernel keeps 256 bytes in front of it.
+    /// In zero-copy mode some cards use only the whole KiB of the rest, and split a longer frame into parts that the
+    /// driver passes on as frames. Source: `igb_setup_srrctl`, `igc_configure_rx_ring`, `ixgbe_configure_srrctl` (for the
+    /// 82599), Linux 7.3.
+    pub fn receive_max(&self, chunk_bytes: u32, copying: Copying) -> u32 {
+        let room = chunk_bytes.saturating_sub(abi::XDP_PACKET_HEADROOM);
+        match (copying, self.driver.as_str()) {
+            (Copying::ZeroCopy, "igb" | "igc" | "ixgbe") => room - room % 1024,
+            _ => room,
+        }
     }
 
     /// The interface that has address `ip`, in the calling thread's network namespace.
@@ -279,6 +292,19 @@ mod tests {
         assert_eq!((lo.name.as_str(), lo.mac), ("lo", MacAddress::default()));
         assert!(lo.index > 0 && lo.queues() > 0 && lo.mtu >= 1500);
         assert_eq!(Interface::with_address(Ipv4Addr::LOCALHOST).unwrap().index, lo.index);
+    }
+
+    #[test]
+    fn three_drivers_use_only_whole_kib_of_a_chunk_without_copy() {
+        for (driver, chunk_bytes, copying, longest) in [
+            ("igb", 2048, Copying::ZeroCopy, 1024),
+            ("igc", 4096, Copying::ZeroCopy, 3072),
+            ("ixgbe", 2048, Copying::Copy, 1792),
+            ("ice", 2048, Copying::ZeroCopy, 1792),
+        ] {
+            let card = Interface { driver: driver.into(), ..Interface::named("lo").unwrap() };
+            assert_eq!(card.receive_max(chunk_bytes, copying), longest, "{driver}");
+        }
     }
 
     #[test]

@@ -73,6 +73,8 @@
 //!   on a queue without a socket goes to the kernel, where an ordinary socket may get it.
 //! * Closing is asynchronous: for some milliseconds a new bind says EBUSY. [`Socket::bind`] and
 //!   [`Program::attach`] try again for ten seconds.
+//! * Many drivers reset the card when the first program comes and when the last one goes. [`open_keeping`]
+//!   replaces a program that is still there, which none of them minds.
 //! * `tcpdump` does not see frames that were redirected to a socket.
 //! * Two interfaces of a veth pair leave UDP checksums unfinished, and no NIC is bound to drop wrong
 //!   ones: see [`packet::Parser::verify_udp_checksum`].
@@ -103,8 +105,8 @@ mod umem;
 pub use abi::HUGE_PAGE_BYTES;
 pub use device::{Interface, InterfaceAddress, MacAddress};
 pub use error::{Error, Result};
-pub use neighbour::{LinkState, Neighbours, Resolution, Route};
-pub use open::{Config, LinkWait, Mode, Opened, Refusal, open, open_waiting};
+pub use neighbour::{CardLosses, LinkState, Neighbours, Resolution, Route};
+pub use open::{Config, LinkWait, Mode, Opened, Refusal, open, open_keeping, open_waiting};
 pub use program::{Attach, DESTINATIONS_MAX, Filter, Link, Program, TestSocket, Verdict};
 pub use socket::{
     BusyPoll, Copying, Rx, RxCounters, Socket, SocketConfig, Statistics, TooLong, Tx, TxCounters,

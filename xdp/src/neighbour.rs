@@ -41,6 +41,7 @@ const FIXED_BYTES: usize = 12;
 const IFINFOMSG_BYTES: usize = 16;
 /// `linux/if_link.h`
 const IFLA_ADDRESS: u16 = 1;
+const IFLA_STATS64: u16 = 23;
 /// The driver says that there is a carrier. `linux/if.h`
 const IFF_LOWER_UP: libc::c_int = 1 << 16;
 
@@ -81,6 +82,18 @@ pub enum LinkState {
     Gone,
 }
 
+/// Frames that a card has lost before any program saw them, since its driver was loaded: all traffic, not only ours.
+/// Source: `struct rtnl_link_stats64`, `linux/if_link.h`.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct CardLosses {
+    /// The card had no buffer for them.
+    pub missed: u64,
+    /// Wrong checksum or alignment on the wire. Frames that are only too short or too long for the card are not counted:
+    /// they are other hosts' traffic.
+    pub damaged: u64,
+}
+
 /// The kernel's routes and neighbours as seen from one interface, with a cache of what was asked.
 #[derive(Debug)]
 pub struct Neighbours {
@@ -89,6 +102,7 @@ pub struct Neighbours {
     knock: UdpSocket,
     interface: u32,
     own_mac: Option<MacAddress>,
+    losses: Option<CardLosses>,
     path_mtu: Option<u32>,
     /// Sorted by address; not larger than `cache_max`.
     cache: Vec<(Ipv4Addr, MacAddress)>,
@@ -106,8 +120,8 @@ impl Neighbours {
             .and_then(|socket| socket.set_nonblocking(true).map(|()| socket))
             .map_err(|error| Error::os("opening a socket for", &interface.name, error))?;
         let (interface, cache) = (interface.index, Vec::with_capacity(cache_max));
-        let (own_mac, path_mtu) = (None, None);
-        Ok(Neighbours { netlink, knock, interface, own_mac, path_mtu, cache, cache_max })
+        let (own_mac, losses, path_mtu) = (None, None, None);
+        Ok(Neighbours { netlink, knock, interface, own_mac, losses, path_mtu, cache, cache_max })
     }
 
     /// Whether the interface is up and has a carrier; false, too, when it is gone. Two system calls.
@@ -124,6 +138,7 @@ impl Neighbours {
             answer => answer.map_err(|error| Error::os("asking for", "the link", error))?,
         };
         self.own_mac = answer.as_ref().and_then(own_mac_of);
+        self.losses = answer.as_ref().and_then(losses_of);
         let flags = answer.as_ref().and_then(|answer| answer.body.get(8..)?.first_chunk());
         let flags = flags.map_or(0, |bytes| i32::from_ne_bytes(*bytes));
         let wanted = libc::IFF_UP | IFF_LOWER_UP;
@@ -134,6 +149,11 @@ impl Neighbours {
     /// change it while the interface is up. None: the kernel has not said.
     pub fn own_mac(&self) -> Option<MacAddress> {
         self.own_mac
+    }
+
+    /// What the card had lost when [`Neighbours::link`] asked last. None: the kernel has not said.
+    pub fn card_losses(&self) -> Option<CardLosses> {
+        self.losses
     }
 
     /// The Ethernet address that was found for `ip` last. No system call, no allocation; O(log n).
@@ -305,6 +325,15 @@ fn route_to(ip: Ipv4Addr, answer: &Answer) -> Option<Route> {
 fn own_mac_of(answer: &Answer) -> Option<MacAddress> {
     let address = attribute(answer.body.get(IFINFOMSG_BYTES..)?, IFLA_ADDRESS)?;
     <[u8; 6]>::try_from(address).ok().map(MacAddress)
+}
+
+/// The card's losses in the kernel's answer about a link.
+fn losses_of(answer: &Answer) -> Option<CardLosses> {
+    let (words, _) = attribute(answer.body.get(IFINFOMSG_BYTES..)?, IFLA_STATS64)?.as_chunks();
+    let [over, crc, frame, fifo, missed] = words.get(11..)?.first_chunk()?.map(u64::from_ne_bytes);
+    // igb and igc count a missed frame under `fifo` too.
+    let missed = missed.max(fifo).wrapping_add(over);
+    Some(CardLosses { missed, damaged: crc.wrapping_add(frame) })
 }
 
 /// The route's own MTU in the kernel's answer.

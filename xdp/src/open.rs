@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::device::Interface;
 use crate::error::{Error, Result};
-use crate::neighbour::Neighbours;
+use crate::neighbour::{LinkState, Neighbours};
 use crate::packet;
 use crate::program::{Attach, Filter, Link, Program};
 use crate::socket::{BusyPoll, Copying, Socket, SocketConfig};
@@ -72,7 +72,7 @@ pub struct Config {
     pub filter: Filter,
     /// Rungs that may be used, tried in this order. A real NIC: [`Mode::LADDER`].
     pub modes: Vec<Mode>,
-    /// Bytes of a chunk, 2048 or 4096.
+    /// Bytes of a chunk, 2048 or 4096. Some cards need 4096 for zero-copy: [`Interface::receive_max`].
     pub frame_size: u32,
     /// Frames that each socket receives with.
     pub receive_frames: u32,
@@ -102,7 +102,7 @@ pub struct LinkWait {
 }
 
 impl Config {
-    /// Queue 0 of `interface`, the whole ladder, 2048 frames of 2048 bytes each way, huge pages if
+    /// Queue 0 of `interface`, the whole ladder, 2048 frames of 4096 bytes each way, huge pages if
     /// there are any, need_wakeup.
     pub fn new(interface: &str, filter: Filter) -> Config {
         Config {
@@ -110,7 +110,7 @@ impl Config {
             queues: vec![0],
             filter,
             modes: Mode::LADDER.to_vec(),
-            frame_size: 2048,
+            frame_size: 4096,
             receive_frames: 2048,
             transmit_frames: 2048,
             huge_pages: HugePages::Prefer,
@@ -146,15 +146,40 @@ pub struct Opened {
 /// `Err` at once when no mode can help (no such interface or queue, a capability missing, memory);
 /// [`Error::NoMode`] when each was refused: the last rung, an ordinary UDP socket, is the caller's.
 pub fn open(config: &Config) -> Result<Opened> {
-    open_any(config, None)
+    open_any(config, &mut None, None)
 }
 
 /// The same, and waits for the link where there was one before and it goes away meanwhile.
 pub fn open_waiting(config: &Config, wait: LinkWait) -> Result<Opened> {
-    open_any(config, Some(wait))
+    open_keeping(config, &mut None, wait.longest, &mut |state| {
+        if state == LinkState::Down {
+            (wait.tell)(&config.interface, wait.longest);
+        }
+    })
 }
 
-fn open_any(config: &Config, wait: Option<LinkWait>) -> Result<Opened> {
+/// As [`open_waiting`], for a process or a series of processes that opens the interface again and again.
+///
+/// `kept` holds the program on the interface between two openings, when it passes every frame to the kernel. The next
+/// opening replaces that program, so the driver does not reset its card. `kept` is up to date after an error too.
+///
+/// `tell` hears `Down` when a wait for the carrier begins, and `Up` when the carrier is back within `longest`.
+pub fn open_keeping(
+    config: &Config,
+    kept: &mut Option<Link>,
+    longest: Duration,
+    tell: &mut dyn FnMut(LinkState),
+) -> Result<Opened> {
+    open_any(config, kept, Some(Wait { longest, tell }))
+}
+
+/// A wait for the carrier.
+struct Wait<'a> {
+    longest: Duration,
+    tell: &'a mut dyn FnMut(LinkState),
+}
+
+fn open_any(config: &Config, kept: &mut Option<Link>, wait: Option<Wait>) -> Result<Opened> {
     let last = config.queues.iter().max();
     let Some(&last) = last else {
         return Err(Error::config("queues", "names no queue"));
@@ -168,7 +193,7 @@ fn open_any(config: &Config, wait: Option<LinkWait>) -> Result<Opened> {
     let program = Program::load(&config.filter, last.saturating_add(1))?;
     // Asked once: the program of a refused mode may have taken the link away, and nobody can say when a
     // link comes where there was none.
-    let wait = match wait {
+    let mut wait = match wait {
         Some(wait) if link_is_up(&config.interface)? => Some(wait),
         _ => None,
     };
@@ -176,8 +201,11 @@ fn open_any(config: &Config, wait: Option<LinkWait>) -> Result<Opened> {
     for &mode in &config.modes {
         // Asked anew on each rung: a driver may change its queues with the program.
         let interface = Interface::named(&config.interface)?;
-        match open_mode(config, wait, mode, &interface, &program, &mut unused) {
-            Ok((sockets, link, pages)) => {
+        let opened = program.attach_keeping(&interface, mode.attach(), kept).and_then(|link| {
+            Ok((open_mode(config, &mut wait, mode, &interface, &program, &mut unused)?, link))
+        });
+        match opened {
+            Ok(((sockets, pages), link)) => {
                 return Ok(Opened { mode, refused, interface, pages, sockets, program, link });
             }
             Err(reason) if reason.another_mode_may_help() => refused.push(Refusal { mode, reason }),
@@ -187,18 +215,17 @@ fn open_any(config: &Config, wait: Option<LinkWait>) -> Result<Opened> {
     Err(Error::NoMode { refused })
 }
 
-/// Program first, sockets then, map last: drivers set up their queues for XDP when the program
+/// The program is attached. Sockets come next, the map last: drivers set up their queues for XDP when the program
 /// comes, and until a socket is in the map its frames go to the kernel. `unused`: memory of a mode that was
 /// refused, for the next one.
 fn open_mode(
     config: &Config,
-    wait: Option<LinkWait>,
+    wait: &mut Option<Wait>,
     mode: Mode,
     interface: &Interface,
     program: &Program,
     unused: &mut Option<Umem>,
-) -> Result<(Vec<Socket>, Link, Pages)> {
-    let link = program.attach(interface, mode.attach())?;
+) -> Result<(Vec<Socket>, Pages)> {
     let sockets_per_umem = if config.share_umem { config.queues.len() as u32 } else { 1 };
     let frames = config.receive_frames.saturating_add(config.transmit_frames);
     let umem_config = UmemConfig {
@@ -226,7 +253,7 @@ fn open_mode(
         program.insert(socket)?;
     }
     if let Some(wait) = wait {
-        wait_for_link(&interface.name, wait, || link_is_up(&interface.name).unwrap_or(true));
+        wait_for_link(wait, || link_is_up(&interface.name).unwrap_or(true));
     }
     if let Some(deadline) = config.probe {
         for socket in &mut sockets {
@@ -237,7 +264,7 @@ fn open_mode(
     // The worse kind counts: a part on small pages is what the operator should hear of.
     let pages =
         if pages.clone().any(|pages| pages == Pages::Base) { Pages::Base } else { Pages::Huge };
-    Ok((sockets, link, pages))
+    Ok((sockets, pages))
 }
 
 /// The memory of the mode before, if no kernel has seen its frames, else new memory. The kernel holds the pages
@@ -255,15 +282,15 @@ fn link_is_up(interface: &str) -> Result<bool> {
 }
 
 /// Returns when `is_up`, or after the longest wait. It looks every 10 ms.
-fn wait_for_link(interface: &str, wait: LinkWait, mut is_up: impl FnMut() -> bool) {
+fn wait_for_link(wait: &mut Wait, mut is_up: impl FnMut() -> bool) {
     if is_up() {
         return;
     }
-    (wait.tell)(interface, wait.longest);
+    (wait.tell)(LinkState::Down);
     for _ in 0..wait.longest.as_millis() / 10 {
         std::thread::sleep(Duration::from_millis(10));
         if is_up() {
-            return;
+            return (wait.tell)(LinkState::Up);
         }
     }
 }
@@ -271,7 +298,6 @@ fn wait_for_link(interface: &str, wait: LinkWait, mut is_up: impl FnMut() -> boo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::atomic::{AtomicU32, Ordering};
 
     #[test]
     fn memory_of_a_refused_mode_is_used_again() {
@@ -291,20 +317,17 @@ mod tests {
 
     #[test]
     fn a_link_that_is_away_is_waited_for_and_told_once() {
-        static TOLD: AtomicU32 = AtomicU32::new(0);
-        let tell = |name: &str, longest: Duration| {
-            assert_eq!((name, longest), ("eth1", Duration::from_secs(3_600)));
-            TOLD.fetch_add(1, Ordering::Relaxed);
+        let told = |longest_s, looks_until_up| {
+            let (mut told, mut looks) = (Vec::new(), 0);
+            let longest = Duration::from_secs(longest_s);
+            wait_for_link(&mut Wait { longest, tell: &mut |state| told.push(state) }, || {
+                looks += 1;
+                looks == looks_until_up
+            });
+            (looks, told)
         };
-        let wait = LinkWait { longest: Duration::from_secs(3_600), tell };
-        wait_for_link("eth1", wait, || true);
-        assert_eq!(TOLD.load(Ordering::Relaxed), 0);
-        let mut looks = 0;
-        wait_for_link("eth1", wait, || {
-            looks += 1;
-            looks == 4
-        });
-        assert_eq!((looks, TOLD.load(Ordering::Relaxed)), (4, 1));
-        wait_for_link("eth1", LinkWait { longest: Duration::ZERO, tell: |_, _| {} }, || false);
+        assert_eq!(told(3_600, 1), (1, vec![]));
+        assert_eq!(told(3_600, 4), (4, vec![LinkState::Down, LinkState::Up]));
+        assert_eq!(told(0, 4), (1, vec![LinkState::Down]));
     }
 }

@@ -1,6 +1,6 @@
 //! A program on an interface, held by a descriptor.
 
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 
 use super::{Program, denied};
 use crate::abi;
@@ -17,10 +17,11 @@ pub enum Attach {
     Generic,
 }
 
-/// An attached program. Dropping it, or the end of the process in any way, detaches it.
+/// An attached program. It is detached when the last descriptor of the link is closed: by dropping it, or by the
+/// end of the process in any way.
 #[derive(Debug)]
 pub struct Link {
-    _fd: OwnedFd,
+    fd: OwnedFd,
     attach: Attach,
 }
 
@@ -29,9 +30,82 @@ impl Link {
     pub fn attach(&self) -> Attach {
         self.attach
     }
+
+    /// The link of a native hook from a descriptor that another process has passed on, for [`crate::open_keeping`].
+    /// That function closes a descriptor that is something else.
+    pub fn native(fd: OwnedFd) -> Link {
+        Link { fd, attach: Attach::Native }
+    }
+
+    /// A second descriptor of the same link. Err: the process has no descriptor left.
+    pub fn try_clone(&self) -> Result<Link> {
+        let fd = self.fd.try_clone().map_err(|e| Error::os("duplicating", "an XDP link", e))?;
+        Ok(Link { fd, attach: self.attach })
+    }
+
+    /// Takes the program off its interface now, whoever else has a descriptor of the link.
+    pub fn detach(self) {
+        let mut attributes = abi::LinkUpdate { link_fd: self.raw(), new_prog_fd: 0 };
+        // SAFETY: no addresses in these attributes. It fails only for what is not an attached link.
+        let _ = unsafe { sys::bpf(abi::BPF_LINK_DETACH, &mut attributes) };
+    }
+
+    /// Index of the link's interface; 0 when it was detached or the interface is gone.
+    fn interface_index(&self) -> std::io::Result<u32> {
+        let mut info = abi::LinkInfo::default();
+        let mut attributes = abi::GetInfo {
+            bpf_fd: self.raw(),
+            info_len: size_of_val(&info) as u32,
+            info: std::ptr::from_mut(&mut info) as u64,
+        };
+        // SAFETY: the kernel writes at most `info_len` bytes of integers, and `info` lives through the call.
+        unsafe { sys::bpf(abi::BPF_OBJ_GET_INFO_BY_FD, &mut attributes) }?;
+        Ok(info.ifindex)
+    }
+
+    fn raw(&self) -> u32 {
+        self.fd.as_raw_fd() as u32
+    }
+}
+
+impl AsFd for Link {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.fd.as_fd()
+    }
 }
 
 impl Program {
+    /// As [`Program::attach`], but takes the place of the program of `kept` if that is on the same hook of the same
+    /// interface. Any other `kept` is detached. Afterwards `kept` is the link of a native hook, or None.
+    pub(crate) fn attach_keeping(
+        &self,
+        interface: &Interface,
+        attach: Attach,
+        kept: &mut Option<Link>,
+    ) -> Result<Link> {
+        let link = match kept.take() {
+            Some(link) if link.attach == attach && self.replace(&link, interface) => link,
+            other => {
+                other.into_iter().for_each(Link::detach);
+                self.attach(interface, attach)?
+            }
+        };
+        // The generic hook resets no card.
+        if attach == Attach::Native {
+            *kept = Some(link.try_clone()?);
+        }
+        Ok(link)
+    }
+
+    /// True when this program now runs in the place of the link's, on `interface`.
+    fn replace(&self, link: &Link, interface: &Interface) -> bool {
+        let new_prog_fd = self.program.as_raw_fd() as u32;
+        let mut attributes = abi::LinkUpdate { link_fd: link.raw(), new_prog_fd };
+        link.interface_index().is_ok_and(|index| index == interface.index)
+            // SAFETY: no addresses in these attributes.
+            && unsafe { sys::bpf(abi::BPF_LINK_UPDATE, &mut attributes) }.is_ok()
+    }
+
     /// Attaches the program to `interface` (of the calling thread's network namespace). Needs
     /// `CAP_NET_ADMIN` and Linux 5.9. A program that is being detached elsewhere is waited for,
     /// ten seconds.
@@ -64,6 +138,6 @@ impl Program {
                 _ => Error::os("attaching an XDP program to", name, error),
             }
         })?;
-        Ok(Link { _fd: fd, attach })
+        Ok(Link { fd, attach })
     }
 }

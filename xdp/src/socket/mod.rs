@@ -243,6 +243,16 @@ fn check(interface: &Interface, queue: u32, umem: &Umem, config: &SocketConfig) 
             max: Some(umem.receive_max() - ETHERNET_BYTES - VLAN_BYTES),
         });
     }
+    // The card would split long frames. A mode that copies does not.
+    if interface.frame_max() + VLAN_BYTES > interface.receive_max(umem.frame_size(), config.copying)
+    {
+        let split = format!(
+            "its card would split frames at MTU {} and chunks of {} bytes: use an MTU of 1500 and chunks of 4096",
+            interface.mtu,
+            umem.frame_size()
+        );
+        return Err(Error::os("using zero-copy on", &interface.name, std::io::Error::other(split)));
+    }
     Ok(())
 }
 

@@ -25,20 +25,13 @@ pub struct Statistics {
 }
 
 impl Statistics {
-    /// Frames that the kernel could not give us, and descriptors that it did not take.
+    /// Frames that the kernel could not give us, and descriptors that it did not take, in either mode.
     ///
-    /// Where the kernel copies, a frame that finds the fill ring empty counts as that and as dropped;
-    /// without copy the card looks for a frame before it has one to give, and drops by itself.
-    pub fn lost(&self, copying: Copying) -> u64 {
-        let no_frame = match copying {
-            Copying::Copy => 0,
-            Copying::ZeroCopy => self.rx_fill_ring_empty_descs,
-        };
-        self.rx_dropped
-            + no_frame
-            + self.rx_ring_full
-            + self.rx_invalid_descs
-            + self.tx_invalid_descs
+    /// An empty fill ring is not counted. Where the kernel copies, such a frame is among the dropped ones. In zero-copy
+    /// mode the driver finds the ring empty whenever its card has all frames already; what the card then loses is in
+    /// [`crate::CardLosses`].
+    pub fn lost(&self, _copying: Copying) -> u64 {
+        self.rx_dropped + self.rx_ring_full + self.rx_invalid_descs + self.tx_invalid_descs
     }
 
     /// Of the socket `fd`, or a duplicate of its descriptor: for a thread that has time. Costs a
@@ -68,6 +61,6 @@ mod tests {
         let empty = Statistics { rx_dropped: 5, rx_fill_ring_empty_descs: 5, ..none };
         assert_eq!(empty.lost(Copying::Copy), 5);
         let empty = Statistics { rx_fill_ring_empty_descs: 5, tx_ring_empty_descs: 9, ..none };
-        assert_eq!(empty.lost(Copying::ZeroCopy), 5);
+        assert_eq!(empty.lost(Copying::ZeroCopy), 0);
     }
 }
