@@ -2,6 +2,7 @@
 
 use super::doctor::HostArguments;
 use super::text::{say, with_causes};
+use af_xdp::{Interface, Neighbours};
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use rialto::config::HOST_STATE;
@@ -11,13 +12,16 @@ use rialto::host::configure::{
 };
 use rialto::host::doctor::Host;
 use rialto::host::machine::Machine;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 const EXAMPLES: &str = "Examples:
   rialto configure check                     what init would change
   rialto configure init --interface eth1
   rialto configure init --stage sysctl --stage irq-affinity
+  rialto configure init --skip pause         every stage but this one
   rialto configure fini                      restores every value from before the first init
   rialto configure boot                      the kernel command line for this configuration";
 
@@ -25,9 +29,10 @@ const EXAMPLES: &str = "Examples:
 ///
 /// `init` saves the old values to a file before it changes the first one, so `fini` can always
 /// restore them; a second `init` does not overwrite them. A stage is applied completely or not at
-/// all. Settings that this host does not have are listed and are no error. The kernel command line
+/// all, except that a setting which the card refuses does not undo the card's other settings.
+/// Settings that this host does not have are listed and are no error. The kernel command line
 /// is not changed: `boot` prints what to add to it. A network card can lose its link for some
-/// seconds when its queues or rings change.
+/// seconds when its queues or rings change; the command waits until it is back.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct Arguments {
@@ -41,7 +46,14 @@ enum Verb {
     Check(Options),
     /// Saves the present values, then applies the new ones; exit code 1 if a stage could not be
     /// applied
-    Init(Options),
+    Init {
+        #[command(flatten)]
+        options: Options,
+        /// Report a setting that is refused, but end with exit code 0. For a service manager, which
+        /// would repeat a failed command and not restore what it has changed
+        #[arg(long)]
+        best_effort: bool,
+    },
     /// Restores every saved value and verifies it; exit code 1 if one could not be restored
     Fini(Options),
     /// Prints what to add to the kernel command line for the CPUs and huge pages of the configuration
@@ -55,6 +67,9 @@ struct Options {
     /// Only this stage; can be given several times
     #[arg(long, value_name = "NAME", value_parser = stage_name)]
     stage: Vec<String>,
+    /// Leave this stage out; can be given several times
+    #[arg(long, value_name = "NAME", value_parser = stage_name)]
+    skip: Vec<String>,
     /// File with the old values, instead of the configuration's host.state
     #[arg(long, value_name = "FILE")]
     state: Option<PathBuf>,
@@ -74,14 +89,15 @@ impl Options {
     }
 
     fn has(&self, stage: &str) -> bool {
-        self.stage.is_empty() || self.stage.iter().any(|name| name == stage)
+        let is_in = |names: &[String]| names.iter().any(|name| name == stage);
+        (self.stage.is_empty() || is_in(&self.stage)) && !is_in(&self.skip)
     }
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     match a.verb {
         Verb::Check(options) => run_check(&options),
-        Verb::Init(options) => run_init(&options),
+        Verb::Init { options, best_effort } => run_init(&options, best_effort),
         Verb::Fini(options) => run_fini(&options),
         Verb::Boot(host) => run_boot(&host),
     }
@@ -100,16 +116,19 @@ fn run_check(o: &Options) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(u8::from(open)))
 }
 
-fn run_init(o: &Options) -> anyhow::Result<ExitCode> {
+fn run_init(o: &Options, best_effort: bool) -> anyhow::Result<ExitCode> {
     let (config, needs) = o.host.needs()?;
     let (surface, machine) = (Live::host(), Machine::here(&needs.hot, &needs.data));
     root_only(machine.user)?;
     let state = o.state.as_ref().unwrap_or(&config.host.state);
     let keeper = FileKeeper::open(state)?;
+    let card = Card::that_is_up(o);
     let outcomes = init(&Host::new(&surface, &machine, &needs), &keeper, &o.stages())?;
     outcomes.iter().for_each(|outcome| tell(outcome, "changed"));
     tell_state(&keeper, state)?;
-    Ok(verdict(&outcomes, "was not applied"))
+    card.iter().for_each(Card::await_link);
+    let code = verdict(&outcomes, "was not applied");
+    Ok(if best_effort { ExitCode::SUCCESS } else { code })
 }
 
 fn run_fini(o: &Options) -> anyhow::Result<ExitCode> {
@@ -135,6 +154,7 @@ fn run_fini(o: &Options) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let keeper = FileKeeper::open(&state)?;
+    let card = Card::that_is_up(o);
     let outcomes = fini(&Live::host(), &keeper, |stage| o.has(stage))?;
     if outcomes.is_empty() {
         say!(
@@ -144,6 +164,7 @@ fn run_fini(o: &Options) -> anyhow::Result<ExitCode> {
     }
     outcomes.iter().for_each(|outcome| tell(outcome, "restored"));
     tell_state(&keeper, &state)?;
+    card.iter().for_each(Card::await_link);
     Ok(verdict(&outcomes, "was not restored"))
 }
 
@@ -153,6 +174,48 @@ fn run_boot(host: &HostArguments) -> anyhow::Result<ExitCode> {
     let words = boot_words(&Host::new(&surface, &machine, &needs)).map_err(anyhow::Error::msg)?;
     say!("{}", words.join(" "));
     Ok(ExitCode::SUCCESS)
+}
+
+/// The venue's card as it was before a change. The next command finds the card by its address, which a network manager
+/// removes while the link is down.
+struct Card {
+    name: String,
+    address: Ipv4Addr,
+}
+
+impl Card {
+    const WAIT_S: u32 = 60;
+
+    fn that_is_up(o: &Options) -> Option<Card> {
+        let address = o.host.needs().ok()?.1.listen;
+        Some(Card { name: Interface::with_address(address).ok()?.name, address })
+            .filter(Card::is_up)
+    }
+
+    fn is_up(&self) -> bool {
+        Interface::named(&self.name).is_ok_and(|interface| {
+            let has_link = Neighbours::open(&interface, 0).and_then(|mut n| n.link_is_up());
+            interface.addresses.iter().any(|own| own.ip == self.address) && has_link.unwrap_or(true)
+        })
+    }
+
+    fn await_link(&self) {
+        let Card { name, address } = self;
+        if self.is_up() {
+            return;
+        }
+        say!("the link of {name} went down with the change; waiting up to {} s", Card::WAIT_S);
+        let is_back = (0..Card::WAIT_S * 10).any(|_| {
+            std::thread::sleep(Duration::from_millis(100));
+            self.is_up()
+        });
+        match is_back {
+            true => say!("the link of {name} is back"),
+            false => {
+                eprintln!("rialto: {name} has no link or not {address} yet (`ip -br address`)")
+            }
+        }
+    }
 }
 
 fn root_only(user: u32) -> anyhow::Result<()> {

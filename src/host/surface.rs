@@ -27,6 +27,11 @@ pub trait Surface {
 
     /// Whether there is such a directory.
     fn is_dir(&self, path: &str) -> bool;
+
+    /// Whether there is such a file, and its mode lets nobody write it.
+    fn is_read_only(&self, _path: &str) -> bool {
+        false
+    }
 }
 
 /// This host, or a directory that stands for one.
@@ -109,6 +114,10 @@ impl Surface for Live {
 
     fn is_dir(&self, path: &str) -> bool {
         self.at(Path::new(path)).is_dir()
+    }
+
+    fn is_read_only(&self, path: &str) -> bool {
+        self.at(Path::new(path)).metadata().is_ok_and(|file| file.permissions().readonly())
     }
 }
 

@@ -1,7 +1,7 @@
 //! `rialto configure`: applies what can be applied while the host runs, and gives every value back.
 //!
 //! `init` first writes every old value into the record, durably, then applies stage by stage; a stage
-//! whose value does not take is rolled back and told. `fini` restores what is recorded and removes
+//! whose value does not take is rolled back and told; of the card's settings, only the refused one. `fini` restores what is recorded and removes
 //! the record. Killed anywhere, a later `fini` still restores; a second `init` keeps the oldest
 //! values. What this host does not have, or whose file the kernel makes read-only, is "not
 //! available" and no error.
@@ -59,7 +59,7 @@ pub struct Outcome {
     pub kept: usize,
     /// What this host does not have, or does not let go, and why.
     pub unavailable: Vec<(String, String)>,
-    /// Values that did not take: the stage was rolled back ([`init`]); left as they are ([`fini`]).
+    /// Values that did not take: the stage, or that setting of the card, was rolled back ([`init`]); left as they are ([`fini`]).
     pub faults: Vec<Fault>,
 }
 
@@ -134,7 +134,7 @@ fn remember(record: &mut Record, stage: &Stage, settings: &[Setting]) -> Vec<Key
     new
 }
 
-/// One stage, whole or not at all. `recorded`: keys that this run added to the record.
+/// One stage. `recorded`: keys that this run added to the record.
 fn apply(
     host: &Host,
     keeper: &dyn Keeper,
@@ -155,8 +155,31 @@ fn apply(
         ..Outcome::default()
     };
     let mut unused = Vec::new();
-    for setting in &plan.settings {
-        match set(host.surface, &setting.key, setting.kind, &setting.wanted) {
+    // Each setting of the card stands alone: undoing one that the card has accepted could reset it once more.
+    let is_card = |setting: &Setting| matches!(setting.key, Key::Nic(..));
+    for group in plan.settings.chunk_by(|a, b| !is_card(a) && !is_card(b)) {
+        apply_together(host.surface, stage, group, &mut outcome, &mut unused);
+    }
+    // Only what this run recorded: an older entry holds a value that an earlier init replaced.
+    let before = record.entries.len();
+    record.entries.retain(|e| !(recorded.contains(&e.key) && unused.contains(&e.key)));
+    if record.entries.len() != before {
+        keep(keeper, record)?;
+    }
+    Ok(outcome)
+}
+
+/// Applies all of `settings` or none. Adds to `unused` the keys that have their old value afterwards.
+fn apply_together(
+    surface: &dyn Surface,
+    stage: &Stage,
+    settings: &[Setting],
+    outcome: &mut Outcome,
+    unused: &mut Vec<Key>,
+) {
+    let changed_before = outcome.changed.len();
+    let refused = settings.iter().position(|setting| {
+        match set(surface, &setting.key, setting.kind, &setting.wanted) {
             Ok(()) => outcome.changed.push(Change {
                 key: setting.key.clone(),
                 from: setting.current.clone(),
@@ -167,44 +190,36 @@ fn apply(
                 unused.push(setting.key.clone());
             }
             Err(Refusal::Failed(why)) => {
-                outcome.faults.push(fault(setting, why));
-                break;
+                outcome.faults.push(fault(stage, setting, why));
+                return true;
             }
         }
-    }
-    if !outcome.faults.is_empty() {
-        // The one that failed may have taken another value than it had: it goes back, too.
-        let tried = outcome.changed.len() + unused.len() + 1;
-        for setting in plan.settings.iter().take(tried).rev() {
-            if unused.contains(&setting.key) {
-                continue;
-            }
-            let now = host.surface.read(&setting.key);
-            if now.is_ok_and(|now| setting.kind.same(&now, &setting.current)) {
-                unused.push(setting.key.clone());
-                continue;
-            }
-            match set(host.surface, &setting.key, setting.kind, &setting.current) {
-                Ok(()) => unused.push(setting.key.clone()),
-                // It stays in the record: fini tries again.
-                Err(refusal) => outcome.faults.push(Fault {
-                    key: setting.key.clone(),
-                    wanted: setting.current.clone(),
-                    why: format!("the old value could not be restored: {}", refusal.text()),
-                    mend: "run `rialto configure fini` to try again".into(),
-                }),
-            }
+        false
+    });
+    let Some(refused) = refused else { return };
+    // The one that failed may have taken another value than it had: it goes back, too.
+    for setting in settings[..=refused].iter().rev() {
+        if unused.contains(&setting.key) {
+            continue;
         }
-        unused.extend(plan.settings.iter().skip(tried).map(|setting| setting.key.clone()));
-        outcome.changed.clear();
+        let now = surface.read(&setting.key);
+        if now.is_ok_and(|now| setting.kind.same(&now, &setting.current)) {
+            unused.push(setting.key.clone());
+            continue;
+        }
+        match set(surface, &setting.key, setting.kind, &setting.current) {
+            Ok(()) => unused.push(setting.key.clone()),
+            // It stays in the record: fini tries again.
+            Err(refusal) => outcome.faults.push(Fault {
+                key: setting.key.clone(),
+                wanted: setting.current.clone(),
+                why: format!("the old value could not be restored: {}", refusal.text()),
+                mend: "run `rialto configure fini` to try again".into(),
+            }),
+        }
     }
-    // Only what this run recorded: an older entry holds a value that an earlier init replaced.
-    let before = record.entries.len();
-    record.entries.retain(|e| !(recorded.contains(&e.key) && unused.contains(&e.key)));
-    if record.entries.len() != before {
-        keep(keeper, record)?;
-    }
-    Ok(outcome)
+    unused.extend(settings[refused + 1..].iter().map(|setting| setting.key.clone()));
+    outcome.changed.truncate(changed_before);
 }
 
 /// Saves a record; one without entries is removed.
@@ -313,23 +328,20 @@ fn not_ours(key: &Key, error: &std::io::Error) -> bool {
     }
 }
 
-fn fault(setting: &Setting, why: String) -> Fault {
-    let mend = match &setting.key {
+fn fault(stage: &Stage, setting: &Setting, why: String) -> Fault {
+    let cause = match &setting.key {
         Key::File(path) if path.ends_with("nr_hugepages") => {
             "there is not enough contiguous memory: set hugepages= on the kernel command line, \
              then reboot"
         }
         Key::File(path) if path.starts_with("/proc/irq") => {
-            "the CPUs in host.housekeeping cannot take more interrupts: add CPUs, or leave this \
-             stage out with --stage"
+            "the CPUs in host.housekeeping cannot take more interrupts: add CPUs"
         }
-        Key::Nic(..) => {
-            "the driver refuses this value; dmesg shows why. You can leave this stage out with \
-             --stage"
-        }
-        Key::File(_) => "dmesg may show why. You can leave this stage out with --stage",
+        Key::Nic(..) => "the driver refuses this value; the card's other settings stay applied",
+        Key::File(_) => "dmesg may show why",
     };
-    Fault { key: setting.key.clone(), wanted: setting.wanted.clone(), why, mend: mend.into() }
+    let mend = format!("{cause}. To leave this stage out: --skip {}", stage.name);
+    Fault { key: setting.key.clone(), wanted: setting.wanted.clone(), why, mend }
 }
 
 /// Tells boots apart; empty where the kernel does not.

@@ -23,13 +23,14 @@ impl std::fmt::Debug for Stage {
 }
 
 /// All, in the order in which they are applied. The card comes first: its queues bring interrupts,
-/// which `irq-affinity` then moves.
+/// which `irq-affinity` then moves. Flow control is the very first: a link that comes back after the change of queues or
+/// rings negotiates what was set before it went down.
 pub const STAGES: [Stage; 14] = [
+    Stage { name: "pause", what: "no flow control, no sleeping link", plan: pause },
     Stage { name: "channels", what: "as many queues as the venue reads", plan: channels },
     Stage { name: "rings", what: "rings long enough for a burst", plan: rings },
     Stage { name: "coalescing", what: "the card tells of each frame at once", plan: coalescing },
     Stage { name: "offloads", what: "frames are not merged; the card checks sums", plan: offloads },
-    Stage { name: "pause", what: "no flow control, no sleeping link", plan: pause },
     Stage { name: "napi", what: "deferred interrupts with busy polling, else none", plan: napi },
     Stage { name: "irq-affinity", what: "interrupts on housekeeping CPUs", plan: interrupts },
     Stage {
@@ -193,8 +194,9 @@ fn offloads(plan: &mut Plan, host: &Host) {
     plan.card(host, NicItem::RxChecksum, 1, Rule::Exact);
 }
 
+/// Negotiation first: while it is on, igb, igc and ixgbe ignore the two directions. `fini` restores it last.
 fn pause(plan: &mut Plan, host: &Host) {
-    for item in [NicItem::PauseRx, NicItem::PauseTx, NicItem::Eee] {
+    for item in [NicItem::PauseAuto, NicItem::PauseRx, NicItem::PauseTx, NicItem::Eee] {
         plan.card(host, item, 0, Rule::Exact);
     }
 }

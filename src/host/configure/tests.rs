@@ -3,6 +3,7 @@
 use super::*;
 use crate::host::doctor::tests::{TUNED, UNTUNED, needs, plant};
 use crate::host::machine::Machine;
+use crate::host::surface::NicItem;
 use crate::host::{Live, Needs};
 use crate::net::xdp::PathWish;
 use crate::testing::MustReplace;
@@ -109,6 +110,12 @@ impl Surface for Fixture {
 
     fn write(&self, key: &Key, value: &str) -> Result<(), Unread> {
         self.step();
+        // As igb: while pause is negotiated, the two directions cannot be set.
+        if matches!(key, Key::Nic(_, NicItem::PauseRx | NicItem::PauseTx))
+            && self.text("/ethtool/eth1/pause-auto") == "1"
+        {
+            return Ok(());
+        }
         let value = match self.refused.borrow().get(key) {
             Some(0) => "7",
             Some(error) => return Err(Unread::Refused(io::Error::from_raw_os_error(*error))),
@@ -189,6 +196,7 @@ fn init_applies_and_fini_restores_everything() {
         ("/ethtool/eth1/rx-usecs", "0"),
         ("/ethtool/eth1/gro", "0"),
         ("/ethtool/eth1/rx-checksum", "1"),
+        ("/ethtool/eth1/pause-auto", "0"),
         ("/ethtool/eth1/pause-rx", "0"),
     ] {
         assert_eq!(f.text(path), value, "{path}");
@@ -283,25 +291,33 @@ fn killed_anywhere_fini_restores() {
 }
 
 #[test]
-fn a_value_that_does_not_take_rolls_its_stage_back() {
+fn a_refused_value_rolls_its_stage_back_but_not_other_settings_of_the_card() {
     let f = Fixture::new();
     let before = f.values();
     let all = check(&Host::new(&f, &f.machine, &f.needs), &STAGES);
     let planned = changes(&all);
     for outcome in &all {
-        for change in &outcome.changed {
+        // The directions of pause depend on its negotiation.
+        let is_independent =
+            |change: &&Change| !matches!(change.key, Key::Nic(_, NicItem::PauseAuto));
+        for change in outcome.changed.iter().filter(is_independent) {
+            let is_card = matches!(change.key, Key::Nic(..));
+            let is_undone = |key: &Key| !is_card || *key == change.key;
             f.refuse(&change.key, libc::EINVAL);
             let outcomes = f.init();
             let [fault] = faults(&outcomes).try_into().unwrap();
             assert_eq!((&fault.key, &fault.wanted), (&change.key, &change.to));
-            assert!(fault.why.contains("Invalid argument") && !fault.mend.is_empty(), "{fault}");
-            assert_eq!(changes(&outcomes), planned - outcome.changed.len(), "{}", outcome.stage);
+            assert!(fault.why.contains("Invalid argument"), "{fault}");
+            assert!(fault.mend.ends_with(&format!("--skip {}", outcome.stage)), "{fault}");
+            let undone = if is_card { 1 } else { outcome.changed.len() };
+            assert_eq!(changes(&outcomes), planned - undone, "{}", outcome.stage);
             let record = f.keeper.load().unwrap().unwrap();
-            assert!(record.entries.iter().all(|entry| entry.stage != outcome.stage));
+            assert!(record.entries.iter().all(|e| e.stage != outcome.stage || !is_undone(&e.key)));
             for other in &outcome.changed {
                 let kind = Kind::Choice;
                 let now = kind.plain(&f.read(&other.key).unwrap());
-                assert_eq!(now, other.from, "rolled back: {}", other.key);
+                let wanted = if is_undone(&other.key) { &other.from } else { &other.to };
+                assert_eq!(now, *wanted, "{}", other.key);
             }
             f.refused.borrow_mut().clear();
             f.fini();

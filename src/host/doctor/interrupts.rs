@@ -30,12 +30,9 @@ fn by_default(host: &Host) -> Row {
 }
 
 fn routed(host: &Host) -> Row {
-    let ask = ask(
-        "interrupts",
-        "none on application CPUs",
-        "each interrupt stops the venue's thread for some microseconds",
-        stage("irq-affinity"),
-    );
+    let why = "each interrupt stops the venue's thread for some microseconds";
+    let asking = |fix: String| ask("interrupts", "none on application CPUs", why, fix);
+    let ask = asking(stage("irq-affinity"));
     let application = match host.application() {
         Ok(cpus) => cpus,
         Err(reason) => return ask.none(reason),
@@ -44,7 +41,7 @@ fn routed(host: &Host) -> Row {
     if numbers.is_empty() {
         return ask.none("/proc/irq lists no interrupts");
     }
-    let (mut read, mut on) = (0, Vec::new());
+    let (mut read, mut on, mut managed, mut own) = (0, Vec::new(), Vec::new(), 0);
     for number in &numbers {
         let dir = format!("/proc/irq/{number}");
         let Ok(list) = host.surface.text(&format!("{dir}/effective_affinity_list")) else {
@@ -57,13 +54,32 @@ fn routed(host: &Host) -> Row {
             let names = host.surface.names(dir.as_ref());
             let device = names.into_iter().find(|n| host.surface.is_dir(&format!("{dir}/{n}")));
             let device = device.map_or(String::new(), |name| format!(" {name}"));
-            on.push(format!("{number}{device} on CPU {}", cpus::list(&cpus)));
+            let name = format!("{number}{device} on CPU {}", cpus::list(&cpus));
+            // The kernel manages the interrupts of a disk's queues itself, and refuses every change.
+            let path = format!("{dir}/smp_affinity_list");
+            let allowed = host.surface.text(&path).ok().and_then(|list| cpus::parse_list(&list));
+            let elsewhere = cpus::without(&allowed.unwrap_or_default(), application);
+            match (host.surface.is_read_only(&path), elsewhere.is_empty()) {
+                (false, _) => on.push(name),
+                (true, false) => managed.push(name),
+                // Such a queue has only the requests of these CPUs, and the order path makes none.
+                (true, true) => own += 1,
+            }
         }
     }
-    match (read, on.is_empty()) {
-        (0, _) => ask.none("this kernel does not report the CPUs of interrupts"),
-        (_, true) => ask.ok(format!("none of {read}")),
-        _ => ask.warn(some_of(&on)),
+    if read == 0 {
+        ask.none("this kernel does not report the CPUs of interrupts")
+    } else if !on.is_empty() {
+        ask.warn(some_of(&on))
+    } else if !managed.is_empty() {
+        let fix = "the kernel manages these itself: boot with isolcpus=managed_irq (rialto configure boot)";
+        asking(fix.into()).warn(some_of(&managed))
+    } else if own > 0 {
+        ask.ok(format!(
+            "none of {read}, except {own} that only a request of an application CPU raises"
+        ))
+    } else {
+        ask.ok(format!("none of {read}"))
     }
 }
 

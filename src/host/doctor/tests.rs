@@ -126,6 +126,7 @@ pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
     ("/ethtool/eth1/gro", "1"),
     ("/ethtool/eth1/lro", "1"),
     ("/ethtool/eth1/rx-checksum", "0"),
+    ("/ethtool/eth1/pause-auto", "1"),
     ("/ethtool/eth1/pause-rx", "1"),
     ("/ethtool/eth1/eee", "1"),
     ("/ethtool/eth1/hardware-timestamps", "0"),
@@ -259,6 +260,23 @@ fn an_untuned_host_is_told_row_by_row() {
     assert_eq!(row(&report, "interrupts").seen, "41 eth1-rx-0 on CPU 2");
     assert_eq!(row(&report, "hyper-threads").seen, "CPU 3 with 1");
     assert_eq!(row(&report, "deferred interrupts").seen, "0 times, 200000 ns");
+}
+
+#[test]
+fn an_interrupt_that_the_kernel_manages_gets_no_fix_that_cannot_work() {
+    use std::os::unix::fs::PermissionsExt;
+    for (allowed, state) in [("2-3", State::Ok), ("1-2", State::Warn)] {
+        let dir = tempfile::tempdir().unwrap();
+        plant(dir.path(), TUNED);
+        let path = "/proc/irq/27/smp_affinity_list";
+        plant(dir.path(), &[(path, allowed), ("/proc/irq/27/effective_affinity_list", "2")]);
+        std::fs::set_permissions(dir.path().join(&path[1..]), PermissionsExt::from_mode(0o444))
+            .unwrap();
+        let report = examine(&Live::under(dir.path()), &good_machine(), &needs(PathWish::Auto), 0);
+        let row = row(&report, "interrupts");
+        assert_eq!(row.state, state, "{row:?}");
+        assert!(state == State::Ok || row.mend.contains("isolcpus=managed_irq"), "{row:?}");
+    }
 }
 
 #[test]
