@@ -5,7 +5,7 @@
 
 use super::cpus;
 use crate::config::{Config, Idle, LockMemory, Realtime, ThreadConfig};
-use crate::net::xdp::{PathWish, RECEIVE_FRAMES, TRANSMIT_FRAMES};
+use crate::net::xdp::{CHUNK_BYTES, PathWish, RECEIVE_FRAMES, TRANSMIT_FRAMES};
 use crate::table::large_pages;
 use std::path::PathBuf;
 
@@ -71,11 +71,10 @@ pub struct Needs {
     pub ports: Vec<u16>,
 }
 
-/// Frames of a queue, of 2,048 bytes.
-const UMEM_BYTES: u64 = (RECEIVE_FRAMES as u64 + TRANSMIT_FRAMES as u64) * 2_048;
-/// A frame of 2,048 bytes less the 256 that the kernel keeps in front of the packet
-/// (XDP_PACKET_HEADROOM, linux/bpf.h).
-const FRAME_BYTES: u64 = 2_048 - 256;
+/// Memory of the frames of a queue.
+const UMEM_BYTES: u64 = (RECEIVE_FRAMES as u64 + TRANSMIT_FRAMES as u64) * CHUNK_BYTES as u64;
+/// What every driver uses of a chunk: the whole KiB behind the kernel's 256 bytes ([`af_xdp::Interface::receive_max`]).
+const FRAME_BYTES: u64 = CHUNK_BYTES as u64 - 1_024;
 const FILL_ENTRIES: u32 = RECEIVE_FRAMES;
 /// Segments of each log that must fit in memory before a start, if the configuration allows so many.
 const SEGMENTS_MIN: usize = 4;

@@ -297,3 +297,39 @@ fn a_tunnel_that_takes_all_packets_of_the_venue_has_the_queue() {
     let by_queue = (1..1_000).any(|i| host.send(at, 1_408, Nanos(i * 1_000_000_000)) > 0);
     assert!(by_queue, "each report costs a system call");
 }
+
+/// As systemd-networkd does it: the address goes with the link, and comes back after it.
+#[test]
+fn a_port_waits_for_an_address_that_went_away_when_the_card_was_opened() {
+    let Some(wire) = wire() else { return };
+    let own = wire.exchange.ip;
+    let (at, group) = (SocketAddrV4::new(own, 9_001), "239.192.0.1:9101".parse().unwrap());
+    let address = |verb| {
+        let words = ["address", verb, &format!("{own}/24"), "dev", INTERFACE];
+        assert!(std::process::Command::new("ip").args(words).status().unwrap().success());
+    };
+    let open = || {
+        let mut nic = Nic::open(&NicConfig {
+            interface: INTERFACE.into(),
+            queues: vec![0],
+            modes: af_xdp::Mode::LADDER.to_vec(),
+            destinations: vec![at, group],
+            busy_poll: false,
+        })
+        .unwrap();
+        for port in 0..3 {
+            address("del");
+            std::thread::scope(|scope| {
+                scope.spawn(|| address("add"));
+                match port {
+                    0 => nic.bind(at),
+                    1 => nic.join(group, own),
+                    _ => nic.multicast_sender(own, 1),
+                }
+                .unwrap();
+            });
+        }
+        assert!(nic.multicast_sender([192, 0, 2, 77].into(), 1).is_err(), "never the card's");
+    };
+    wire.exchange.run(open).unwrap();
+}

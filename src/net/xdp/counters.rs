@@ -30,6 +30,14 @@ counters! {
     }
 }
 
+counters! {
+    /// What the card has lost since it was opened, of all its traffic.
+    pub struct CardCounters("card") {
+        frames_missed: "frames for which the card had no buffer",
+        frames_damaged: "frames with a wrong checksum or alignment on the wire",
+    }
+}
+
 /// Value of [`NicCounters::link_down`] when the interface was removed. It does not come back: one that is made again is
 /// another one.
 pub const LINK_GONE: u64 = 2;

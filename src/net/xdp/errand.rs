@@ -4,12 +4,12 @@
 //! whose ordinary sockets have something. Must not touch a frame, nor share a thread with the order path.
 
 use super::beside::{Beside, tell_ready};
-use super::counters::{LINK_GONE, NicCounters};
+use super::counters::{CardCounters, LINK_GONE, NicCounters};
 use super::neighbours::pack;
 use super::nic::NicShared;
 use crate::agent::Agent;
 use crate::types::Nanos;
-use af_xdp::{Copying, LinkState, Neighbours, Statistics};
+use af_xdp::{CardLosses, Copying, LinkState, Neighbours, Statistics};
 use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,7 +29,26 @@ pub struct Errand {
     pub(super) sockets: Vec<OwnedFd>,
     pub(super) copying: Copying,
     pub(super) counters: Arc<NicCounters>,
+    pub(super) card: Arc<CardCounters>,
+    /// The card's own counts at the last look.
+    pub(super) losses: Option<CardLosses>,
     pub(super) next_refresh: Nanos,
+}
+
+impl Errand {
+    /// What the card has lost, updated every 100 ms.
+    pub fn card_counters(&self) -> Arc<CardCounters> {
+        self.card.clone()
+    }
+
+    fn count_losses(&mut self) {
+        let Some(now) = self.neighbours.card_losses() else { return };
+        // Some drivers count from 0 again after a reset.
+        if let Some(before) = self.losses.replace(now) {
+            self.card.frames_missed.add(now.missed.saturating_sub(before.missed));
+            self.card.frames_damaged.add(now.damaged.saturating_sub(before.damaged));
+        }
+    }
 }
 
 impl Agent for Errand {
@@ -47,6 +66,7 @@ impl Agent for Errand {
                 Ok(LinkState::Down) => 1,
                 Ok(LinkState::Gone) => LINK_GONE,
             });
+            self.count_losses();
             if let Some(mac) = self.neighbours.own_mac() {
                 self.shared.own_mac.store(pack(mac), Ordering::Relaxed);
             }

@@ -10,6 +10,8 @@ use crate::lane::{Receiver, Sender, lane};
 use af_xdp::Frame;
 use std::net::SocketAddrV4;
 
+/// Bytes of the memory of one frame. With 2,048, igb, igc and ixgbe split frames above 1,024 bytes in zero-copy mode.
+pub(crate) const CHUNK_BYTES: u32 = 4_096;
 /// Frames that one queue receives with: 20 ms at peak.
 pub const RECEIVE_FRAMES: u32 = 4_096;
 /// Frames that may wait for a port whose thread is not the receiving duty's.

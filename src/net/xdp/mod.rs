@@ -19,9 +19,11 @@ mod path;
 mod receive;
 mod transmit;
 
-pub use counters::{LINK_GONE, NicCounters};
+pub use counters::{CardCounters, LINK_GONE, NicCounters};
 pub use errand::Errand;
+pub(crate) use lanes::CHUNK_BYTES;
 pub use lanes::{RECEIVE_FRAMES, TRANSMIT_FRAMES};
+pub(crate) use nic::LINK_AWAY;
 pub use nic::{Duties, Nic, NicConfig};
 pub use path::{Path, PathWish};
 pub use receive::Receive;

@@ -13,7 +13,7 @@
 use super::beside::epoll;
 use super::counters::NicCounters;
 use super::errand::Errand;
-use super::lanes::{Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES};
+use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES};
 use super::neighbours::{NeighbourTable, pack, unpack};
 use super::receive::Receive;
 use super::transmit::Transmit;
@@ -25,9 +25,10 @@ use crate::net::port::Port;
 use crate::types::Nanos;
 use af_xdp::packet::Parser;
 use af_xdp::{
-    Config, Filter, Interface, Link, LinkWait, MacAddress, Mode, Neighbours, Pages, Rx, Tx, Umem,
+    Config, Filter, Interface, Link, LinkState, MacAddress, Mode, Neighbours, Pages, Rx, Tx, Umem,
 };
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -35,8 +36,8 @@ use std::time::Duration;
 
 /// How long a queue may take to transmit a probe after it was opened.
 const PROBE: Duration = Duration::from_secs(1);
-/// How long the link may be away after the program came.
-const LINK_AWAY: Duration = Duration::from_secs(60);
+/// How long the link may be away after the program came, and then its address.
+pub(crate) const LINK_AWAY: Duration = Duration::from_secs(60);
 
 /// What a NIC is opened for.
 #[derive(Clone, Debug)]
@@ -67,6 +68,8 @@ pub struct Nic {
     parser: Parser,
     neighbours: Neighbours,
     mode: Mode,
+    /// Addresses of the interface before it was opened.
+    addresses: Vec<Ipv4Addr>,
     capture: Option<Capture>,
     /// Rungs that were refused, and why.
     pub refused: Vec<String>,
@@ -100,9 +103,24 @@ impl Nic {
         config: &NicConfig,
         tell_link: fn(&str, Duration),
     ) -> Result<Nic, XdpError> {
+        Nic::open_keeping(config, &mut None, &mut |state| {
+            if state == LinkState::Down {
+                tell_link(&config.interface, LINK_AWAY);
+            }
+        })
+    }
+
+    /// The same, without a reset of the card if `kept` holds the program of an earlier opening: see
+    /// [`af_xdp::open_keeping`]. `tell` hears when the link goes down, and when it is back.
+    pub fn open_keeping(
+        config: &NicConfig,
+        kept: &mut Option<Link>,
+        tell: &mut dyn FnMut(LinkState),
+    ) -> Result<Nic, XdpError> {
         let filter = Filter::new(&config.destinations, None)?;
         let sockets_config = Config {
             queues: config.queues.clone(),
+            frame_size: CHUNK_BYTES,
             modes: config.modes.clone(),
             receive_frames: RECEIVE_FRAMES,
             transmit_frames: TRANSMIT_FRAMES,
@@ -111,8 +129,8 @@ impl Nic {
             probe: Some(PROBE),
             ..Config::new(&config.interface, filter)
         };
-        let wait = LinkWait { longest: LINK_AWAY, tell: tell_link };
-        let opened = af_xdp::open_waiting(&sockets_config, wait)?;
+        let addresses = Interface::named(&config.interface)?.addresses;
+        let opened = af_xdp::open_keeping(&sockets_config, kept, LINK_AWAY, tell)?;
         let refused = opened.refused.iter().map(|r| format!("{}: {}", Path::of(r.mode), r.reason));
         let refused = refused.collect();
         let (mut rx, mut txs) = (Vec::new(), Vec::new());
@@ -154,6 +172,7 @@ impl Nic {
             parser: Parser { verify_udp_checksum: true, ..Parser::default() },
             neighbours,
             mode: opened.mode,
+            addresses: addresses.iter().map(|address| address.ip).collect(),
             capture: None,
             refused,
         })
@@ -179,22 +198,47 @@ impl Nic {
     /// by frames of their own. Its address is bound in the kernel
     /// too: nobody else can take it, and what does not come by the queues comes through there.
     pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
-        self.port(address, UdpPort::bind(address)?, true, 64)
+        self.port(address, self.socket(*address.ip(), || UdpPort::bind(address))?, true, 64)
     }
 
     /// A port that receives `group`, which must be one of the destinations. The kernel's socket
     /// beside it holds the membership.
     pub fn join(&mut self, group: SocketAddrV4, own: Ipv4Addr) -> Result<XdpPort, XdpError> {
-        self.port(group, UdpPort::join(group, own)?, true, 1)
+        self.port(group, self.socket(own, || UdpPort::join(group, own))?, true, 1)
     }
 
     /// A port that sends to groups from `own` address, at most `ttl` routers far.
     pub fn multicast_sender(&mut self, own: Ipv4Addr, ttl: u8) -> Result<XdpPort, XdpError> {
-        let socket = UdpPort::multicast_sender(own, u32::from(ttl))?;
+        let socket = self.socket(own, || UdpPort::multicast_sender(own, u32::from(ttl)))?;
         let local = socket.local();
         let mut port = self.port(local, socket, false, ttl)?;
         port.urgency(0);
         Ok(port)
+    }
+
+    /// Opens a kernel's socket that needs the address `own`. A network manager removes the interface's addresses while
+    /// its link is down, and adds them some time after it is back. So an address that the interface had is waited for.
+    fn socket(
+        &self,
+        own: Ipv4Addr,
+        open: impl Fn() -> std::io::Result<UdpPort>,
+    ) -> std::io::Result<UdpPort> {
+        const PAUSE: Duration = Duration::from_millis(10);
+        let is_missing = |error: std::io::Error| error.kind() == ErrorKind::AddrNotAvailable;
+        let mut waited = Duration::ZERO;
+        loop {
+            match open() {
+                // A membership that fails says "no such device".
+                Err(error)
+                    if self.addresses.contains(&own)
+                        && waited < LINK_AWAY
+                        && (error.kind() == ErrorKind::AddrNotAvailable
+                            || UdpSocket::bind((own, 0)).is_err_and(is_missing)) => {}
+                result => return result,
+            }
+            std::thread::sleep(PAUSE);
+            waited += PAUSE;
+        }
     }
 
     fn port(
@@ -268,6 +312,8 @@ impl Nic {
             sockets,
             copying,
             counters: told,
+            card: Arc::default(),
+            losses: None,
             next_refresh,
         };
         Ok(Duties { receive, transmit, errand, park_fds, counters })
