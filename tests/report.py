@@ -63,12 +63,11 @@ def run(*arguments, **env):
 
 
 def end_day(day, later):
-    """A day without `end` is over at the first start on a later date; the start after it begins the next one."""
+    """A day without `end` is over at the first start on a later date, which then begins the next one."""
     log, env = "exchange-%d.log" % later, {"LD_PRELOAD": FAKETIME, "FAKETIME": "+%dd" % later}
     exchange = start(log, rialto, "run", "--config", "rialto.toml", **env)
-    assert exchange.wait(60) == 10 and "ended: " + day in read(log), read(log)
-    exchange = start(log, rialto, "run", "--config", "rialto.toml", **env)
     until("the next day", lambda: read(log).count("ready: ") == 2)
+    assert "ended: " + day in read(log), read(log)
     exchange.send_signal(signal.SIGTERM)
     assert exchange.wait(60) == 0, read(log)
 

@@ -2,7 +2,10 @@
 
 mod alarms;
 pub(super) mod keeper;
+mod link;
 mod opening;
+mod parent;
+mod predecessor;
 mod recorder;
 mod status;
 mod telling;
@@ -15,14 +18,17 @@ use alarms::{Alarms, begins};
 use anyhow::Context;
 use clap::Args;
 use keeper::Shadows;
+use link::KeptLink;
 use opening::open;
+use parent::{Forked, fork_day};
 use recorder::Recorder;
-use rialto::clock::Clock;
+use rialto::clock::{Clock, SystemClock};
 use rialto::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::{Sandbox, attempts};
 use rialto::status::State;
-use rialto::topology::Venue;
+use rialto::store::FileStorage;
+use rialto::topology::{Next, Venue, next_day};
 use status::{scheduling, status, write_status};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -35,7 +41,8 @@ use telling::tell;
 ///
 /// Stopping the venue does not log off the sessions and does not end the feed: the next start on
 /// the same day continues both. At the end of a trading day (venue.end) the venue waits for the
-/// next day, which begins with the cash and shares of this one.
+/// next day, which begins with the cash and shares of this one. Each day has a process of its own,
+/// without privileges; the process that you start is then their parent.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto run --config rialto.toml
@@ -53,8 +60,7 @@ pub struct Arguments {
     #[arg(long, value_name = "DIR")]
     pcap: Option<PathBuf>,
     /// Exit with code 10 at the end of the trading day; the service manager must then start the
-    /// next day. With this option the venue can drop its privileges, as it does not open another
-    /// day itself
+    /// next day. With this option the venue has no parent process of its own
     #[arg(long)]
     one_day: bool,
     /// Drop the privileges as the venue does, test that forbidden actions fail, and exit
@@ -96,6 +102,19 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
         signal_hook::flag::register(signal, stop.clone()).context("handle signals")?;
     }
+    predecessor::await_end();
+    let mut link = KeptLink::inherit();
+    let (has_parent, mut first) = (needs_parent(&a, &config), true);
+    if has_parent {
+        loop {
+            match fork_day(&mut link, &stop)? {
+                Forked::Child => break,
+                Forked::Ended(code) => return Ok(code),
+                // The next child reports a fault of the file, and waits until it is corrected.
+                Forked::DayEnded => (config, first) = (load(&a).unwrap_or(config), false),
+            }
+        }
+    }
     // All that the venue has: this thread has fewer in a moment.
     let cpus = std::thread::available_parallelism().map_or(0, |n| n.get());
     leave_order_path(&config);
@@ -108,29 +127,39 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         disk: Disk::default(),
         // A process of its own, made before this one can make none any more.
         shadows: Shadows::start(config.snapshot_every_seconds > 0)?,
-        sandbox: sandbox(&a, &config),
+        sandbox: Sandbox::new(config.host.sandbox, Vec::new()),
         cpus,
     };
-    let one_day = a.one_day || run.sandbox.is_wanted();
-    let mut first = true;
     loop {
-        let Some(venue) = open(&a, &mut config, first, &mut run.sandbox, &stop)? else {
+        let Some(venue) = open(&a, &mut config, first, &mut run.sandbox, &mut link, &stop)? else {
             return Ok(ExitCode::SUCCESS);
         };
         first = false;
-        match serve(&config, venue, &mut run, &stop)? {
+        let next = match serve(&config, venue, &mut run, &stop)? {
             Outcome::Stopped => return Ok(ExitCode::SUCCESS),
-            Outcome::DayEnded if one_day => {
-                say!("exit code 10: start the venue again for the next day");
-                return Ok(ExitCode::from(NEXT_PROCESS));
-            }
-            Outcome::MemoryGone if one_day || run.sandbox.is_wanted() => {
-                say!("exit code 10: start the venue again to continue this day; nothing is lost");
-                return Ok(ExitCode::from(NEXT_PROCESS));
-            }
-            Outcome::DayEnded | Outcome::MemoryGone => {}
+            Outcome::DayEnded => "for the next day",
+            Outcome::MemoryGone => "to continue this day; nothing is lost",
+        };
+        if has_parent {
+            let stops = stop.load(Ordering::Acquire);
+            return Ok(ExitCode::from(if stops { 0 } else { NEXT_PROCESS }));
+        }
+        if a.one_day || run.sandbox.is_wanted() {
+            say!("exit code 10: start the venue again {next}");
+            return Ok(ExitCode::from(NEXT_PROCESS));
         }
     }
+}
+
+/// True when a further day has to be opened, and neither a service manager nor the day's own process will do it.
+fn needs_parent(a: &Arguments, config: &Config) -> bool {
+    // A day of an earlier date is ended first. What is wrong with the data, the start reports.
+    let is_overdue = || {
+        let next = next_day(config, &FileStorage, SystemClock::new().now());
+        matches!(next, Ok(Next::Open(plan)) if plan.overdue)
+    };
+    let by_itself = !a.one_day && !a.probe_sandbox && config.host.sandbox == SandboxPolicy::Auto;
+    by_itself && (config.day.end != DayEnd::Never || is_overdue())
 }
 
 /// The configuration, with what the command line says otherwise.
@@ -153,23 +182,6 @@ struct Run {
     shadows: Shadows,
     sandbox: Sandbox,
     cpus: usize,
-}
-
-/// The privileges that this process will keep. With a further day to open it needs them all.
-fn sandbox(a: &Arguments, config: &Config) -> Sandbox {
-    let last = a.one_day || config.day.end == DayEnd::Never;
-    let wish = match config.host.sandbox {
-        SandboxPolicy::Auto if !last => {
-            tracing::warn!(
-                "this process keeps its privileges because it needs them to open the next day. To \
-                 drop them, run it with --one-day under a service manager, or set [host] sandbox \
-                 = \"on\""
-            );
-            SandboxPolicy::Off
-        }
-        wish => wish,
-    };
-    Sandbox::new(wish, Vec::new())
 }
 
 /// Tries from inside what a venue must not be able to do.

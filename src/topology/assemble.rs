@@ -27,7 +27,7 @@ use crate::store::{Cut, Day, Medium, Preparer, Storage};
 use crate::timer;
 use crate::types::*;
 use std::os::fd::RawFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Repair answers that a client may get at once, bytes: 16 packets.
@@ -168,9 +168,46 @@ pub fn assemble_behind<C: Clock + Clone + Send + 'static>(
     surroundings: Surroundings<C>,
     switch: &Switch,
 ) -> Result<Assembly, StartError> {
-    let Surroundings { clock, storage, hot, ports, mut entropy } = surroundings;
+    let Surroundings { clock, storage, hot, ports, entropy } = surroundings;
+    assemble_late(config, clock, storage, &hot, LatePorts::Open(ports), entropy, switch)
+}
+
+/// Ports that are opened when the day's data has been accepted: opening a card can take its link down.
+pub(super) enum LatePorts<'a> {
+    Closed(&'a mut dyn FnMut() -> Result<Ports, StartError>),
+    Open(Ports),
+}
+
+impl LatePorts<'_> {
+    /// Opens them now, unless they are open.
+    pub(super) fn open(&mut self) -> Result<(), StartError> {
+        if let LatePorts::Closed(open) = self {
+            *self = LatePorts::Open(open()?);
+        }
+        Ok(())
+    }
+
+    fn take(self) -> Result<Ports, StartError> {
+        match self {
+            LatePorts::Closed(open) => open(),
+            LatePorts::Open(ports) => Ok(ports),
+        }
+    }
+}
+
+/// As [`assemble_behind`]. A day that has begun is recovered before the ports are opened. For a new day they are opened
+/// after its Genesis was checked and before its first file is made, so a start that fails there leaves no day behind.
+pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
+    config: &Config,
+    clock: C,
+    storage: Arc<dyn Storage>,
+    hot: &Path,
+    mut ports: LatePorts,
+    mut entropy: Entropy,
+    switch: &Switch,
+) -> Result<Assembly, StartError> {
     let mut times = StartTimes::new(clock.clone());
-    let mut opened = open_day(config, storage, &hot, clock.clone())?;
+    let mut opened = open_day(config, storage, hot, clock.clone(), &mut || ports.open())?;
     times.note("logs");
     // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
     let clock_ahead_ns = opened.recovered.commands.last_time.since(clock.now());
@@ -209,6 +246,8 @@ pub fn assemble_behind<C: Clock + Clone + Send + 'static>(
     if let Some(minutes) = passed_minutes.filter(|_| !status.day_ended()) {
         return Err(StartError::EndPassed { day: day.dir().to_path_buf(), minutes });
     }
+    let ports = front_ports(ports.take()?)?;
+    times.note("network");
     let ended_late = ends.is_some_and(|end| wall >= end) && !status.day_ended();
     if ended_late && switch.is_on() {
         // Before anything that clients may have sent meanwhile.
@@ -218,7 +257,6 @@ pub fn assemble_behind<C: Clock + Clone + Send + 'static>(
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
     let day_times = config.open_day_times(plan.days);
     let options = front_options(config, &genesis, key, day_times, ends);
-    let ports = front_ports(ports)?;
     let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];

@@ -1,30 +1,44 @@
 //! What a real host gives: sockets, a place for the hot tier, random numbers.
 
-use super::{Ports, StartError, Surroundings};
+use super::assemble::{LatePorts, assemble_late};
+use super::{Assembly, Ports, StartError, Switch};
 use crate::clock::SystemClock;
 use crate::config::{Config, HotTier};
 use crate::gateway::Entropy;
 use crate::host::doctor::size;
 use crate::host::needs::hot_bytes_min;
 use crate::net::capture::Capture;
-use crate::net::xdp::{Nic, NicConfig, Path as NetworkPath, XdpError};
-use crate::net::{AnyPort, CapturedPort, LossyPort, UdpPort, XdpPort};
+use crate::net::xdp::{LINK_AWAY, Nic, NicConfig, Path as NetworkPath, XdpError};
+use crate::net::{AnyPort, CapturedPort, LossyPort, Port, UdpPort, XdpPort};
 use crate::store::{files, memory_free_bytes};
+use af_xdp::{Link, LinkState};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-/// The surroundings of a venue on this host, and the way that its datagrams take.
-pub(super) fn surroundings(
+/// Assembles a venue on this host, and says which way its datagrams take. `kept`: see [`Nic::open_keeping`].
+pub(super) fn assemble_here(
     config: &Config,
     clock: SystemClock,
     capture: Option<&Capture>,
-) -> Result<(Surroundings<SystemClock>, Way), StartError> {
+    kept: &mut Option<Link>,
+) -> Result<(Assembly, Way), StartError> {
     check_memory(config)?;
-    let (ports, way) = Ports::open(config, capture)?;
     let entropy = Entropy::system()
         .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
-    Ok((Surroundings { clock, storage: files(), hot: hot_tier(config), ports, entropy }, way))
+    let mut way = None;
+    let mut open = || {
+        let (ports, taken) = Ports::open(config, capture, kept)?;
+        way = Some(taken);
+        Ok(ports)
+    };
+    let mut ports = LatePorts::Closed(&mut open);
+    // Sockets disturb nobody, and keep what arrives during the recovery.
+    if config.network.path.modes().is_empty() {
+        ports.open()?;
+    }
+    let hot = hot_tier(config);
+    let assembly = assemble_late(config, clock, files(), &hot, ports, entropy, &Switch::on())?;
+    Ok((assembly, way.expect("an assembly has opened its ports")))
 }
 
 /// The way that datagrams take.
@@ -35,6 +49,8 @@ pub(super) struct Way {
     pub(super) why: Vec<String>,
     /// The NIC, if there is one.
     pub(super) nic: Option<Nic>,
+    /// Where the feed is sent from.
+    pub(super) feed: SocketAddrV4,
 }
 
 /// Root of the hot tier of a day that begins.
@@ -67,14 +83,19 @@ pub(super) fn nic_address(config: &Config) -> Result<Ipv4Addr, XdpError> {
 
 impl Ports {
     /// Ports by the best way that the configuration allows and the host can.
-    fn open(config: &Config, capture: Option<&Capture>) -> Result<(Ports, Way), StartError> {
+    fn open(
+        config: &Config,
+        capture: Option<&Capture>,
+        kept: &mut Option<Link>,
+    ) -> Result<(Ports, Way), StartError> {
         let wish = config.network.path;
         let mut why = Vec::new();
         if !wish.modes().is_empty() {
-            match Ports::on_nic(config, capture) {
+            match Ports::on_nic(config, capture, kept) {
                 Ok((ports, nic)) => {
                     why.clone_from(&nic.refused);
-                    return Ok((ports, Way { path: nic.path(), why, nic: Some(nic) }));
+                    let feed = ports.feed.local();
+                    return Ok((ports, Way { path: nic.path(), why, nic: Some(nic), feed }));
                 }
                 Err(cause) if !wish.allows_udp() => {
                     return Err(StartError::Path { path: wish.text(), cause });
@@ -82,10 +103,18 @@ impl Ports {
                 Err(cause) => why.push(format!("AF_XDP is not available: {cause}")),
             }
         }
-        Ok((Ports::bind(config, capture)?, Way { path: NetworkPath::Udp, why, nic: None }))
+        let ports = Ports::bind(config, capture)?;
+        // After the sockets have their address: the card may lose it with the program.
+        kept.take().into_iter().for_each(Link::detach);
+        let feed = ports.feed.local();
+        Ok((ports, Way { path: NetworkPath::Udp, why, nic: None, feed }))
     }
 
-    fn on_nic(config: &Config, capture: Option<&Capture>) -> Result<(Ports, Nic), XdpError> {
+    fn on_nic(
+        config: &Config,
+        capture: Option<&Capture>,
+        kept: &mut Option<Link>,
+    ) -> Result<(Ports, Nic), XdpError> {
         let (network, feed) = (&config.network, &config.feed);
         let listen = nic_address(config)?;
         let interface = match &network.interface {
@@ -106,7 +135,9 @@ impl Ports {
             destinations: vec![config.gateway.listen, feed.repair],
             busy_poll: network.busy_poll,
         };
-        let mut nic = Nic::open_telling(&nic_config, tell_link)?;
+        let mut nic = Nic::open_keeping(&nic_config, kept, &mut |state| {
+            tell_link(&nic_config.interface, state)
+        })?;
         if let Some(capture) = capture {
             nic.set_capture(capture.clone());
         }
@@ -162,12 +193,15 @@ pub(super) fn port_in_use(config: &Config) -> Option<StartError> {
     in_use.then_some(StartError::Address { what: "gateway.listen", address, cause })
 }
 
-fn tell_link(interface: &str, longest: Duration) {
-    let seconds = longest.as_secs();
-    tracing::warn!(
-        "the link of {interface} went down when the XDP program was loaded, which is normal with \
-         some drivers. Waiting up to {seconds} s for the link"
-    );
+fn tell_link(interface: &str, state: LinkState) {
+    match state {
+        LinkState::Up => tracing::warn!("the link of {interface} is back"),
+        LinkState::Down | LinkState::Gone => tracing::warn!(
+            "the link of {interface} went down when the XDP program was loaded, which is normal with \
+             some drivers. Waiting up to {} s for the link, then as long for its address",
+            LINK_AWAY.as_secs()
+        ),
+    }
 }
 
 /// Memory that is a file system.

@@ -57,7 +57,6 @@ use crate::gateway::Refusals;
 use crate::host::Live;
 use crate::host::realtime::{Locked, isolated, lock_memory};
 use crate::host::sandbox::Sandbox;
-use crate::net::Port;
 use crate::net::capture::{CaptureCounters, CycleStart};
 use crate::net::xdp::{Duties, Nic, Path};
 use crate::publisher::Released;
@@ -191,7 +190,18 @@ impl Venue {
         clock: SystemClock,
         sandbox: &mut Sandbox,
     ) -> Result<Venue, StartError> {
-        Venue::open(config, clock, sandbox).inspect_err(|_| {
+        Venue::start_keeping(config, clock, sandbox, &mut None)
+    }
+
+    /// As [`Venue::start_in`], without a reset of the card if `kept` holds the XDP program of an earlier start: see
+    /// [`af_xdp::open_keeping`].
+    pub fn start_keeping(
+        config: &Config,
+        clock: SystemClock,
+        sandbox: &mut Sandbox,
+        kept: &mut Option<af_xdp::Link>,
+    ) -> Result<Venue, StartError> {
+        Venue::open(config, clock, sandbox, kept).inspect_err(|_| {
             // Another process may have the data directory: then there is nothing to give back.
             let _ = give_back_unwritten(&FileStorage, &config.data);
         })
@@ -201,6 +211,7 @@ impl Venue {
         config: &Config,
         clock: SystemClock,
         sandbox: &mut Sandbox,
+        kept: &mut Option<af_xdp::Link>,
     ) -> Result<Venue, StartError> {
         let goes_on = day::goes_on(config);
         let groups = match GroupClaim::new(&config.feed) {
@@ -222,11 +233,10 @@ impl Venue {
             listening.wait()?;
         }
         let capture = capture::capture(config);
-        let (surroundings, way) = host::surroundings(config, clock, capture.as_ref())?;
+        let (mut assembly, way) = host::assemble_here(config, clock, capture.as_ref(), kept)?;
         if let Some(listening) = &mut listening {
-            listening.set_own(surroundings.ports.feed.local());
+            listening.set_own(way.feed);
         }
-        let mut assembly = assemble(config, surroundings)?;
         let clock = clock.ahead_by(assembly.facts.clock_ahead_ns);
         // Behind the assembly: each of its ports has its lanes by now.
         let packets_on_huge_pages = way.nic.as_ref().map(Nic::on_huge_pages);
@@ -271,11 +281,13 @@ impl Venue {
         let (mut receive, mut transmit) = (None, None);
         if let Some(Duties { receive: r, transmit: t, errand, park_fds, counters }) = duties.take()
         {
+            let card = errand.card_counters();
             let options = RunnerOptions { park_fds, ..plain() };
             let handle = spawn("rialto-nic", vec![Box::new(errand)], options)
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
             assembly.counters.push(counters);
+            assembly.counters.push(card);
             (receive, transmit) = (Some(r), Some(t));
         }
         for (thread, scheduling) in config.threads.iter().zip(&placement.scheduling) {

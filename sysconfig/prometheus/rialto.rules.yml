@@ -80,6 +80,15 @@ groups:
           summary: Today the exchange did not serve for more than 8.64 seconds, the budget of a day (99.99%)
           description: >-
             Nothing to repair now. Find the cause in `journalctl -u rialto` before the next day.
+      - alert: RialtoFramesLost
+        expr: >-
+          increase(rialto_agent_events_total{agent=~"nic|card",
+          what=~"frames_(refused|crowded_out|too_long|missed|damaged)|kernel_lost"}[1m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Frames were refused or lost on their way through the card
+          description: >-
+            Brokers send lost orders again, which takes time. `journalctl -u rialto | grep "frames were"` names the cause.
       - alert: RialtoRejects
         expr: >-
           rate(rialto_orders_total{what="rejected"}[1m]) > 1

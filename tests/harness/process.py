@@ -61,7 +61,9 @@ def faketime(now: float) -> dict[str, str]:
 class Process:
     """A program in the background. Its output and errors are appended to `log`, in whose directory it runs."""
 
-    def __init__(self, command: Sequence[Word], log: Path, env: Environment | None = None) -> None:
+    def __init__(
+        self, command: Sequence[Word], log: Path, env: Environment | None = None, stdin: int | None = None
+    ) -> None:
         self.log = log
         with open(log, "ab") as file:
             self._offset = file.tell()
@@ -69,7 +71,7 @@ class Process:
                 list(map(str, command)),
                 cwd=log.parent,
                 env={**os.environ, **(env or {})},
-                stdin=subprocess.DEVNULL,
+                stdin=stdin or subprocess.DEVNULL,
                 stdout=file,
                 stderr=file,
             )

@@ -34,9 +34,11 @@ class Venue:
         self.nodes.append(Node(self, f"node-{len(self.nodes) + 1}", config, host))
         return self.nodes[-1]
 
-    def spawn(self, log: str, command: Sequence[Word], env: Environment | None = None) -> Process:
+    def spawn(
+        self, log: str, command: Sequence[Word], env: Environment | None = None, stdin: int | None = None
+    ) -> Process:
         """Starts any program, which ends with the venue. Its output goes to `log`.log in the venue's directory."""
-        self._processes.append(Process(command, self.directory / f"{log}.log", env))
+        self._processes.append(Process(command, self.directory / f"{log}.log", env, stdin))
         return self._processes[-1]
 
     def note(self, *words: Word) -> None:

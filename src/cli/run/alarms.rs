@@ -4,9 +4,11 @@
 //! change anything of the venue.
 
 pub(super) mod disk;
+mod frames;
 mod slow;
 
 use crate::cli::text::{grouped, with_causes};
+use frames::LostFrames;
 use rialto::clock::Clock;
 use rialto::counters::CounterSet;
 use rialto::exchange::command::Mode;
@@ -42,6 +44,7 @@ pub(super) struct Alarms {
     /// Times that reports went ahead of the feed, until the last look.
     ahead_of_feed: u64,
     slow: SlowAgents,
+    frames: LostFrames,
 }
 
 impl Alarms {
@@ -75,6 +78,9 @@ impl Alarms {
                  longer work. The venue stops now; the next start opens the interface again"
             );
             return;
+        }
+        if self.link && !down {
+            tracing::warn!("the NIC has a link again");
         }
         if begins(&mut self.link, down) {
             tracing::error!(
@@ -187,6 +193,10 @@ impl Alarms {
             tracing::warn!("{line}");
         }
         self.nic(&venue.counters);
+        let counted = |agent: &str, counter: &str| count(&venue.counters, agent, counter);
+        for line in self.frames.look(counted, venue.clock().now()) {
+            tracing::error!("{line}");
+        }
         let dropped = count(&venue.counters, "publisher", "datagrams_dropped");
         match self.feed.look(dropped, venue.clock().now()) {
             Some(true) => tracing::error!(

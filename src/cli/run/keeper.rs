@@ -188,8 +188,10 @@ impl Drop for Shadows {
     }
 }
 
+/// The program of this process, also when an upgrade has put another file in its place.
 fn spawn() -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
-    let mut child = Command::new(std::env::current_exe()?)
+    let mut child = Command::new("/proc/self/exe")
+        .arg0(std::env::args_os().next().unwrap_or_default())
         .arg("keeper")
         .args(["--parent", &std::process::id().to_string()])
         .stdin(Stdio::piped())

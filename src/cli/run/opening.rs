@@ -1,5 +1,6 @@
 //! Opening a day: waits for its hour and for the host's addresses, and reads the configuration anew for each day.
 
+use super::link::KeptLink;
 use super::{Arguments, STATUS_INTERVAL, load};
 use crate::cli::hours;
 use crate::cli::text::{say, with_causes};
@@ -25,6 +26,7 @@ pub(super) fn open(
     config: &mut Config,
     first: bool,
     sandbox: &mut Sandbox,
+    link: &mut KeptLink,
     stop: &AtomicBool,
 ) -> anyhow::Result<Option<Venue>> {
     let mut told = String::new();
@@ -84,7 +86,9 @@ pub(super) fn open(
             }
         }
         leave_order_path(config);
-        match Venue::start_in(config, clock, sandbox) {
+        let started = Venue::start_keeping(config, clock, sandbox, &mut link.link);
+        link.save();
+        match started {
             Ok(venue) => return Ok(Some(venue)),
             // The hours were changed: look again.
             Err(StartError::BetweenDays { .. }) => {}

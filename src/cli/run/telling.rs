@@ -4,7 +4,7 @@ use super::{SECOND, day_name};
 use crate::cli::hours;
 use crate::cli::text::{grouped, say, size};
 use rialto::clock::Clock;
-use rialto::config::Config;
+use rialto::config::{Config, Durability};
 use rialto::host::sandbox::{Layer, Sandbox};
 use rialto::store::Medium;
 use rialto::topology::Venue;
@@ -91,13 +91,16 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     let next = hours::next_of(&facts.times, now);
     let next = next.map_or(String::new(), |next| format!("; next: {}", next.text(config)));
     say!(
-        "ready: orders on {} ({}), feed {} and {}, repair {}, durability {:?}, hot tier {:?}, {} commands recovered in {} ms ({} of a snapshot), hours: {}{next}",
+        "ready: orders on {} ({}), feed {} and {}, repair {}, durability {}, hot tier {:?}, {} commands recovered in {} ms ({} of a snapshot), hours: {}{next}",
         config.gateway.listen,
         venue.path,
         config.feed.a,
         config.feed.b,
         config.feed.repair,
-        config.durability,
+        match config.durability {
+            Durability::Memory => "memory",
+            Durability::Disk => "disk",
+        },
         facts.medium,
         grouped(facts.commands),
         facts.recovery_ns / 1_000_000,

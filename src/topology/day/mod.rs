@@ -28,7 +28,6 @@ use crate::store::{
     retire_ended_days,
 };
 use crate::topology::{Next, StartError};
-use crate::types::*;
 use calendar::{DayPlan, next_day};
 use recover::RecoveredDay;
 use std::path::Path;
@@ -52,12 +51,13 @@ pub(super) fn goes_on(config: &Config) -> bool {
 }
 
 /// Opens the day whose turn it is and recovers both logs. Hot tiers of days that are over are given
-/// back.
+/// back. `before_new_day` is called when a day that does not exist yet has been accepted.
 pub(super) fn open_day(
     config: &Config,
     storage: Arc<dyn Storage>,
     hot: &Path,
-    clock: impl Clock,
+    clock: impl Clock + Clone,
+    before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     let now = clock.wall();
     let plan = match next_day(config, &*storage, now)? {
@@ -66,7 +66,7 @@ pub(super) fn open_day(
             return Err(StartError::BetweenDays { until, date: plan.name() });
         }
     };
-    match open_planned(config, storage.clone(), hot, now, plan.clone()) {
+    match open_planned(config, storage.clone(), hot, &clock, plan.clone(), before_new_day) {
         Ok(opened) => {
             let (dir, plan) = (opened.recovered.day.dir(), &opened.plan);
             if let Some(letter) = consent::note_left_over(&*storage, dir, plan, config)? {
@@ -80,7 +80,7 @@ pub(super) fn open_day(
             Ok(opened)
         }
         Err(StartError::MemoryLost { day, wanted }) if char::from(config.incarnation) >= wanted => {
-            give_up::complete(&spec(config, &storage, hot, &plan), config, clock)?;
+            give_up::complete(&spec(config, &storage, hot, &plan), config, clock.clone())?;
             let left = FoundDay { date: plan.name(), dir: day.clone(), ended: None };
             let anew = plan.anew(config, now, left);
             tracing::warn!(
@@ -89,7 +89,7 @@ pub(super) fn open_day(
                 day.display(),
                 anew.name()
             );
-            open_planned(config, storage, hot, now, anew)
+            open_planned(config, storage, hot, &clock, anew, before_new_day)
         }
         Err(error) => Err(error),
     }
@@ -99,12 +99,15 @@ fn open_planned(
     config: &Config,
     storage: Arc<dyn Storage>,
     hot: &Path,
-    now: Nanos,
+    clock: &impl Clock,
     plan: DayPlan,
+    before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     if !storage.exists(&config.data.join(plan.name())) {
-        genesis::accept(config, &*storage, &plan, now)?;
+        genesis::accept(config, &*storage, &plan, clock.wall())?;
+        before_new_day()?;
     }
+    let now = clock.wall();
     let spec = spec(config, &storage, hot, &plan);
     for ended in retire_ended_days(&spec, now) {
         let (day, hot) = (ended.day.display(), ended.hot.display());

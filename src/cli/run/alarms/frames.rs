@@ -1,0 +1,89 @@
+//! Alarms for frames that were refused or lost with AF_XDP, each with its cause.
+//!
+//! Consumes the counters of NIC and card; produces log lines. Anybody on the network can send bad frames, so a cause gets
+//! one line a minute at most.
+
+use crate::cli::text::grouped;
+use rialto::types::Nanos;
+
+/// Agent, counter, and what happened to the frames that it counts.
+#[rustfmt::skip]
+const CAUSES: [(&str, &str, &str); 12] = [
+    ("nic", "refused_length", "refused: they are shorter than their headers say. Either the card splits long frames \
+        (docs/host.md, Drivers), or a sender is broken"),
+    ("nic", "refused_ip_checksum", "refused: the checksum of the IP header is wrong. Check the sender and the switch"),
+    ("nic", "refused_udp_checksum", "refused: the UDP checksum is wrong. Check the sender and the switch"),
+    ("nic", "refused_source", "refused: the sender's address is one that cannot be answered"),
+    ("nic", "refused_shape", "refused: they are not whole UDP datagrams over IPv4"),
+    ("nic", "frames_for_other_hosts", "refused: they have another Ethernet address than this card. Check the sender's \
+        neighbour table"),
+    ("nic", "frames_for_nobody", "refused: no port of the venue has their address"),
+    ("nic", "frames_crowded_out", "lost: the thread of their port did not read them in time"),
+    ("nic", "frames_too_long", "not sent: they are longer than the interface's MTU allows"),
+    ("nic", "kernel_lost", "lost in the kernel: the venue did not take them in time, or they are too long for its \
+        memory. `rialto doctor` checks CPUs and MTU"),
+    ("card", "frames_missed", "lost in the card: it had no free buffer. `rialto doctor` checks its ring and the CPUs"),
+    ("card", "frames_damaged", "lost in the card: they were damaged on the wire. Check cable, transceiver and switch"),
+];
+
+/// Between two lines about one cause.
+const PAUSE_NS: u64 = 60_000_000_000;
+
+/// For each cause: the count at its last line, and when that was.
+#[derive(Default)]
+pub(super) struct LostFrames([(u64, Option<Nanos>); CAUSES.len()]);
+
+impl LostFrames {
+    /// The lines that are due. `count` gives the value of an agent's counter.
+    pub(super) fn look(&mut self, count: impl Fn(&str, &str) -> u64, now: Nanos) -> Vec<String> {
+        let mut lines = Vec::new();
+        for ((agent, counter, what), (told, at)) in CAUSES.iter().zip(&mut self.0) {
+            let count = count(agent, counter);
+            if count < *told {
+                (*told, *at) = (0, None); // another day
+            }
+            if count > *told && at.is_none_or(|at| now < at || now.since(at) >= PAUSE_NS) {
+                let frames = grouped(count - *told);
+                lines.push(format!(
+                    "{frames} frames were {what} (agents.{agent}.{counter} in status.json)"
+                ));
+                (*told, *at) = (count, Some(now));
+            }
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rialto::counters::CounterSet;
+    use rialto::net::xdp::{CardCounters, NicCounters};
+
+    #[test]
+    fn each_cause_is_a_counter() {
+        let sets: [&dyn CounterSet; 2] = [&NicCounters::default(), &CardCounters::default()];
+        for (agent, counter, _) in CAUSES {
+            assert!(sets.iter().any(|set| set.agent() == agent && set.help(counter).is_some()));
+        }
+    }
+
+    #[test]
+    fn a_cause_is_told_at_once_and_then_once_a_minute_with_all_since() {
+        let mut lost = LostFrames::default();
+        let mut look = |refused, missed, second: u64| {
+            let count = |_: &str, counter: &str| match counter {
+                "refused_length" => refused,
+                "frames_missed" => missed,
+                _ => 0,
+            };
+            let lines = lost.look(count, Nanos(second * 1_000_000_000));
+            lines.iter().map(|line| line.split(':').next().unwrap().to_owned()).collect::<Vec<_>>()
+        };
+        assert!(look(0, 0, 1).is_empty());
+        assert_eq!(look(56, 0, 2), ["56 frames were refused"]);
+        assert_eq!(look(60, 3, 3), ["3 frames were lost in the card"]);
+        assert_eq!(look(70, 3, 62), ["14 frames were refused"]);
+        assert_eq!(look(2, 0, 63), ["2 frames were refused"], "the next day counts from 0");
+    }
+}
