@@ -33,4 +33,10 @@ grep -q '^data = "/var/lib/rialto"' "$made/rialto.toml"
 cargo deb --no-build --quiet --output "$made/"
 cargo deb --no-build --quiet -p rialto-serve --output "$made/"
 cargo deb --no-build --quiet --variant engines --output "$made/"
+# cargo-deb gives a variant the one-line description of its crate.
+engines=$(echo "$made"/rialto-engines_*.deb)
+dpkg-deb --raw-extract "$engines" "$made/engines"
+sed -i -z 's/\nDescription: .*\n A market maker/\nDescription: Example trading engines for a rialto stock exchange\n A market maker/' \
+    "$made/engines/DEBIAN/control"
+dpkg-deb --root-owner-group --build "$made/engines" "$engines" >/dev/null
 ls "$made"/*.deb
