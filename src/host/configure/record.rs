@@ -2,10 +2,11 @@
 
 use crate::host::cpus;
 use crate::host::surface::{Key, chosen};
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -141,14 +142,10 @@ impl FileKeeper {
         };
         std::fs::create_dir_all(place).map_err(|e| fail("create the directory of", e))?;
         let dir = File::open(place).map_err(|e| fail("open the directory of", e))?;
-        // SAFETY: a descriptor that lives through the call; no pointers.
-        if unsafe { libc::flock(dir.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) } == 0 {
-            return Ok(FileKeeper { path: path.to_path_buf(), dir });
-        }
-        let cause = io::Error::last_os_error();
-        match cause.kind() {
-            io::ErrorKind::WouldBlock => Err(RecordError::Busy { path: path.to_path_buf() }),
-            _ => Err(fail("lock the directory of", cause)),
+        match flock(&dir, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) => Ok(FileKeeper { path: path.to_path_buf(), dir }),
+            Err(Errno::WOULDBLOCK) => Err(RecordError::Busy { path: path.to_path_buf() }),
+            Err(cause) => Err(fail("lock the directory of", cause.into())),
         }
     }
 
