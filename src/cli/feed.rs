@@ -91,7 +91,7 @@ pub struct Arguments {
     #[arg(long, value_name = "SYMBOL")]
     book: Option<String>,
     /// Price levels of each side that --book shows
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=100))]
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     levels: u16,
     /// Write the messages to this file, each as u16 length and bytes: a day file of ITCH 5.0
     #[arg(long, value_name = "FILE")]
