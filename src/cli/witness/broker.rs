@@ -71,6 +71,7 @@ struct Session {
     entered: bool,
     /// Next report when last looked at.
     heard: u64,
+    day_ended: bool,
 }
 
 /// Seed of the symbols' prices: the same for all brokers, so that they meet.
@@ -131,8 +132,7 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
             }
         }
         let quiet = clock.now().since(heard) > QUIET_NS;
-        settled =
-            quiet && sessions.iter().all(|s| s.broker.unsettled() == 0 && s.broker.is_caught_up());
+        settled = quiet && sessions.iter().all(Session::is_settled);
         if work == 0 {
             std::thread::sleep(Duration::from_micros(200));
         }
@@ -171,6 +171,7 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
             sent: 0,
             entered: false,
             heard: 0,
+            day_ended: false,
         });
     }
     ensure!(!sessions.is_empty(), "{} has none of the users in --users", a.config.display());
@@ -296,10 +297,11 @@ impl Session {
     }
 
     fn poll(&mut self, now: Nanos) -> anyhow::Result<usize> {
-        let Session { broker, copies, file, .. } = self;
+        let Session { broker, copies, file, day_ended, .. } = self;
         let mut fault = Ok(());
         let mut bytes = [0; OUTBOUND_BYTES_MAX];
         let work = broker.poll_with_bytes(now, |event, block| {
+            *day_ended |= matches!(event, BrokerEvent::EndOfDay);
             let kept = keep(&event, block, now, file, copies, &mut bytes);
             if fault.is_ok() {
                 fault = kept;
@@ -310,6 +312,11 @@ impl Session {
             file.append(b'X', now, &[&number.to_le_bytes()])?;
         }
         Ok(work)
+    }
+
+    /// True when every message has its conclusion, and every report has come.
+    fn is_settled(&self) -> bool {
+        self.broker.unsettled() == 0 && (self.day_ended || self.broker.is_caught_up())
     }
 
     /// True when a report came since the last call.
