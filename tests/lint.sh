@@ -27,7 +27,7 @@ shellcheck --external-sources "${shell[@]}"
 ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
-    examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner
+    examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner tests/booted/{image,guest,flow,appliance}.py
 
 cargo fmt --all --check
 # Two packages would change the features of shared crates, which the tests would then compile again. The suite `peers`

@@ -1,0 +1,253 @@
+"""From the package to the next day on a host that boots: Debian with systemd in QEMU, once for each card.
+
+The tests of a card share one guest, and run in their order. `PYTEST_ADDOPTS="-k igb"` selects a card. Times in an emulated
+guest mean nothing.
+"""
+
+import copy
+import json
+import os
+import signal
+import socket
+import struct
+import time
+from pathlib import Path
+
+import pytest
+from appliance import BROKERS, GRUB_FILE, PAGE, Appliance, block, step
+from guest import Guest, lay_cables, until
+from harness import REPOSITORY, Host, Venue, Witnesses, program, rialto, run
+from image import IGB, VIRTIO, image
+
+import flow
+
+TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
+HOUR = Path(os.environ.get("RIALTO_SHARED", REPOSITORY / "../shared"), "data/aapl_2012-06-21_0930-1030_commands.csv.gz")
+ZERO_COPY = "(af_xdp:native:zero-copy)"
+
+
+@pytest.fixture(scope="session")
+def made():
+    """The guest's image and the packages. Afterwards this process has no network but the guest's cables."""
+    if "RIALTO_PACKAGES" not in os.environ:
+        run(REPOSITORY / "sysconfig/package.sh", seconds=3600)
+    directory = Path(os.environ.get("RIALTO_PACKAGES", TARGET / "package"))
+    packages = [next(directory.glob(f"{name}_*.deb")) for name in ("rialto", "rialto-serve", "rialto-engines")]
+    disk = image(TARGET / "booted")
+    lay_cables()
+    return disk, packages
+
+
+@pytest.fixture(scope="module", params=[IGB, VIRTIO], ids=["igb", "virtio"])
+def host(request, made, tmp_path_factory):
+    disk, packages = made
+    guest = Guest(disk, tmp_path_factory.mktemp("guest"))
+    try:
+        guest.power_on()
+        appliance = Appliance(guest, request.param)
+        appliance.install(packages)
+        yield appliance
+    finally:
+        guest.cut_power()
+        guest.disk.unlink()
+
+
+@pytest.fixture(autouse=True)
+def journal_after_a_failure(request, host):
+    failed = request.session.testsfailed
+    yield
+    if request.session.testsfailed > failed:
+        print(host.guest.ssh("journalctl -b -n 25 -u 'rialto*' -o cat; dmesg | tail -n 5").stdout)
+
+
+def gateway(host):
+    return host.card.address, 9001
+
+
+def session(host, user):
+    return flow.Session(gateway(host), user, next(s["key"] for s in host.config["session"] if s["user"] == user))
+
+
+def assert_healthy(host):
+    assert host.guest.run("systemctl --failed --no-legend") == ""
+    assert host.guest.run("systemctl is-active rialto-configure rialto").split() == ["active", "active"]
+    assert "unset environment" not in host.guest.run("journalctl -b -u rialto-configure")
+
+
+def test_the_steps_of_the_page_give_a_venue_in_zero_copy_mode(host, tmp_path):
+    guest = host.guest
+    guest.run(step(5))
+    assert "rialto: " not in guest.run("journalctl -b -u rialto-configure -o cat")
+    print("\n" + "\n".join(line for line in guest.run(step(6)).splitlines() if line.startswith("WARN")))
+    rows = json.loads(guest.run(f"{step(6)} --json --seconds 0"))["rows"]
+    assert [row for row in rows if row["state"] == "fail"] == []
+    # What `configure` has just applied, `doctor` does not recommend.
+    assert [row for row in rows if row["state"] == "warn" and "configure init" in row["mend"]] == []
+    guest.run(step(7))
+    assert ZERO_COPY in host.ready(1)
+    assert "the memory for packets is on huge pages" in host.journal()
+    assert_healthy(host)
+    print(f"link down {host.link_downs()} times from the boot to the first start")
+
+    (tmp_path / "key").touch(0o600)
+    (tmp_path / "key").write_text(host.key)
+    commands = block(PAGE, "--key-file").replace("10.1.0.", f"10.{host.card.number}.0.") + " --seconds 10"
+    path = {"PATH": f"{program('rialto').parent}:{os.environ['PATH']}"}
+    assert flow.shown_book(run("sh", "-ec", commands, cwd=tmp_path, env=path)) == {("B", 100_000): [100, 1]}
+
+
+def test_after_a_reboot_the_venue_starts_by_itself(host):
+    # From here on no CPU of the guest spins: the clients outside need the host's CPUs too.
+    host.config["host"]["layout"] = "shared"
+    host.save()
+    host.guest.run(f"rm {GRUB_FILE}; update-grub")
+    host.guest.reboot()
+    assert ZERO_COPY in host.ready(1)
+    assert_healthy(host)
+
+
+def test_datagrams_of_every_size_are_answered(host):
+    broker = session(host, "HOUR01")
+    # An order that is cut short or too long is rejected with its number; a still shorter block is not applied.
+    for size in range(flow.HEAD_BYTES + 2, flow.DATAGRAM_BYTES_MAX + 1):
+        broker.reports.clear()
+        order = struct.pack(">cI", b"O", broker.client.next_urn + size).ljust(size, b"\xff")
+        assert broker.send([order[: size - flow.HEAD_BYTES - 2]]) == size
+        assert [report[:1] for report in broker.reports] == [b"J" if size >= 27 else b"N"], size
+    broker.client.logoff()
+    agents = host.status()["agents"]
+    assert agents["nic"]["frames_received"] > 1378, "they came through AF_XDP"
+    assert agents["nic"]["frames_refused"] == agents["nic"]["kernel_lost"] == 0
+    assert "frames were" not in host.journal()
+
+
+def test_long_frames_of_other_traffic_arrive(host):
+    with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP) as ping:
+        ping.settimeout(60)
+        for size in range(900, 1473, 4):
+            # A word and its complement leave the checksum as it is.
+            payload = b"\x12\x34\xed\xcb" * (size // 4)
+            ping.sendto(b"\x08\x00\xf7\xff\0\0\0\0" + payload, (host.card.address, 0))
+            assert ping.recv(2000)[28:] == payload
+
+
+def test_the_recorded_hour_gives_its_fills_and_its_book(host):
+    feed = host.config["feed"]
+    groups = "--group-a", feed["a"], "--group-b", feed["b"], "--request", feed["repair"]
+    book = "--book", "AAPL", "--levels", 1000, "--interface", host.card.outside
+    with Venue() as outside:
+        subscriber = outside.spawn("subscriber", [program("rialto"), "feed", *groups, *book])
+        broker = session(host, "HOUR01")
+        recording = flow.read(HOUR, 10_000, "AAPL", broker.client.next_urn)
+        broker.send_packed(recording.blocks)
+        assert broker.fills() == recording.fills and recording.fills
+        assert not [report for report in broker.reports if report[:1] in b"JNI"]
+        broker.client.logoff()
+        time.sleep(3)  # heartbeats tell the subscriber what it lacks
+        subscriber.signal(signal.SIGINT)
+        subscriber.wait()
+        assert flow.shown_book(subscriber.output()) == recording.book
+    print(f"\n{len(recording.fills)} fills and {len(recording.book)} price levels as recorded")
+
+
+class Flow:
+    """Brokers and a subscriber outside, for one day."""
+
+    def __init__(self, host, venue):
+        self.host, self.venue = host, venue
+        settings = copy.deepcopy(host.config)
+        settings["session"] = [s for s in settings["session"] if s["user"] in BROKERS]
+        del settings["host"]
+        venue.add(settings)
+        self.witnesses = Witnesses(venue, Host(host.card.outside, host.card.tap))
+        self.witnesses.subscriber("SUB1")
+        self.witnesses.brokers(1, 100, seed=1)
+        self.day = host.day()
+        host.trades()
+
+    def survives(self, what, act, link_downs=None):
+        """Does something to the host, and waits until the brokers trade again."""
+        before = self.host.link_downs()
+        act()
+        self.host.trades()
+        self.report(what, before, link_downs)
+
+    def report(self, what, before, expected):
+        """`expected` None: the guest has booted, and counts from 0."""
+        downs = self.host.link_downs() - (0 if expected is None else before)
+        print(f"\n{self.host.card.name}: {what}: link down {downs} times", end="")
+        assert expected in (None, downs)
+
+    def audit(self):
+        self.host.guest.copy_out(self.day, self.venue.directory / "day")
+        verdict = self.venue.directory / "verdict.json"
+        evidence = sorted(self.venue.directory.glob("evidence/*.evidence"))
+        print("\n" + rialto("audit", self.venue.directory / "day", "--partial", *evidence, "--json", verdict))
+        figures = json.loads(verdict.read_text())
+        assert [figures[name] for name in ("faults", "missing", "doubled")] == [0, 0, 0]
+        assert figures["acknowledged"] > 200
+
+
+def test_kill_cable_reboot_and_day_change_under_flow(host):
+    guest = host.guest
+
+    def restart(command):
+        starts = host.starts()
+        guest.run(command)
+        assert ZERO_COPY in host.ready(starts + 1)
+
+    def pull_cable():
+        guest.set_cable(host.card, plugged=False)
+        until("the alarm", lambda: "the NIC has no link" in host.journal())
+        until("networkd removes the address", lambda: host.card.address not in guest.run("ip -br address"))
+        guest.set_cable(host.card, plugged=True)
+        until("the end of the alarm", lambda: "the NIC has a link again" in host.journal())
+
+    def reboot():
+        guest.reboot()
+        assert ZERO_COPY in host.ready(1)
+
+    with Venue() as outside:
+        day = Flow(host, outside)
+        day.survives("kill -9", lambda: restart("kill -9 $(systemctl show rialto -P MainPID)"), link_downs=0)
+        day.survives("pulled cable", pull_cable, link_downs=1)
+        day.survives("reboot", reboot)
+        # The day ends a minute from now. The process that knows this has read the file, which then gets the next day.
+        begun = int(guest.run(f"stat -c %W {day.day}"))
+        host.config["venue"] |= {"trial_day_seconds": int(time.time()) - begun + 90, "linger_seconds": 10}
+        host.save()
+        day.survives("systemctl restart", lambda: restart("systemctl restart rialto"), link_downs=0)
+        starts, downs = host.starts(), host.link_downs()
+        host.config["venue"] |= {"trial_day_seconds": 86_400, "durability": "disk"}
+        host.save()
+        until("the day is over", lambda: "over: day" in host.journal())
+        day.witnesses.stop()
+        ready = host.ready(starts + 1)
+        assert ZERO_COPY in ready and "durability disk" in ready and host.day() > day.day
+        day.report("day change", downs, 0)
+        day.audit()
+    assert_healthy(host)
+
+
+def test_a_power_cut_at_level_disk_loses_nothing(host):
+    def cut_power():
+        host.guest.cut_power()
+        host.guest.power_on()
+        assert ZERO_COPY in host.ready(1)
+
+    with Venue() as outside:
+        day = Flow(host, outside)
+        day.survives("power cut", cut_power)
+        day.witnesses.stop()
+        assert_healthy(host)
+        host.guest.run("systemctl stop rialto")
+        day.audit()
+
+
+def test_stopping_the_units_gives_the_host_back(host):
+    host.guest.run("systemctl stop rialto rialto-configure")
+    until("the program is removed", lambda: "prog/xdp" not in host.guest.run(f"ip -d link show {host.card.name}"))
+    assert host.guest.run("cat /proc/sys/net/core/busy_poll") == "0"
+    assert host.guest.ssh("ls /run/rialto/*.json").returncode != 0, "old values are left"
+    if host.card == IGB:
+        assert "Autonegotiate:\ton" in host.guest.run(f"ethtool -a {IGB.name}")
