@@ -120,7 +120,7 @@ def read(path: Path, rows: int, symbol: str, first_urn: int) -> Recording:
 def shown_book(picture: str) -> dict[tuple[str, int], list[int]]:
     """The last book that `rialto feed --book` has printed, as `Recording.book`."""
     book = {}
-    for line in picture[picture.rindex("orders") :].replace(",", "").splitlines()[1:]:
+    for line in picture[picture.rindex("bid | offer") :].replace(",", "").splitlines()[1:]:
         if "|" in line:
             bid, ask = (half.split() for half in line.split("|"))
             for side, words in (("B", bid[::-1]), ("S", ask)):
