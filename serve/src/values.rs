@@ -81,15 +81,35 @@ impl Serialize for Time {
 impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Time, D::Error> {
         let text = String::deserialize(deserializer)?;
-        Time::of(&text).ok_or_else(|| {
+        Time::of(&text).or_else(|| nearest(&text)).ok_or_else(|| {
             de::Error::custom("a time must look like 2026-03-09T13:30:00Z (RFC 3339)")
         })
     }
 }
 
+/// Requests use times as bounds. A valid one before 1970 or after 2554 selects the same rows as the first or last
+/// time that `Time` holds.
+fn nearest(text: &str) -> Option<Time> {
+    let (year, rest) = text.split_at_checked(4)?;
+    let year: u16 = year.parse().ok().filter(|_| !year.starts_with('+'))?;
+    // The calendar repeats every 400 years.
+    Time::of(&format!("{}{rest}", 2000 + year % 400))?;
+    Some(Time(Nanos(if year < 2000 { 0 } else { u64::MAX })))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_bound_beyond_the_range_is_the_nearest_time() {
+        let read = |text: &str| serde_json::from_value(text.into()).ok().map(|time: Time| time.0.0);
+        assert_eq!(read("0170-12-23T08:44:37-22:19"), Some(0));
+        assert_eq!(read("1970-01-01T00:00:00+01:00"), Some(0));
+        assert_eq!(read("9999-12-31T23:59:59Z"), Some(u64::MAX));
+        assert_eq!(read("1900-02-29T00:00:00Z"), None);
+        assert_eq!(read("+900-02-01T00:00:00Z"), None);
+    }
 
     #[test]
     fn amounts_and_times_are_texts() {
