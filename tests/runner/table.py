@@ -63,7 +63,7 @@ GROUPS = {
         Suite("cases", "mistakes that users made, each with the right result",
               'RIALTO="$RIALTO_PROGRAMS/rialto" tests/cases/run', seconds=90, debian="faketime", root=True),
         Suite("docs", "every command and program that README.md and docs/connect.md show",
-              "python3 tests/docs.py", seconds=60, build="cargo fetch --locked --quiet",
+              "python3 tests/docs.py", seconds=60,
               programs="rialto examples/first_order examples/market_maker examples/slicer examples/feed_printer"),
         Suite("card", "the XDP program stays over a restart and a day change; a refused start; alarms for frames",
               "pytest tests/suites/test_card.py", seconds=40, root=True),

@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -48,12 +49,13 @@ def demo(arguments, meanwhile=lambda pid: None):
     return figures
 
 
-@pytest.mark.parametrize("path", PATHS)
 @pytest.mark.parametrize("loss", [0, 0.05])
-def test_hour(path, loss):
-    figures = demo(f"{HOUR} --loss {loss} --path {path}")
-    assert figures["path"] == path
-    assert (figures["feed"]["repaired"] > 0) == (loss > 0)
+def test_hour(loss):
+    # With loss, a run mostly waits for repeated datagrams, so both paths run at once.
+    with ThreadPoolExecutor(len(PATHS) if loss else 1) as pool:
+        runs = list(pool.map(lambda path: demo(f"{HOUR} --loss {loss} --path {path}"), PATHS))
+    assert [figures["path"] for figures in runs] == PATHS
+    assert all((figures["feed"]["repaired"] > 0) == (loss > 0) for figures in runs)
 
 
 @pytest.mark.parametrize("path", PATHS)
