@@ -41,8 +41,8 @@ use telling::tell;
 ///
 /// Stopping the venue does not log off the sessions and does not end the feed: the next start on
 /// the same day continues both. At the end of a trading day (venue.end) the venue waits for the
-/// next day, which begins with the cash and shares of this one. Each day has a process of its own,
-/// without privileges; the process that you start is then their parent.
+/// next day, which begins with the cash and shares of this one. To do that without privileges, the
+/// process that you start becomes the parent of one process for each day.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto run --config rialto.toml

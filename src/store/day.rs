@@ -289,6 +289,12 @@ impl Day {
         &self.hot_dir
     }
 
+    /// True when the run before ended in [`Day::seal`].
+    #[cfg(feature = "cli")]
+    pub(crate) fn was_sealed(&self) -> bool {
+        self.sealed
+    }
+
     /// True when records may have been written that neither the hot tier nor the archive has:
     /// `commands` continues from the archive without marks of this boot, or from a hot tier of
     /// another, and the run before did not end in [`Day::seal`]. With marks of this boot recovery has

@@ -180,23 +180,24 @@ pub(super) enum LatePorts<'a> {
 
 impl LatePorts<'_> {
     /// Opens them now, unless they are open.
-    pub(super) fn open(&mut self) -> Result<(), StartError> {
+    fn open<C: Clock + Clone>(&mut self, times: &mut StartTimes<C>) -> Result<(), StartError> {
         if let LatePorts::Closed(open) = self {
             *self = LatePorts::Open(open()?);
+            times.note("network");
         }
         Ok(())
     }
 
-    fn take(self) -> Result<Ports, StartError> {
-        match self {
-            LatePorts::Closed(open) => open(),
-            LatePorts::Open(ports) => Ok(ports),
-        }
+    fn take<C: Clock + Clone>(mut self, times: &mut StartTimes<C>) -> Result<Ports, StartError> {
+        self.open(times)?;
+        let LatePorts::Open(ports) = self else { unreachable!("opened above") };
+        Ok(ports)
     }
 }
 
-/// As [`assemble_behind`]. A day that has begun is recovered before the ports are opened. For a new day they are opened
-/// after its Genesis was checked and before its first file is made, so a start that fails there leaves no day behind.
+/// As [`assemble_behind`]. The ports are opened after the day's logs were checked. After a crash that is also after the
+/// replay, during which nobody would read the card's queue. For a new day it is after its Genesis was checked and before
+/// its first file is made, so a start that fails there leaves no day behind.
 pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     config: &Config,
     clock: C,
@@ -207,7 +208,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     switch: &Switch,
 ) -> Result<Assembly, StartError> {
     let mut times = StartTimes::new(clock.clone());
-    let mut opened = open_day(config, storage, hot, clock.clone(), &mut || ports.open())?;
+    let mut opened = open_day(config, storage, hot, clock.clone(), &mut || ports.open(&mut times))?;
     times.note("logs");
     // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
     let clock_ahead_ns = opened.recovered.commands.last_time.since(clock.now());
@@ -223,6 +224,11 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     opened.plan.keep_date(config, stored.genesis(), clock.wall());
     drop(stored); // of a large venue, hundreds of MB
     let OpenDay { recovered, found, cut, plan, storage } = opened;
+    // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not
+    // open, and the reboot that repairs it.
+    if found == 0 || recovered.day.was_sealed() {
+        ports.open(&mut times)?;
+    }
     let behind = found - recovered.snapshot_commands().0;
     if behind > RECOVERY_TOLD {
         tracing::info!("recovery: replaying {behind} of {found} commands of the day");
@@ -246,9 +252,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if let Some(minutes) = passed_minutes.filter(|_| !status.day_ended()) {
         return Err(StartError::EndPassed { day: day.dir().to_path_buf(), minutes });
     }
-    let ports = front_ports(ports.take()?)?;
-    times.note("network");
-    let ended_late = ends.is_some_and(|end| wall >= end) && !status.day_ended();
+    let ports = front_ports(ports.take(&mut times)?)?;
+    let ended_late = ends.is_some_and(|end| clock.wall() >= end) && !status.day_ended();
     if ended_late && switch.is_on() {
         // Before anything that clients may have sent meanwhile.
         inbound.append_now(kind::END_OF_DAY, &[], clock.now()).map_err(StartError::FirstRecord)?;

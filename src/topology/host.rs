@@ -31,11 +31,11 @@ pub(super) fn assemble_here(
         way = Some(taken);
         Ok(ports)
     };
-    let mut ports = LatePorts::Closed(&mut open);
-    // Sockets disturb nobody, and keep what arrives during the recovery.
-    if config.network.path.modes().is_empty() {
-        ports.open()?;
-    }
+    let ports = match config.network.path.modes().is_empty() {
+        // Sockets disturb nobody, and keep what arrives during the recovery.
+        true => LatePorts::Open(open()?),
+        false => LatePorts::Closed(&mut open),
+    };
     let hot = hot_tier(config);
     let assembly = assemble_late(config, clock, files(), &hot, ports, entropy, &Switch::on())?;
     Ok((assembly, way.expect("an assembly has opened its ports")))

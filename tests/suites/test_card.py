@@ -145,6 +145,19 @@ def test_a_card_that_cannot_be_opened_leaves_no_day(node):
     assert node.days() == [] and not attached(node)
 
 
+def test_a_card_that_cannot_be_opened_does_not_cost_a_stopped_day_at_the_next_reboot(node):
+    node.start()
+    order(node)
+    node.stop()
+    node.config["network"]["path"] = "af_xdp:native:zero-copy"
+    node.start(wait=False)
+    node.process.wait(1)
+    shutil.rmtree(node.hot)
+    node.config["network"]["path"] = "af_xdp"
+    node.start()
+    assert " 0 commands recovered" not in node.ready()
+
+
 def test_the_first_part_of_a_split_frame_raises_an_alarm(node):
     node.start()
     mac = bytes.fromhex(

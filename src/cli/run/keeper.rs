@@ -188,10 +188,11 @@ impl Drop for Shadows {
     }
 }
 
-/// The program of this process, also when an upgrade has put another file in its place.
 fn spawn() -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
-    let mut child = Command::new("/proc/self/exe")
-        .arg0(std::env::args_os().next().unwrap_or_default())
+    // An upgrade may have replaced the file since the venue's parent was started.
+    let own = Some(std::env::current_exe()?).filter(|file| file.exists());
+    let mut child = Command::new(own.unwrap_or("/proc/self/exe".into()))
+        .arg0("rialto")
         .arg("keeper")
         .args(["--parent", &std::process::id().to_string()])
         .stdin(Stdio::piped())

@@ -29,11 +29,12 @@ pub(super) fn open(
     link: &mut KeptLink,
     stop: &AtomicBool,
 ) -> anyhow::Result<Option<Venue>> {
-    let mut told = String::new();
+    // The last two lines: one fault of the file can give two, in turn.
+    let mut told = [String::new(), String::new()];
     let mut tell = |text: String| {
-        if told != text {
+        if !told.contains(&text) {
             tracing::error!("{text}");
-            told = text;
+            told = [std::mem::take(&mut told[1]), text];
         }
     };
     let (mut waiting, mut announced, mut looked) = (!first, String::new(), Nanos(0));

@@ -196,7 +196,11 @@ fn offloads(plan: &mut Plan, host: &Host) {
 
 /// Negotiation first: while it is on, igb, igc and ixgbe ignore the two directions. `fini` restores it last.
 fn pause(plan: &mut Plan, host: &Host) {
-    for item in [NicItem::PauseAuto, NicItem::PauseRx, NicItem::PauseTx, NicItem::Eee] {
+    // These two negotiate it with the link, and refuse every change of that here.
+    if !matches!(host.card(NicItem::Driver).as_deref(), Ok("i40e" | "ice")) {
+        plan.card(host, NicItem::PauseAuto, 0, Rule::Exact);
+    }
+    for item in [NicItem::PauseRx, NicItem::PauseTx, NicItem::Eee] {
         plan.card(host, item, 0, Rule::Exact);
     }
 }

@@ -126,6 +126,7 @@ pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
     ("/ethtool/eth1/gro", "1"),
     ("/ethtool/eth1/lro", "1"),
     ("/ethtool/eth1/rx-checksum", "0"),
+    ("/ethtool/eth1/driver", "igb"),
     ("/ethtool/eth1/pause-auto", "1"),
     ("/ethtool/eth1/pause-rx", "1"),
     ("/ethtool/eth1/eee", "1"),
