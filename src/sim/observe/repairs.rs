@@ -22,6 +22,8 @@ const ALL: (u64, u64) = (40_000_000, 4 << 20);
 const SLACK_NS: u64 = 60_000_000;
 /// So long after a start it may not have found all messages yet (`Retransmitter::new`).
 const START_NS: u64 = 20_000_000;
+/// A port has a part of its host's budget for at most so long after its last request.
+const SHARED_NS: u64 = 300_000_000;
 /// Requests for one number whose counts are remembered.
 const COUNTS_MAX: usize = 256;
 const SECOND: u128 = 1_000_000_000;
@@ -73,6 +75,8 @@ pub struct Repairs {
     all: Bucket,
     /// How many messages anybody asked for from a number on, the last few times and at most.
     asked: BTreeMap<(SocketAddrV4, u64), (VecDeque<u16>, u16)>,
+    /// When each port asked last.
+    ports: BTreeMap<SocketAddrV4, Nanos>,
     owed: VecDeque<Owed>,
     up_since: Nanos,
 }
@@ -85,6 +89,7 @@ impl Repairs {
             clients: BTreeMap::new(),
             all: Bucket::new(ALL, Nanos(0)),
             asked: BTreeMap::new(),
+            ports: BTreeMap::new(),
             owed: VecDeque::new(),
             up_since: Nanos(0),
         }
@@ -123,7 +128,13 @@ impl Repairs {
         // What was granted and has not left yet.
         let under_way = |one: &Owed| one.from.ip() == from.ip();
         let granted = self.owed.iter().filter(|owed| under_way(owed)).count() as u64 + 2;
-        let enough = self.client(*from.ip(), at).bytes(at) >= granted * PACKET_BYTES;
+        // While several ports of a host ask, the last half of its bytes is kept for those that have not had their part.
+        self.ports.insert(from, at);
+        let mut host =
+            self.ports.range(SocketAddrV4::new(*ip, 0)..=SocketAddrV4::new(*ip, u16::MAX));
+        let shared = host.any(|(port, last)| *port != from && at.since(*last) <= SHARED_NS);
+        let kept = if shared { self.per_second / 8 / 2 } else { 0 };
+        let enough = self.client(*ip, at).bytes(at) >= kept + granted * PACKET_BYTES;
         let asks = count > 0 && at >= self.up_since.plus(START_NS);
         if asks && (1..=exists).contains(&first) && enough && self.all.bytes(at) >= ALL.1 / 2 {
             self.owed.push_back(Owed { from, first, count, exists, since: at });
@@ -208,6 +219,23 @@ mod tests {
         assert_eq!(answer(11, 5, &mut faults), 1, "14,000 bytes are gone");
         assert_eq!(answer(12, 5 + 12_500_000, &mut faults), 1, "1,400 bytes came back");
         assert_eq!(answer(13, 5 + 12_500_001, &mut faults), 2);
+    }
+
+    #[test]
+    fn a_low_budget_is_owed_only_to_a_port_that_asks_alone() {
+        let port = |port| SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), port);
+        let head = |sequence| Head { session: [b' '; 10], sequence, count: 1 };
+        // The other port's request is for a message that does not exist, so it is owed nothing.
+        let owed = |other_asked_ms: u64, used: u64| {
+            let (mut repairs, now) = (Repairs::new(112_000), Nanos(1_000_000_000));
+            repairs.asked(port(1), &head(10), 9, Nanos(other_asked_ms * 1_000_000));
+            repairs.client(*port(2).ip(), now).bytes(now);
+            repairs.client(*port(2).ip(), now).take(used);
+            repairs.asked(port(2), &head(1), 9, now);
+            repairs.owed.len()
+        };
+        assert_eq!([owed(1_000, 0), owed(1_000, 8_000)], [1, 0]);
+        assert_eq!(owed(600, 8_000), 1);
     }
 
     #[test]
