@@ -234,8 +234,8 @@ impl BrokerFile {
 
     fn conclude(&mut self, name: &str, sequence: u64, how: u8, again: bool, faults: &mut Faults) {
         self.transmitted_again += u64::from(again);
-        self.not_applied += u64::from(how == b'N');
-        if !matches!(how, b'R' | b'K' | b'N') {
+        self.not_applied += u64::from(matches!(how, b'N' | b'W'));
+        if !matches!(how, b'R' | b'K' | b'N' | b'W') {
             faults
                 .add(|| format!("{name}: it is not known whether message {sequence} was applied"));
         }

@@ -107,11 +107,13 @@ pub(super) fn conclusions(
                         )
                     });
                 }
-                b'N' if message.applied > 0 => {
+                // W: the day ended before the message.
+                how @ (b'N' | b'W') if message.applied > 0 => {
                     faults.add(|| {
                         format!(
-                            "message {sequence} of {name} was reported as not applied (N), but \
-                             the log applied it"
+                            "message {sequence} of {name} was reported as not applied ({}), but \
+                             the log applied it",
+                            char::from(how)
                         )
                     });
                 }
