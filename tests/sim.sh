@@ -4,12 +4,13 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/programs.sh
-seeds=200
-[ -z "$RIALTO_LONG" ] || seeds=1000
+fixed=300 new=100
+[ -z "$RIALTO_LONG" ] || fixed=1000 new=1000
 # Without git, the sources take the place of the commit.
 hash=$(git rev-parse HEAD 2>/dev/null || find src -name '*.rs' -print0 | sort -z | xargs -0 cat | sha256sum)
 
-for first in 1 $((16#${hash:0:8} + seeds + 1)); do
+for range in "1 $fixed" "$((16#${hash:0:8} + fixed + 1)) $new"; do
+    read -r first seeds <<<"$range"
     echo "$seeds seeds from $first"
     nice -n 19 "$rialto" sim --first "$first" --seeds "$seeds" --jobs "$(nproc)"
 done

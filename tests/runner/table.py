@@ -38,7 +38,7 @@ GROUPS = {
               "cargo test -p rialto-bench", BACKGROUND, 30, programs="", build="cargo test -p rialto-bench --no-run"),
         Suite("loom", "rings, lanes and the publishing of log records, in every order of the threads' steps",
               f"nice -n 19 env {LOOM}", BACKGROUND, 100, programs="", build=f"{LOOM} --no-run"),
-        Suite("sim", "whole venues simulated under faults: 200 fixed seeds, 200 from the commit's hash",
+        Suite("sim", "whole venues simulated under faults: 300 fixed seeds, 100 from the commit's hash",
               "tests/sim.sh", BACKGROUND, 90),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
               "nice -n 19 cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs 2",
