@@ -21,8 +21,10 @@ mod transmit;
 
 pub use counters::{CardCounters, LINK_GONE, NicCounters};
 pub use errand::Errand;
+#[cfg(feature = "cli")]
 pub(crate) use lanes::CHUNK_BYTES;
 pub use lanes::{RECEIVE_FRAMES, TRANSMIT_FRAMES};
+#[cfg(feature = "cli")]
 pub(crate) use nic::LINK_AWAY;
 pub use nic::{Duties, Nic, NicConfig};
 pub use path::{Path, PathWish};
