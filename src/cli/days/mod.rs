@@ -230,9 +230,9 @@ fn serve_data(file: &Path) -> anyhow::Result<Option<PathBuf>> {
         matches!(table.get("data"), Some(Value::String(text)) if serve::is_in_home(text));
     match serve::data(&mut Section::new("serve", table), file) {
         // The services may run as another user, who has another home directory.
-        Some(place) if !is_in_home || place.is_dir() => Ok(Some(place)),
+        Some(place) if !is_in_home || place.join("read").is_dir() => Ok(Some(place)),
         _ => bail!(
-            "{}: serve.data names no directory for this user: correct it, run this as the user of the services, or \
+            "{}: serve.data names no directory of the services for this user: correct it, run this as the user of the services, or \
              name their directory with --services",
             file.display()
         ),

@@ -139,10 +139,7 @@ fn the_directory_of_the_services_is_the_one_that_they_use() {
     let default = etc.path().join("serve");
     fs::create_dir_all(default.join("read")).unwrap();
     assert_eq!(places("'own'").unwrap(), [etc.path().join("own"), default]);
-    if let Some(home) = std::env::var_os("HOME").filter(|home| Path::new(home).is_dir()) {
-        assert_eq!(places("'~'").unwrap()[0], Path::new(&home));
-    }
-    for bad in ["5", "''", "'~/of-another-user'"] {
+    for bad in ["5", "''", "'~'", "'~/of-another-user'"] {
         assert!(places(bad).unwrap_err().contains("serve.data"), "{bad}");
     }
 }
