@@ -54,6 +54,11 @@ pub trait Service {
     /// There is nothing to read now. `is_whole`: false when the log may end within a command, which the service has not got.
     fn caught_up(&mut self, is_whole: bool);
 
+    /// True when the events of a command that may not be whole are all that the service needs of it.
+    fn is_whole(&self, _pending: &[Entry]) -> bool {
+        false
+    }
+
     /// The day was read to its end.
     fn end_day(&mut self) {}
 
@@ -236,7 +241,7 @@ impl<S: Service> Driver<S> {
         match item {
             Some(Item::Event(entry)) => return Ok(self.take(entry)),
             None => {
-                let is_whole = self.follower.is_at_mark();
+                let is_whole = self.follower.is_at_mark() || self.service.is_whole(&self.command);
                 if is_whole {
                     self.end_command();
                 }

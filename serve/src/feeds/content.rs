@@ -232,6 +232,12 @@ fn price_level(
 /// ITCH system event that ends the messages of a day.
 const END_OF_MESSAGES: u8 = b'C';
 
+/// True for the event that is the day's last public message.
+pub(super) fn ends_day(entry: &Entry) -> bool {
+    let body = entry.event.as_ref().map(|event| &event.body);
+    matches!(body, Some(EventBody::System(system)) if system.code == END_OF_MESSAGES)
+}
+
 /// The field has 32 bits: more is said as its largest value.
 fn shares(of_level: u64) -> Quantity {
     Quantity(u32::try_from(of_level).unwrap_or(u32::MAX))

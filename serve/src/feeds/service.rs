@@ -8,7 +8,7 @@ mod ports;
 mod restart;
 
 use super::channel::Channel;
-use super::content::Content;
+use super::content::{Content, ends_day};
 use super::joining::Joining;
 use super::marks::Marks;
 use super::usage::Usage;
@@ -162,6 +162,11 @@ impl<P: Port> Service for Feeds<P> {
         if content.has_ended() {
             channels.iter_mut().for_each(Channel::end);
         }
+    }
+
+    /// The day's last public message ends the feeds, also where the log does not say that its command is whole.
+    fn is_whole(&self, pending: &[Entry]) -> bool {
+        pending.iter().any(ends_day)
     }
 
     fn caught_up(&mut self, is_whole: bool) {
