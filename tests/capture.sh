@@ -8,7 +8,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=tests/venue.sh
 . tests/venue.sh
-command -v tshark >/dev/null || { echo "SKIPPED: needs tshark" >&2; exit 1; }
 venue_wire
 
 trade() { # times

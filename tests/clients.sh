@@ -6,10 +6,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=tests/venue.sh
 . tests/venue.sh
-if [ "$(id -u)" != 0 ] || ! command -v ip >/dev/null; then
-    echo "SKIPPED: needs root and ip (iproute2)" >&2
-    exit 1
-fi
 bypass=$bin/examples/bypass
 
 venue_wire

@@ -5,10 +5,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/programs.sh
-if [ "$(id -u)" != 0 ]; then
-    echo "SKIPPED: the host's settings belong to root" >&2
-    exit 1
-fi
 
 work=$(mktemp -d)
 space=rialto-host-$$

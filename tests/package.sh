@@ -5,10 +5,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/programs.sh
-if [ "$(id -u)" != 0 ]; then
-    echo "SKIPPED: a package is installed by root" >&2
-    exit 1
-fi
 
 fail() {
     echo "tests/package.sh: $*" >&2

@@ -9,7 +9,4 @@ cd "$(dirname "$0")/.."
 . tests/venue.sh
 commands=${RIALTO_SHARED:-../shared}/data/aapl_2012-06-21_0930-1030_commands.csv.gz
 library=$(find /usr/lib -name libfaketime.so.1 | head -n 1)
-[ -f "$commands" ] || { echo "SKIPPED: $commands is not there" >&2; exit 1; }
-[ -n "$library" ] || { echo "SKIPPED: needs faketime" >&2; exit 1; }
-[ "$(id -u)" = 0 ] || { echo "SKIPPED: a small disk cannot be mounted: run as root" >&2; exit 1; }
 exec python3 tests/report.py "$bin" "$commands" "$library"

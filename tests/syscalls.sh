@@ -9,7 +9,6 @@
 #   RATE=20000 SECONDS_TRACED=20 tests/syscalls.sh
 cd "$(dirname "$0")/.."
 . tests/venue.sh
-command -v strace >/dev/null || { echo "SKIPPED: needs strace" >&2; exit 1; }
 
 rate=${RATE:-10000}
 seconds=${SECONDS_TRACED:-10}

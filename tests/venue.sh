@@ -40,7 +40,7 @@ venue_end() {
         ip netns del "$pid" 2>/dev/null || true
     done
     if [ -n "${KEEP:-}" ]; then
-        echo "kept: $venue $hot"
+        echo "kept: $venue"
     else
         rm -rf "$venue" "$hot"
     fi
@@ -60,10 +60,6 @@ below() { RANDOM_NUMBER=$(((RANDOM * 32768 + RANDOM) % $1)); }
 # Two hosts and a wire: the exchange on one of them, over AF_XDP, the witnesses on the other. Before
 # venue_make.
 venue_wire() {
-    if [ "$(id -u)" != 0 ] || ! command -v ip >/dev/null; then
-        echo "SKIPPED: needs root and ip (iproute2)" >&2
-        exit 1
-    fi
     inside=rialto-in-$$ outside=rialto-out-$$
     address=10.79.0.2 client=10.79.0.1
     EXCHANGE_PREFIX="ip netns exec $inside"
@@ -83,10 +79,8 @@ $outside w1 $client"
 
 venue_make() { # level sessions symbols
     local level=$1 sessions=$2 symbols=$3 i name key
-    venue=$(mktemp -d "${VENUE_ROOT:-${TMPDIR:-/tmp}}/rialto-venue-XXXXXX")
-    local shm=/dev/shm
-    [ -d $shm ] || shm=$venue
-    hot=$(mktemp -d "$shm/rialto-venue-XXXXXX")
+    venue=$(mktemp -d "${TMPDIR:-/tmp}/rialto-venue-XXXXXX")
+    hot=$(mktemp -d /dev/shm/rialto-venue-XXXXXX)
     local ports
     ports=$(python3 - <<'P'
 import random, socket

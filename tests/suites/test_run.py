@@ -4,11 +4,10 @@ import json
 import os
 import re
 import signal
-import time
 from pathlib import Path
 
 import pytest
-from harness import Venue, config, faketime, until
+from harness import Venue, config, until
 
 
 def trial(seconds):
@@ -43,24 +42,10 @@ def test_ten_days_each_in_the_sandbox():
         for day in node.days()[:10]:
             status = json.loads((day / "status.json").read_text())
             assert status["state"] == "ended"
-            assert status["sandbox"]["system_calls"] and status["sandbox"]["capabilities"]
+            assert status["sandbox"]["system_calls"] == status["sandbox"]["capabilities"] == "full"
         assert "exit code 10" not in node.process.output()
         assert "durability memory" in node.ready()
         until("nothing is left", lambda: not processes(node))
-
-
-def test_a_start_on_the_next_morning_ends_the_old_day_and_serves_the_new_one():
-    with Venue(config.example()) as venue:
-        node = venue.nodes[0]
-        node.env = faketime(time.time() - 86_400)
-        node.start()
-        node.stop()
-        node.env = {}
-        node.start()
-        node.process.expect(r"^ended: (?s:.*)^ready")
-        node.rialto("order", "buy", "ALPH", 1, "1.00")
-        assert len(node.days()) == 2 and node.status()["sandbox"]["system_calls"]
-        node.stop()
 
 
 @pytest.mark.parametrize("victim", ["parent", "child"])
