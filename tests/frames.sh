@@ -64,7 +64,10 @@ wait "$attacker" || code=$?
 grep -v '^listening\|^the attack is over' "$venue/frames"
 [ $code = 0 ] || fail "the attack came out wrong"
 exchange_alive
-! grep -E 'panicked|ERROR' "$venue/exchange.err" || fail "the exchange told of trouble"
+for cause in refused_length refused_ip_checksum refused_udp_checksum refused_source frames_for_other_hosts; do
+    grep -q "ERROR .* frames were refused: .*$cause" "$venue/exchange.err" || fail "no alarm names $cause"
+done
+! grep -E 'panicked|ERROR' "$venue/exchange.err" | grep -v ' frames were ' || fail "the exchange told of trouble"
 exchange_stop
 audit
 for figure in faults missing doubled without_conclusion; do

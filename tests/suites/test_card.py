@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import signal
 import socket
 import struct
 import sys
@@ -169,6 +170,20 @@ def test_the_first_part_of_a_split_frame_raises_an_alarm(node):
     send = f"import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW).sendto({frame}, ('{node.clients.interface}', 0))"
     run(*node.clients.command(sys.executable, "-c", send))
     node.process.expect("ERROR 1 frames were refused: .*card splits long frames.*refused_length")
+
+
+def test_frames_that_find_the_queue_full_are_counted_and_raise_an_alarm(node):
+    node.start()
+    order(node)  # the clients' host now knows the venue's Ethernet address
+    node.process.signal(signal.SIGSTOP)
+    send = f"[s.sendto(b'x', ('{node.host.address}', 9001)) for _ in range(10_000)]"
+    run(
+        *node.clients.command(sys.executable, "-c", f"import socket; s = socket.socket(type=socket.SOCK_DGRAM); {send}")
+    )
+    node.process.signal(signal.SIGCONT)
+    node.process.expect("ERROR .* frames were lost in the kernel: .*kernel_lost")
+    until("the count", lambda: 0 < node.status()["agents"]["nic"]["kernel_lost"] < 10_000)
+    order(node)
 
 
 def test_the_log_says_when_the_link_is_back(node):

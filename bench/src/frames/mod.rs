@@ -100,13 +100,12 @@ const VLAN: u16 = 5;
 /// What came to be of frames, most of it why they were not taken: counters of status.json that must have moved. The others need a host or a
 /// day in another state (ring full, halted), a session's own behaviour (logins, rates: the suites of
 /// `cargo test`), or cannot be reached behind the program.
-const REFUSALS: [(&str, &str); 17] = [
+const REFUSALS: [(&str, &str); 16] = [
     ("nic", "refused_length"),
     ("nic", "refused_ip_checksum"),
     ("nic", "refused_udp_checksum"),
     ("nic", "refused_source"),
     ("nic", "frames_for_other_hosts"),
-    ("nic", "kernel_lost"),
     ("gateway_ingress", "malformed_datagrams"),
     ("gateway_ingress", "unknown_session"),
     ("gateway_ingress", "wrong_address"),
