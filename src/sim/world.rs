@@ -153,7 +153,7 @@ struct World<'p> {
     ladder: Ladder,
     disk_seen: [DiskSeen; 2],
     /// Since when a log lacks its next segment though archived ones are in its way.
-    cramped_since: Option<u64>,
+    cramped_since: Option<(String, u64)>,
     /// When archived events are held against the commands again.
     explained_at: u64,
     snapshots: SnapshotsSeen,

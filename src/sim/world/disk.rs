@@ -376,18 +376,20 @@ impl World<'_> {
         let cramped = self.plan.hot_tier() == Tier::Memory && self.host.is_short_of_hot_room();
         let cramped = self.exchange.as_ref().filter(|_| cramped);
         let cramped = cramped.and_then(|exchange| self.cramped(exchange));
-        let Some(what) = cramped else {
+        let Some((what, held)) = cramped else {
             self.cramped_since = None;
             return;
         };
-        let since = *self.cramped_since.get_or_insert(self.now);
+        // In a busy venue another segment may be waiting at each look.
+        self.cramped_since.take_if(|(before, _)| *before != held);
+        let since = self.cramped_since.get_or_insert((held, self.now)).1;
         if self.now - since > ROOM_NS {
             self.violate("archived segments make no room", what);
         }
     }
 
-    /// A log that lacks a segment behind the one it writes, while one is held in vain.
-    fn cramped(&self, exchange: &Exchange) -> Option<String> {
+    /// A log that lacks a segment behind the one it writes, while one is held in vain; and the name of that one.
+    fn cramped(&self, exchange: &Exchange) -> Option<(String, String)> {
         let control = exchange.control();
         if exchange.is_frozen_anywhere(self.now) || control.archive_failed().is_some() {
             return None;
@@ -406,7 +408,7 @@ impl World<'_> {
             (first < writing(log).min(confirmed)).then(|| places[log as usize].name(first))
         })?;
         let (log, last) = (lacks.name(), writing(lacks) + AHEAD);
-        Some(format!("{log} lacks one of the segments through {last}, {held} is held"))
+        Some((format!("{log} lacks one of the segments through {last}, {held} is held"), held))
     }
 
     /// The last archived event is of an archived command.
