@@ -102,7 +102,7 @@ pub struct LinkWait {
 }
 
 impl Config {
-    /// Queue 0 of `interface`, the whole ladder, 2048 frames of 4096 bytes each way, huge pages if
+    /// Queue 0 of `interface`, the whole ladder, 2048 frames of 2048 bytes each way, huge pages if
     /// there are any, need_wakeup.
     pub fn new(interface: &str, filter: Filter) -> Config {
         Config {
@@ -110,7 +110,7 @@ impl Config {
             queues: vec![0],
             filter,
             modes: Mode::LADDER.to_vec(),
-            frame_size: 4096,
+            frame_size: 2048,
             receive_frames: 2048,
             transmit_frames: 2048,
             huge_pages: HugePages::Prefer,
