@@ -105,7 +105,7 @@ def make(draft: Image) -> None:
         "--dpkgopt=path-exclude=/usr/share/locale/*",
         f'--customize-hook=cp -r "{files}"/. "$1"',
         # Zero-copy needs Linux 6.13 on virtio-net and 6.14 on igb.
-        f'--customize-hook=APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq -y -t {SUITE}-backports install linux-image-amd64 -oDPkg::Chroot-Directory="$1"',
+        f'--customize-hook=APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq -y -t {SUITE}-backports install linux-image-amd64 -oDPkg::Chroot-Directory="$1" >/dev/null',
         '--customize-hook=chroot "$1" systemctl enable systemd-networkd ssh',
         f'--customize-hook=chroot "$1" systemctl mask {MASKED}',
         SUITE,

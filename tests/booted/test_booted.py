@@ -80,10 +80,10 @@ def test_the_steps_of_the_page_give_a_venue_in_zero_copy_mode(host, tmp_path):
     assert "rialto: " not in guest.run("journalctl -b -u rialto-configure -o cat")
     print("\n" + "\n".join(line for line in guest.run(step(6)).splitlines() if line.startswith("WARN")))
     rows = json.loads(guest.run(f"{step(6)} --json --seconds 0"))["rows"]
+    guest.run(step(7))
     assert [row for row in rows if row["state"] == "fail"] == []
     # What `configure` has just applied, `doctor` does not recommend.
     assert [row for row in rows if row["state"] == "warn" and "configure init" in row["mend"]] == []
-    guest.run(step(7))
     assert ZERO_COPY in host.ready(1)
     assert "the memory for packets is on huge pages" in host.journal()
     assert_healthy(host)

@@ -4,6 +4,7 @@ use super::Host;
 use super::cpu::some_of;
 use super::row::{Row, ask, stage};
 use crate::host::cpus;
+use std::fmt::Display;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![by_default(host), routed(host), balancer(host), card(host)]
@@ -49,7 +50,7 @@ fn routed(host: &Host) -> Row {
         };
         read += 1;
         let cpus = cpus::parse_list(&list).unwrap_or_default();
-        if !cpus::common(&cpus, application).is_empty() {
+        if is_on(host, number, &cpus, application) {
             // The name of the device is the one directory in there.
             let names = host.surface.names(dir.as_ref());
             let device = names.into_iter().find(|n| host.surface.is_dir(&format!("{dir}/{n}")));
@@ -81,6 +82,15 @@ fn routed(host: &Host) -> Row {
     } else {
         ask.ok(format!("none of {read}"))
     }
+}
+
+/// True when an interrupt that has the CPUs `effective` will stay on an application CPU. On x86 one that was given other
+/// CPUs moves only when it is raised the next time.
+fn is_on(host: &Host, number: impl Display, effective: &[usize], application: &[usize]) -> bool {
+    let meets = |cpus: &[usize]| !cpus::common(cpus, application).is_empty();
+    let allowed = host.surface.text(&format!("/proc/irq/{number}/smp_affinity_list"));
+    meets(effective)
+        && allowed.ok().and_then(|list| cpus::parse_list(&list)).is_none_or(|cpus| meets(&cpus))
 }
 
 fn balancer(host: &Host) -> Row {
@@ -142,7 +152,7 @@ fn card(host: &Host) -> Row {
         let path = format!("/proc/irq/{number}/effective_affinity_list");
         let Ok(list) = host.surface.text(&path) else { continue };
         let cpus = cpus::parse_list(&list).unwrap_or_default();
-        if !cpus::common(&cpus, application).is_empty() {
+        if is_on(host, number, &cpus, application) {
             bad.push(format!("{number} on application CPU {}", cpus::list(&cpus)));
         } else if near.as_ref().is_some_and(|near| cpus::common(&cpus, near).is_empty()) {
             bad.push(format!("{number} on far CPU {}", cpus::list(&cpus)));

@@ -264,9 +264,9 @@ fn an_untuned_host_is_told_row_by_row() {
 }
 
 #[test]
-fn an_interrupt_that_the_kernel_manages_gets_no_fix_that_cannot_work() {
+fn an_interrupt_that_is_managed_or_about_to_move_gets_no_fix_that_cannot_work() {
     use std::os::unix::fs::PermissionsExt;
-    for (allowed, state) in [("2-3", State::Ok), ("1-2", State::Warn)] {
+    for (allowed, state) in [("2-3", State::Ok), ("1-2", State::Warn), ("0", State::Ok)] {
         let dir = tempfile::tempdir().unwrap();
         plant(dir.path(), TUNED);
         let path = "/proc/irq/27/smp_affinity_list";
