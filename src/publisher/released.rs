@@ -78,6 +78,12 @@ impl Released {
         note(&self.end.repairable, now);
     }
 
+    /// The leader's feed has left up to `feed_number`. For a node whose front is silent, from any thread. The number
+    /// may be ahead of this node's event log. A lower number than before changes nothing.
+    pub fn follow(&self, feed_number: u64) {
+        self.cell().fetch_max(feed_number, Ordering::AcqRel);
+    }
+
     /// Messages up to `feed` have left; a lower number than before (sent again) changes nothing.
     /// Only the publisher calls it.
     #[inline]

@@ -14,37 +14,81 @@ use crate::sequencer::inbound::Commands;
 use crate::timer::Timer;
 use crate::types::Nanos;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Whether a front serves. It can be switched on once, from any thread, and not off again. Clones are the
+/// Whether a front serves, and in which term. Any thread may switch it, any number of times. Clones are the
 /// same switch.
 #[derive(Clone, Debug)]
-pub struct Switch(Arc<AtomicBool>);
+pub struct Switch(Arc<AtomicU64>);
+
+/// One value of a switch: the term in bits 0 to 31, whether it is on in bit 32, and above that a count of the turns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Position(u64);
+
+impl Position {
+    const ON: u64 = 1 << 32;
+    const TURN: u64 = 1 << 33;
+    const SILENT: Position = Position(0);
+    /// A front that has served from its start. No call of [`Switch::serve`] gives this value.
+    const FROM_START: Position = Position(Position::ON | 1);
+
+    fn is_on(self) -> bool {
+        self.0 & Position::ON != 0
+    }
+
+    fn term(self) -> u32 {
+        self.0 as u32
+    }
+
+    fn next_turn(self, term: u32) -> Position {
+        let turn = (self.0 & !(Position::TURN - 1)).wrapping_add(Position::TURN);
+        Position(turn | Position::ON | u64::from(term))
+    }
+}
 
 impl Switch {
-    /// A front that serves from the start.
+    /// A front that serves from the start, in term 1.
     pub fn on() -> Switch {
-        Switch(Arc::new(AtomicBool::new(true)))
+        Switch(Arc::new(AtomicU64::new(Position::FROM_START.0)))
     }
 
-    /// A front that is silent until [`Switch::turn_on`].
+    /// A front that is silent until [`Switch::serve`].
     pub fn silent() -> Switch {
-        Switch(Arc::new(AtomicBool::new(false)))
+        Switch(Arc::new(AtomicU64::new(Position::SILENT.0)))
     }
 
-    /// The front serves: each of its agents from its next duty cycle on.
+    /// A new turn begins: each agent takes over in its next duty cycle, and clients see `term` as the epoch. Each
+    /// call is a new turn, also with the same term and without a silence before it. Call it when the engine has
+    /// applied every command of earlier turns.
+    pub fn serve(&self, term: u32) {
+        let next = |now| Some(Position(now).next_turn(term).0);
+        // Cannot fail: `next` always gives a value.
+        let _ = self.0.fetch_update(Ordering::Release, Ordering::Relaxed, next);
+    }
+
+    /// The front is silent: each of its agents from its next duty cycle on.
+    pub fn silence(&self) {
+        self.0.fetch_and(!Position::ON, Ordering::Release);
+    }
+
+    /// [`Switch::serve`] in term 1.
     pub fn turn_on(&self) {
-        self.0.store(true, Ordering::Release);
+        self.serve(1);
     }
 
-    /// True once the front serves.
+    /// True while the front serves.
     pub fn is_on(&self) -> bool {
-        self.0.load(Ordering::Acquire)
+        self.position().is_on()
+    }
+
+    #[inline]
+    fn position(&self) -> Position {
+        Position(self.0.load(Ordering::Acquire))
     }
 
     /// `agent` behind this switch.
     pub(super) fn before<A: Standby + Send + 'static>(&self, agent: A) -> Box<dyn Agent + Send> {
-        Box::new(Switched { agent, serves: self.is_on(), switch: self.clone() })
+        Box::new(Switched { agent, served: Position::FROM_START, switch: self.clone() })
     }
 }
 
@@ -53,26 +97,26 @@ pub(super) trait Standby: Agent {
     /// A duty cycle of a silent front. Sends and sequences nothing.
     fn stand_by(&mut self, now: Nanos) -> usize;
 
-    /// The front serves from now on: called once, before the first real duty cycle. May take as long as
-    /// reading the end of the event log.
-    fn take_over(&mut self, _now: Nanos) {}
+    /// A turn begins in `term`: called before its first duty cycle.
+    fn take_over(&mut self, _term: u32, _now: Nanos) {}
 }
 
-/// An agent behind a switch. While it serves, the switch costs one branch a cycle and no atomic load.
+/// An agent behind a switch. While it serves, the switch costs one load and one branch a cycle.
 struct Switched<A> {
     agent: A,
-    serves: bool,
+    /// The last turn for which the agent took over.
+    served: Position,
     switch: Switch,
 }
 
 impl<A: Standby> Switched<A> {
     #[cold]
-    fn silent_cycle(&mut self, now: Nanos) -> usize {
-        if !self.switch.is_on() {
+    fn other_cycle(&mut self, position: Position, now: Nanos) -> usize {
+        if !position.is_on() {
             return self.agent.stand_by(now);
         }
-        self.agent.take_over(now);
-        self.serves = true;
+        self.agent.take_over(position.term(), now);
+        self.served = position;
         self.agent.duty_cycle(now)
     }
 }
@@ -84,7 +128,10 @@ impl<A: Standby> Agent for Switched<A> {
 
     #[inline]
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        if self.serves { self.agent.duty_cycle(now) } else { self.silent_cycle(now) }
+        match self.switch.position() {
+            position if position == self.served => self.agent.duty_cycle(now),
+            position => self.other_cycle(position, now),
+        }
     }
 
     fn housekeeping(&mut self, now: Nanos) {
@@ -105,7 +152,7 @@ impl<P: Port, C: Clock> Standby for Egress<P, C> {
 
     /// As after a restart: each client gets a heartbeat with the number of its next report, and asks for
     /// what it lacks.
-    fn take_over(&mut self, now: Nanos) {
+    fn take_over(&mut self, _term: u32, now: Nanos) {
         self.recover(now).unwrap_or_else(|error| unreadable("egress", &error));
     }
 }
@@ -116,7 +163,7 @@ impl<P: Port> Standby for Publisher<P> {
     }
 
     /// As after a restart: the last messages are sent once more.
-    fn take_over(&mut self, _now: Nanos) {
+    fn take_over(&mut self, _term: u32, _now: Nanos) {
         self.resume().unwrap_or_else(|error| unreadable("publisher", &error));
     }
 }
