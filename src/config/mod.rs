@@ -8,6 +8,7 @@
 mod accounts;
 mod address;
 mod calendar;
+mod cluster;
 mod dates;
 #[cfg(feature = "cli")]
 mod file;
@@ -29,6 +30,7 @@ mod zone;
 
 pub use address::{AddressError, parse_address};
 pub use calendar::Calendar;
+pub use cluster::{ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, VOTERS_MAX};
 pub use dates::{civil_date, date_days, date_text};
 pub use hours::DayTimes;
 pub use levels::{FeedLevel, LevelConfig};
@@ -319,6 +321,8 @@ pub struct Config {
     pub gateway: GatewayConfig,
     /// Feed.
     pub feed: FeedConfig,
+    /// The cluster of this node; `None` = one machine.
+    pub cluster: Option<ClusterConfig>,
     /// Seconds from one snapshot of the day to the next; 0 = none are made.
     pub snapshot_every_seconds: u64,
     /// Threads.

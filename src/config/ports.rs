@@ -33,7 +33,7 @@ const KEYS: [(&str, Option<SocketAddrV4>); 14] = [
 /// What a configuration uses.
 pub(super) struct UsedPorts {
     keys: Vec<(&'static str, SocketAddrV4)>,
-    /// Those that were chosen here.
+    /// Those of `[[cluster.member]]`, and those that were chosen here.
     chosen: Vec<SocketAddrV4>,
 }
 
@@ -49,7 +49,18 @@ impl UsedPorts {
             };
             keys.extend(address.map(|address| (key, address)));
         }
-        UsedPorts { keys, chosen: Vec::new() }
+        UsedPorts { keys, chosen: of_members(values) }
+    }
+
+    /// A copy of the tables of a whole file that have this node's addresses, for [`UsedPorts::new`].
+    pub(super) fn tables_of(values: &Table) -> Table {
+        let copy = |key: &str| Some((key.to_string(), values.get(key)?.clone()));
+        ["gateway", "serve"].into_iter().filter_map(copy).collect()
+    }
+
+    /// The key outside `[cluster]` that has the port of `address`, and its own address.
+    pub(super) fn user_of(&self, address: SocketAddrV4) -> Option<(&'static str, SocketAddrV4)> {
+        self.keys.iter().copied().find(|(_, other)| overlap(*other, address))
     }
 
     /// The address of a key; `None` where the file has none.
@@ -83,6 +94,17 @@ pub fn overlap(one: impl Into<SocketAddr>, other: impl Into<SocketAddr>) -> bool
     };
     let is_same_ip = one.ip() == other.ip() || has_ip(one, other) || has_ip(other, one);
     one.port() != 0 && one.port() == other.port() && is_same_ip
+}
+
+/// Every address in `[[cluster.member]]`: several members can share a host.
+fn of_members(values: &Table) -> Vec<SocketAddrV4> {
+    let Some(Value::Table(cluster)) = values.get("cluster") else { return Vec::new() };
+    let Some(Value::Array(members)) = cluster.get("member") else { return Vec::new() };
+    let tables = members.iter().filter_map(|member| match member {
+        Value::Table(table) => Some(table),
+        _ => None,
+    });
+    tables.flat_map(Table::values).filter_map(|value| address(value.as_str()?)).collect()
 }
 
 /// The text under a dotted key.

@@ -1,8 +1,10 @@
 //! Values -> [`Config`]: the keys of `rialto.toml`, one function per table.
 
 use super::accounts::{Firms, read_accounts, read_firms, read_sessions};
+use super::cluster::{Node, read_cluster};
 use super::hours::{Hours, read_hours};
 use super::placement::{Layout, read_threads};
+use super::ports::UsedPorts;
 use super::symbols::{Symbols, read_symbols};
 use super::table::{Fault, Section, directory};
 use super::value::Table;
@@ -56,11 +58,14 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let [reads_gateway, reads_feed, reads_symbols, reads_accounts] =
         ["gateway", "feed", "symbol", "account"]
             .map(|key| purpose == Purpose::Exchange || table.contains_key(key));
+    // Only a cluster needs the copy, and a file can have a million accounts.
+    let addresses = table.contains_key("cluster").then(|| UsedPorts::tables_of(&table));
     let mut root = Section::new("", table);
     let venue = root.table("venue");
     let capacity = root.table("capacity");
     let gateway = root.table("gateway");
     let feed = root.table("feed");
+    let cluster = root.table("cluster");
     let network = root.table("network");
     let capture = root.table("capture");
     let snapshot = root.table("snapshot");
@@ -79,6 +84,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let base = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let venue = read_venue(base, venue, faults);
     let capacity = read_capacity(capacity, faults);
+    let has_gateway_key = gateway.contains_key("key");
     let gateway = if reads_gateway { read_gateway(gateway, faults) } else { Some(EXAMPLE_GATEWAY) };
     let feed = if reads_feed { read_feed(feed, faults) } else { Some(EXAMPLE_FEED) };
     if let (Some(gateway), Some(feed)) = (&gateway, &feed)
@@ -90,6 +96,16 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
             allowed: format!("needs another port than gateway.listen, {}", gateway.listen),
         });
     }
+    let cluster = addresses.and_then(|addresses| {
+        let node = Node {
+            durability: venue.as_ref().map(|venue| venue.durability),
+            gateway: gateway.as_ref().filter(|_| reads_gateway),
+            has_gateway_key,
+            feed: feed.as_ref().filter(|_| reads_feed),
+            ports: feed.as_ref().filter(|_| reads_feed).map(|f| UsedPorts::new(&addresses, f)),
+        };
+        read_cluster(cluster, &node, faults)
+    });
     let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), faults);
     let capture = read_capture(base, capture, faults);
     let snapshot_every_seconds = read_snapshot(snapshot, faults);
@@ -150,6 +166,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         orders_per_day: capacity.orders_per_day,
         gateway: gateway?,
         feed: feed?,
+        cluster,
         network: network?,
         snapshot_every_seconds: snapshot_every_seconds?,
         threads,

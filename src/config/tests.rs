@@ -448,6 +448,7 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
     for table in ["symbol", "firm", "account", "session", "thread", "operator"] {
         text += &format!("\n[[{table}]]\nnokey = 1\n");
     }
+    text += "\n[cluster]\nnokey = 1\n[[cluster.member]]\nnokey = 1\n";
     text += "\n[[symbol]]\nticks = [{ nokey = 1 }]\n";
     note(&text);
     found
