@@ -100,8 +100,8 @@ pub struct Config {
     pub delay_seconds: u32,
     /// Feeds of best prices, price levels and candles.
     pub feeds: Vec<LevelConfig>,
-    /// The exchange's gateway, for orders.
-    pub gateway: SocketAddr,
+    /// The exchange's gateway, or those of a cluster's members, for orders.
+    pub gateways: Vec<SocketAddr>,
     /// Sessions for orders, one for each firm.
     pub firms: Vec<FirmConfig>,
     /// API keys.
@@ -228,7 +228,10 @@ fn read(
     let desk = s.optional("desk", "must be a text", |text| Some(text.into()));
     let allowed = "must be \"daily\" (after the day has ended), \"live\" or \"off\"";
     let reports = s.optional("reports", allowed, Reports::of).unwrap_or(Reports::Daily);
-    let gateway = address(&mut s, "gateway").unwrap_or(SocketAddr::V4(exchange.gateway.public));
+    let gateways = match address(&mut s, "gateway") {
+        Some(gateway) => vec![gateway],
+        None => exchange.gateways().into_iter().map(SocketAddr::V4).collect(),
+    };
     let firms = read_firms(&mut s, &exchange);
     let keys = read_keys(&mut s, &exchange, everybody);
     check_sessions(&mut s, &exchange, &firms, &keys);
@@ -251,7 +254,7 @@ fn read(
         everybody,
         delay_seconds,
         feeds: feeds.into(),
-        gateway,
+        gateways,
         firms,
         keys,
         desk,
@@ -278,9 +281,29 @@ mod tests {
     fn the_example_without_serve_has_the_defaults() {
         let config = parse("").unwrap();
         assert_eq!(config.public.to_string(), "127.0.0.1:8080");
-        assert_eq!(config.gateway.to_string(), "127.0.0.1:9001");
+        assert_eq!(config.gateways, ["127.0.0.1:9001".parse().unwrap()]);
         assert_eq!(config.data, Path::new("here/serve"));
         assert!(config.firms.is_empty() && config.keys.is_empty());
+    }
+
+    #[test]
+    fn orders_go_to_all_members_unless_a_gateway_is_named() {
+        let key = format!("key = \"{}\"", "05".repeat(32));
+        let mut text = EXAMPLE.replace("[gateway]", &format!("[gateway]\n{key}"));
+        text += &format!("[cluster]\nnode = 1\n{key}\nvoters = [1, 2]\n");
+        for id in 1..=2 {
+            text += &format!("[[cluster.member]]\nid = {id}\n");
+            for (name, port) in [("raft", 1), ("peer", 2), ("gateway", 9_001), ("repair", 9_103)] {
+                text += &format!("{name} = \"127.0.0.{id}:{port}\"\n");
+            }
+        }
+        let gateways = |text: &str| {
+            let path = Path::new("rialto.toml");
+            let config = Config::parse(path, ExchangeConfig::parse(path, text).unwrap(), text);
+            format!("{:?}", config.unwrap().gateways)
+        };
+        assert_eq!(gateways(&text), "[127.0.0.1:9001, 127.0.0.2:9001]");
+        assert_eq!(gateways(&format!("{text}[serve]\ngateway = \"10.0.0.1:1\"")), "[10.0.0.1:1]");
     }
 
     /// What users copy from the manual starts.
@@ -466,7 +489,7 @@ mod tests {
         assert!(config.exchange.symbols.is_empty() && config.exchange.firms.len() == 1);
         // No table is required. The addresses are then those of the example.
         let (least, example) = (load("", 0o600).unwrap(), parse("").unwrap());
-        assert_eq!((least.gateway, least.feeds), (example.gateway, example.feeds));
+        assert_eq!((least.gateways, least.feeds), (example.gateways, example.feeds));
         assert_eq!(least.snapshots.listen, example.snapshots.listen);
         let refused = load(text, 0o644).err().unwrap().to_string();
         assert!(refused.contains("chmod 640"), "{refused}");

@@ -1,10 +1,12 @@
 //! `rialto config check`: is the file good, and what does a day take?
 
+mod example;
+
 use super::text::{grouped, say, size, with_causes};
 use super::{hours, practice};
 use clap::{Args, Subcommand};
 use rialto::clock::{Clock, SystemClock};
-use rialto::config::{Config, Durability};
+use rialto::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
 use rialto::retransmitter::RetransmitterConfig;
 use rialto::store::files;
 use rialto::topology::{StartError, host_notes, ignored_values};
@@ -15,7 +17,8 @@ use std::process::ExitCode;
 const EXAMPLES: &str = "Examples:
   rialto config check
   rialto config check --config /etc/rialto/rialto.toml
-  rialto config example > rialto.toml";
+  rialto config example > rialto.toml
+  rialto config example --cluster 3 --node 1 > node1.toml";
 
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
@@ -41,15 +44,34 @@ enum Verb {
         file: Option<PathBuf>,
     },
     /// Prints the example configuration: a venue on loopback, with every table explained
-    Example,
+    #[command(after_help = EXAMPLES)]
+    Example {
+        /// Print one node of a cluster of so many voters, 1 to 3
+        #[arg(long, value_name = "VOTERS", value_parser = clap::value_parser!(u8).range(1..=VOTERS_MAX as i64))]
+        cluster: Option<u8>,
+        /// Which node of that cluster
+        #[arg(long, value_name = "ID", default_value_t = 1, requires = "cluster")]
+        node: u8,
+    },
 }
 
 pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
-    let Verb::Check { config, file } = arguments.verb else {
-        say!("{}", practice::EXAMPLE.trim_end());
-        return Ok(ExitCode::SUCCESS);
+    let text = match arguments.verb {
+        Verb::Check { config, file } => return check(file.unwrap_or(config)),
+        Verb::Example { cluster: None, .. } => practice::EXAMPLE.into(),
+        Verb::Example { cluster: Some(voters), node } if (1..=voters).contains(&node) => {
+            example::of_node(voters, node)
+        }
+        Verb::Example { cluster: Some(voters), node } => {
+            eprintln!("rialto: --node {node}: must be 1 to {voters}, as --cluster is {voters}");
+            return Ok(ExitCode::from(2));
+        }
     };
-    let path = file.unwrap_or(config);
+    say!("{}", text.trim_end());
+    Ok(ExitCode::SUCCESS)
+}
+
+fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if practice::is_built_in(&path) {
         say!("{} does not exist: this is the built-in example", path.display());
     }
@@ -65,6 +87,9 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         config.sessions.len()
     );
     say!("  orders on {}, feed {} and {}", config.gateway.listen, config.feed.a, config.feed.b);
+    if let Some(cluster) = &config.cluster {
+        say!("  cluster: {}", cluster_text(cluster));
+    }
     let now = SystemClock::new().now();
     say!("  hours: {}", hours::hours(&config, now));
     if let Some(next) = hours::next(&config, now) {
@@ -106,6 +131,19 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     Ok(if cannot_begin { ExitCode::from(1) } else { ExitCode::SUCCESS })
 }
 
+/// This node's part in its cluster, and what the cluster survives.
+fn cluster_text(cluster: &ClusterConfig) -> String {
+    let ClusterConfig { node, voters, members, .. } = cluster;
+    let role = if voters.contains(node) { "voter" } else { "copy" };
+    let copies: Vec<u8> = members.iter().map(|m| m.id).filter(|id| !voters.contains(id)).collect();
+    let survives = match voters.len() {
+        1 => "an order is acknowledged before a copy has it",
+        2 => "acknowledged orders survive the loss of one machine, but trading needs both voters",
+        _ => "acknowledged orders survive the loss of one machine",
+    };
+    format!("node {node} is a {role}; voters {voters:?}, copies {copies:?}; {survives}")
+}
+
 /// A rate of repair that no client can have: the limit of all clients together is lower.
 fn repair_note(config: &Config) -> Option<String> {
     let all = RetransmitterConfig::new(SessionName::BLANK, Nanos(0)).all.bytes_per_second;
@@ -137,6 +175,13 @@ fn day_notes(config: &Config) -> Result<Vec<String>, StartError> {
 mod tests {
     use super::*;
     use rialto::testing::MustReplace;
+
+    #[test]
+    fn a_member_that_does_not_vote_is_called_a_copy() {
+        let text = example::of_node(3, 2).must_replace("[1, 2, 3]", "[3, 1]");
+        let cluster = Config::parse(Path::new("node2.toml"), &text).unwrap().cluster.unwrap();
+        assert!(cluster_text(&cluster).starts_with("node 2 is a copy; voters [3, 1], copies [2];"));
+    }
 
     #[test]
     fn a_rate_of_repair_that_nobody_can_have_is_told() {

@@ -233,11 +233,16 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
             error.context("give --group-a and --group-b to follow a feed without a configuration")
         }
     })?;
+    let repair = match a.level.beside() {
+        _ if !a.request.is_empty() => a.request.clone(),
+        None => exchange.repair_servers(),
+        Some(_) => vec![feed.repair_address()],
+    };
     let addresses = FeedAddresses {
         group_a: feed.a,
         group_b: feed.b,
         interface: a.interface.unwrap_or(feed.interface),
-        repair: if a.request.is_empty() { vec![feed.repair_address()] } else { a.request.clone() },
+        repair,
     };
     Ok((addresses, Some(Configured { exchange, repair_rate: feed.repair_bytes_per_second })))
 }

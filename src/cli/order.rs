@@ -47,7 +47,8 @@ Exit code 0: accepted by the exchange. 1: no answer. 2: wrong arguments or confi
 pub struct Arguments {
     #[command(subcommand)]
     verb: Verb,
-    /// Configuration file with the gateway's address and the user's key
+    /// Configuration file with the user's key and the gateway's address, or those of a cluster's
+    /// members
     #[arg(long, global = true, default_value = "rialto.toml", value_name = "FILE")]
     config: PathBuf,
     /// User to log in as [default: the first one in the configuration]
@@ -174,8 +175,12 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(WRONG));
     }
     if matches!(a.verb, Verb::List { take_over: false })
-        && let Some(own) = config.and_then(|config| list::from_logs(&config, user))
+        && let Some(config) = &config
+        && let Some(own) = list::from_logs(config, user)
     {
+        if let Some(cluster) = &config.cluster {
+            eprintln!("from the logs of node {}, which can be behind the leader's", cluster.node);
+        }
         list::print(&own);
         return Ok(ExitCode::SUCCESS);
     }
@@ -184,14 +189,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Verb::Buy(_) | Verb::Sell(_) => StartAt::Live,
         _ => StartAt::Rebuild,
     };
-    let config = BrokerConfig { start_at, ..BrokerConfig::new(user, key, gateways) };
+    let config = BrokerConfig { start_at, ..BrokerConfig::new(user, key, gateways.clone()) };
     let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
     let mut broker = Broker::new(config, port)?;
     if matches!(a.verb, Verb::List { take_over: false }) {
         broker.give_way();
     }
     let mut session = Session::new(broker, a.timeout_ms);
-    if let Some(why) = session.log_in()? {
+    if let Some(why) = session.log_in(&gateways)? {
         let gateway = session.gateway();
         match (why, &a.verb) {
             (RefusedCode::BoundElsewhere, Verb::List { .. }) => eprintln!(
@@ -256,12 +261,7 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
         })?,
     };
     let key = a.key_file.as_deref().map_or(Ok(session.key), read_key)?;
-    Ok(Login {
-        user: session.spec.user,
-        key,
-        gateways: vec![config.gateway.public],
-        config: Some(config),
-    })
+    Ok(Login { user: session.spec.user, key, gateways: config.gateways(), config: Some(config) })
 }
 
 fn read_key(file: &Path) -> anyhow::Result<[u8; 32]> {

@@ -307,3 +307,6 @@ fn refuse_disk(durability: Option<Durability>, voters: Option<&[u8]>, faults: &m
         faults.push(Fault { key, value, allowed: allowed.into() });
     }
 }
+
+#[cfg(all(test, feature = "cli"))]
+mod tests;

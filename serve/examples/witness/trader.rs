@@ -63,7 +63,7 @@ impl Trader {
     pub fn new(config: &Config) -> anyhow::Result<Trader> {
         let desk = |session: &rialto::config::SessionConfig| -> anyhow::Result<Desk> {
             let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0))?;
-            let gateway = vec![config.gateway.public];
+            let gateway = config.gateways();
             let broker = BrokerConfig::new(session.spec.user, session.key, gateway);
             Ok(Desk { broker: Broker::new(broker, port)?, waiting: VecDeque::new() })
         };

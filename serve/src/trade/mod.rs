@@ -115,10 +115,12 @@ pub fn start(
         desks.extend(accounts.iter().map(|account| (*account, desk.clone())));
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
             .context("a port for orders")?;
-        let SocketAddr::V4(gateway) = config.gateway else {
-            bail!("serve.gateway = {}: must be an IPv4 address", config.gateway)
-        };
-        let broker = Broker::new(broker_config(firm.user, firm.key, gateway), port)?;
+        let gateways = config.gateways.iter().map(|gateway| match gateway {
+            SocketAddr::V4(gateway) => Ok(*gateway),
+            SocketAddr::V6(_) => bail!("serve.gateway = {gateway}: must be an IPv4 address"),
+        });
+        let gateways = gateways.collect::<anyhow::Result<_>>()?;
+        let broker = Broker::new(broker_config(firm.user, firm.key, gateways), port)?;
         let link = (broker, pace_of(session));
         let session = Session::new((desk, asks), live.clone(), link, deadlines.clone(), accounts);
         let stop = stop.clone();

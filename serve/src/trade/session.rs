@@ -19,6 +19,7 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::config::SessionConfig;
 use rialto::net::Port;
 use rialto::types::*;
+use rialto::wire::session::RefusedCode;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
@@ -33,13 +34,13 @@ const IDLE: Duration = Duration::from_millis(1);
 const TAKEN_OVER_NS: u64 = 10_000_000_000;
 
 /// How the services log in for a firm.
-pub fn broker_config(user: User, key: [u8; 32], gateway: SocketAddrV4) -> BrokerConfig {
+pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
     BrokerConfig {
         // An order that waited for a new login may be at a price that nobody wants any more.
         keep_unsettled: false,
         // The event log has all reports.
         start_at: StartAt::Live,
-        ..BrokerConfig::new(user, key, vec![gateway])
+        ..BrokerConfig::new(user, key, gateways)
     }
 }
 
@@ -252,6 +253,8 @@ impl<P: Port> Session<P> {
                 self.pace.spend(now);
                 self.settled(settled);
             }
+            // In a cluster the broker goes on to the next node.
+            BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => {}
             BrokerEvent::Refused { why, .. } => {
                 let why = refusal_text(why);
                 if self.told.replace(why) != Some(why) {
@@ -410,7 +413,7 @@ mod tests {
         let (desk, asks) = Desk::new(user, live.clone());
         let address = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
         let port = MemoryNetwork::new().bind(address(2)).unwrap();
-        let broker = Broker::new(broker_config(user, [1; 32], address(1)), port).unwrap();
+        let broker = Broker::new(broker_config(user, [1; 32], vec![address(1)]), port).unwrap();
         let link = (broker, Pace::new(100, 100));
         let dir = tempfile::tempdir().unwrap();
         let deadlines = Arc::new(Deadlines::open(dir.path()).unwrap());

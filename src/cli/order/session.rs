@@ -42,6 +42,8 @@ pub(super) struct Progress {
     /// A watched order changed; with `canceled`, it lost shares.
     changed: bool,
     canceled: bool,
+    /// A node of a cluster refused the login, because it does not lead.
+    not_leader: bool,
     pub(super) any: bool,
 }
 
@@ -89,6 +91,11 @@ impl Session {
         let (own, quiet, watched) = (&mut self.own, self.quiet, self.watched);
         let fates = &mut self.fates;
         let work = self.broker.poll_with_bytes(self.clock.now(), |event, block| {
+            // Nodes that do not lead can say so for ever: that is no answer of the exchange.
+            if matches!(event, BrokerEvent::Refused { why: RefusedCode::NotLeader, .. }) {
+                progress.not_leader = true;
+                return;
+            }
             progress.any = true;
             match event {
                 BrokerEvent::Report { report, .. } => {
@@ -117,25 +124,34 @@ impl Session {
         progress
     }
 
-    /// Returns why the exchange refused.
-    pub(super) fn log_in(&mut self) -> anyhow::Result<Option<RefusedCode>> {
-        let gateway = self.broker.gateway();
-        let mut heard = self.clock.now();
+    /// Returns why the exchange refused. Err: none of the broker's `gateways` serves.
+    pub(super) fn log_in(
+        &mut self,
+        gateways: &[SocketAddrV4],
+    ) -> anyhow::Result<Option<RefusedCode>> {
+        let (mut heard, mut has_follower) = (self.clock.now(), false);
         while !self.broker.is_caught_up() {
             let progress = self.poll();
-            match progress.refused {
-                None | Some(RefusedCode::NotLeader) => {}
-                refused => return Ok(refused),
+            if progress.refused.is_some() {
+                return Ok(progress.refused);
             }
+            has_follower |= progress.not_leader;
             if progress.any {
                 heard = self.clock.now();
             }
             if self.clock.now().since(heard) > self.silent_after_ns {
+                let gateways: Vec<String> = gateways.iter().map(|g| g.to_string()).collect();
+                let (gateways, ms) = (gateways.join(", "), self.silent_after_ns / 1_000_000);
+                if has_follower {
+                    bail!(
+                        "no answer from a leader at {gateways} within {ms} ms: the nodes that \
+                         answered do not lead. `rialto cluster status` shows which node can"
+                    );
+                }
                 bail!(
-                    "no answer from {gateway} within {} ms. Check that the exchange is running \
+                    "no answer from {gateways} within {ms} ms. Check that the exchange is running \
                      there (`rialto run`) and that no firewall blocks UDP; --gateway names \
-                     another address",
-                    self.silent_after_ns / 1_000_000
+                     another address"
                 );
             }
         }
