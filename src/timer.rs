@@ -76,6 +76,8 @@ pub struct Timer {
     phase_pushed: Option<(Phase, Nanos)>,
     /// Marks of the logs: how far the archiver is behind. `None` = nobody looks.
     marks: Option<Arc<Control>>,
+    /// The engine's counts once the last Mode and the last Continue pushed are applied. The engine may count more:
+    /// it also applies those of other leaders and of earlier turns.
     modes_pushed: u64,
     continues_pushed: u64,
     /// Generation whose SessionDown was pushed, and when, by slot.
@@ -135,6 +137,18 @@ impl Timer {
         self.counters.clone()
     }
 
+    /// A turn of the front begins. What an earlier turn pushed may be lost, so the timer waits for none of it. Session
+    /// timeouts start again, however short the outage was.
+    #[cfg_attr(not(feature = "cli"), allow(dead_code))]
+    pub(crate) fn take_over(&mut self, now: Nanos) {
+        self.continues_pushed = self.status.continues();
+        self.modes_pushed = self.status.modes();
+        (self.phase_pushed, self.end_pushed, self.end_reached) = (None, None, None);
+        self.downs.fill((0, Nanos(0)));
+        (self.next_tick, self.next_scan) = (now, now);
+        (self.reachable_since, self.last_cycle) = (now, now);
+    }
+
     fn push(&mut self, command: &Command) -> bool {
         let (kind, len) = command.size();
         let pushed = self.commands.try_push(kind, len, |out| command.write(out)).is_ok();
@@ -188,8 +202,9 @@ impl Timer {
     fn change_mode(&mut self) -> usize {
         let Some(marks) = &self.marks else { return 0 };
         // What is on its way is the mode that the next one follows: a halt that is not applied yet must
-        // not be passed by the end of what came before it. The ring loses none.
-        if self.status.modes() < self.modes_pushed {
+        // not be passed by the end of what came before it. Within a turn none is lost.
+        let modes = self.status.modes();
+        if modes < self.modes_pushed {
             return 0;
         }
         let [commands, events] = LogIndex::ALL.map(|log| marks.backlog(log).percent());
@@ -203,7 +218,7 @@ impl Timer {
         if !self.push(&Command::Mode(due)) {
             return 0;
         }
-        self.modes_pushed += 1;
+        self.modes_pushed = modes + 1;
         self.counters.modes.add(1);
         1
     }
@@ -268,11 +283,12 @@ impl Agent for Timer {
         self.last_cycle = now;
         let mut done = 0;
         // The count first: whoever sees a Continue counted also sees whether another is wanted.
-        if self.status.continues() == self.continues_pushed
+        let continues = self.status.continues();
+        if continues >= self.continues_pushed
             && self.status.continue_wanted()
             && self.push(&Command::Continue)
         {
-            self.continues_pushed += 1;
+            self.continues_pushed = continues + 1;
             self.counters.continues.add(1);
             done += 1;
         }
@@ -401,6 +417,31 @@ mod tests {
     }
 
     #[test]
+    fn a_take_over_waits_for_no_command_of_an_earlier_turn() {
+        let mut b = bench(Schedule::OpenAtOnce, 64);
+        b.status.set_continue_wanted(true);
+        let kinds = |seen: Vec<(u64, u16)>| seen.iter().map(|(_, kind)| *kind).collect::<Vec<_>>();
+        let all = [kind::CONTINUE, kind::TICK, kind::PHASE];
+        assert_eq!(kinds(b.run(0, 10)), all);
+        b.timer.take_over(START.plus(10 * MS));
+        assert_eq!(kinds(b.run(10, 20)), all, "all three were lost");
+        // The first Continue was not lost after all. One at a time is pushed nevertheless.
+        b.status.count_continue();
+        b.status.count_continue();
+        assert_eq!(only(kind::CONTINUE, &b.run(20, 50)), [20]);
+    }
+
+    #[test]
+    fn session_timeouts_start_again_after_the_shortest_outage() {
+        let mut b = bench(Schedule::OpenAtOnce, 64);
+        let bound = Binding { bound: true, generation: 3, dead_time_ms: 1_000, ..Binding::NONE };
+        b.board.bind(SessionSlot(1), &bound);
+        b.run(0, 900);
+        b.timer.take_over(START.plus(950 * MS));
+        assert_eq!(only(kind::SESSION_DOWN, &b.run(950, 2_000)), [1_970]);
+    }
+
+    #[test]
     fn a_mode_on_its_way_is_followed_by_none_before_it_is_applied() {
         let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
         let day = DaySpec::small(Path::new("/disk"));
@@ -412,7 +453,10 @@ mod tests {
         b.status.set_phase(Phase::Open);
         b.status.set_mode(Mode::CancelOnly);
         marks.pretend_backlog(90);
-        assert_eq!(only(kind::MODE, &b.run(0, 50)), [0]);
+        assert_eq!(only(kind::MODE, &b.run(0, 20)), [0]);
+        // That one is lost with its turn.
+        b.timer.take_over(START.plus(20 * MS));
+        assert_eq!(only(kind::MODE, &b.run(20, 50)), [20]);
         // All is archived before the halt is applied: CancelOnly would end in trading now, a halt not.
         marks.pretend_backlog(0);
         assert_eq!(only(kind::MODE, &b.run(50, 900)), [0u64; 0]);

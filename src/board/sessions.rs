@@ -284,7 +284,12 @@ impl SessionBoard {
         self.end_told.store(now.0.max(1), Ordering::Release);
     }
 
-    /// When that was; at once where there is no session.
+    /// A new turn has to tell the end again. Egress only.
+    pub fn forget_end_told(&self) {
+        self.end_told.store(0, Ordering::Release);
+    }
+
+    /// When the end was told; at once where there is no session.
     pub fn end_told(&self) -> Option<Nanos> {
         let at = self.end_told.load(Ordering::Acquire);
         (at != 0 || self.places.is_empty()).then_some(Nanos(at))

@@ -28,6 +28,11 @@ impl BehindFeed {
         BehindFeed { published, waits_since: None, given_up: false }
     }
 
+    /// Forgets a wait that began in an earlier turn of the front.
+    pub(super) fn restart(&mut self) {
+        (self.waits_since, self.given_up) = (None, false);
+    }
+
     /// Last event that may be read at `now` by an egress that has read up to `read`; `ahead` counts waits in vain. Err:
     /// the event log cannot be read. O(1), one shared load.
     #[inline]

@@ -41,8 +41,8 @@ pub(super) struct Client {
     pub(super) client_nonce: Nonce,
     /// Key of the packet MAC for what we send; `None` = not granted.
     pub(super) seal: Option<[u8; 16]>,
-    /// The A of the latest login, as sent.
-    pub(super) accepted: [u8; ACCEPTED_BYTES],
+    /// The A of the latest login, without epoch and HMAC.
+    accepted: Option<Accepted>,
     /// Whom the latest login displaced, until told.
     pub(super) displaced: Option<(SocketAddrV4, Nonce)>,
     pub(super) applied: u64,
@@ -108,7 +108,7 @@ impl Client {
             address: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0),
             client_nonce: [0; 16],
             seal: None,
-            accepted: [0; ACCEPTED_BYTES],
+            accepted: None,
             displaced: None,
             applied: 0,
             next_report: 1,
@@ -131,13 +131,7 @@ impl Client {
     }
 
     /// A login took effect. `live`: the time, or `None` in recovery, when nobody is told.
-    pub(super) fn log_in(
-        &mut self,
-        login: &LoggedIn,
-        applied: u64,
-        epoch: u32,
-        live: Option<Nanos>,
-    ) {
+    pub(super) fn log_in(&mut self, login: &LoggedIn, applied: u64, live: Option<Nanos>) {
         let address = address_of(login);
         if self.bound && self.address != address && live.is_some() {
             self.displaced = Some((self.address, self.client_nonce));
@@ -150,7 +144,7 @@ impl Client {
         self.client_nonce = login.client_nonce;
         self.seal = (login.flags & FLAG_PACKET_MAC != 0)
             .then(|| packet_keys(&self.key, &login.client_nonce, &login.server_nonce).server);
-        self.accepted = Accepted {
+        self.accepted = Some(Accepted {
             version: login.version,
             flags: login.flags,
             token: login.token,
@@ -159,18 +153,22 @@ impl Client {
             applied,
             next_urn: login.next_urn,
             dead_time_ms: login.dead_time_ms,
-            epoch,
+            epoch: 0,
             generation: login.generation,
             client_nonce: login.client_nonce,
             hmac: [0; 32],
-        }
-        .signed(&self.key);
+        });
         self.next_live = login.next_report;
         self.idle_ns = (login.dead_time_ms as u64 * MS / 5).clamp(MS, HEARTBEAT_NS_MAX);
         self.end_at = NEVER;
         self.applied_at = NEVER;
         self.replays.clear();
         self.restart_heartbeats(live);
+    }
+
+    /// The A of the latest login, as the leader of `epoch` sends it; `None` before the first login. One HMAC.
+    pub(super) fn accepted(&self, epoch: u32) -> Option<[u8; ACCEPTED_BYTES]> {
+        self.accepted.map(|accepted| Accepted { epoch, ..accepted }.signed(&self.key))
     }
 
     /// The binding ended.
@@ -200,12 +198,14 @@ impl Client {
         self.end_number = self.next_report;
     }
 
-    /// After a restart of the exchange: heartbeat and K at once to who is bound, the end to whom the
+    /// After a restart or a take-over: heartbeat and K at once to who is bound, the end to whom the
     /// end of the day unbound; live reports go on with the next one.
     pub(super) fn announce(&mut self, now: Nanos) {
         self.dirty = false;
         self.urgent = false;
         self.next_live = self.next_report;
+        self.replays.clear();
+        (self.applied_at, self.end_at) = (NEVER, NEVER);
         if self.bound {
             self.heartbeat_at = now;
             self.heartbeat_step = 0;
@@ -337,11 +337,11 @@ mod tests {
     fn heartbeats_at_1_10_100_ms_then_every_second_or_fifth_of_the_dead_time() {
         let start = Nanos(1_000_000_000_000);
         let mut c = client();
-        c.log_in(&logged_in(15_000), 0, 1, Some(start));
+        c.log_in(&logged_in(15_000), 0, Some(start));
         let (heartbeats, applied) = times(&mut c, start, 3_500);
         assert_eq!(heartbeats, [1, 10, 100, 1100, 2100, 3100]);
         assert_eq!(applied, heartbeats, "K comes with the heartbeats");
-        c.log_in(&logged_in(1_000), 0, 1, Some(start));
+        c.log_in(&logged_in(1_000), 0, Some(start));
         assert_eq!(times(&mut c, start, 700).0, [1, 10, 100, 300, 500, 700]);
     }
 
@@ -349,7 +349,7 @@ mod tests {
     fn k_at_once_when_wanted_but_once_a_millisecond() {
         let start = Nanos(1_000_000_000_000);
         let mut c = client();
-        c.log_in(&logged_in(15_000), 0, 1, Some(start));
+        c.log_in(&logged_in(15_000), 0, Some(start));
         c.heartbeat_at = NEVER;
         c.want_applied(start);
         assert!(c.take_due(start).applied);
@@ -366,7 +366,7 @@ mod tests {
     fn answered_logoff_is_told_three_times_after_k() {
         let start = Nanos(1_000_000_000_000);
         let mut c = client();
-        c.log_in(&logged_in(15_000), 0, 1, Some(start));
+        c.log_in(&logged_in(15_000), 0, Some(start));
         let by = EndedBy::Logoff as u8;
         c.end(&SessionEnded { generation: 1, by, zero: [0; 3] }, Some(start));
         let due = c.take_due(start);
@@ -375,7 +375,7 @@ mod tests {
         assert!(c.take_due(start.plus(10 * MS)).end);
         assert_eq!(c.deadline(), NEVER);
         // The end of the day is told as long as the day is served, and again after a restart.
-        c.log_in(&logged_in(15_000), 0, 1, Some(start));
+        c.log_in(&logged_in(15_000), 0, Some(start));
         let by = EndedBy::EndOfDay as u8;
         c.end(&SessionEnded { generation: 1, by, zero: [0; 3] }, None);
         assert_eq!(c.deadline(), NEVER, "nobody is told in recovery");
@@ -387,7 +387,7 @@ mod tests {
             assert_eq!(due, Due { heartbeat: false, applied: true, end: true });
         }
         // Silence is told by nothing but J 'S' to what still comes.
-        c.log_in(&logged_in(15_000), 0, 1, Some(start));
+        c.log_in(&logged_in(15_000), 0, Some(start));
         let by = EndedBy::Silence as u8;
         c.end(&SessionEnded { generation: 1, by, zero: [0; 3] }, Some(start));
         assert_eq!(c.deadline(), NEVER);

@@ -6,6 +6,8 @@
 //! not know how an event came about, and counts nothing itself: all numbers are the exchange's.
 
 mod replays;
+#[cfg_attr(not(feature = "cli"), allow(dead_code))]
+mod standby;
 mod table;
 
 use super::GatewayConfig;
@@ -201,8 +203,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         Ok(count)
     }
 
-    /// Takes some events into the tables and sends nothing: a cycle of an egress that does not serve. Before
-    /// it does, call [`Egress::recover`].
+    /// Takes some events into the tables and sends nothing: a cycle of an egress that does not serve.
     pub(crate) fn follow_silently(&mut self) -> Result<usize, ReadError> {
         let mut done = 0;
         while done < BATCH
@@ -269,7 +270,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             packets::send_refused(&mut self.port, address, code, epoch, nonce);
             self.counters.displaced.add(1);
         }
-        packets::send_accepted(&mut self.port, client);
+        packets::send_accepted(&mut self.port, client, epoch);
         self.counters.accepted_sent.add(1);
         self.table.schedule(slot, now);
     }
@@ -292,7 +293,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
                     if let Some(client) = self.table.clients.get_mut(slot.0 as usize)
                         && client.bound
                     {
-                        packets::send_accepted(&mut self.port, client);
+                        packets::send_accepted(&mut self.port, client, self.table.epoch);
                         self.counters.accepted_sent.add(1);
                     }
                 }

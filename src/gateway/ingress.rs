@@ -12,6 +12,8 @@
 mod burst;
 mod logins;
 mod sequence;
+#[cfg_attr(not(feature = "cli"), allow(dead_code))]
+mod standby;
 
 use super::GatewayConfig;
 use super::asks::{self, Ask, ReplayAsk};
@@ -70,6 +72,7 @@ counters! {
         no_room: "cycles that left datagrams waiting for room in the command ring or log (nothing more is received before), and logins dropped for want of it",
         asks_lost: "asks to egress that found their ring full",
         halted: "blocks, logins and logoffs dropped: the exchange stands halted before a command",
+        not_leader: "datagrams dropped, and logins refused with J 'E': this node does not lead",
         no_entropy: "always 0: no login needs random numbers; rialto 0.1 counted those that got none",
     }
 }
@@ -187,13 +190,6 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         self.port.poll_fd()
     }
 
-    /// Takes what has arrived and does nothing with it: a cycle of a gateway that does not serve. The
-    /// sequencer, if this owns it, goes on.
-    #[cfg_attr(not(feature = "cli"), expect(dead_code))]
-    pub(crate) fn discard(&mut self, now: Nanos) -> usize {
-        self.port.receive(|_, _| {}) + self.state.commands.proceed(now)
-    }
-
     fn poll(&mut self, now: Nanos) -> usize {
         let Ingress { port, state, bytes: kept } = self;
         if !state.burst.is_done() && !state.sequence_burst(kept, now) {
@@ -207,7 +203,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             state.sequence_burst(kept, now);
         }
         if !state.replies.is_empty() {
-            self.send_replies();
+            self.send_replies(self.state.epoch);
         }
         received
     }

@@ -61,7 +61,7 @@ pub struct GatewayConfig {
     pub gateway_key: [u8; 32],
     /// Tokens stand in the logs, as days of core version 1 have them.
     pub tokens_in_log: bool,
-    /// Raft term modulo 2^32, 1 on one node: shown in A, J and K.
+    /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
     pub epoch: u32,
     /// Midnight of the trading date in the venue's zone: base of OUCH timestamps.
     pub midnight: Nanos,

@@ -73,10 +73,11 @@ pub(super) fn send_applied(port: &mut impl Port, client: &Client, epoch: u32) {
 }
 
 /// The stored A; never with a packet MAC.
-pub(super) fn send_accepted(port: &mut impl Port, client: &Client) {
+pub(super) fn send_accepted(port: &mut impl Port, client: &Client, epoch: u32) {
+    let Some(accepted) = client.accepted(epoch) else { return };
     port.send(client.address, |out| {
         let mut packet = PacketBuilder::new(out, client.token, 0);
-        packet.push(ACCEPTED_BYTES, |block| block.copy_from_slice(&client.accepted));
+        packet.push(ACCEPTED_BYTES, |block| block.copy_from_slice(&accepted));
         packet.finish()
     });
 }

@@ -20,7 +20,8 @@ impl Pending {
         Pending { sequences: Box::new([0; UNCOMMITTED_MAX]), head: 0, len: 0, through: 0 }
     }
 
-    /// A new login: what was under way under the old one is ignored by the exchange.
+    /// A new login: what was under way under the old one is ignored by the exchange. Or a new turn of the
+    /// front: what was under way may be lost.
     pub(super) fn restart(&mut self, applied: u64) {
         self.len = 0;
         self.through = applied;

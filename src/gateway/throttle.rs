@@ -54,6 +54,11 @@ impl Bucket {
         self.take(n.min((self.capacity / TOKEN) as u64))
     }
 
+    /// Makes the bucket full.
+    pub fn refill(&mut self) {
+        self.level = self.capacity;
+    }
+
     /// Whole tokens in the bucket.
     #[inline]
     pub fn level(&self) -> u64 {
@@ -77,6 +82,12 @@ impl Throttle {
             verdict: Bucket::new(per_second, burst),
             flood: Bucket::new(2 * per_second, 2 * burst),
         }
+    }
+
+    /// Makes both buckets full.
+    pub fn refill(&mut self) {
+        self.verdict.refill();
+        self.flood.refill();
     }
 
     /// Admits a datagram with `blocks` blocks that are no duplicates; false = drop it whole, nothing

@@ -13,6 +13,7 @@
 //! | `heartbeat` | when a silent line speaks |
 //! | `progress` | the event through which everything public has left |
 //! | `released` | how far the feed has left |
+//! | `standby` | a silent publisher, and how it takes over |
 
 #![forbid(unsafe_code)]
 
@@ -21,6 +22,8 @@ mod heartbeat;
 mod packet;
 mod progress;
 mod released;
+#[cfg_attr(not(feature = "cli"), allow(dead_code))]
+mod standby;
 
 pub use heartbeat::Heartbeat;
 pub use packet::FeedPacket;
@@ -31,15 +34,17 @@ use crate::counters::counters;
 use crate::exchange::event::{Event, EventBody, EventHead};
 use crate::net::Port;
 use crate::planted::{self, Bug};
-use crate::store::{Log, LogIndex, ReadError, Reader, StoreError};
+use crate::store::{Log, LogIndex, ReadError, Reader, Record, StoreError};
 use crate::types::{Nanos, Seq, SessionName};
+use crate::wire::itch::Message;
 use crate::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use progress::Progress;
+use standby::Recent;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-/// Messages sent again after a restart: more than can be under way between the last number that
+/// Messages sent again after a restart or a take-over: more than can be under way between the last number that
 /// was noted and the wire. About 40 kB.
 pub const RESENT_MESSAGES: u64 = 1_024;
 
@@ -154,6 +159,8 @@ pub struct Publisher<P: Port> {
     packets: u64,
     /// For an egress on another thread; `None`: nobody waits.
     progress: Option<Progress>,
+    /// For the next take-over; `None`: the front is never silent.
+    recent: Option<Recent>,
     counters: Arc<PublisherCounters>,
 }
 
@@ -182,6 +189,7 @@ impl<P: Port> Publisher<P> {
             end_said: None,
             packets: 0,
             progress: None,
+            recent: None,
             counters: Arc::default(),
         })
     }
@@ -193,30 +201,38 @@ impl<P: Port> Publisher<P> {
     /// the last messages are far apart or the publisher was far behind. Checks what it reads: behind a
     /// snapshot nobody has. Err: a record of it is damaged.
     pub fn resume(&mut self) -> Result<u64, ReadError> {
+        let noted = self.released.get();
+        // A number above all there are is of another day, or damaged.
+        let known = |highest| if noted <= highest { noted } else { 0 };
+        let (wanted, highest) = self.seek_message(|highest| {
+            let resent = (highest + 1).saturating_sub(RESENT_MESSAGES).max(1);
+            if known(highest) > 0 { resent.min(noted + 1) } else { resent }
+        })?;
+        self.config.midnight.0 += planted::is(Bug::FeedChangesAtRestart) as u64;
+        self.released.set(known(highest).max(self.left));
+        Ok(wanted)
+    }
+
+    /// Makes a message the next one: the one that `choose` names when it is given the log's last. Returns both numbers.
+    fn seek_message(&mut self, choose: impl Fn(u64) -> u64) -> Result<(u64, u64), ReadError> {
         let control = self.log.control();
         let last = control.map_or(Seq(0), |c| c.committed(LogIndex::Event).seq);
-        let noted = self.released.get();
         let mut back = 4 * RESENT_MESSAGES;
-        let (wanted, known) = loop {
+        let (wanted, highest) = loop {
             let start = Seq(last.0.saturating_sub(back).max(1));
             let (lowest, highest) = self.feed_numbers(start, last)?;
-            // A number above all there are is of another day, or damaged.
-            let known = if noted <= highest { noted } else { 0 };
-            let resent = (highest + 1).saturating_sub(RESENT_MESSAGES).max(1);
-            let wanted = if known > 0 { resent.min(known + 1) } else { resent };
+            let wanted = choose(highest);
             if start.0 == 1 || (highest > 0 && lowest <= wanted) {
                 self.reader.seek_seq(start)?;
-                break (wanted, known);
+                break (wanted, highest);
             }
             back = back.saturating_mul(4);
         };
         // Read just now, or written by this process.
         self.reader.trust();
         self.packet.restart(wanted);
-        self.config.midnight.0 += planted::is(Bug::FeedChangesAtRestart) as u64;
         self.left = wanted - 1;
-        self.released.set(known.max(self.left));
-        Ok(wanted)
+        Ok((wanted, highest))
     }
 
     /// First and last feed number among the records `from ..= to`, 0 and 0 when there is none.
@@ -256,8 +272,18 @@ impl<P: Port> Publisher<P> {
 
     /// Reads what is committed; returns the records read and whether the log is drained.
     fn follow(&mut self) -> (usize, bool) {
-        let Publisher { config, lines, reader, packet, ended, packets, counters, progress, .. } =
-            self;
+        let Publisher {
+            config,
+            lines,
+            reader,
+            packet,
+            ended,
+            packets,
+            counters,
+            progress,
+            recent,
+            ..
+        } = self;
         let mut send = |bytes: &[u8]| {
             *packets += 1;
             counters.bytes.add(bytes.len() as u64);
@@ -285,9 +311,7 @@ impl<P: Port> Publisher<P> {
                 continue;
             }
             assert_eq!(head.feed, packet.next(), "feed numbers leave no gap");
-            let event = Event::decode(record.kind, record.payload).expect("an event of ours");
-            let message = feed::message(&event, record.time, config.midnight)
-                .expect("an event with a feed number says something");
+            let (message, is_last) = message_of(&record, config.midnight);
             let first = packet.first();
             let was_empty = packet.is_empty();
             packet.push(
@@ -303,9 +327,24 @@ impl<P: Port> Publisher<P> {
             {
                 progress.packet_begins();
             }
-            *ended |= matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES);
+            if let Some(recent) = recent {
+                recent.push(head.command, message);
+            }
+            *ended |= is_last;
         }
         (RECORDS_PER_CYCLE, false)
+    }
+
+    /// Counts and releases what has left since `before` packets had.
+    #[inline]
+    fn note_left(&mut self, before: u64) {
+        // Messages still in the open packet have not left.
+        let left = self.packet.first() - 1;
+        self.counters.packets.add(self.packets - before);
+        self.counters.messages.add(left - self.left);
+        self.counters.last_message.set(left);
+        self.left = left;
+        self.released.advance(left);
     }
 
     /// Heartbeats while the day lasts, then the end of session for 30 s, then silence.
@@ -322,6 +361,15 @@ impl<P: Port> Publisher<P> {
         self.lines.send(&self.packet.head_only(count));
         self.counters.heartbeats.add(1);
     }
+}
+
+/// The message of a record that has a feed number, and whether it is the day's last.
+#[inline(always)]
+fn message_of(record: &Record<'_>, midnight: Nanos) -> (Message, bool) {
+    let event = Event::decode(record.kind, record.payload).expect("an event of ours");
+    let message = feed::message(&event, record.time, midnight)
+        .expect("an event with a feed number says something");
+    (message, matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES))
 }
 
 impl<P: Port> Agent for Publisher<P> {
@@ -343,13 +391,7 @@ impl<P: Port> Agent for Publisher<P> {
             progress.tell(drained, self.packet.is_empty());
         }
         if self.packets > packets {
-            // Messages still in the open packet have not left.
-            let left = self.packet.first() - 1;
-            self.counters.packets.add(self.packets - packets);
-            self.counters.messages.add(left - self.left);
-            self.counters.last_message.set(left);
-            self.left = left;
-            self.released.advance(left);
+            self.note_left(packets);
         }
         // Behind the flush: what the lines have not taken was not said.
         if let Some(said) = self.end_said {

@@ -1,6 +1,6 @@
 //! How far the feed has left: shared between publisher and repair.
 //!
-//! Consumes the publisher's progress; produces the highest number that repair may tell, so that
+//! Consumes the publisher's progress, or on a silent node the leader's; produces the highest number that repair may tell, so that
 //! nobody hears a message privately before all hear it. In the control page it also outlives the
 //! process: a restart then knows what may not have left. When this run said the end, and when repair
 //! had all of it, is for whoever ends the day. Must not know messages.
@@ -18,7 +18,7 @@ pub struct Released {
     end: Arc<End>,
 }
 
-/// Times of this run, 0 = not yet.
+/// Times of this run and turn, 0 = not yet.
 #[derive(Default)]
 struct End {
     said: AtomicU64,
@@ -71,6 +71,12 @@ impl Released {
     /// The end of session left. Only the publisher calls it.
     pub(super) fn say_end(&self, now: Nanos) {
         note(&self.end.said, now);
+    }
+
+    /// A new turn has to say the end again. Only the publisher calls it.
+    pub(super) fn forget_end(&self) {
+        self.end.said.store(0, Ordering::Release);
+        self.end.repairable.store(0, Ordering::Release);
     }
 
     /// Repair knows every message of the day. Only the retransmitter calls it.

@@ -198,13 +198,6 @@ impl<P: Port> Retransmitter<P> {
         RECORDS_PER_CYCLE
     }
 
-    /// Notes where the next messages stand, and does nothing with requests: a cycle of a repair that does not
-    /// serve.
-    #[cfg_attr(not(feature = "cli"), expect(dead_code))]
-    pub(crate) fn follow_silently(&mut self) -> usize {
-        self.follow() + self.port.receive(|_, _| {})
-    }
-
     /// Takes a burst of requests; answers follow once the port is free again.
     fn receive(&mut self) -> usize {
         let Retransmitter { port, requests, config, counters, .. } = self;

@@ -2,7 +2,7 @@
 //! of the sessions.
 //!
 //! Consumes [`FrontOptions`], ports and what leads to the node ([`NodeLinks`]); produces a [`Front`], whose
-//! agents are all there from the start. Behind a [`Switch`] they are silent until it is turned on. Must not
+//! agents are all there from the start. Behind a [`Switch`] they are silent while it is off. Must not
 //! know the configuration, threads or sockets.
 
 use super::assemble::PlacedAgent;
@@ -113,8 +113,10 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
             Resender::new(&gateway, ports.resender, follower, fetcher, replays, board.clone());
         let released = Released::in_page(control.clone(), RELEASED_COUNTER);
         let mut publisher = Publisher::new(feed, ports.feed, None, &events, released.clone())?;
-        if switch.is_on() {
+        if switch.is_on_from_start() {
             publisher.resume()?;
+        } else {
+            publisher.start_silent()?;
         }
         let mut retransmitter =
             Retransmitter::new(repair, ports.repair, &events, released.clone())?;
@@ -155,7 +157,8 @@ where
     C: Clock + Send + 'static,
     K: Commands + Send + 'static,
 {
-    /// Puts the agents behind `switch`. The resender needs none: it only answers what egress hands on.
+    /// Puts the agents behind `switch`. The resender needs none: it only answers what egress hands on. Nor
+    /// does the retransmitter: every node repairs the feed as far as it has left.
     pub(super) fn place(self, switch: &Switch) -> PlacedFront {
         let Front { ingress, publisher, egress, timer, resender, retransmitter, board, released } =
             self;
@@ -176,7 +179,7 @@ where
             agent(AgentName::Egress, switch.before(egress), None),
             agent(AgentName::Timer, switch.before(timer), None),
             agent(AgentName::Resender, Box::new(resender), None),
-            agent(AgentName::Retransmitter, switch.before(retransmitter), repair_fd),
+            agent(AgentName::Retransmitter, Box::new(retransmitter), repair_fd),
         ];
         PlacedFront { agents, counters, board, released, inside, refusals }
     }

@@ -1,15 +1,16 @@
-//! The front's switch: silent until somebody switches it on.
+//! The front's switch: whether this node serves clients, and in which term.
 //!
 //! A machine that may take over opens its ports and starts its threads with everybody else, as the sandbox
-//! permits neither later. Until the switch is on, agents behind it follow the event log, discard every
-//! datagram that arrives, and send and sequence nothing. Consumes one flag; must not know why it changes.
+//! permits neither later. While the switch is off, the agents behind it follow the event log, refuse logins with
+//! J 'E', and send and sequence nothing else. Each time it is switched on, a *turn* begins. Commands of an earlier
+//! turn may be lost, so each agent forgets what it had under way and goes on from what is committed. Must not know
+//! why the switch changes.
 
 use crate::agent::Agent;
 use crate::clock::Clock;
 use crate::gateway::{Egress, Ingress};
 use crate::net::Port;
 use crate::publisher::Publisher;
-use crate::retransmitter::Retransmitter;
 use crate::sequencer::inbound::Commands;
 use crate::timer::Timer;
 use crate::types::Nanos;
@@ -47,7 +48,8 @@ impl Position {
 }
 
 impl Switch {
-    /// A front that serves from the start, in term 1.
+    /// A front that serves from the start, in term 1. It is not meant to be switched: its publisher keeps no
+    /// messages for a take-over.
     pub fn on() -> Switch {
         Switch(Arc::new(AtomicU64::new(Position::FROM_START.0)))
     }
@@ -81,6 +83,11 @@ impl Switch {
         self.position().is_on()
     }
 
+    /// True for [`Switch::on`]: the front needs no take-over.
+    pub(super) fn is_on_from_start(&self) -> bool {
+        self.position() == Position::FROM_START
+    }
+
     #[inline]
     fn position(&self) -> Position {
         Position(self.0.load(Ordering::Acquire))
@@ -94,11 +101,11 @@ impl Switch {
 
 /// An agent that sends, answers or sequences, and what it does while the front is silent.
 pub(super) trait Standby: Agent {
-    /// A duty cycle of a silent front. Sends and sequences nothing.
+    /// A duty cycle of a silent front. Sequences nothing.
     fn stand_by(&mut self, now: Nanos) -> usize;
 
     /// A turn begins in `term`: called before its first duty cycle.
-    fn take_over(&mut self, _term: u32, _now: Nanos) {}
+    fn take_over(&mut self, term: u32, now: Nanos);
 }
 
 /// An agent behind a switch. While it serves, the switch costs one load and one branch a cycle.
@@ -141,42 +148,42 @@ impl<A: Standby> Agent for Switched<A> {
 
 impl<P: Port, K: Commands> Standby for Ingress<P, K> {
     fn stand_by(&mut self, now: Nanos) -> usize {
-        self.discard(now)
+        self.refuse_logins(now)
+    }
+
+    fn take_over(&mut self, term: u32, now: Nanos) {
+        Ingress::take_over(self, term, now);
     }
 }
 
 impl<P: Port, C: Clock> Standby for Egress<P, C> {
     fn stand_by(&mut self, _now: Nanos) -> usize {
-        self.follow_silently().unwrap_or_else(|error| unreadable("egress", &error))
+        self.drop_asks()
+            + self.follow_silently().unwrap_or_else(|error| unreadable("egress", &error))
     }
 
-    /// As after a restart: each client gets a heartbeat with the number of its next report, and asks for
-    /// what it lacks.
-    fn take_over(&mut self, _term: u32, now: Nanos) {
-        self.recover(now).unwrap_or_else(|error| unreadable("egress", &error));
+    fn take_over(&mut self, term: u32, now: Nanos) {
+        Egress::take_over(self, term, now).unwrap_or_else(|error| unreadable("egress", &error));
     }
 }
 
 impl<P: Port> Standby for Publisher<P> {
     fn stand_by(&mut self, _now: Nanos) -> usize {
-        0
+        self.follow_silently().unwrap_or_else(|error| unreadable("publisher", &error))
     }
 
-    /// As after a restart: the last messages are sent once more.
-    fn take_over(&mut self, _term: u32, _now: Nanos) {
-        self.resume().unwrap_or_else(|error| unreadable("publisher", &error));
-    }
-}
-
-impl<P: Port> Standby for Retransmitter<P> {
-    fn stand_by(&mut self, _now: Nanos) -> usize {
-        self.follow_silently()
+    fn take_over(&mut self, _term: u32, now: Nanos) {
+        Publisher::take_over(self, now);
     }
 }
 
 impl Standby for Timer {
     fn stand_by(&mut self, _now: Nanos) -> usize {
         0
+    }
+
+    fn take_over(&mut self, _term: u32, now: Nanos) {
+        Timer::take_over(self, now);
     }
 }
 

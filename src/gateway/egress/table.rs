@@ -97,7 +97,7 @@ impl Table {
         match &event.body {
             EventBody::LoggedIn(login) => {
                 let login = self.tokens.complete(slot, login);
-                client.log_in(&login, event.head.applied, self.epoch, live);
+                client.log_in(&login, event.head.applied, live);
                 // Of before the start, with a key that has been withdrawn since: nothing more goes there,
                 // and the timer ends the session.
                 let withdrawn = self.credentials.withdrawn(slot, &login);

@@ -25,9 +25,21 @@ pub(super) enum Reply {
     Refused(SocketAddrV4, RefusedCode, Nonce),
 }
 
+/// The L of a datagram of own blocks, as it was sent and as it is read; `None` if it holds anything else.
+pub(super) fn login_in<'a>(
+    header: &Header,
+    bytes: &'a [u8],
+) -> Option<(&'a [u8; LOGIN_BYTES], Login)> {
+    let block = match mold::parse_behind(header, bytes) {
+        Ok(Packet::Messages(mut blocks)) if blocks.len() == 1 => blocks.next()?,
+        _ => return None,
+    };
+    let block = block.try_into().ok()?;
+    Some((block, Login::read(block)?))
+}
+
 impl<P: Port, C: Commands> Ingress<P, C> {
-    pub(super) fn send_replies(&mut self) {
-        let epoch = self.state.epoch;
+    pub(super) fn send_replies(&mut self, epoch: u32) {
         for reply in self.state.replies.drain(..) {
             match reply {
                 Reply::Challenge(to, server_nonce) => self.port.send(to, |out| {
@@ -54,24 +66,23 @@ impl<C: Commands> IngressState<C> {
         from: SocketAddrV4,
         now: Nanos,
     ) {
-        let block = match mold::parse_behind(header, bytes) {
-            Ok(Packet::Messages(mut blocks)) if blocks.len() == 1 => blocks.next(),
-            _ => None,
-        };
-        let block: Option<&[u8; LOGIN_BYTES]> = block.and_then(|b| b.try_into().ok());
-        match block.and_then(|block| Some((block, Login::read(block)?))) {
-            Some((block, login)) => self.on_login(block, &login, from, now),
+        match login_in(header, bytes) {
+            Some((block, login)) => {
+                let verdict = self.judge(block, &login, from, now);
+                self.answer(verdict, &login, from, now);
+            }
             None => self.counters.malformed_datagrams.add(1),
         }
     }
 
-    fn on_login(
+    /// What the committed binding of its user makes of an L.
+    pub(super) fn judge(
         &mut self,
         block: &[u8; LOGIN_BYTES],
         login: &Login,
         from: SocketAddrV4,
         now: Nanos,
-    ) {
+    ) -> LoginVerdict {
         self.counters.logins_received.add(1);
         let found = self.auth.slot_of(&login.user).map(|slot| {
             self.refresh(slot);
@@ -79,7 +90,17 @@ impl<C: Commands> IngressState<C> {
         });
         let day_over = self.board.day_over();
         self.auth.wall_ahead = self.board.wall_ahead();
-        match self.auth.judge_of(block, login, from, found, day_over, now) {
+        self.auth.judge_of(block, login, from, found, day_over, now)
+    }
+
+    pub(super) fn answer(
+        &mut self,
+        verdict: LoginVerdict,
+        login: &Login,
+        from: SocketAddrV4,
+        now: Nanos,
+    ) {
+        match verdict {
             LoginVerdict::Again(slot) => self.ask(Ask::Accepted(slot)),
             LoginVerdict::Challenge(nonce) => {
                 self.counters.challenges.add(1);

@@ -141,3 +141,19 @@ fn what_waits_for_room_counts_as_under_way() {
     assert!(put.len() <= UNCOMMITTED_MAX, "{}", put.len());
     assert_eq!(put, (1..=750).map(|sequence| (0, sequence)).collect::<Vec<_>>());
 }
+
+#[test]
+fn a_new_turn_takes_again_what_the_last_one_lost_and_drops_what_it_held() {
+    // A datagram takes tokens of the second bucket: 8.
+    let mut gate = Gate::with_rate(6, Rate { per_second: 1, burst: 4 });
+    gate.send(0, 1, 8);
+    gate.send(1, 1, 1);
+    assert_eq!(gate.cycle().len(), 6, "the rest waits for room");
+    // Two were committed.
+    gate.ingress.state.board.advance(SessionSlot(0), 2, 1);
+    gate.ingress.state.commands = Room { left: 100, until_no: Cell::new(None), put: Vec::new() };
+    gate.ingress.take_over(2, NOW);
+    assert_eq!(gate.cycle(), []);
+    gate.send(0, 1, 8);
+    assert_eq!(gate.cycle(), (3..=8).map(|sequence| (0, sequence)).collect::<Vec<_>>());
+}

@@ -45,7 +45,8 @@ impl Ending {
     }
 
     /// False once the day is over and `linger_ns` have passed since its end was told to everybody, and
-    /// since this run serves (`ready`): what the one before it could not say any more is said then. A
+    /// since this run serves (`ready`): what the one before it could not say any more is said then. In a
+    /// cluster `ready` is the time of the last `Switch::serve`, as each turn tells the end again. A
     /// thread that stands still at the end does not shorten the time to ask for what it says; one that
     /// never comes back holds the day up for a minute.
     pub fn is_served(&self, ready: Nanos, linger_ns: u64, now: Nanos) -> bool {

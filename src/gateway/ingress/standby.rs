@@ -1,0 +1,66 @@
+//! Ingress of a front that is switched on and off: what it answers while silent, and how it takes over.
+//!
+//! A silent ingress consumes logins and produces H and J, in the order of session.md, Login 2. It drops every other
+//! datagram and sequences nothing. Must not know who leads.
+
+use super::logins::login_in;
+use super::{Ingress, IngressState};
+use crate::gateway::Why;
+use crate::gateway::session_auth::LoginVerdict;
+use crate::net::Port;
+use crate::sequencer::Commands;
+use crate::types::*;
+use crate::wire::mold::Header;
+use crate::wire::session::RefusedCode;
+use std::net::SocketAddrV4;
+
+/// The epoch in a J of a silent front: below that of any leader, so that no client prefers this address.
+const NO_EPOCH: u32 = 0;
+
+impl<P: Port, C: Commands> Ingress<P, C> {
+    /// A cycle of a silent front. The sequencer, if this owns it, goes on.
+    pub(crate) fn refuse_logins(&mut self, now: Nanos) -> usize {
+        let Ingress { port, state, .. } = self;
+        let received = port.receive(|bytes, from| state.refuse_login(bytes, from, now));
+        if !state.replies.is_empty() {
+            self.send_replies(NO_EPOCH);
+        }
+        received + self.state.commands.proceed(now)
+    }
+
+    /// A turn begins in `epoch`. Messages, logins and logoffs that were under way may be lost: their repeats count as
+    /// new, and find the rate limits as on a node that never served. Cost: O(sessions).
+    pub(crate) fn take_over(&mut self, epoch: u32, now: Nanos) {
+        let state = &mut self.state;
+        state.epoch = epoch;
+        state.burst.begin(now);
+        for (slot, session) in (0..).map(SessionSlot).zip(&mut state.sessions) {
+            // Egress may not have read all events yet. The exchange then ignores what is sequenced twice.
+            session.pending.restart(state.board.applied(slot));
+            session.throttle.refill();
+            session.logins.refill();
+            (session.login_pushed, session.logoff_pushed) = (None, None);
+        }
+    }
+}
+
+impl<C: Commands> IngressState<C> {
+    fn refuse_login(&mut self, bytes: &[u8], from: SocketAddrV4, now: Nanos) {
+        self.counters.datagrams.add(1);
+        let own = Header::read(bytes).filter(|head| head.session.is_blank() && head.sequence == 0);
+        let Some((block, login)) = own.and_then(|header| login_in(&header, bytes)) else {
+            self.counters.not_leader.add(1);
+            return;
+        };
+        match self.judge(block, &login, from, now) {
+            // Only the leader knows the present state of a session.
+            LoginVerdict::Valid(_)
+            | LoginVerdict::Again(_)
+            | LoginVerdict::Refuse(Why::DayOver | Why::Closed | Why::Bound) => {
+                self.counters.not_leader.add(1);
+                self.refuse(from, RefusedCode::NotLeader, login.client_nonce);
+            }
+            verdict => self.answer(verdict, &login, from, now),
+        }
+    }
+}
