@@ -56,7 +56,7 @@ counters! {
         malformed_messages: "blocks sequenced with verdict Malformed",
         throttled_messages: "blocks sequenced with verdict Throttled",
         duplicates: "blocks dropped: at or below what is applied or under way",
-        jumps: "blocks dropped: more than 65,536 above the next",
+        jumps: "blocks dropped: more than 65,536 above the next, or behind a gap just after a take-over",
         floods: "datagrams dropped: second rate bucket empty, or more than 1,024 messages uncommitted",
         kept: "datagrams copied: they came before their turn, or found no room",
         reordered: "datagrams that stood behind a later one of the same burst",
@@ -125,6 +125,8 @@ struct Session {
     /// Generation and client's next of the logoff that was sequenced last, and when.
     logoff_pushed: Option<(u32, u64, Nanos)>,
     dead_told: Nanos,
+    /// After a take-over, until when the session may catch up: see [`Ingress::take_over`].
+    catches_up_until: Option<Nanos>,
     /// Index of the session's latest datagram among those that are kept of the present burst.
     last_kept: u8,
 }
@@ -155,6 +157,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             login_pushed: None,
             logoff_pushed: None,
             dead_told: Nanos(0),
+            catches_up_until: None,
             last_kept: NO_PREVIOUS,
         });
         let state = IngressState {

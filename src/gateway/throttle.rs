@@ -32,7 +32,7 @@ impl Bucket {
         let elapsed = now.since(self.last);
         if elapsed > 0 {
             let gained = elapsed as u128 * self.per_second as u128;
-            self.level = (self.level + gained).min(self.capacity);
+            self.level = (self.level + gained).min(self.capacity.max(self.level));
             self.last = now;
         }
     }
@@ -54,9 +54,14 @@ impl Bucket {
         self.take(n.min((self.capacity / TOKEN) as u64))
     }
 
-    /// Makes the bucket full.
-    pub fn refill(&mut self) {
-        self.level = self.capacity;
+    /// Makes the bucket full, and adds `extra` tokens above its burst. Those do not come back.
+    pub fn refill(&mut self, extra: u64) {
+        self.level = self.capacity + extra as u128 * TOKEN;
+    }
+
+    /// Takes away the tokens above its burst.
+    pub fn drop_extra(&mut self) {
+        self.level = self.level.min(self.capacity);
     }
 
     /// Whole tokens in the bucket.
@@ -84,10 +89,16 @@ impl Throttle {
         }
     }
 
-    /// Makes both buckets full.
-    pub fn refill(&mut self) {
-        self.verdict.refill();
-        self.flood.refill();
+    /// [`Bucket::refill`] for both buckets.
+    pub fn refill(&mut self, extra: u64) {
+        self.verdict.refill(extra);
+        self.flood.refill(extra);
+    }
+
+    /// [`Bucket::drop_extra`] for both buckets.
+    pub fn drop_extra(&mut self) {
+        self.verdict.drop_extra();
+        self.flood.drop_extra();
     }
 
     /// Admits a datagram with `blocks` blocks that are no duplicates; false = drop it whole, nothing

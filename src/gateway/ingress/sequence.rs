@@ -151,6 +151,11 @@ impl<C: Commands> IngressState<C> {
         let applied = self.board.applied(slot);
         let session = &mut self.sessions[slot.0 as usize];
         session.pending.settle(applied);
+        if session.catches_up_until.is_some_and(|until| received >= until) {
+            session.catches_up_until = None;
+            session.throttle.drop_extra();
+        }
+        let gap_max = if session.catches_up_until.is_some() { 0 } else { JUMP_MAX };
 
         // Numbers first .. first + count; those at or below one that is under way are duplicates, too:
         // sequenced again they would do nothing, and take tokens and room from what is new.
@@ -158,7 +163,7 @@ impl<C: Commands> IngressState<C> {
         let duplicates = through.saturating_add(1).saturating_sub(header.sequence).min(count);
         let fresh = count - duplicates;
         let first_fresh = header.sequence.saturating_add(duplicates);
-        let jump = fresh > 0 && first_fresh - 1 > through.saturating_add(JUMP_MAX);
+        let jump = fresh > 0 && first_fresh - 1 > through.saturating_add(gap_max);
         self.counters.duplicates.add(duplicates);
         self.counters.jumps.add(if jump { fresh } else { 0 });
         // What is under way is answered when it is committed.

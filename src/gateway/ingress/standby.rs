@@ -5,8 +5,9 @@
 
 use super::logins::login_in;
 use super::{Ingress, IngressState};
-use crate::gateway::Why;
+use crate::board::Binding;
 use crate::gateway::session_auth::LoginVerdict;
+use crate::gateway::{UNCOMMITTED_MAX, Why};
 use crate::net::Port;
 use crate::sequencer::Commands;
 use crate::types::*;
@@ -16,6 +17,8 @@ use std::net::SocketAddrV4;
 
 /// The epoch in a J of a silent front: below that of any leader, so that no client prefers this address.
 const NO_EPOCH: u32 = 0;
+/// Time after a take-over in which a client repeats what the outage held up: the shortest session timeout.
+const CATCH_UP_NS: u64 = 1_000_000_000;
 
 impl<P: Port, C: Commands> Ingress<P, C> {
     /// A cycle of a silent front. The sequencer, if this owns it, goes on.
@@ -29,7 +32,11 @@ impl<P: Port, C: Commands> Ingress<P, C> {
     }
 
     /// A turn begins in `epoch`. Messages, logins and logoffs that were under way may be lost: their repeats count as
-    /// new, and find the rate limits as on a node that never served. Cost: O(sessions).
+    /// new. Cost: O(sessions).
+    ///
+    /// A bound client must not pay for our outage. For [`CATCH_UP_NS`] it may exceed its burst by [`UNCOMMITTED_MAX`]
+    /// messages, and a datagram behind a gap is dropped and answered with K. Otherwise one new message that overtakes
+    /// the repeats would make the exchange refuse them all with N.
     pub(crate) fn take_over(&mut self, epoch: u32, now: Nanos) {
         let state = &mut self.state;
         state.epoch = epoch;
@@ -37,8 +44,10 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         for (slot, session) in (0..).map(SessionSlot).zip(&mut state.sessions) {
             // Egress may not have read all events yet. The exchange then ignores what is sequenced twice.
             session.pending.restart(state.board.applied(slot));
-            session.throttle.refill();
-            session.logins.refill();
+            let (_, Binding { bound, .. }) = state.board.binding(slot);
+            session.catches_up_until = bound.then_some(now.plus(CATCH_UP_NS));
+            session.throttle.refill(if bound { UNCOMMITTED_MAX as u64 } else { 0 });
+            session.logins.refill(0);
             (session.login_pushed, session.logoff_pushed) = (None, None);
         }
     }

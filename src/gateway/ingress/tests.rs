@@ -157,3 +157,20 @@ fn a_new_turn_takes_again_what_the_last_one_lost_and_drops_what_it_held() {
     gate.send(0, 1, 8);
     assert_eq!(gate.cycle(), (3..=8).map(|sequence| (0, sequence)).collect::<Vec<_>>());
 }
+
+#[test]
+fn for_a_second_after_a_take_over_a_client_catches_up_in_order_and_above_its_burst() {
+    let mut gate = Gate::with_rate(10_000, Rate { per_second: 1, burst: 4 });
+    gate.ingress.take_over(2, NOW);
+    gate.send(0, 301, 1);
+    assert_eq!(gate.cycle(), []);
+    assert_eq!(asks::pop(&mut gate.asks), Some(Ask::Applied(SessionSlot(0))));
+    gate.send(0, 1, 301);
+    gate.ingress.duty_cycle(NOW.plus(999_000_000));
+    let counters = gate.ingress.counters();
+    assert_eq!((counters.messages.get(), counters.throttled_messages.get()), (301, 0));
+
+    gate.send(0, 400, 6);
+    gate.ingress.duty_cycle(NOW.plus(1_000_000_000));
+    assert_eq!((counters.messages.get(), counters.throttled_messages.get()), (307, 2));
+}
