@@ -171,9 +171,9 @@ impl<P: Port> Broker<P> {
         self.core.name
     }
 
-    /// Gateway in use.
+    /// Gateway in use: in a cluster the leader, unless the library is looking for it.
     pub fn gateway(&self) -> SocketAddrV4 {
-        self.core.config.gateways[self.core.gateway]
+        self.core.address()
     }
 
     /// How long an unsettled message is waited for before it is repeated, ns: follows the round trips

@@ -44,7 +44,8 @@ pub struct BrokerConfig {
     /// The user's key. Never sent.
     pub key: [u8; 32],
     /// Gateway addresses in order of preference, at least one: as the gateway is configured to be
-    /// reached (`public` behind NAT), because the login's HMAC covers address and port.
+    /// reached (`public` behind NAT), because the login's HMAC covers address and port. List every node of a
+    /// cluster: the library follows the leader.
     pub gateways: Vec<SocketAddrV4>,
     /// Ask the exchange to cancel every open order when the session ends.
     pub cancel_on_disconnect: bool,

@@ -15,7 +15,8 @@ use crate::wire::session::RefusedCode;
 pub enum BrokerEvent {
     /// A login was accepted; messages may be sent. Comes before the reports of this binding.
     LoggedIn(LoggedIn),
-    /// A login was refused; tried again at `retry_at` without being asked to.
+    /// A login was refused; tried again at `retry_at` without being asked to. In a cluster `NotLeader` is normal: every
+    /// node but one says so.
     Refused {
         /// Who said so.
         gateway: SocketAddrV4,
@@ -102,7 +103,7 @@ pub fn refusal_text(code: RefusedCode) -> &'static str {
              last login. Set the clock, then start this program again"
         }
         RefusedCode::BoundElsewhere => "another program is logged in as this user: stop it first",
-        RefusedCode::NotLeader => "this gateway is not active: use the address of another gateway",
+        RefusedCode::NotLeader => "this gateway is not the leader: list the gateways of all nodes",
     }
 }
 

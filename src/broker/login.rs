@@ -18,6 +18,9 @@ const HELLO_TRIES: u32 = 3;
 /// The gateway lives, as it has answered, and a login is a command that has to be committed first: by
 /// a slow disk in seconds. Less than the 5 s after which its time is refused.
 const SIGNED_TRIES: u32 = 14;
+/// The same where the list has other addresses, 300 ms in all: this leader may have died since its H. If it is only
+/// slow, the client returns to it with the same nonces.
+const SIGNED_TRIES_OF_SEVERAL: u32 = 4;
 /// Longest wait between two of them.
 const SIGNED_WAIT_NS: u64 = 320_000_000;
 /// A server nonce is used again for this long: the exchange takes it for a minute at least.
@@ -86,6 +89,7 @@ pub(super) struct Attempt {
     signed: bool,
     /// As [`Pending::signed_at`].
     signed_at: Nanos,
+    signed_tries: u32,
     sends: u32,
     due: bool,
     last_send: Nanos,
@@ -122,6 +126,10 @@ impl Attempt {
             earlier: None,
             signed: false,
             signed_at: Nanos(0),
+            signed_tries: match config.gateways.len() {
+                1 => SIGNED_TRIES,
+                _ => SIGNED_TRIES_OF_SEVERAL,
+            },
             sends: 0,
             due: true,
             last_send: Nanos(0),
@@ -199,7 +207,7 @@ impl Attempt {
             if now.since(self.last_send) < wait {
                 return Step::Wait;
             }
-            if self.sends >= if self.signed { SIGNED_TRIES } else { HELLO_TRIES } {
+            if self.sends >= if self.signed { self.signed_tries } else { HELLO_TRIES } {
                 return Step::GiveUp;
             }
         }

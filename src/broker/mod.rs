@@ -35,6 +35,7 @@
 mod client;
 mod config;
 mod event;
+mod gateways;
 mod horizons;
 mod login;
 mod messages;

@@ -32,10 +32,10 @@ impl Core {
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
-        if !self.config.gateways.contains(&from) {
+        let Some(from) = self.config.gateways.iter().position(|gateway| *gateway == from) else {
             self.counters.foreign += 1;
             return;
-        }
+        };
         let Some(header) = Header::read(bytes) else {
             self.counters.malformed += 1;
             return;
@@ -47,11 +47,11 @@ impl Core {
         }
     }
 
-    /// Sequence 0: exactly one own block.
+    /// Sequence 0: exactly one own block. `from` is an index in the list of gateways, here and below.
     fn on_own(
         &mut self,
         bytes: &[u8],
-        from: SocketAddrV4,
+        from: usize,
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
@@ -88,16 +88,21 @@ impl Core {
                 }
             }
             Some(Block::Refused(refused)) => self.on_refused(&refused, from, now, on_event),
-            Some(Block::Applied(applied)) => self.on_applied(&applied, header.session, now),
+            Some(Block::Applied(applied)) => {
+                self.on_applied(&applied, header.session, now);
+                self.on_epoch(from, header.session, applied.epoch, now);
+            }
             Some(Block::Login(_)) | None => self.counters.malformed += 1,
         }
     }
 
     /// Checks and takes off the packet MAC, if one was agreed.
     fn open<'a>(&mut self, bytes: &'a [u8]) -> Option<&'a [u8]> {
-        let Phase::Bound(Binding { keys: Some(keys), .. }) = &self.phase else {
-            return Some(bytes);
+        let keys = match &self.phase {
+            Phase::Bound(binding) => binding.keys.as_ref(),
+            _ => self.leader.as_ref().and_then(|leader| leader.keys.as_ref()),
         };
+        let Some(keys) = keys else { return Some(bytes) };
         let opened = session::open_packet(&keys.server, bytes);
         if opened.is_none() {
             self.counters.bad_mac += 1;
@@ -108,14 +113,17 @@ impl Core {
     fn on_accepted(
         &mut self,
         accepted: &session::Accepted,
-        from: SocketAddrV4,
+        from: usize,
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
         // A login that was given up may be committed after all, in the pause before the next attempt too:
         // its A comes late, or in answer to the first L under the same nonce.
         let (signed, took) = match &self.phase {
-            Phase::Bound(_) | Phase::Stopped => return, // the same A again
+            // The same A again, perhaps from the next leader.
+            Phase::Bound(_) | Phase::Stopped => {
+                return self.on_epoch(from, accepted.token, accepted.epoch, now);
+            }
             Phase::Waiting { .. } => (self.pending, None),
             Phase::Login(attempt) => (attempt.pending().or(self.pending), attempt.round_trip(now)),
         };
@@ -150,18 +158,14 @@ impl Core {
         self.failures = 0;
         self.repeats = 0;
         self.counters.logins += 1;
-        if let Some(index) = self.config.gateways.iter().position(|gateway| *gateway == from) {
-            self.gateway = index;
-        }
+        self.on_login_at(from, accepted, keys);
         self.join_session(accepted, now, on_event);
         self.reports.confirm(accepted.next_report);
         self.horizons.add(accepted.applied, accepted.next_report);
         // What is left is repeated with care: nothing of it may fall behind a later number.
-        self.recover_until = self.window.next();
-        self.chunk = (self.window.settled(), now);
-        self.chunk_wait_ns = self.round_trip.wait_ns();
+        self.repeat_carefully(self.window.next(), now);
         let logged_in = LoggedIn {
-            gateway: from,
+            gateway: self.address(),
             name: accepted.downstream,
             next_report: accepted.next_report,
             applied: accepted.applied,
@@ -243,7 +247,7 @@ impl Core {
     fn on_refused(
         &mut self,
         refused: &session::Refused,
-        from: SocketAddrV4,
+        from: usize,
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
@@ -251,12 +255,22 @@ impl Core {
         match &mut self.phase {
             Phase::Login(attempt) if ours == *attempt.client_nonce() => {
                 // A repeat of an accepted login may be told that its time is not later.
-                if refused.code == RefusedCode::Time && attempt.is_repeated() {
+                let repeat = refused.code == RefusedCode::Time && attempt.is_repeated();
+                // The address before this one may answer late, and the nonce can be the same.
+                let follower = refused.code == RefusedCode::NotLeader;
+                if repeat || follower && from != self.gateway {
                     self.counters.hints_ignored += 1;
                     return;
                 }
-                self.pending = None;
-                self.login_refused(refused.code, from, now, on_event);
+                if !follower {
+                    self.pending = None;
+                } else if attempt.is_repeated() {
+                    // It may have taken the first L while it led: the next leader may commit that one.
+                    self.pending = attempt.pending();
+                } else if attempt.pending().is_some() {
+                    self.signed_logins = self.signed_logins.saturating_sub(1);
+                }
+                self.login_refused(refused.code, self.config.gateways[from], now, on_event);
             }
             Phase::Bound(binding) => {
                 let gone = match refused.code {
@@ -291,16 +305,16 @@ impl Core {
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
-        self.failures = self.failures.saturating_add(1);
-        let rounds = self.failures as usize / self.config.gateways.len();
-        let wait = if code == RefusedCode::NotLeader && rounds == 0 {
-            0
+        let retry_at = if code == RefusedCode::NotLeader {
+            self.pass_over(now)
         } else {
-            (REFUSED_NS << rounds.min(8)).min(REFUSED_NS_MAX)
+            self.failures = self.failures.saturating_add(1);
+            let rounds = self.failures as usize / self.config.gateways.len();
+            let until = now.plus((REFUSED_NS << rounds.min(8)).min(REFUSED_NS_MAX));
+            self.next_gateway();
+            self.phase = Phase::Waiting { until };
+            until
         };
-        self.next_gateway();
-        let retry_at = now.plus(wait);
-        self.phase = Phase::Waiting { until: retry_at };
         on_event(BrokerEvent::Refused { gateway, why: code, retry_at }, &[]);
     }
 

@@ -113,6 +113,11 @@ impl Reports {
     pub fn rebind(&mut self) {
         self.firm = self.next;
         self.forget_said();
+        self.ask_again();
+    }
+
+    /// An earlier request will not be answered: the next one is due at once.
+    pub fn ask_again(&mut self) {
         self.asked = 0;
         self.tries = 0;
     }

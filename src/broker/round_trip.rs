@@ -53,6 +53,11 @@ impl RoundTrip {
     pub fn ran_out(&mut self) {
         self.doublings = (self.doublings + 1).min(DOUBLINGS_MAX);
     }
+
+    /// The waits that ran out say nothing about round trips: there was no leader.
+    pub fn forget_timeouts(&mut self) {
+        self.doublings = 0;
+    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 
 use super::config::{BrokerConfig, DEAD_TIME_MS_DEFAULT};
 use super::event::{BrokerEvent, Gone};
+use super::gateways::Leader;
 use super::horizons::Horizons;
 use super::login::{Attempt, Entropy, Pending};
 use super::reports::Reports;
@@ -110,6 +111,10 @@ pub(super) struct Core {
     pub phase: Phase,
     /// Index of the gateway in use.
     pub gateway: usize,
+    /// `None` before the first login.
+    pub leader: Option<Leader>,
+    /// The address in use is the leader's again: all unsettled messages are due.
+    pub repeat_all: bool,
     /// Gateways that did not answer in a row, and refusals: the back-off grows with it.
     pub failures: u32,
     pub last_login_time: Nanos,
@@ -151,6 +156,8 @@ impl Core {
             entropy: Entropy::new(config.seed),
             phase: Phase::Waiting { until: Nanos(0) },
             gateway: 0,
+            leader: None,
+            repeat_all: false,
             failures: 0,
             last_login_time: Nanos(0),
             pending: None,
@@ -206,10 +213,5 @@ impl Core {
             self.next_gateway();
         }
         on_event(BrokerEvent::Disconnected(gone), &[]);
-    }
-
-    /// Goes on to the next address of the list (the same one if alone).
-    pub fn next_gateway(&mut self) {
-        self.gateway = (self.gateway + 1) % self.config.gateways.len();
     }
 }

@@ -2,7 +2,10 @@
 //!
 //! Source: SESSION 13 (repeats), 14 (logoff), 15 (replay), 17 (dead time).
 
+use std::ops::Range;
+
 use super::event::{BrokerEvent, Gone};
+use super::gateways::REPEATS_PER_GATEWAY;
 use super::login::{Attempt, Step};
 use super::state::{Binding, Core, Logoff, Phase};
 use crate::net::Port;
@@ -12,19 +15,16 @@ use crate::wire::mold::{
 };
 use crate::wire::session::{self, PACKET_TAG_BYTES};
 
-/// Repeats at one address before the next one of the list is used (SESSION 13).
-const REPEATS_PER_GATEWAY: u32 = 3;
 /// Repeats of one datagram after which each further one waits twice as long.
 const PATIENT_AFTER: u32 = 2 * REPEATS_PER_GATEWAY;
-/// Wait after every gateway of the list was silent, doubled with each round.
-const ROUND_NS: u64 = 100_000_000;
-/// Longest wait between rounds.
-const ROUND_NS_MAX: u64 = 1_000_000_000;
 /// Longest pause between datagrams that the exchange takes for signs of life (SESSION 17).
 const HEARTBEAT_NS_MAX: u64 = 1_000_000_000;
 /// Messages sent and not known to be applied, at most: the gateway drops datagrams beyond so many (SESSION 18),
 /// and later ones would overtake them. The others wait in the window.
 const UNDER_WAY_MAX: u64 = 1_024;
+/// Messages that a new leader gets without a wait for its answer: the default burst of a session's rate (SESSION 18).
+/// A gateway drops datagrams far above that, and later ones would overtake them.
+const REPEAT_ALL_MAX: u64 = 500;
 /// An unanswered logoff is repeated after this.
 const LOGOFF_NS: u64 = 20_000_000;
 
@@ -63,7 +63,7 @@ impl Core {
     }
 
     fn drive_login(&mut self, now: Nanos, port: &mut impl Port) {
-        let gateway = self.config.gateways[self.gateway];
+        let gateway = self.address();
         let Phase::Login(attempt) = &mut self.phase else { return };
         let signed_at = self.last_login_time;
         let step = attempt.step(now, &self.config.key, gateway, &mut self.last_login_time);
@@ -84,17 +84,7 @@ impl Core {
             Step::GiveUp => {
                 // It may be committed yet: another nonce would displace it, and be displaced in turn.
                 self.pending = attempt.pending().or(self.pending);
-                self.failures = self.failures.saturating_add(1);
-                self.next_gateway();
-                let count = self.config.gateways.len() as u32;
-                let wait = if self.failures.is_multiple_of(count) {
-                    let round = (ROUND_NS << (self.failures / count).min(8)).min(ROUND_NS_MAX);
-                    // Jitter, so that a whole market does not come back in the same microsecond.
-                    round / 2 + self.entropy.next() % (round / 2)
-                } else {
-                    0
-                };
-                self.phase = Phase::Waiting { until: now.plus(wait) };
+                self.pass_over(now);
             }
         }
     }
@@ -135,7 +125,7 @@ impl Core {
             return;
         }
         self.leave_quiet_gateway(quiet, now, port);
-        self.request_replay(now, port);
+        self.request_replay(quiet, now, port);
         if ended.is_none() {
             self.transmit(now, port);
             self.drive_logoff(now, port);
@@ -168,15 +158,17 @@ impl Core {
         let Phase::Bound(binding) = &mut self.phase else { return };
         if quiet >= binding.quiet_step * (binding.dead_ns / 5) {
             binding.quiet_step += 1;
-            self.next_gateway();
+            self.next_gateway_in_order(now);
             self.send_head(self.window.cursor(), HEARTBEAT, now, port);
         }
     }
 
-    fn request_replay(&mut self, now: Nanos, port: &mut impl Port) {
+    fn request_replay(&mut self, quiet: u64, now: Nanos, port: &mut impl Port) {
         if let Some((first, count)) = self.reports.request(now) {
-            if self.reports.tries() > 1 && self.reports.tries() % REPEATS_PER_GATEWAY == 1 {
-                self.next_gateway();
+            let tries = self.reports.tries();
+            // A gateway that answers orders meanwhile is the right one: old reports can take long.
+            if tries > 1 && tries % REPEATS_PER_GATEWAY == 1 && quiet >= self.round_trip.wait_ns() {
+                self.next_gateway_in_order(now);
             }
             self.send_request(first, count, port);
         }
@@ -201,7 +193,7 @@ impl Core {
 
     /// Sends one datagram of the binding, with its MAC if one was agreed.
     fn send_sealed(&mut self, port: &mut impl Port, fill: impl FnOnce(&mut [u8]) -> usize) {
-        let gateway = self.config.gateways[self.gateway];
+        let gateway = self.address();
         let Phase::Bound(binding) = &self.phase else { return };
         self.counters.sent += 1;
         port.send(gateway, |out| {
@@ -218,7 +210,9 @@ impl Core {
             Logoff::Sent(at) => now.since(at) >= LOGOFF_NS,
         };
         if due {
-            binding.logoff = Logoff::Sent(now);
+            if std::mem::replace(&mut binding.logoff, Logoff::Sent(now)) != Logoff::Wanted {
+                self.count_unanswered();
+            }
             self.send_head(self.window.next(), END_OF_SESSION, now, port);
         }
     }
@@ -233,6 +227,9 @@ impl Core {
         let Phase::Bound(binding) = &self.phase else { return };
         if binding.ended.is_some() {
             return;
+        }
+        if self.repeat_all {
+            self.send_unsettled(now, port);
         }
         let settled = self.window.settled();
         if settled < self.recover_until {
@@ -270,32 +267,61 @@ impl Core {
         while self.window.cursor() < self.window.next().min(settled + UNDER_WAY_MAX) {
             let room = PAYLOAD_BYTES_MAX - HEADER_BYTES;
             let first = self.window.first_with_cursor(self.config.repeat_previous, room);
-            self.send_messages(first, false, now, port);
+            self.send_messages(first..settled + UNDER_WAY_MAX, false, now, port);
         }
+    }
+
+    /// Gives the leader the unsettled messages, from the oldest on. If they are too many for that, the others follow as
+    /// a careful repetition.
+    #[cold]
+    fn send_unsettled(&mut self, now: Nanos, port: &mut impl Port) {
+        self.repeat_all = false;
+        let (mut first, next) = (self.window.settled(), self.window.next());
+        let limit = next.min(first + REPEAT_ALL_MAX);
+        while first < limit {
+            self.counters.repeats += u64::from(first < self.window.cursor());
+            match self.send_messages(first..limit, true, now, port) {
+                end if end > first => first = end,
+                _ => break, // the port has no room
+            }
+        }
+        self.repeat_carefully(if first < next { next } else { 0 }, now);
+        self.chunk.0 = first;
+    }
+
+    /// Messages below `until` leave one datagram at a time, the first one at once.
+    pub fn repeat_carefully(&mut self, until: u64, now: Nanos) {
+        self.recover_until = until;
+        self.chunk = (self.window.settled(), now);
+        self.chunk_wait_ns = self.round_trip.wait_ns();
+        self.chunk_repeats = 0;
     }
 
     /// One datagram of a careful repetition, from the oldest unsettled message on.
     fn send_chunk(&mut self, now: Nanos, port: &mut impl Port) {
-        let end = self.send_messages(self.window.settled(), true, now, port);
+        let settled = self.window.settled();
+        let end = self.send_messages(settled..settled + UNDER_WAY_MAX, true, now, port);
         self.chunk = (end, now);
     }
 
     fn count_repeat(&mut self) {
         self.counters.repeats += 1;
-        self.repeats = self.repeats.saturating_add(1);
-        if self.repeats > REPEATS_PER_GATEWAY {
-            self.repeats = 1;
-            self.next_gateway();
-        }
+        self.count_unanswered();
     }
 
-    /// One datagram with as many messages from `first` on as fit; returns the number after them.
+    /// One datagram with as many messages of `numbers` as fit; returns the number after them.
     /// `repeat`: what was sent before was waited for in vain.
-    fn send_messages(&mut self, first: u64, repeat: bool, now: Nanos, port: &mut impl Port) -> u64 {
-        let gateway = self.config.gateways[self.gateway];
+    fn send_messages(
+        &mut self,
+        numbers: Range<u64>,
+        repeat: bool,
+        now: Nanos,
+        port: &mut impl Port,
+    ) -> u64 {
+        let Range { start: first, end: most } = numbers;
+        let gateway = self.address();
         let Phase::Bound(binding) = &mut self.phase else { return first };
         let window = &self.window;
-        let most = window.settled() + UNDER_WAY_MAX;
         let mut end = first;
         port.send(gateway, |out| {
             let mut packet = PacketBuilder::new(&mut *out, binding.token, first);

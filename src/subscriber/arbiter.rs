@@ -230,7 +230,7 @@ impl Arbiter {
         self.requests.set_rate(bytes_per_second);
     }
 
-    /// Where the repair servers are. Of two venues that send to the groups, the one on such a host is meant.
+    /// Where the repair servers are. All senders on these hosts are one venue: the one that is meant.
     pub(super) fn set_servers(&mut self, servers: impl Iterator<Item = Ipv4Addr>) {
         self.senders.set_servers(servers);
     }
@@ -360,6 +360,9 @@ impl Arbiter {
         let proof = || match packet {
             Packet::Messages(_) if delivered.is_empty() => Proof::First,
             Packet::Messages(blocks) => delivered.compare(header.sequence, *blocks),
+            Packet::EndOfSession if header.sequence < *next && !delivered.is_empty() => {
+                Proof::OtherVenue
+            }
             _ if header.sequence < *next => Proof::Behind,
             _ => Proof::None,
         };

@@ -56,7 +56,8 @@ pub struct FeedAddresses {
     pub group_b: SocketAddrV4,
     /// Address of the own network interface on which the groups are joined.
     pub interface: Ipv4Addr,
-    /// Repair servers, asked in turn when one is silent. Empty: no repair.
+    /// Repair servers, asked in turn when one is silent. Empty: no repair. List every node of a cluster: all senders
+    /// with the IP address of one of them are the same venue.
     pub repair: Vec<SocketAddrV4>,
 }
 

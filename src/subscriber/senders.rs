@@ -3,7 +3,8 @@
 //! Consumes the sender of each packet and what its messages prove; says whether to take it, and counts what others
 //! sent. A session name proves nothing: venues with copied configurations have the same one. A restarted venue
 //! sends from another port, and it first sends its last messages again: equal bytes under a number that was
-//! delivered before prove that it is the same venue. Must not know sockets or what messages mean.
+//! delivered before prove that it is the same venue. The nodes of a cluster need no proof: they are known by the IP
+//! addresses of the repair servers. Must not know sockets or what messages mean.
 
 use super::arbiter::Line;
 use crate::types::{Nanos, SessionName};
@@ -78,7 +79,7 @@ impl Delivered {
 pub(super) enum Proof {
     /// It repeats a message that was delivered.
     SameVenue,
-    /// It says something else under the number of a delivered message.
+    /// It says something else under the number of a delivered message, or ends the session before one.
     OtherVenue,
     /// Nothing: new messages, or a heartbeat.
     None,
@@ -173,8 +174,16 @@ impl Senders {
         let is_silent = |heard: Nanos| now.since(heard) >= silence_ns;
         let is_followed = self.own.iter().flatten().any(|(_, heard)| !is_silent(*heard));
         let is_other = proof == Proof::OtherVenue || self.others.contains(&Some(from));
-        let goes_on = !is_followed && !is_other && proof != Proof::Behind;
-        if matches!(proof, Proof::SameVenue | Proof::First) && !is_other || goes_on {
+        let is_meant = |from: &SocketAddrV4| self.servers.contains(from.ip());
+        // Any node of a cluster may send next, and the one before may be heard again. A subscriber that has followed
+        // other hosts so far needs proof, because their messages may be another venue's.
+        let mut own = self.own.iter().flatten().peekable();
+        let is_node = is_meant(&from) && (own.peek().is_none() || own.any(|own| is_meant(&own.0)));
+        if is_node && !is_other && proof == Proof::Behind {
+            return Verdict::Take; // it changes nothing, and the sender's next packet is checked again
+        }
+        let goes_on = !is_followed && proof != Proof::Behind;
+        if !is_other && (is_node || goes_on || matches!(proof, Proof::SameVenue | Proof::First)) {
             let place = self.own.iter_mut().min_by_key(|own| own.map(|(_, heard)| heard));
             if let Some(place) = place.filter(|own| own.is_none_or(|(_, heard)| is_silent(heard))) {
                 *place = Some((from, now));
@@ -187,7 +196,6 @@ impl Senders {
             return Verdict::Drop;
         }
         // The repair server is on the host of the one that was not followed so far: that one is meant.
-        let is_meant = |from: &SocketAddrV4| self.servers.contains(from.ip());
         let mut own = self.own.iter().flatten().map(|(own, _)| *own);
         if is_meant(&from)
             && let Some(wrong) = own.next()

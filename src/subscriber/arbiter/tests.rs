@@ -425,3 +425,65 @@ fn copies_from_many_addresses_do_not_displace_the_venue() {
     feed.tell(FIRST, &packet(DAY_1, 5, 9));
     feed.heard.check(1, 9);
 }
+
+#[test]
+fn the_nodes_of_a_cluster_are_one_venue_also_without_a_repeated_message() {
+    let mut feed = TwoVenues::new();
+    feed.arbiter.set_servers([*FIRST.ip(), *SECOND.ip()].into_iter());
+    feed.tell(FIRST, &packet(DAY_1, 1, 5));
+    feed.tell(SECOND, &head(DAY_1, 3, HEARTBEAT));
+    feed.tell(FIRST, &head(DAY_1, 5, HEARTBEAT));
+    // More senders than are remembered, and the old leader is heard between them.
+    for next in 5..20 {
+        let leader = SocketAddrV4::new(*SECOND.ip(), 39_995 + next as u16);
+        feed.tell(leader, &packet(DAY_1, next, next + 1));
+        feed.tell(FIRST, &head(DAY_1, 5, HEARTBEAT));
+        feed.heard.check(1, next + 1);
+    }
+    assert_eq!((feed.arbiter.other_venue(), feed.arbiter.counters().foreign), (None, 0));
+}
+
+#[test]
+fn a_sender_on_a_repair_servers_host_that_contradicts_the_feed_is_another_venue() {
+    let other = SocketAddrV4::new(*FIRST.ip(), 40_001);
+    for contradiction in [others(2, 7), head(DAY_1, 3, END_OF_SESSION)] {
+        let mut feed = TwoVenues::new();
+        feed.arbiter.set_servers([*FIRST.ip()].into_iter());
+        feed.tell(FIRST, &packet(DAY_1, 1, 5));
+        feed.tell(other, &contradiction);
+        feed.tell(other, &others(5, 9));
+        feed.heard.check(1, 5);
+        assert_eq!(feed.arbiter.other_venue().unwrap().from, other);
+        assert!(feed.heard.ends.is_empty());
+    }
+}
+
+#[test]
+fn a_repair_servers_host_does_not_continue_the_books_of_another_host() {
+    let mut feed = TwoVenues::new();
+    feed.arbiter.set_servers([*FIRST.ip()].into_iter());
+    feed.tell(SECOND, &others(1, 4));
+    feed.tell(FIRST, &packet(DAY_1, 4, 6));
+    assert_eq!(feed.heard.sequences(), [1, 2, 3]);
+}
+
+#[test]
+fn repair_passes_a_server_that_is_dead_and_one_that_is_behind() {
+    // How far each server can answer.
+    let ends = [0, 40, 200];
+    let mut feed = TwoVenues::new();
+    feed.tell(FIRST, &head(DAY_1, 200, HEARTBEAT));
+    for _ in 0..50 {
+        feed.now += 1_000_000;
+        let (now, mut asked) = (Nanos(feed.now), Vec::new());
+        feed.arbiter.tick(now, &mut feed.heard, |ask| asked.push(ask));
+        for ask in asked {
+            let to = (ask.from + u64::from(ask.count)).min(ends[ask.server % ends.len()]);
+            if ask.from < to {
+                let answer = packet(DAY_1, ask.from, to);
+                feed.arbiter.on_packet(Line::Repair, now, &answer, &mut feed.heard);
+            }
+        }
+    }
+    feed.heard.check(1, 200);
+}

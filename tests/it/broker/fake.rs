@@ -68,6 +68,9 @@ pub struct Fake<P> {
     sent_reports: usize,
     last_sent: Nanos,
     // Knobs.
+    pub epoch: u32,
+    /// Gateways that do not lead: they refuse logins and drop everything else.
+    pub followers: Vec<usize>,
     pub answers_login: bool,
     pub refuses: Option<RefusedCode>,
     pub wrong_accept_hmac: bool,
@@ -105,6 +108,8 @@ impl<P: Port> Fake<P> {
             via: 0,
             sent_reports: 0,
             last_sent: START,
+            epoch: 1,
+            followers: Vec::new(),
             answers_login: true,
             refuses: None,
             wrong_accept_hmac: false,
@@ -193,6 +198,9 @@ impl<P: Port> Fake<P> {
             self.on_login(index, raw, from, now);
             return false;
         }
+        if self.followers.contains(&index) {
+            return false;
+        }
         let Some(bound) = &self.bound else {
             self.refuse(index, from, RefusedCode::NoSession, [0; 16]);
             return false;
@@ -249,7 +257,8 @@ impl<P: Port> Fake<P> {
         let minute = (now.0 / 60_000_000_000) as u32;
         let ip = from.ip().octets();
         let nonce = session::challenge_nonce(&GATEWAY_KEY, ip, from.port(), &login.user, minute);
-        if let Some(bound) = &self.bound
+        let leads = !self.followers.contains(&index);
+        if let Some(bound) = self.bound.as_ref().filter(|_| leads)
             && (bound.client_nonce, bound.at) == (login.client_nonce, from)
         {
             let (token, accepted) = (bound.token, bound.accepted);
@@ -268,6 +277,8 @@ impl<P: Port> Fake<P> {
             Some(RefusedCode::NotAuthorised)
         } else if login.time <= self.last_time || now.since(login.time) > 5_000 * MS {
             Some(RefusedCode::Time)
+        } else if !leads {
+            Some(RefusedCode::NotLeader)
         } else {
             self.refuses
         };
@@ -288,7 +299,7 @@ impl<P: Port> Fake<P> {
             applied: self.next - 1,
             next_urn: self.last_urn.wrapping_add(1),
             dead_time_ms: if login.dead_time_ms == 0 { 5_000 } else { login.dead_time_ms },
-            epoch: 1,
+            epoch: self.epoch,
             generation: self.generation,
             client_nonce: login.client_nonce,
             hmac: [0; 32],
@@ -433,7 +444,7 @@ impl<P: Port> Fake<P> {
         let applied = session::Applied {
             applied: self.next - 1,
             next_report: self.reports.len() as u64 + 1,
-            epoch: 1,
+            epoch: self.epoch,
         };
         let mut out = [0; session::APPLIED_BYTES];
         applied.write(&mut out);
@@ -524,7 +535,11 @@ impl Bench {
     }
 
     pub fn on(network: MemoryNetwork, config: BrokerConfig) -> Bench {
-        let ports = GATEWAYS.iter().map(|a| network.bind(address(a)).unwrap()).collect();
+        Bench::with(network, &GATEWAYS, config)
+    }
+
+    pub fn with(network: MemoryNetwork, gateways: &[&str], config: BrokerConfig) -> Bench {
+        let ports = gateways.iter().map(|a| network.bind(address(a)).unwrap()).collect();
         let fake = Fake::new(ports);
         let port = network.bind(address(CLIENT)).unwrap();
         let broker = Broker::new(config, port).unwrap();
