@@ -17,6 +17,9 @@ use crate::wire::session::{self, PACKET_TAG_BYTES};
 
 /// Repeats of one datagram after which each further one waits twice as long.
 const PATIENT_AFTER: u32 = 2 * REPEATS_PER_GATEWAY;
+/// Longest of these waits where the list has several addresses, unless round trips are longer. If a new leader's K is
+/// lost, three addresses are tried in 360 ms, well within the shortest session timeout.
+const SEARCH_WAIT_NS: u64 = 40_000_000;
 /// Longest pause between datagrams that the exchange takes for signs of life (SESSION 17).
 const HEARTBEAT_NS_MAX: u64 = 1_000_000_000;
 /// Messages sent and not known to be applied, at most: the gateway drops datagrams beyond so many (SESSION 18),
@@ -242,7 +245,10 @@ impl Core {
                 self.chunk_repeats += 1;
                 if self.chunk_repeats > PATIENT_AFTER {
                     // Answers take longer than ever before (a slow disk): ask less and less often.
-                    let most = self.config.resend_max_ns.max(self.config.resend_after_ns);
+                    let mut most = self.config.resend_max_ns.max(self.config.resend_after_ns);
+                    if self.config.gateways.len() > 1 {
+                        most = most.min(SEARCH_WAIT_NS.max(self.round_trip.wait_ns()));
+                    }
                     self.chunk_wait_ns = (2 * self.chunk_wait_ns).min(most);
                 }
                 self.count_repeat();

@@ -4,7 +4,6 @@ use super::fake::*;
 use super::{is_gone, sequences};
 use rialto::broker::*;
 use rialto::net::MemoryNetwork;
-use rialto::types::*;
 use rialto::wire::session::RefusedCode;
 
 const NODES: [&str; 3] = [GATEWAYS[0], GATEWAYS[1], "10.0.0.3:9001"];
@@ -136,6 +135,18 @@ fn a_leader_whose_k_was_lost_is_found_without_a_gap() {
     }
     assert_applied_once(&bench, 100);
     assert_eq!(bench.broker.gateway(), address(NODES[2]));
+}
+
+#[test]
+fn after_a_long_outage_such_a_leader_is_found_within_the_shortest_session_timeout() {
+    for node in 0..3 {
+        let mut bench = bound(config());
+        lose_leader(&mut bench);
+        bench.enter();
+        bench.run(3_000);
+        elect_unheard(&mut bench, node, 6);
+        bench.run_until(400, |b| b.broker.unsettled() == 0);
+    }
 }
 
 #[test]
