@@ -41,7 +41,9 @@ pub struct Arguments {
     partial: bool,
     /// File with a line `kill SENT DEAD` for each kill of the exchange, in ns since 1970 UTC: when
     /// the signal was sent, and when the process had ended. Adds how long each restart took, from
-    /// the kill to the first acknowledgement of an order sent after it
+    /// the kill to the first acknowledgement of an order sent after it (restart_ms), the same
+    /// from the last acknowledgement before the kill (outage_ms), and the longest time without one
+    /// in between (pause_ms). For a hand-over, give the begin and the end of `rialto cluster promote`
     #[arg(long, value_name = "FILE")]
     kills: Option<PathBuf>,
     /// Write the figures to this file as one JSON object
@@ -123,6 +125,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             "p50": times.p50_ms, "max": times.max_ms, "slowest_kill": times.slowest_kill,
             "samples": times.samples,
         },
+        "outage_ms": times.outage,
+        "pause_ms": times.pause,
         "faults": faults.count,
     });
     let n = |key: &str| grouped(figures[key].as_u64().unwrap_or(0));
@@ -173,6 +177,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             times.max_ms,
             times.slowest_kill,
             times.samples
+        );
+        let (outage, pause) = (&times.outage, &times.pause);
+        say!(
+            "  outage_ms p50 {} max {}; pause_ms p50 {} max {}",
+            outage.p50,
+            outage.max,
+            pause.p50,
+            pause.max
         );
     }
     if let Some(path) = &a.json {

@@ -6,7 +6,7 @@
 
 use super::evidence::{EvidenceWriter, Witness};
 use super::tap::{SharedCopies, TapPort};
-use super::{PATIENCE_NS, QUIET_NS, Stop};
+use super::{PATIENCE_NS, QUIET_NS, Stop, records};
 use crate::cli::text::say;
 use anyhow::ensure;
 use clap::Args;
@@ -25,7 +25,7 @@ use std::time::Duration;
 
 #[derive(Args, Debug)]
 pub struct Arguments {
-    /// Configuration file with the gateway's address and the keys
+    /// Configuration file with the gateways' addresses and the keys
     #[arg(long, default_value = "rialto.toml", value_name = "FILE")]
     config: PathBuf,
     /// Directory for the evidence, one file for each session
@@ -49,6 +49,12 @@ pub struct Arguments {
     /// Sign every packet with a MAC
     #[arg(long)]
     mac: bool,
+    /// Ask for cancel on disconnect, with this session timeout
+    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u16).range(1_000..=15_000))]
+    cancel_on_disconnect: Option<u16>,
+    /// Send N messages, print `idle` when all are settled, and stay logged in
+    #[arg(long, value_name = "N")]
+    messages: Option<u64>,
 }
 
 /// An order as its broker knows it.
@@ -96,6 +102,10 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
     say!("trading as {} sessions", sessions.len());
 
     let (mut skipped, mut start) = (0u64, None);
+    let is_done = |sessions: &[Session]| {
+        a.messages.is_some_and(|most| sessions.iter().map(|s| s.sent).sum::<u64>() >= most)
+    };
+    let mut is_idle = false;
     while !stop.came() {
         let now = clock.now();
         if start.is_none() && sessions.iter().all(|s| s.broker.is_bound()) {
@@ -104,6 +114,7 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
         let mut work = 0;
         while let (Some(start), Some(row)) = (start, flow.peek())
             && start.plus(row.at_ns) <= now
+            && !is_done(&sessions)
         {
             skipped += u64::from(!send(row, &symbols, &mut orders, &mut sessions, now)?);
             flow.next();
@@ -114,6 +125,10 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
                 session.broker.flush(now);
             }
             work += session.poll(clock.now())?;
+        }
+        if !is_idle && is_done(&sessions) && sessions.iter().all(Session::is_settled) {
+            is_idle = true;
+            say!("idle");
         }
         if work == 0 {
             std::thread::sleep(Duration::from_micros(200));
@@ -154,10 +169,11 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
         if !wanted(&user.text()) {
             continue;
         }
-        let gateways = vec![config.gateway.public];
-        let mut settings = BrokerConfig::new(user, session.key, gateways);
+        let mut settings = BrokerConfig::new(user, session.key, config.gateways());
         settings.window = a.window;
         settings.packet_mac = a.mac;
+        settings.cancel_on_disconnect = a.cancel_on_disconnect.is_some();
+        settings.dead_time_ms = a.cancel_on_disconnect.unwrap_or(0);
         settings.start_at = if a.live { StartAt::Live } else { StartAt::Rebuild };
         let copies = SharedCopies::default();
         copies.borrow_mut().with_mac(a.mac);
@@ -235,21 +251,7 @@ impl Session {
             self.note(sent, &ouch::Inbound::Query, now)?;
         }
         let sent = self.broker.enter(order);
-        let urn = sent.map_or(Urn(0), |s| s.urn);
-        let message = ouch::Inbound::Enter(ouch::Enter {
-            urn,
-            side: order.side.letter(),
-            quantity: order.quantity,
-            symbol: order.symbol,
-            price: u64::from(order.price.0),
-            tif: if order.tif == TimeInForce::Day { b'0' } else { b'3' },
-            display: b'Y',
-            capacity: order.capacity,
-            iso: b'N',
-            cross: b'N',
-            cl_ord_id: order.cl_ord_id,
-            appendage: ouch::Appendage { account: order.account, min_quantity: None },
-        });
+        let message = records::enter(order, sent.map_or(Urn(0), |s| s.urn));
         self.note(sent, &message, now)
     }
 
@@ -287,10 +289,7 @@ impl Session {
             Err(SendError::WindowFull | SendError::NotLoggedIn) => return Ok(None),
             Err(e) => anyhow::bail!("{} cannot send: {e}", self.user),
         };
-        let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
-        let len = message.encode(&mut bytes);
-        let (sequence, urn) = (sent.sequence.to_le_bytes(), sent.urn.0.to_le_bytes());
-        self.file.append(b'M', now, &[&sequence, &urn, &bytes[..len]])?;
+        records::message(&mut self.file, sent, message, now)?;
         self.sent += 1;
         self.entered = true;
         Ok(Some(sent))
@@ -299,10 +298,9 @@ impl Session {
     fn poll(&mut self, now: Nanos) -> anyhow::Result<usize> {
         let Session { broker, copies, file, day_ended, .. } = self;
         let mut fault = Ok(());
-        let mut bytes = [0; OUTBOUND_BYTES_MAX];
         let work = broker.poll_with_bytes(now, |event, block| {
             *day_ended |= matches!(event, BrokerEvent::EndOfDay);
-            let kept = keep(&event, block, now, file, copies, &mut bytes);
+            let kept = keep(&event, block, now, file, copies);
             if fault.is_ok() {
                 fault = kept;
             }
@@ -326,14 +324,7 @@ impl Session {
     }
 
     fn finish(self, now: Nanos) -> std::io::Result<()> {
-        let repeated = self.copies.borrow().repeated;
-        let figures = [
-            self.broker.unsettled() as u64,
-            self.broker.next_report(),
-            repeated,
-            self.broker.counters().logins,
-        ];
-        self.file.finish(now, &figures)
+        records::finish(self.file, &self.broker, self.copies.borrow().repeated, now)
     }
 }
 
@@ -343,59 +334,17 @@ fn keep(
     now: Nanos,
     file: &mut EvidenceWriter,
     copies: &SharedCopies,
-    bytes: &mut [u8; OUTBOUND_BYTES_MAX],
 ) -> std::io::Result<()> {
     match event {
         BrokerEvent::Report { number, report } => {
-            let mut len = report.encode(bytes);
-            if let Some(reason) = ouch::refused_replace(block) {
-                len = ouch::put_refused_replace(bytes, len, reason);
-            }
             // What the library read must be what the wire said, byte for byte.
-            if !copies.borrow().holds(*number, &bytes[..len]) {
+            let mut bytes = [0; OUTBOUND_BYTES_MAX];
+            if !copies.borrow().holds(*number, records::report(report, block, &mut bytes)) {
                 file.append(b'X', now, &[&number.to_le_bytes()])?;
             }
-            file.append(b'R', now, &[&number.to_le_bytes(), &bytes[..len]])
         }
-        BrokerEvent::UnknownReport { number, letter } => {
-            file.append(b'R', now, &[&number.to_le_bytes(), &[*letter]])
-        }
-        BrokerEvent::Settled(s) => {
-            let how = match s.by {
-                SettledBy::Report => b'R',
-                SettledBy::Applied => b'K',
-                SettledBy::NotApplied => b'N',
-                SettledBy::Withdrawn => b'W',
-                SettledBy::Unknown => b'?',
-            };
-            let parts = [&s.sequence.to_le_bytes()[..], &s.transmissions.to_le_bytes(), &[how]];
-            file.append(b'K', now, &parts)
-        }
-        BrokerEvent::LoggedIn(l) => {
-            copies.borrow_mut().follow(l.name);
-            file.append(
-                b'L',
-                now,
-                &[
-                    &l.applied.to_le_bytes(),
-                    &l.next_report.to_le_bytes(),
-                    &l.next_urn.to_le_bytes(),
-                    &l.generation.to_le_bytes(),
-                    l.name.text().as_bytes(),
-                ],
-            )
-        }
-        BrokerEvent::Disconnected(gone) => {
-            let why = match gone {
-                Gone::Silence => b'S',
-                Gone::TokenDead => b'T',
-                Gone::Displaced => b'D',
-            };
-            file.append(b'G', now, &[&[why]])
-        }
-        BrokerEvent::SessionChanged { old, new } => {
-            file.append(b'C', now, &[old.text().as_bytes(), new.text().as_bytes()])
-        }
-        BrokerEvent::Refused { .. } | BrokerEvent::LoggedOff | BrokerEvent::EndOfDay => Ok(()),
+        BrokerEvent::LoggedIn(login) => copies.borrow_mut().follow(login.name),
+        _ => {}
     }
+    records::event(file, event, block, now)
 }

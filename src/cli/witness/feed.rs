@@ -10,7 +10,7 @@ use rialto::config::Config;
 use rialto::net::{AnyPort, LossyPort, UdpPort};
 use rialto::subscriber::{FeedHandler, FeedListener, FeedOptions};
 use rialto::types::*;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -32,6 +32,9 @@ pub struct Arguments {
     /// First message to request; 0 = from now on
     #[arg(long, default_value_t = 1)]
     from: u64,
+    /// Address of the interface on which to join [default: feed.interface]
+    #[arg(long, value_name = "IP")]
+    interface: Option<Ipv4Addr>,
 }
 
 struct Keeper {
@@ -83,12 +86,12 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
         };
         TapPort::new(port, copies.clone())
     };
-    let interface = config.feed.interface;
+    let interface = a.interface.unwrap_or(config.feed.interface);
     let mut feed = FeedHandler::new(
         port(UdpPort::join(config.feed.a, interface)?, 1),
         port(UdpPort::join(config.feed.b, interface)?, 2),
         port(UdpPort::bind(SocketAddrV4::new(interface, 0))?, 3),
-        vec![config.feed.repair_address()],
+        config.repair_servers(),
         // An exchange that recovers is silent: nothing is given up meanwhile.
         FeedOptions { from: a.from, give_up_ns: PATIENCE_NS, ..FeedOptions::default() },
     );
@@ -133,5 +136,9 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
         c.lost,
         feed.missing()
     );
+    if let Some(other) = feed.other_venue() {
+        say!("{}: another venue sends from {}", a.name, other.from);
+        return Ok(ExitCode::from(1));
+    }
     Ok(if feed.missing() == 0 && c.lost == 0 { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }

@@ -4,6 +4,7 @@
 mod broker;
 pub mod evidence;
 mod feed;
+pub mod records;
 mod tap;
 
 use anyhow::Context;
