@@ -28,8 +28,8 @@ pub struct Arguments {
     group_a: SocketAddrV4,
     #[arg(long)]
     group_b: SocketAddrV4,
-    #[arg(long)]
-    repair: SocketAddrV4,
+    #[arg(long, required = true)]
+    repair: Vec<SocketAddrV4>,
     #[arg(long, default_value = "127.0.0.1")]
     interface: Ipv4Addr,
     /// Share of datagrams to drop, in parts per million
@@ -205,7 +205,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         lossy(UdpPort::join(a.group_a, a.interface)?, 1),
         lossy(UdpPort::join(a.group_b, a.interface)?, 2),
         lossy(UdpPort::bind(SocketAddrV4::new(a.interface, 0))?, 3),
-        vec![a.repair],
+        a.repair.clone(),
         FeedOptions::default(),
     );
     let seen = Seen {

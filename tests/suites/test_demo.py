@@ -67,6 +67,39 @@ def test_rate(path):
     assert figures["executions"] >= figures["orders_sent"] * 0.05
 
 
+def test_cluster():
+    figures = demo("--cluster 3 --crash 5 --seconds 6")
+    cluster = figures["cluster"]
+    assert (figures["lost"], figures["doubled"], figures["restarts"]) == (0, 0, 5)
+    assert [kill["lost_memory"] for kill in cluster["kills"]] == [False, True, False, True, False]
+    assert all(kill["next_leader"] != kill["node"] for kill in cluster["kills"])
+    assert [member["id"] for member in cluster["members"]] == [1, 2, 3]
+    assert len({member["state_hash"] for member in cluster["members"]}) == 1
+    assert 0 < figures["outage_ms"]["p50"] <= figures["outage_ms"]["max"]
+
+
+def test_cluster_of_two():
+    figures = demo("--cluster 2 --seconds 3")
+    cluster = figures["cluster"]
+    assert (figures["orders_sent"], cluster["nodes"], cluster["kills"], cluster["hashes_equal"]) == (30_000, 2, [], True)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "reason"),
+    [
+        ("--cluster 2 --crash 1", "--crash needs --cluster 3"),
+        ("--cluster 3 --crash 1 --data orders.csv", "leave out --data"),
+        ("--cluster 3 --path af_xdp", "runs on loopback"),
+        ("--cluster 3 --days 2", "cannot be used with"),
+        ("--failover auto", "--cluster <N>"),
+    ],
+)
+def test_cluster_refuses(arguments, reason):
+    refused = subprocess.run([program("rialto"), "demo", *arguments.split()], capture_output=True, text=True)
+    assert refused.returncode != 0
+    assert reason in refused.stderr
+
+
 def children(pid, *pattern):
     return subprocess.run(["pgrep", "-P", str(pid), *pattern], capture_output=True, text=True).stdout.split()
 

@@ -15,7 +15,6 @@ const LOOK_NS: u64 = 100_000_000;
 /// When the exchange is ended and started again.
 pub(super) struct Crashes {
     left: u32,
-    done: u32,
     signal: Signal,
     next: Nanos,
     gap_ns: u64,
@@ -31,7 +30,7 @@ impl Crashes {
         let gap_ns = length * 10 / (a.crash as u64 * 10 + 13);
         let next = clock.now().plus(gap_ns + a.seed % 1_000 * 1_000_003);
         let (left, signal) = (a.crash, a.signal);
-        Crashes { left, done: 0, signal, next, gap_ns, next_look: Nanos(0), interrupt }
+        Crashes { left, signal, next, gap_ns, next_look: Nanos(0), interrupt }
     }
 
     /// Ends the exchange when it is time to; error when the demo itself is to stop, or when the exchange has
@@ -53,7 +52,6 @@ impl Crashes {
         exchange.stop(self.signal)?;
         exchange.restart()?;
         self.left -= 1;
-        self.done += 1;
         self.next = clock.now().plus(self.gap_ns);
         Ok(())
     }
@@ -64,12 +62,7 @@ impl Crashes {
             exchange.stop(self.signal)?;
             exchange.restart()?;
             self.left -= 1;
-            self.done += 1;
         }
         Ok(())
-    }
-
-    pub(super) fn restarts(&self) -> u32 {
-        self.done
     }
 }

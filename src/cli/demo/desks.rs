@@ -3,6 +3,8 @@
 use super::expect::ExpectedFill;
 use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, key, user};
+use crate::cli::witness::evidence::{EvidenceWriter, Witness};
+use crate::cli::witness::records;
 use anyhow::{Context, bail};
 use hdrhistogram::Histogram;
 use rialto::broker::{
@@ -13,9 +15,10 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::flow::{FlowCommand, FlowOp};
 use rialto::net::{AnyPort, LossyPort, UdpPort};
 use rialto::types::*;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::{Cancel, Inbound, Outbound};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
+use std::time::Duration;
 
 /// What was sent and what came of it.
 #[derive(Clone, Copy, Default, Debug)]
@@ -75,6 +78,8 @@ struct Desk {
     own: OwnOrders,
     login: Option<LoggedIn>,
     ended: bool,
+    /// In a cluster: all that it sent and received, for `rialto audit`.
+    file: Option<EvidenceWriter>,
 }
 
 /// What a broker knows of a day that is over.
@@ -115,6 +120,10 @@ pub struct Desks {
     recorded: bool,
     /// Several days: what each moves is worked out, and orders after the end are let go.
     days: bool,
+    /// An idle loop sleeps: the nodes of a cluster need the CPUs.
+    sleeps: bool,
+    /// First error of an evidence file.
+    written: std::io::Result<()>,
     /// Figures.
     pub tally: Tally,
     /// Intended send time to answer, ns.
@@ -141,8 +150,9 @@ impl Desks {
                 ppm => AnyPort::Lossy(LossyPort::new(port, 1_000 + i as u64, ppm)),
             };
             let name = User::new(&user(i)).context("user name")?;
-            let mut config = BrokerConfig::new(name, key(i), vec![plan.gateway]);
+            let mut config = BrokerConfig::new(name, key(i), plan.gateways());
             config.resend_max_ns = plan.resend_max_ns;
+            let create = || EvidenceWriter::create(&plan.evidence(i), Witness::Broker, &user(i));
             desks.push(Desk {
                 broker: Broker::new(config, port)?,
                 pending: VecDeque::new(),
@@ -153,6 +163,7 @@ impl Desks {
                 own: OwnOrders::new(),
                 login: None,
                 ended: false,
+                file: plan.is_cluster().then(create).transpose()?,
             });
         }
         let symbols = plan.symbols.iter().filter_map(|s| Symbol::new(s)).collect();
@@ -163,6 +174,8 @@ impl Desks {
             clock,
             recorded,
             days: plan.day_seconds > 0,
+            sleeps: plan.is_cluster(),
+            written: Ok(()),
             tally: Tally::default(),
             latency: Histogram::new_with_bounds(1, 60_000_000_000, 3)?,
             expected: Vec::new(),
@@ -175,7 +188,7 @@ impl Desks {
         let deadline = self.clock.now().plus(60_000_000_000);
         while !self.desks.iter().all(|d| d.broker.is_bound()) {
             if self.poll() == 0 {
-                std::thread::yield_now();
+                self.rest();
             }
             if self.clock.now() > deadline {
                 bail!("not every broker is logged in after 60 s");
@@ -183,6 +196,27 @@ impl Desks {
             interrupt.check()?;
         }
         Ok(())
+    }
+
+    /// Lets other threads run, after a poll without work.
+    pub fn rest(&self) {
+        match self.sleeps {
+            true => std::thread::sleep(Duration::from_micros(50)),
+            false => std::thread::yield_now(),
+        }
+    }
+
+    /// Completes the evidence files, if there are any.
+    pub fn close_files(&mut self) -> anyhow::Result<()> {
+        let mut written = std::mem::replace(&mut self.written, Ok(()));
+        for desk in &mut self.desks {
+            if let Some(file) = desk.file.take() {
+                let copies = desk.broker.counters().duplicates;
+                written =
+                    written.and(records::finish(file, &desk.broker, copies, self.clock.now()));
+            }
+        }
+        written.context("cannot write a broker's evidence file")
     }
 
     /// True when every broker has all of the day, which is over.
@@ -231,7 +265,7 @@ impl Desks {
     /// Sends one row, which should have gone out at `intended`. False: the window of its broker is
     /// full, try again after a poll. A row about an order that was never entered is passed over.
     pub fn send(&mut self, row: &FlowCommand, intended: Nanos) -> anyhow::Result<bool> {
-        let (index, cancels, result) = match row.op {
+        let (index, cancels, message, result) = match row.op {
             FlowOp::New | FlowOp::Immediate => {
                 let index = (row.order_id % BROKERS as u64) as usize;
                 let symbol = self.symbols[row.symbol as usize];
@@ -239,7 +273,9 @@ impl Desks {
                 if row.op == FlowOp::Immediate {
                     order.tif = TimeInForce::Immediate;
                 }
-                (index, None, self.desks[index].broker.enter(&order))
+                let result = self.desks[index].broker.enter(&order);
+                let urn = result.map_or(Urn(0), |sent| sent.urn);
+                (index, None, records::enter(&order, urn), result)
             }
             FlowOp::Cancel | FlowOp::Reduce => {
                 let Some(order) = self.orders.get_mut(&row.order_id) else { return Ok(true) };
@@ -251,7 +287,8 @@ impl Desks {
                 if result.is_ok() {
                     order.total = left;
                 }
-                (order.broker, Some(order.urn), result)
+                let cancel = Cancel { urn: order.urn, quantity: Quantity(left) };
+                (order.broker, Some(order.urn), Inbound::Cancel(cancel), result)
             }
         };
         let sent = match result {
@@ -261,6 +298,9 @@ impl Desks {
             Err(e) => bail!("broker {} cannot send: {e}", user(index)),
         };
         let desk = &mut self.desks[index];
+        if let Some(file) = &mut desk.file {
+            records::message(file, sent, &message, self.clock.now())?;
+        }
         debug_assert_eq!(sent.sequence, desk.first + desk.pending.len() as u64);
         desk.pending.push_back(Pending { intended, cancels, timed: false });
         self.tally.sent += 1;
@@ -292,52 +332,62 @@ impl Desks {
 
     /// Takes what has arrived; returns how much it was.
     pub fn poll(&mut self) -> usize {
-        let Desks { desks, orders, tally, latency, expected, immediate, clock, days, .. } = self;
+        let Desks {
+            desks, orders, tally, latency, expected, immediate, clock, days, written, ..
+        } = self;
         let mut work = 0;
         for (index, desk) in desks.iter_mut().enumerate() {
-            let Desk { broker, pending, first, ids, rejected, reports, own, login, ended } = desk;
-            work += broker.poll(clock.now(), |event| match event {
-                BrokerEvent::Report { report, .. } => {
-                    reports.take(&report);
-                    if *days {
-                        own.apply(&report);
+            let Desk { broker, pending, first, ids, rejected, reports, own, login, ended, file } =
+                desk;
+            let now = clock.now();
+            work += broker.poll_with_bytes(now, |event, block| {
+                if let (Some(file), Ok(())) = (file.as_mut(), &written) {
+                    *written = records::event(file, &event, block, now);
+                }
+                match event {
+                    BrokerEvent::Report { report, .. } => {
+                        reports.take(&report);
+                        if *days {
+                            own.apply(&report);
+                        }
+                        match report {
+                            Outbound::Accepted(a) => {
+                                let id = ids.get(a.urn.0 as usize - 1);
+                                if let Some(order) = id.and_then(|id| orders.get_mut(id)) {
+                                    order.reference = Some(a.order_ref);
+                                }
+                            }
+                            Outbound::Executed(e) => {
+                                tally.executions += 1;
+                                if let Some(&row) = immediate.get(&(index, e.urn.0)) {
+                                    expected[row].matches.push(e.match_number.0);
+                                }
+                            }
+                            Outbound::Rejected(r) => *rejected = r.urn,
+                            // A cancel is answered by its report; K, which concludes it, comes later.
+                            Outbound::Canceled(c) => {
+                                let waiting = pending
+                                    .iter_mut()
+                                    .find(|p| p.cancels == Some(c.urn) && !p.timed);
+                                if let Some(p) = waiting {
+                                    p.timed = true;
+                                    let _ = latency.record(clock.now().since(p.intended));
+                                }
+                            }
+                            _ => {}
+                        }
                     }
-                    match report {
-                        Outbound::Accepted(a) => {
-                            let id = ids.get(a.urn.0 as usize - 1);
-                            if let Some(order) = id.and_then(|id| orders.get_mut(id)) {
-                                order.reference = Some(a.order_ref);
-                            }
-                        }
-                        Outbound::Executed(e) => {
-                            tally.executions += 1;
-                            if let Some(&row) = immediate.get(&(index, e.urn.0)) {
-                                expected[row].matches.push(e.match_number.0);
-                            }
-                        }
-                        Outbound::Rejected(r) => *rejected = r.urn,
-                        // A cancel is answered by its report; K, which concludes it, comes later.
-                        Outbound::Canceled(c) => {
-                            let waiting =
-                                pending.iter_mut().find(|p| p.cancels == Some(c.urn) && !p.timed);
-                            if let Some(p) = waiting {
-                                p.timed = true;
-                                let _ = latency.record(clock.now().since(p.intended));
-                            }
-                        }
-                        _ => {}
+                    BrokerEvent::Settled(s) => {
+                        conclude(s, *rejected, pending, first, tally, |p| {
+                            let _ = latency.record(clock.now().since(p.intended));
+                        });
                     }
+                    BrokerEvent::LoggedIn(l) => {
+                        login.get_or_insert(l);
+                    }
+                    BrokerEvent::EndOfDay => *ended = true,
+                    _ => {}
                 }
-                BrokerEvent::Settled(s) => {
-                    conclude(s, *rejected, pending, first, tally, |p| {
-                        let _ = latency.record(clock.now().since(p.intended));
-                    });
-                }
-                BrokerEvent::LoggedIn(l) => {
-                    login.get_or_insert(l);
-                }
-                BrokerEvent::EndOfDay => *ended = true,
-                _ => {}
             });
         }
         work

@@ -35,21 +35,26 @@ pub struct Exchange {
 }
 
 impl Exchange {
-    /// Starts it and waits until it is ready.
+    /// Starts the only process of `plan` and waits until it is ready.
     pub fn start(plan: &Plan, loss_ppm: u32, interrupt: &Interrupt) -> anyhow::Result<Exchange> {
+        Ok(Exchange::start_all(plan, loss_ppm, interrupt)?.swap_remove(0))
+    }
+
+    /// Starts every node of `plan`, then waits until all are ready: a cluster's first start needs all of them.
+    pub fn start_all(
+        plan: &Plan,
+        loss_ppm: u32,
+        interrupt: &Interrupt,
+    ) -> anyhow::Result<Vec<Exchange>> {
         let side = plan.wire.as_ref().map(|wire| wire.exchange.fd());
-        let (child, lines) = spawn(&plan.config, loss_ppm, side)?;
-        let mut exchange = Exchange {
-            child,
-            lines,
-            day: PathBuf::new(),
-            ready: String::new(),
-            loss_ppm,
-            config: plan.config.clone(),
-            side,
-        };
-        exchange.wait_ready(interrupt)?;
-        Ok(exchange)
+        let mut nodes = Vec::new();
+        for node in &plan.nodes {
+            let (child, lines) = spawn(&node.config, loss_ppm, side)?;
+            let (day, ready, config) = (PathBuf::new(), String::new(), node.config.clone());
+            nodes.push(Exchange { child, lines, day, ready, loss_ppm, config, side });
+        }
+        nodes.iter_mut().try_for_each(|node| node.wait_ready(interrupt))?;
+        Ok(nodes)
     }
 
     /// Waits until the day, or the next one, is ready.
@@ -104,6 +109,17 @@ impl Exchange {
         Ok(())
     }
 
+    /// Sends SIGKILL; does not wait.
+    pub fn kill(&mut self) -> anyhow::Result<()> {
+        Ok(self.child.kill()?)
+    }
+
+    /// Waits for the end of the process.
+    pub fn wait(&mut self) -> anyhow::Result<()> {
+        self.child.wait()?;
+        Ok(())
+    }
+
     /// Starts it again on the same day; does not wait.
     pub fn restart(&mut self) -> anyhow::Result<()> {
         (self.child, self.lines) = spawn(&self.config, self.loss_ppm, self.side)?;
@@ -136,13 +152,17 @@ impl Drop for Exchange {
     }
 }
 
+/// This program, to be run with other arguments.
+pub fn rialto() -> anyhow::Result<Command> {
+    Ok(Command::new(std::env::current_exe().context("cannot find this program's file")?))
+}
+
 fn spawn(
     config: &PathBuf,
     loss_ppm: u32,
     side: Option<RawFd>,
 ) -> anyhow::Result<(Child, Receiver<String>)> {
-    let program = std::env::current_exe().context("cannot find this program's file")?;
-    let mut command = Command::new(program);
+    let mut command = rialto()?;
     if let Some(side) = side {
         wire::place(&mut command, side);
     }

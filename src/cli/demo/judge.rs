@@ -1,5 +1,6 @@
 //! A subscriber in a process of its own, and what it wrote down.
 
+use super::exchange::rialto;
 use super::expect::{Fill, Quote};
 use super::interrupt::Interrupt;
 use super::plan::Plan;
@@ -7,7 +8,7 @@ use anyhow::{Context, bail};
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, Stdio};
 use std::time::{Duration, Instant};
 
 /// The child.
@@ -38,13 +39,12 @@ impl Judge {
         days: Option<u64>,
     ) -> anyhow::Result<Judge> {
         let out = plan.dir.join("mirror");
-        let program = std::env::current_exe().context("cannot find this program's file")?;
-        let mut command = Command::new(program);
+        let mut command = rialto()?;
         command
             .arg("mirror")
             .args(["--group-a", &plan.groups[0].to_string()])
             .args(["--group-b", &plan.groups[1].to_string()])
-            .args(["--repair", &plan.repair.to_string()])
+            .args(plan.nodes.iter().map(|node| format!("--repair={}", node.repair)))
             .args(["--interface", &plan.own.to_string()])
             .args(["--loss-ppm", &loss_ppm.to_string()])
             .arg("--out")

@@ -1,14 +1,16 @@
 //! `rialto demo`: the whole venue on one machine, and what came of it.
 //!
-//! Starts the exchange as an operator would (a process of its own), four brokers and two
-//! subscribers on real sockets, one of them in a process that sees nothing but the multicast; runs
+//! Starts the exchange as an operator would (a process of its own, or one for each node of a cluster), four brokers and
+//! two subscribers on real sockets, one of them in a process that sees nothing but the multicast; runs
 //! order flow; then holds what subscribers and brokers saw against the exchange's own log.
 
+mod cluster;
 mod crashes;
 mod days;
 mod desks;
 mod exchange;
 mod expect;
+mod failovers;
 mod interrupt;
 mod judge;
 mod market;
@@ -21,6 +23,7 @@ mod viewer;
 use super::text::{grouped, say};
 use anyhow::{Context, bail};
 use clap::Args;
+use cluster::Failover;
 use crashes::Crashes;
 use desks::Desks;
 use exchange::{Exchange, Signal};
@@ -49,6 +52,7 @@ use viewer::Viewer;
   rialto demo --symbols 100 --rate 43000 --seconds 20 --json out.json
   rialto demo --data hour_commands.csv.gz --bbo hour_bbo.csv.gz --loss 0.05
   rialto demo --crash 3                      kill -9 the exchange three times while orders flow
+  rialto demo --cluster 3 --crash 5          three nodes; kill -9 the leader five times
   rialto demo --days 2                       two trading days: cash and shares are carried over
   rialto demo --serve                        a market that continues, and a page that shows it")]
 pub struct Arguments {
@@ -81,7 +85,15 @@ pub struct Arguments {
     /// Share of datagrams that every receiver drops
     #[arg(long, value_name = "SHARE", default_value = "0", value_parser = share)]
     loss: u32,
-    /// End the exchange N times while orders flow, and start it again
+    /// Run the exchange as a cluster of N voters (2 or 3) on loopback
+    #[arg(long, value_name = "N", conflicts_with_all = ["days", "serve"],
+          value_parser = clap::value_parser!(u8).range(2..=3))]
+    cluster: Option<u8>,
+    /// Who replaces a leader that --crash has ended
+    #[arg(long, value_enum, default_value = "manual", requires = "cluster")]
+    failover: Failover,
+    /// End the exchange N times while orders flow, and start it again. In a cluster: end the leader,
+    /// and every second time remove its shared memory too. Orders flow until the last one has returned
     #[arg(long, value_name = "N", default_value_t = 0)]
     crash: u32,
     /// How --crash ends the exchange
@@ -129,6 +141,7 @@ const DAY_SLACK: u64 = 4;
 const PATIENCE_NS: u64 = 60_000_000_000;
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    cluster::check(&a)?;
     let symbols = match &a.data {
         Some(_) => vec!["AAPL".to_string()],
         None if a.serve => serve::names(a.symbols),
@@ -148,7 +161,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let day_seconds = if a.days > 1 { a.seconds + DAY_SLACK } else { 0 };
     // A browser is on no side of a wire of ours.
     let path = if a.serve { PathWish::Udp } else { a.path };
-    let plan = Plan::make((symbols, market), &a.durability, day_seconds, path)?;
+    let cluster = a.cluster.map(|nodes| (nodes, a.failover));
+    let plan = Plan::make((symbols, market), &a.durability, day_seconds, path, cluster)?;
     let done = match a.days {
         _ if a.serve => serve::run(&plan, a.rate, a.seed, &interrupt).map(|()| ExitCode::SUCCESS),
         1 => run_in(&a, rows, oracle, &plan, &interrupt),
@@ -195,9 +209,12 @@ fn run_in(
     let clock = SystemClock::new();
     let judge = Judge::start(plan, a.loss, a.data.is_some(), None)?;
     let viewer = Viewer::start(plan, clock, a.loss)?;
-    let mut exchange = Exchange::start(plan, a.loss, interrupt)?;
-    say!("{}", path_line(plan, &exchange));
-    say!("exchange: {}", exchange.ready);
+    let mut nodes = Exchange::start_all(plan, a.loss, interrupt)?;
+    say!("{}", path_line(plan, &nodes[0]));
+    match &nodes[..] {
+        [exchange] => say!("exchange: {}", exchange.ready),
+        nodes => nodes.iter().zip(1..).for_each(|(node, id)| say!("node {id}: {}", node.ready)),
+    }
     let mut desks = Desks::new(plan, clock, a.loss, a.data.is_some())?;
     desks.log_in(interrupt)?;
     say!(
@@ -206,62 +223,86 @@ fn run_in(
         plan.groups[1]
     );
 
-    let mut crashes = Crashes::new(a, &clock, interrupt.clone());
     let begin = clock.now();
-    match rows {
-        Some((path, rows)) => {
-            say!("flow: {}, one order at a time", path.display());
-            let limit = a.rows.unwrap_or(u64::MAX);
-            one_in_flight(rows, limit, &mut desks, &clock, &viewer, &mut exchange, &mut crashes)?;
-        }
-        None => {
-            say!(
-                "flow: {} orders a second in {} symbols for {} s, open loop, seed {}",
-                grouped(a.rate),
-                a.symbols,
-                a.seconds,
-                a.seed
-            );
-            let options = SyntheticOptions::random_symbols(a.seed, a.symbols, a.rate, a.seconds);
-            open_loop(
-                Synthetic::new(&options)?,
-                &mut desks,
-                &clock,
-                &viewer,
-                &mut exchange,
-                &mut crashes,
-            )?;
-        }
-    }
+    let (kills, leader) = if plan.is_cluster() {
+        cluster::operate(a, (plan, &mut nodes), (clock, interrupt), |progress| {
+            let between = &mut || interrupt.check().and_then(|()| progress.check());
+            send_flow(a, rows, (&mut desks, &clock, &viewer), &|| progress.needs_orders(), between)
+        })?
+    } else {
+        let mut crashes = Crashes::new(a, &clock, interrupt.clone());
+        let between = &mut || crashes.step(&clock, &mut nodes[0]);
+        send_flow(a, rows, (&mut desks, &clock, &viewer), &|| false, between)?;
+        crashes.finish(&mut nodes[0])?;
+        (Vec::new(), 0)
+    };
     let waiting_since = clock.now();
     while desks.unanswered() > 0 && clock.now().since(waiting_since) < PATIENCE_NS {
         if desks.poll() == 0 {
-            std::thread::yield_now();
+            desks.rest();
         }
         viewer.tell(&desks.tally);
         interrupt.check()?;
     }
     let nanos = clock.now().since(begin);
-    exchange.check()?;
+    nodes.iter_mut().try_for_each(Exchange::check)?;
 
-    let feed_next = settled_feed(&exchange, &mut desks, interrupt)?;
+    let feed_next = settled_feed(&nodes[leader], &mut desks, interrupt)?;
+    desks.close_files()?;
     let seen = judge.finish(feed_next, interrupt)?;
     let viewed = viewer.finish(feed_next, interrupt)?;
-    let (_, status) = exchange.status()?;
-    exchange.stop(Signal::Term)?;
-    let outcome = Outcome::judge(report::Evidence {
+    let (_, status) = nodes[leader].status()?;
+    // The leader first: the others then have the time to apply its last command.
+    for index in (leader..nodes.len()).chain(0..leader) {
+        nodes[index].stop(Signal::Term)?;
+    }
+    let mut outcome = Outcome::judge(report::Evidence {
         desks: &desks,
         seen: &seen,
         viewed: &viewed,
         status: &status,
-        day: &exchange.day,
+        day: &nodes[leader].day,
         feed_next,
         nanos,
-        crashes: crashes.restarts(),
+        crashes: a.crash,
         oracle,
     })?;
+    if plan.is_cluster() {
+        let verdict = (&mut outcome.json, &mut outcome.faults);
+        failovers::judge((plan, a.failover), (&nodes, leader), &kills, verdict)?;
+    }
     outcome.print();
-    conclude(a, outcome.json(), &outcome.faults())
+    conclude(a, &outcome.json, &outcome.faults)
+}
+
+/// Sends the recorded rows, or synthetic orders for `--seconds` and then for as long as `goes_on` says.
+fn send_flow(
+    a: &Arguments,
+    rows: Option<(&Path, CommandReader)>,
+    (desks, clock, viewer): (&mut Desks, &SystemClock, &Viewer),
+    goes_on: &dyn Fn() -> bool,
+    between: &mut dyn FnMut() -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    if let Some((path, rows)) = rows {
+        say!("flow: {}, one order at a time", path.display());
+        return one_in_flight(rows, a.rows.unwrap_or(u64::MAX), desks, clock, viewer, between);
+    }
+    let fails_over = a.cluster.is_some() && a.crash > 0;
+    say!(
+        "flow: {} orders a second in {} symbols for {}{} s, open loop, seed {}",
+        grouped(a.rate),
+        a.symbols,
+        if fails_over { "at least " } else { "" },
+        a.seconds,
+        a.seed
+    );
+    // A minute more for each failover, and no flow is longer than a day.
+    let more = if fails_over { 60 * u64::from(a.crash) } else { 0 };
+    let seconds = (a.seconds + more).min(86_400);
+    let flow =
+        Synthetic::new(&SyntheticOptions::random_symbols(a.seed, a.symbols, a.rate, seconds))?;
+    let flow = flow.take_while(|row| row.at_ns < a.seconds * 1_000_000_000 || goes_on());
+    open_loop(flow, desks, clock, viewer, between)
 }
 
 /// Several days, one after the other, in one process of the exchange.
@@ -292,7 +333,7 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
         let before = desks.tally;
         let options = SyntheticOptions::random_symbols(seed, a.symbols, a.rate, a.seconds);
         let flow = Synthetic::new(&options)?;
-        open_loop(flow, &mut desks, &clock, &viewer, &mut exchange, &mut crashes)?;
+        open_loop(flow, &mut desks, &clock, &viewer, &mut || crashes.step(&clock, &mut exchange))?;
         let dir = exchange.day.clone();
         let limit_ns = plan.day_seconds * 1_000_000_000 + PATIENCE_NS;
         days.push(days::end(dir, &mut desks, before, &viewer, limit_ns, interrupt)?);

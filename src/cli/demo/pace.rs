@@ -1,16 +1,14 @@
 //! When each order of a flow is sent.
 //!
-//! Consumes a flow; the brokers ([`Desks`]) send it, and the exchange crashes between its orders where that is wanted
-//! ([`Crashes`]). Must not know what comes of the orders.
+//! Consumes a flow; the brokers ([`Desks`]) send it. `between` is called all the time: it may end the exchange, and its
+//! error ends the flow. Must not know what comes of the orders.
 
 use super::PATIENCE_NS;
-use super::crashes::Crashes;
 use super::desks::Desks;
-use super::exchange::Exchange;
 use super::viewer::Viewer;
 use anyhow::bail;
 use rialto::clock::{Clock, SystemClock};
-use rialto::flow::{CommandReader, FlowCommand, Synthetic};
+use rialto::flow::{CommandReader, FlowCommand};
 
 /// Sends each row when the one before it has its answer: recorded orders arrive in the recorded order.
 pub(super) fn one_in_flight(
@@ -19,8 +17,7 @@ pub(super) fn one_in_flight(
     desks: &mut Desks,
     clock: &SystemClock,
     viewer: &Viewer,
-    exchange: &mut Exchange,
-    crashes: &mut Crashes,
+    between: &mut dyn FnMut() -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     for (i, row) in rows.enumerate() {
         if i as u64 >= limit {
@@ -34,27 +31,26 @@ pub(super) fn one_in_flight(
         let since = clock.now();
         while !desks.idle() {
             if desks.poll() == 0 {
-                std::thread::yield_now();
+                desks.rest();
             }
             if clock.now().since(since) > PATIENCE_NS {
                 bail!("row {} has no answer after {} s", i + 1, PATIENCE_NS / 1_000_000_000);
             }
-            crashes.step(clock, exchange)?;
+            between()?;
         }
         viewer.tell(&desks.tally);
-        crashes.step(clock, exchange)?;
+        between()?;
     }
-    crashes.finish(exchange)
+    Ok(())
 }
 
 /// Sends each order at its time, whether or not earlier ones have answers.
 pub(super) fn open_loop(
-    flow: Synthetic,
+    flow: impl Iterator<Item = FlowCommand>,
     desks: &mut Desks,
     clock: &SystemClock,
     viewer: &Viewer,
-    exchange: &mut Exchange,
-    crashes: &mut Crashes,
+    between: &mut dyn FnMut() -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let start = clock.now();
     let mut flow = flow.peekable();
@@ -75,10 +71,10 @@ pub(super) fn open_loop(
             desks.flush();
         }
         if desks.poll() == 0 && !sent {
-            std::thread::yield_now();
+            desks.rest();
         }
         viewer.tell(&desks.tally);
-        crashes.step(clock, exchange)?;
+        between()?;
     }
-    crashes.finish(exchange)
+    Ok(())
 }

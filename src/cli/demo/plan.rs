@@ -1,9 +1,11 @@
 //! What a demo runs on: ports, groups, directories and the configuration that the exchange gets.
 
 use super::super::text::money;
+use super::cluster::Failover;
 use super::market::Market;
 use anyhow::Context;
 use rialto::clock::{Clock, SystemClock};
+use rialto::config::Config;
 use rialto::host::wire::Wire;
 use rialto::net::xdp::PathWish;
 use rialto::store::memory_free_bytes;
@@ -27,16 +29,12 @@ const SEGMENT_BYTES: u64 = 32 << 20;
 pub struct Plan {
     /// Directory of this run: configuration, logs, mirrors' results.
     pub dir: PathBuf,
-    /// Hot tier of the logs.
+    /// Shared memory of this run.
     pub hot: PathBuf,
-    /// Gateway.
-    pub gateway: SocketAddrV4,
-    /// Repair.
-    pub repair: SocketAddrV4,
+    /// The exchange's processes: one, or the nodes of a cluster, whose ids are index + 1.
+    pub nodes: Vec<Node>,
     /// Lines A and B.
     pub groups: [SocketAddrV4; 2],
-    /// Configuration file.
-    pub config: PathBuf,
     /// Longest that a broker waits before it repeats: losses make round trips long, not the path.
     pub resend_max_ns: u64,
     /// Seconds that a day lasts, of several; 0 = one day without end.
@@ -55,6 +53,21 @@ pub struct Plan {
     pub why_loopback: String,
 }
 
+/// One process of the exchange.
+pub struct Node {
+    /// Its configuration file.
+    pub config: PathBuf,
+    /// `venue.data`, within [`Plan::dir`].
+    data: String,
+    /// Hot tier of its logs.
+    pub hot: PathBuf,
+    pub gateway: SocketAddrV4,
+    pub repair: SocketAddrV4,
+    /// Used in a cluster only.
+    raft: SocketAddrV4,
+    peer: SocketAddrV4,
+}
+
 /// User name of a broker's session.
 pub fn user(broker: usize) -> String {
     format!("BRK{:03}", broker + 1)
@@ -66,7 +79,7 @@ pub fn key(broker: usize) -> [u8; 32] {
 }
 
 impl Plan {
-    /// Finds free ports, makes the directory and writes the configuration.
+    /// Finds free ports, makes the directory and writes the configurations. `cluster`: its nodes and failover.
     ///
     /// For AF_XDP it makes two hosts and a wire, and moves the calling thread to the clients' side.
     pub fn make(
@@ -74,8 +87,10 @@ impl Plan {
         durability: &str,
         day_seconds: u64,
         path: PathWish,
+        cluster: Option<(u8, Failover)>,
     ) -> anyhow::Result<Plan> {
         let (wire, why_loopback) = match path {
+            _ if cluster.is_some() => (None, "all nodes are on this host".into()),
             PathWish::Udp => (None, "as asked".into()),
             _ => match Wire::new() {
                 Ok(wire) => {
@@ -96,25 +111,40 @@ impl Plan {
         let name = new_directory(&above, id)
             .with_context(|| format!("cannot create a directory in {}", above.display()))?;
         let dir = above.join(&name);
+        let count = cluster.map_or(1, |(nodes, _)| usize::from(nodes));
         // Everything of a short run fits; a container with less gets the hot tier on its disk.
         let hot = match memory_free_bytes(shm) {
-            Some(free) if free >= HOT_BYTES => shm.join(&name),
+            Some(free) if free >= HOT_BYTES * count as u64 => shm.join(&name),
             _ => dir.join("hot"),
         };
-        let [gateway, repair, line_a, line_b] = free_ports()?;
-        let host = |port| SocketAddrV4::new(exchange, port);
+        let ports = free_ports(2 + 4 * count)?;
+        let node = |(ports, id): (&[u16], u8)| {
+            let [gateway, repair, raft, peer] =
+                std::array::from_fn(|i| SocketAddrV4::new(exchange, ports[i]));
+            let (config, data, hot) = match cluster {
+                None => ("rialto.toml".into(), "data".into(), hot.clone()),
+                Some(_) => {
+                    (format!("node{id}.toml"), format!("data-{id}"), hot.join(format!("node{id}")))
+                }
+            };
+            Node { config: dir.join(config), data, hot, gateway, repair, raft, peer }
+        };
+        let nodes = ports[2..].chunks(4).zip(1..).map(node).collect();
         // Organisation-local scope (RFC 2365), a pair per process, so that demos do not mix.
         let pair = (id % 250) as u8;
         let group = |line, port| SocketAddrV4::new(Ipv4Addr::new(239, 192, pair, line), port);
         let plan = Plan {
-            config: dir.join("rialto.toml"),
             dir,
             hot,
-            gateway: host(gateway),
-            repair: host(repair),
-            groups: [group(1, line_a), group(2, line_b)],
-            // Group commits of a slow disk take longer than any hop on loopback.
-            resend_max_ns: if durability == "disk" { 1_000_000_000 } else { 5_000_000 },
+            nodes,
+            groups: [group(1, ports[0]), group(2, ports[1])],
+            // Group commits of a slow disk take longer than any hop on loopback. A commit in a cluster waits for
+            // a CPU in two processes, and a broker leaves a gateway after three repeats.
+            resend_max_ns: match (durability, cluster) {
+                ("disk", _) => 1_000_000_000,
+                (_, Some(_)) => 40_000_000,
+                (_, None) => 5_000_000,
+            },
             day_seconds,
             symbols,
             market,
@@ -123,9 +153,58 @@ impl Plan {
             path,
             why_loopback,
         };
-        std::fs::write(&plan.config, plan.text(durability))
-            .with_context(|| format!("cannot write {}", plan.config.display()))?;
+        plan.write(durability, cluster.map(|(_, failover)| failover))
+            .inspect_err(|_| plan.remove())?;
         Ok(plan)
+    }
+
+    /// Where brokers send.
+    pub fn gateways(&self) -> Vec<SocketAddrV4> {
+        self.nodes.iter().map(|node| node.gateway).collect()
+    }
+
+    /// True when there are several nodes.
+    pub fn is_cluster(&self) -> bool {
+        self.nodes.len() > 1
+    }
+
+    /// Evidence file of a broker of a cluster.
+    pub fn evidence(&self, broker: usize) -> PathBuf {
+        self.dir.join(format!("{}.evidence", user(broker)))
+    }
+
+    fn write(&self, durability: &str, failover: Option<Failover>) -> anyhow::Result<()> {
+        // It is noon at the demo's venue: none of its restarts finds that the day is over.
+        let second = (SystemClock::new().now().0 / 1_000_000_000 % 86_400) as i64;
+        let noon = (43_200 - second) / 60;
+        for (node, id) in self.nodes.iter().zip(1..) {
+            let mut text = self.text(node, durability, noon);
+            text.extend(failover.map(|failover| self.cluster_text(id, failover)));
+            std::fs::write(&node.config, text)
+                .with_context(|| format!("cannot write {}", node.config.display()))?;
+        }
+        if failover.is_some() {
+            Config::load(&self.nodes[0].config)
+                .context("a cluster cannot run with these options")?;
+        }
+        Ok(())
+    }
+
+    fn cluster_text(&self, id: usize, failover: Failover) -> String {
+        let voters: Vec<usize> = (1..=self.nodes.len()).collect();
+        let mut t = format!(
+            "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {voters:?}\nfailover = \"{}\"\n",
+            "c1".repeat(32),
+            failover.text()
+        );
+        for (Node { raft, peer, gateway, repair, .. }, id) in self.nodes.iter().zip(1..) {
+            let _ = write!(
+                t,
+                "\n[[cluster.member]]\nid = {id}\nraft = \"{raft}\"\npeer = \"{peer}\"\n\
+                 gateway = \"{gateway}\"\nrepair = \"{repair}\"\n"
+            );
+        }
+        t
     }
 
     /// Takes everything away again.
@@ -136,28 +215,31 @@ impl Plan {
         let _ = std::fs::remove_dir_all(&self.dir);
     }
 
-    fn text(&self, durability: &str) -> String {
-        // It is noon at the demo's venue: none of its restarts finds that the day is over.
-        let second = (SystemClock::new().now().0 / 1_000_000_000 % 86_400) as i64;
-        let noon = (43_200 - second) / 60;
+    fn text(&self, node: &Node, durability: &str, noon: i64) -> String {
+        // Sessions continue on another node only if all have the same key.
+        let key = match self.is_cluster() {
+            true => format!("key = \"{}\"\n", "9a".repeat(32)),
+            false => String::new(),
+        };
         let mut t = String::new();
         let _ = write!(
             t,
-            "# Written by `rialto demo`.\n[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ndegraded = true\n\
+            "# Written by `rialto demo`.\n[venue]\nname = \"RIALTO\"\ndata = {:?}\nhot = {:?}\ndegraded = true\n\
              durability = \"{durability}\"\ntest_keys = true\n\
              zone_offset_minutes = {noon}\ntrial_day_seconds = {}\nlinger_seconds = 1\n\n[capacity]\norders_max = 400000\n\
              price_pages_max = 256\nsegment_mib = {}\nhot_segments_max = {}\n\n[gateway]\n\
-             listen = \"{}\"\n\n[feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{}\"\n\
+             listen = \"{}\"\n{key}\n[feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{}\"\n\
              interface = \"{}\"\nrepair_bytes_per_second = 50000000\n\n[network]\npath = \"{}\"\n",
-            self.hot,
+            node.data,
+            node.hot,
             self.day_seconds,
             SEGMENT_BYTES >> 20,
             HOT_BYTES / 2 / SEGMENT_BYTES,
-            self.gateway,
+            node.gateway,
             self.groups[0],
             self.groups[1],
-            self.repair,
-            self.gateway.ip(),
+            node.repair,
+            node.gateway.ip(),
             self.path
         );
         for symbol in &self.symbols {
@@ -203,10 +285,10 @@ fn new_directory(above: &Path, id: u32) -> std::io::Result<String> {
     }
 }
 
-fn free_ports() -> anyhow::Result<[u16; 4]> {
-    // Held together until all are known, so that the kernel gives four different ones.
+fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
+    // Held together until all are known, so that the kernel gives different ones.
     let mut held = Vec::new();
-    let mut ports = [0; 4];
+    let mut ports = vec![0; count];
     for port in &mut ports {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))
             .context("no UDP socket on 127.0.0.1: the demo needs the loopback interface")?;

@@ -32,8 +32,9 @@ pub struct Evidence<'a> {
 
 /// Figures, all computed from the run.
 pub struct Outcome {
-    json: Value,
-    faults: Vec<String>,
+    pub json: Value,
+    /// What is wrong; empty = the run is good.
+    pub faults: Vec<String>,
 }
 
 impl Outcome {
@@ -133,6 +134,7 @@ impl Outcome {
             "resting": e.seen.book.len(),
             "feed": {
                 "messages": r["messages"],
+                "next": e.feed_next,
                 "gaps": r["gaps"],
                 "repaired": r["repaired"],
                 "lost": r["lost"],
@@ -157,16 +159,6 @@ impl Outcome {
             json["quotes_matched"] = json!(quotes_matched(oracle, &e.seen.quotes));
         }
         Ok(Outcome { json, faults })
-    }
-
-    /// The figures.
-    pub fn json(&self) -> &Value {
-        &self.json
-    }
-
-    /// What is wrong; empty = the run is good.
-    pub fn faults(&self) -> Vec<String> {
-        self.faults.clone()
     }
 
     /// In words, for somebody who sees it for the first time.
@@ -216,7 +208,7 @@ impl Outcome {
                 grouped(expected)
             );
         }
-        if j["restarts"] != 0 {
+        if j["restarts"] != 0 && j["cluster"].is_null() {
             say!(
                 "  the exchange was ended and started again {} times while orders flowed",
                 j["restarts"]
@@ -228,6 +220,9 @@ impl Outcome {
             n(&j["events_verified"]),
             j["state_hash"].as_str().unwrap_or("")
         );
+        if !j["cluster"].is_null() {
+            super::failovers::print(j);
+        }
         say!("Latency in us ({}):", j["scheduling"].as_str().unwrap_or("scheduling unknown"));
         for (key, what) in [
             ("wire", "order due at the broker -> its answer"),

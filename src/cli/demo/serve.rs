@@ -76,7 +76,8 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
         SyntheticOptions::random_symbols(seed, plan.symbols.len() as u16, rate, FLOW_SECONDS);
     // Built within seconds.
     options.resting = Some(300);
-    let mut text = std::fs::read_to_string(&plan.config).context("the demo's configuration")?;
+    let mut text =
+        std::fs::read_to_string(&plan.nodes[0].config).context("the demo's configuration")?;
     for (name, flow) in plan.symbols.iter().zip(&options.symbols) {
         // The price of the day before, so that there is a change to show.
         let name = format!("name = \"{name}\"\n");
@@ -90,14 +91,14 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
         "\n[serve]\npublic = \"127.0.0.1:{public}\"\ntrade = \"127.0.0.1:{trade}\"\n{}",
         VISITOR.replace("SECRET", SECRET)
     );
-    std::fs::write(&plan.config, text).context("the demo's configuration")?;
+    std::fs::write(&plan.nodes[0].config, text).context("the demo's configuration")?;
     let mut exchange = Exchange::start(plan, 0, interrupt)?;
     let mut services = Services::start(plan)?;
     say!("rialto demo: {} symbols, {BROKERS} brokers, {rate} orders a second", plan.symbols.len());
     services.tell()?;
     let [a, b] = plan.groups;
-    say!("feed with every order: {a} and {b}, repair {}", plan.repair);
-    say!("to see it: rialto feed --config {}", plan.config.display());
+    say!("feed with every order: {a} and {b}, repair {}", plan.nodes[0].repair);
+    say!("to see it: rialto feed --config {}", plan.nodes[0].config.display());
     say!("Ctrl-C ends it");
     let traded = trade_on(plan, options, (&mut exchange, &mut services), interrupt);
     services.stop();
@@ -132,7 +133,11 @@ struct Services {
 impl Services {
     fn start(plan: &Plan) -> anyhow::Result<Services> {
         let mut command = Command::new(program());
-        command.arg("--config").arg(&plan.config).stdin(Stdio::null()).stdout(Stdio::piped());
+        command
+            .arg("--config")
+            .arg(&plan.nodes[0].config)
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped());
         let mut child = command.spawn().map_err(|error| match error.kind() {
             ErrorKind::NotFound => anyhow::anyhow!(MISSING),
             _ => anyhow::Error::from(error).context("rialto-serve cannot be started"),
@@ -191,7 +196,7 @@ impl Traders {
         let broker = |index| -> anyhow::Result<Broker<UdpPort>> {
             let name = User::new(&user(index)).context("user name")?;
             let port = UdpPort::bind(SocketAddrV4::new(plan.own, 0))?;
-            Ok(Broker::new(BrokerConfig::new(name, key(index), vec![plan.gateway]), port)?)
+            Ok(Broker::new(BrokerConfig::new(name, key(index), plan.gateways()), port)?)
         };
         let brokers = (0..BROKERS).map(broker).collect::<anyhow::Result<_>>()?;
         let symbols = plan.symbols.iter().filter_map(|name| Symbol::new(name)).collect();

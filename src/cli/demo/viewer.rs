@@ -102,7 +102,7 @@ impl Viewer {
             lossy(UdpPort::join(plan.groups[0], interface)?, 71),
             lossy(UdpPort::join(plan.groups[1], interface)?, 72),
             lossy(UdpPort::bind(SocketAddrV4::new(interface, 0))?, 73),
-            vec![plan.repair],
+            plan.nodes.iter().map(|node| node.repair).collect(),
             FeedOptions::default(),
         );
         let shared = Arc::new(Shared::default());
