@@ -192,6 +192,7 @@ macro_rules! layout {
 
             /// All fields, secrets included. Allocates.
             #[doc(hidden)]
+            #[allow(dead_code)] // nobody prints the layouts that are private to a module
             pub fn fields(&self) -> $crate::layout::Fields {
                 $crate::layout::Fields {
                     name: stringify!($name),

@@ -24,6 +24,23 @@ pub struct EngineStatus {
     live: AtomicBool,
     halted_before: AtomicU64,
     closing: OnceLock<Closing>,
+    ticks: TickHashes,
+}
+
+/// Number and state hash of the last Tick commands: 3 s of them. The number is 0 while the hash changes.
+#[derive(Debug, Default)]
+struct TickHashes {
+    ring: [(AtomicU64, AtomicU64); 32],
+    count: AtomicU64,
+}
+
+impl TickHashes {
+    fn all(&self) -> impl Iterator<Item = (Seq, u64)> {
+        self.ring.iter().filter_map(|(seq, hash)| {
+            let (before, hash) = (seq.load(Ordering::Acquire), hash.load(Ordering::Acquire));
+            (before != 0 && before == seq.load(Ordering::Acquire)).then_some((Seq(before), hash))
+        })
+    }
 }
 
 impl EngineStatus {
@@ -48,6 +65,25 @@ impl EngineStatus {
     /// certainty asks twice.
     pub fn state_hash(&self) -> (Seq, u64) {
         (Seq(self.hashed.load(Ordering::Acquire)), self.state_hash.load(Ordering::Acquire))
+    }
+
+    /// The last Tick command and the state hash after it; zeros before the first. Nodes of a cluster compare these.
+    pub fn last_tick(&self) -> (Seq, u64) {
+        self.ticks.all().max().unwrap_or_default()
+    }
+
+    /// The state hash after the Tick command `seq`, if it is one of the last 32.
+    pub fn hash_at_tick(&self, seq: Seq) -> Option<u64> {
+        self.ticks.all().find(|(tick, _)| *tick == seq).map(|(_, hash)| hash)
+    }
+
+    /// The Tick command `seq` was applied. Engine only.
+    pub fn note_tick(&self, seq: Seq, hash: u64) {
+        let count = self.ticks.count.fetch_add(1, Ordering::Relaxed) as usize;
+        let slot = &self.ticks.ring[count % self.ticks.ring.len()];
+        slot.0.store(0, Ordering::Release);
+        slot.1.store(hash, Ordering::Release);
+        slot.0.store(seq.0, Ordering::Release);
     }
 
     /// Resting orders of the venue, as of [`EngineStatus::state_hash`].

@@ -39,6 +39,15 @@ impl Change {
     }
 }
 
+/// "2026-03-09 09:30:01.000000250 UTC-05:00".
+pub fn exactly(config: &Config, at: Nanos) -> String {
+    let zone = match config.utc_offset_minutes(at) {
+        0 => "UTC".into(),
+        minutes => offset(minutes),
+    };
+    format!("{}.{:09} {zone}", seconds(config, at), at.0 % SECOND)
+}
+
 /// "2026-03-09 09:30 America/New_York (13:30 UTC)".
 pub fn at(config: &Config, at: Nanos) -> String {
     let (local, utc) = (local(config, at), clock((at.0 / SECOND % DAY) as u32));

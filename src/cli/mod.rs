@@ -5,6 +5,7 @@
 mod bugs;
 mod audit;
 mod capture;
+mod cluster;
 mod config;
 mod configure;
 mod days;
@@ -53,6 +54,7 @@ enum Command {
     Run(run::Arguments),
     /// Checks a configuration and reports every error in it, or prints an example
     Config(config::Arguments),
+    Cluster(cluster::Arguments),
     Order(order::Arguments),
     Feed(feed::Arguments),
     Serve(serve::Arguments),
@@ -91,6 +93,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Demo(a) => demo::run(a),
         Command::Run(a) => run::run(a),
         Command::Config(a) => config::run(a),
+        Command::Cluster(a) => cluster::run(a),
         Command::Order(a) => order::run(a),
         Command::Feed(a) => feed::run(a),
         Command::Serve(a) => serve::run(a),

@@ -3,6 +3,7 @@
 mod alarms;
 pub(super) mod keeper;
 mod link;
+mod node;
 mod opening;
 mod parent;
 mod predecessor;
@@ -80,6 +81,8 @@ enum Outcome {
     DayEnded,
     /// Somebody removed the hot tier's files: all of it is archived, and a start puts it elsewhere.
     MemoryGone,
+    /// The node of a cluster must open its day again.
+    Rejoins,
 }
 
 /// How often the status file is rewritten.
@@ -138,6 +141,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         let next = match serve(&config, venue, &mut run, &stop)? {
             Outcome::Stopped => return Ok(ExitCode::SUCCESS),
             Outcome::DayEnded => "for the next day",
+            Outcome::Rejoins => "to join the cluster again",
             Outcome::MemoryGone => "to continue this day; nothing is lost",
         };
         if has_parent {
@@ -159,7 +163,7 @@ fn needs_parent(a: &Arguments, config: &Config) -> bool {
         matches!(next, Ok(Next::Open(plan)) if plan.overdue)
     };
     let by_itself = !a.one_day && !a.probe_sandbox && config.host.sandbox == SandboxPolicy::Auto;
-    by_itself && (config.day.end != DayEnd::Never || is_overdue())
+    by_itself && (config.day.end != DayEnd::Never || config.cluster.is_some() || is_overdue())
 }
 
 /// The configuration, with what the command line says otherwise.
@@ -167,6 +171,7 @@ fn load(a: &Arguments) -> Result<Config, ConfigError> {
     let mut config = practice::load(&a.config)?;
     // Without a service manager a process that has dropped its privileges is the only one: its day goes on.
     config.day.ends_unasked = a.one_day || config.host.sandbox != SandboxPolicy::Auto;
+    config.day.ends_unasked |= config.cluster.is_some();
     config.loss_ppm = a.loss_ppm;
     if let Some(dir) = &a.pcap {
         let known = config.capture.take().unwrap_or(CaptureConfig::new(PathBuf::new()));
@@ -238,7 +243,10 @@ fn serve(
     let goes_on = |alarms: &Alarms| {
         !stop.load(Ordering::Acquire) && venue.is_running() && !alarms.must_stop()
     };
-    while goes_on(&run.alarms) && !ended && !memory_gone {
+    let mut node = venue.cluster.clone().map(node::Node::new);
+    let must_leave =
+        |node: &Option<node::Node>| node.as_ref().is_some_and(|n| n.must_leave(config));
+    while goes_on(&run.alarms) && !ended && !memory_gone && !must_leave(&node) {
         if begins(&mut over, venue.status.day_over().is_some()) {
             say!(
                 "over: day {} has ended; the venue still answers replay and repair requests for \
@@ -264,10 +272,15 @@ fn serve(
             );
         }
         run.shadows.look();
-        std::thread::sleep(STATUS_INTERVAL);
+        ended = match &mut node {
+            Some(node) => node.watch(config, &venue, linger_ns),
+            None => {
+                std::thread::sleep(STATUS_INTERVAL);
+                // A day found over at the start is served for one interval at least.
+                over && !venue.is_served(linger_ns, clock.now())
+            }
+        };
         memory_gone = !venue.has_hot_tier();
-        // A day found over at the start is served for one interval at least.
-        ended = over && !venue.is_served(linger_ns, clock.now());
     }
     let state = if ended { State::Ended } else { State::Stopped };
     let state = (state, clock.wall());
@@ -284,7 +297,7 @@ fn serve(
              does), or set RemoveIPC=no in logind.conf"
         );
     }
-    let untold = if ended { venue.ending.untold() } else { Vec::new() };
+    let untold = if ended && node.is_none() { venue.ending.untold() } else { Vec::new() };
     if !untold.is_empty() {
         tracing::warn!(
             "day {day} is closed, but its end was not completely announced by {untold:?}"
@@ -305,6 +318,10 @@ fn serve(
         last.state = State::Died;
     }
     run.alarms.status(write_status(&file, &last));
+    let rejoins = must_leave(&node);
+    if let Some(node) = node {
+        node.leave(!ended || stop.load(Ordering::Acquire))?;
+    }
     let archived = archived?;
     if ended && !archived {
         anyhow::bail!(
@@ -324,6 +341,7 @@ fn serve(
     }
     Ok(match (ended, stop.load(Ordering::Acquire)) {
         (true, _) => Outcome::DayEnded,
+        (false, false) if rejoins => Outcome::Rejoins,
         (false, false) if memory_gone => Outcome::MemoryGone,
         _ => Outcome::Stopped,
     })

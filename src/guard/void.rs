@@ -186,7 +186,7 @@ pub(super) fn resolve(place: &Place, first: &Void, second: &Void) -> io::Result<
     pairs.push(("hmac1", hex(&first.mac)));
     pairs.push(("operator2", second.operator.clone()));
     pairs.push(("hmac2", hex(&second.mac)));
-    let path = place.dir.join(format!("voided-{:020}", first.command.0));
+    let path = Voids::path(&place.dir, first.command);
     place.storage.write_durably(&path, &lines::write(RESOLVED_HEAD, &pairs))
 }
 
@@ -201,6 +201,11 @@ impl Voids {
     /// Nothing is void.
     pub fn none() -> Voids {
         Voids::default()
+    }
+
+    /// The file in the day's directory `dir` that makes `command` void.
+    pub fn path(dir: &Path, command: Seq) -> PathBuf {
+        dir.join(format!("voided-{:020}", command.0))
     }
 
     /// What a day's directory says of the command log `log_id`.

@@ -208,6 +208,41 @@ impl Inbound {
         self.log.writer.next_seq()
     }
 
+    /// Appends a command that a cluster has committed, with the time and the term that its leader gave it. Readers see
+    /// it at once. O(1).
+    #[inline]
+    pub fn append_committed(
+        &mut self,
+        (kind, flags): (u16, u16),
+        time: Nanos,
+        term: u32,
+        payload: &[u8],
+    ) -> Result<Seq, AppendError> {
+        let CommandLog { writer, last, counters, .. } = &mut self.log;
+        let fill = |out: &mut [u8]| out.copy_from_slice(payload);
+        let appended = writer.append(kind, flags, time, term, payload.len(), fill);
+        let seq = appended.inspect_err(|_| counters.log_full.add(1))?.seq;
+        *last = time.max(*last);
+        counters.commands.add(1);
+        self.control.set_committed(LogIndex::Command, writer.mark());
+        Ok(seq)
+    }
+
+    /// Takes the rings away, for a cluster: their commands must be committed before they are appended.
+    pub fn take_rings(&mut self) -> Vec<Consumer> {
+        std::mem::take(&mut self.rings)
+    }
+
+    /// The time of the last command.
+    pub fn last_time(&self) -> Nanos {
+        self.log.last
+    }
+
+    /// The log position after the last command.
+    pub fn position(&self) -> u64 {
+        self.log.writer.position()
+    }
+
     /// Takes up to `BATCH` commands from ring `index`, out of the ring straight into the log; false =
     /// the log is full, and the command that found it so stays in its ring.
     #[inline]

@@ -6,6 +6,8 @@
 
 #![allow(missing_docs)] // a field has a comment only where its name does not say enough
 
+pub mod cluster;
+
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -56,6 +58,9 @@ pub struct Status {
     /// Counters by agent and name.
     pub agents: BTreeMap<String, BTreeMap<String, u64>>,
     pub threads: BTreeMap<String, Thread>,
+    /// Only on a node of a cluster. Since 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<cluster::Node>,
 }
 
 impl Status {

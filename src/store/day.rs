@@ -132,6 +132,16 @@ impl Day {
     /// hot directory that belongs to another day's directory that still exists, or that holds what no
     /// archive has of one that does not.
     pub fn open(spec: &DaySpec, now: Nanos) -> Result<Day, StoreError> {
+        Day::open_as(spec, None, now)
+    }
+
+    /// The same, but a day that begins gets these ids for its command log and its event log: those that it has on the
+    /// other nodes of a cluster.
+    pub fn open_with_ids(spec: &DaySpec, ids: [u64; 2], now: Nanos) -> Result<Day, StoreError> {
+        Day::open_as(spec, Some(ids), now)
+    }
+
+    fn open_as(spec: &DaySpec, ids: Option<[u64; 2]>, now: Nanos) -> Result<Day, StoreError> {
         spec.check()?;
         let storage = &*spec.storage;
         make_dir(storage, &spec.data)?;
@@ -153,7 +163,13 @@ impl Day {
         for log in LogIndex::ALL {
             let state = match confirmed::read(storage, &dir, log)? {
                 Some(state) => state,
-                None => begin_log(storage, &dir, log, spec.segment_bytes)?,
+                None => begin_log(
+                    storage,
+                    &dir,
+                    log,
+                    spec.segment_bytes,
+                    ids.map(|ids| ids[log as usize]),
+                )?,
             };
             states[log as usize] = Some(state);
         }
@@ -357,7 +373,7 @@ pub fn give_back_unwritten(storage: &dyn Storage, data: &Path) -> Result<(), Sto
     Ok(())
 }
 
-pub(super) fn make_dir(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn make_dir(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
     // What is new has a name in the directory above, which has to be as durable as what it will hold.
     let new: Vec<&Path> = dir.ancestors().take_while(|d| !storage.exists(d)).collect();
     storage.create_dir_all(dir).map_err(|e| StoreError::io("create", dir, e))?;
@@ -400,6 +416,7 @@ fn begin_log(
     dir: &Path,
     log: LogIndex,
     segment_bytes: u64,
+    id: Option<u64>,
 ) -> Result<confirmed::Confirmed, StoreError> {
     if let Some(index) = list(storage, dir, log)?.first() {
         return Err(StoreError::NotALog {
@@ -407,7 +424,9 @@ fn begin_log(
             why: format!("the file {}.confirmed is missing beside it", log.name()),
         });
     }
-    let id = storage.random().map_err(|e| StoreError::io("make an id for", dir, e))?;
+    let id = id
+        .map_or_else(|| storage.random(), Ok)
+        .map_err(|e| StoreError::io("make an id for", dir, e))?;
     ConfirmedFile::create(storage, dir, log, id, segment_bytes)
 }
 

@@ -39,6 +39,8 @@ mod writer;
 pub use archiver::{Archiver, ArchiverOptions};
 pub use bookmark::{Bookmark, NoBookmark};
 pub use control::{Backlog, Control, Mark};
+#[cfg(feature = "cli")]
+pub(crate) use day::make_dir;
 pub use day::{Day, DaySpec, Medium, give_back_unwritten, is_day};
 pub use ended::{FoundDay, all_days, day_names, newest_days};
 pub use error::{AppendError, Damage, ReadError, StoreError};

@@ -8,6 +8,7 @@ use super::{
     Control, Copied, Log, LogIndex, LogOptions, OpenMode, Storage, StoreError, confirmed,
     file_name, files, hot,
 };
+use crate::types::Seq;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -103,6 +104,23 @@ impl DayView {
     /// One of its logs.
     pub fn log(&self, log: LogIndex) -> &Log {
         &self.logs[log as usize]
+    }
+
+    /// The last record of `log` that readers see; 0 = none. Cost: without a control page, and unless the day was closed
+    /// in good order, reads the last segment.
+    pub fn last(&self, log: LogIndex) -> Result<Seq, StoreError> {
+        if let Some(control) = &self.control {
+            return Ok(control.committed(log).seq);
+        }
+        let (whole, storage) = (self.log(log), &*self.storage);
+        let dir = whole.options.archive.as_deref().expect("a view has an archive");
+        if let (Copied::No, Some(confirmed)) = (whole.copied, confirmed::read(storage, dir, log)?) {
+            return Ok(Seq(confirmed.seq));
+        }
+        match whole.reader()?.seek_near(Seq(u64::MAX)) {
+            Ok(next) => Ok(Seq(next.0.saturating_sub(1))),
+            Err(error) => Err(StoreError::NotALog { path: dir.into(), why: error.to_string() }),
+        }
     }
 
     /// The control page, `None` when the hot tier is gone.

@@ -6,13 +6,14 @@
 //! know threads or sockets.
 
 use super::day::{OpenDay, changes, ignored, open_day};
-use super::front::{Front, FrontOptions, FrontPorts, PlacedFront};
-use super::node::{GATEWAY_RING_SLOTS, Node, StartTimes, TERM};
+use super::front::{Front, FrontOptions, FrontPorts, PlacedFront, RELEASED_COUNTER};
+use super::node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
 use super::wall::WallClock;
-use super::{Ending, StartError, Switch, keys};
+use super::{Ending, Joining, StartError, Switch, keys};
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::clock::Clock;
+use crate::cluster::{DayLinks, Peer, Shared};
 use crate::config::{AgentName, Config, DayTimes};
 use crate::counters::{CounterSet, Distribution};
 use crate::exchange::command::{Phase, kind};
@@ -23,7 +24,8 @@ use crate::host::needs::spins_with_priority;
 use crate::net::AnyPort;
 use crate::publisher::{PublisherConfig, Released};
 use crate::retransmitter::{self, RetransmitterConfig};
-use crate::store::{Cut, Day, Medium, Preparer, Storage};
+use crate::sequencer::inbound::Commands;
+use crate::store::{Cut, Day, LogIndex, Medium, Preparer, Storage};
 use crate::timer;
 use crate::types::*;
 use std::os::fd::RawFd;
@@ -96,6 +98,18 @@ pub struct Assembly {
     pub ending: Ending,
     /// Logins that were refused.
     pub refusals: Arc<gateway::Refusals>,
+    /// On a node of a cluster. Raft runs inside the sequencer.
+    pub cluster: Option<ClusterParts>,
+}
+
+/// What a node of a cluster has beside the agents of one machine.
+pub struct ClusterParts {
+    /// On a thread (or in a step) of its own.
+    pub peer: Peer,
+    /// What the node's supervisor sees and asks.
+    pub shared: Arc<Shared>,
+    /// The sequencer's thread must wake when this is readable.
+    pub raft_fd: Option<RawFd>,
 }
 
 impl Assembly {
@@ -169,7 +183,7 @@ pub fn assemble_behind<C: Clock + Clone + Send + 'static>(
     switch: &Switch,
 ) -> Result<Assembly, StartError> {
     let Surroundings { clock, storage, hot, ports, entropy } = surroundings;
-    assemble_late(config, clock, storage, &hot, LatePorts::Open(ports), entropy, switch)
+    assemble_late(config, clock, (storage, &hot), LatePorts::Open(ports), entropy, switch, None)
 }
 
 /// Ports that are opened when the day's data has been accepted: opening a card can take its link down.
@@ -197,18 +211,24 @@ impl LatePorts<'_> {
 
 /// As [`assemble_behind`]. The ports are opened after the day's logs were checked. After a crash that is also after the
 /// replay, during which nobody would read the card's queue. For a new day it is after its Genesis was checked and before
-/// its first file is made, so a start that fails there leaves no day behind.
+/// its first file is made, so a start that fails there leaves no day behind. `joined`: the node of a cluster, which has
+/// this day.
 pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     config: &Config,
     clock: C,
-    storage: Arc<dyn Storage>,
-    hot: &Path,
+    (storage, hot): (Arc<dyn Storage>, &Path),
     mut ports: LatePorts,
     mut entropy: Entropy,
     switch: &Switch,
+    joined: Option<Joining>,
 ) -> Result<Assembly, StartError> {
+    if joined.is_none() && Joining::applies(config, &*storage)? {
+        return Err(StartError::NotJoined);
+    }
     let mut times = StartTimes::new(clock.clone());
-    let mut opened = open_day(config, storage, hot, clock.clone(), &mut || ports.open(&mut times))?;
+    let mut opened = open_day(config, storage, hot, clock.clone(), joined.is_some(), &mut || {
+        ports.open(&mut times)
+    })?;
     times.note("logs");
     // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
     let clock_ahead_ns = opened.recovered.commands.last_time.since(clock.now());
@@ -236,14 +256,18 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let ends = plan.ends(config, recovered.begun);
     let wall = clock.wall();
     let last = recovered.commands.last_time.min(wall);
-    let passed_minutes = plan.passed_minutes(ends, recovered.begun, last);
+    // A follower's log may end between the commands with which a late leader ended the day.
+    let may_lead = joined.as_ref().is_none_or(|joined| joined.member.led_last());
+    let passed_minutes = plan.passed_minutes(ends, recovered.begun, last).filter(|_| may_lead);
+    let voids = recovered.guard.voids().clone();
     let halted = recovered.halted_before();
 
     // On one thread ingress needs no ring to the sequencer: it owns it.
     let both = [AgentName::Ingress, AgentName::Sequencer];
-    let joined = config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
-    let gateway_slots = (!joined).then_some(GATEWAY_RING_SLOTS);
-    let (node, mut links) = Node::start(recovered, gateway_slots, &mut times)?;
+    let shares_thread =
+        config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
+    let gateway_slots = (!shares_thread).then_some(GATEWAY_RING_SLOTS);
+    let (node, links) = Node::start(recovered, gateway_slots, &mut times)?;
     let Node { day, genesis, mut inbound, engine, mut archiver, preparer, status } = node;
     if spins_with_priority(config) {
         archiver.keep_copies();
@@ -266,22 +290,22 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
     let in_order = config.threads.iter().any(|thread| runs_in_order(&thread.agents));
-    let (front, sequencer) = match links.gateway_sequencer.take() {
-        Some(ring) => {
-            let front = Front::open(options, ports, ring, links, switch, &mut times)?;
-            let front = if in_order { front } else { front.public_first() };
-            (front.place(switch), Some(inbound))
-        }
-        None => {
-            let front = Front::open(options, ports, inbound, links, switch, &mut times)?;
-            let front = if in_order { front } else { front.public_first() };
-            (front.place(switch), None)
+    let wiring = Wiring { options, ports, switch, in_order };
+    let (front, cluster) = match joined {
+        None => (wiring.place(inbound, links, &mut times)?, None),
+        Some(Joining { mut member, mut peer, .. }) => {
+            member.attach(inbound, day_links(&links, switch, voids.commands().len()));
+            peer.attach(day.log(LogIndex::Command).clone(), voids, status.clone());
+            let (shared, raft_fd) = (member.shared().clone(), member.poll_fd());
+            let counters = [member.counters(), peer.counters()];
+            let mut front = wiring.place(member, links, &mut times)?;
+            front.counters.extend(counters);
+            (front, Some(ClusterParts { peer, shared, raft_fd }))
         }
     };
     let PlacedFront { mut agents, mut counters, board, released, inside, refusals } = front;
     WallClock::new(board.clone()).follow(&clock);
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
-    agents.extend(sequencer.map(|inbound| agent(AgentName::Sequencer, Box::new(inbound))));
     agents.push(agent(AgentName::Engine, Box::new(engine)));
     agents.push(agent(AgentName::Archiver, Box::new(archiver)));
     agents.sort_by_key(|placed| AgentName::ALL.iter().position(|name| *name == placed.name));
@@ -322,7 +346,59 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         released,
         ending,
         refusals,
+        cluster,
     })
+}
+
+/// What a front is made of, apart from its node.
+struct Wiring<'a> {
+    options: FrontOptions,
+    ports: FrontPorts<AnyPort>,
+    switch: &'a Switch,
+    /// See [`runs_in_order`].
+    in_order: bool,
+}
+
+impl Wiring<'_> {
+    /// The front, with `sequencer` inside its ingress or as an agent of its own.
+    fn place<C: Clock + Clone + Send + 'static>(
+        self,
+        sequencer: impl Commands + Agent + Send + 'static,
+        mut links: NodeLinks,
+        times: &mut StartTimes<C>,
+    ) -> Result<PlacedFront, StartError> {
+        let Some(ring) = links.gateway_sequencer.take() else {
+            return self.open(sequencer, links, times);
+        };
+        let mut front = self.open(ring, links, times)?;
+        let (name, agent) = (AgentName::Sequencer, Box::new(sequencer));
+        front.agents.push(PlacedAgent { name, agent, poll_fd: None });
+        Ok(front)
+    }
+
+    fn open<C: Clock + Clone + Send + 'static>(
+        self,
+        commands: impl Commands + Send + 'static,
+        links: NodeLinks,
+        times: &mut StartTimes<C>,
+    ) -> Result<PlacedFront, StartError> {
+        let front = Front::open(self.options, self.ports, commands, links, self.switch, times)?;
+        Ok(if self.in_order { front } else { front.public_first() }.place(self.switch))
+    }
+}
+
+fn day_links(links: &NodeLinks, switch: &Switch, voids: usize) -> DayLinks {
+    let switch = switch.clone();
+    DayLinks {
+        engine: links.status.clone(),
+        control: links.control.clone(),
+        receipts: links.receipts.clone(),
+        released: Released::in_page(links.control.clone(), RELEASED_COUNTER),
+        switch: Box::new(move |term| {
+            term.map_or_else(|| switch.silence(), |term| switch.serve(term))
+        }),
+        voids: voids as u32,
+    }
 }
 
 /// True when the publisher runs before egress in each cycle of a thread of these agents: then every public message

@@ -88,6 +88,18 @@ pub enum StartError {
         /// How long after its end.
         minutes: u64,
     },
+    /// The open day is a cluster's, and the configuration has none.
+    #[error(
+        "{day} was begun by a cluster, and the other nodes may still serve it. Put [cluster] back \
+         until this day has ended. To continue on this machine alone, see `rialto cluster force`"
+    )]
+    ClusterDay {
+        /// The day's directory.
+        day: PathBuf,
+    },
+    /// The configuration has a cluster, and the caller has not joined it.
+    #[error("a node of a cluster must join it before it opens a day: start it with `rialto run`")]
+    NotJoined,
     /// The last ended day cannot be read.
     #[error("cash and shares cannot be carried from {day}: {cause}")]
     EndedDay {

@@ -69,7 +69,7 @@ impl Filler {
                 (1..=config.symbols.len() as u16).map(|l| (Locate(l), plenty)).collect();
         }
         let now = clock.now();
-        let mut opened = open_day(&config, storage, hot, clock, &mut || Ok(()))?;
+        let mut opened = open_day(&config, storage, hot, clock, false, &mut || Ok(()))?;
         if opened.found > 0 {
             return Err(StartError::NotNew { day: opened.recovered.day.dir().to_path_buf() });
         }

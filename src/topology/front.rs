@@ -22,7 +22,7 @@ use crate::types::*;
 use std::sync::Arc;
 
 /// Spare counter of the control page that holds how far the feed has left.
-const RELEASED_COUNTER: usize = 0;
+pub(super) const RELEASED_COUNTER: usize = 0;
 
 /// What the agents of a front are told.
 pub struct FrontOptions {

@@ -26,11 +26,11 @@ pub(super) struct GroupClaim {
 }
 
 impl GroupClaim {
-    /// Claims both groups on this host. Err: another venue of this host has one.
-    pub(super) fn new(feed: &FeedConfig) -> Result<GroupClaim, StartError> {
+    /// Claims both groups on this host, for a cluster's `node` if it is one. Err: another venue of this host has one.
+    pub(super) fn new(feed: &FeedConfig, node: Option<u8>) -> Result<GroupClaim, StartError> {
         let mut names = Vec::new();
         for (key, group) in [("feed.a", feed.a), ("feed.b", feed.b)] {
-            match claim(group, feed.interface) {
+            match claim(group, feed.interface, node) {
                 Ok(name) => names.push(name),
                 Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
                     let who = "another venue on this host".into();
@@ -48,8 +48,13 @@ impl GroupClaim {
 
 /// A name of the kernel's that one process can have, in this network namespace as the group itself
 /// (unix(7), abstract sockets).
-fn claim(group: SocketAddrV4, interface: Ipv4Addr) -> std::io::Result<UnixDatagram> {
-    let name = format!("rialto-feed/{group}/{interface}");
+fn claim(
+    group: SocketAddrV4,
+    interface: Ipv4Addr,
+    node: Option<u8>,
+) -> std::io::Result<UnixDatagram> {
+    let node = node.map_or(String::new(), |id| format!("/{id}"));
+    let name = format!("rialto-feed/{group}/{interface}{node}");
     UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name)?)
 }
 
@@ -60,6 +65,8 @@ pub(super) struct Listening {
     since: Nanos,
     /// What this venue sends itself.
     own: Option<SocketAddrV4>,
+    /// The nodes of its cluster.
+    members: Vec<Ipv4Addr>,
 }
 
 impl Listening {
@@ -79,12 +86,17 @@ impl Listening {
             }
         }
         let clock = SystemClock::new();
-        Some(Listening { lines, since: clock.now(), clock, own: None })
+        Some(Listening { lines, since: clock.now(), clock, own: None, members: Vec::new() })
     }
 
     /// Packets from this address are the venue's own.
     pub(super) fn set_own(&mut self, own: SocketAddrV4) {
         self.own = Some(own);
+    }
+
+    /// So are packets from these hosts.
+    pub(super) fn set_members(&mut self, members: Vec<Ipv4Addr>) {
+        self.members = members;
     }
 
     /// True when a venue that runs would have been heard.
@@ -113,6 +125,7 @@ impl Listening {
                 });
                 if let Ok((header, packet)) = mold::parse(datagram)
                     && !is_own
+                    && !self.members.contains(from.ip())
                     && !matches!(packet, mold::Packet::Request)
                 {
                     heard = Some((from, header.session));

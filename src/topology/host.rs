@@ -1,8 +1,9 @@
 //! What a real host gives: sockets, a place for the hot tier, random numbers.
 
 use super::assemble::{LatePorts, assemble_late};
-use super::{Assembly, Ports, StartError, Switch};
+use super::{Assembly, Joining, Ports, StartError, Switch};
 use crate::clock::SystemClock;
+use crate::cluster;
 use crate::config::{Config, HotTier};
 use crate::gateway::Entropy;
 use crate::host::doctor::size;
@@ -13,6 +14,7 @@ use crate::net::{AnyPort, CapturedPort, LossyPort, Port, UdpPort, XdpPort};
 use crate::store::{files, memory_free_bytes};
 use af_xdp::{Link, LinkState};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// Assembles a venue on this host, and says which way its datagrams take. `kept`: see [`Nic::open_keeping`].
@@ -21,6 +23,7 @@ pub(super) fn assemble_here(
     clock: SystemClock,
     capture: Option<&Capture>,
     kept: &mut Option<Link>,
+    joined: Option<Joining>,
 ) -> Result<(Assembly, Way), StartError> {
     check_memory(config)?;
     let entropy = Entropy::system()
@@ -37,8 +40,45 @@ pub(super) fn assemble_here(
         false => LatePorts::Closed(&mut open),
     };
     let hot = hot_tier(config);
-    let assembly = assemble_late(config, clock, files(), &hot, ports, entropy, &Switch::on())?;
+    let switch = if joined.is_some() { Switch::silent() } else { Switch::on() };
+    let mut assembly =
+        assemble_late(config, clock, (files(), &hot), ports, entropy, &switch, joined)?;
+    if let (Some(cluster), Some(is_down)) = (&mut assembly.cluster, watch_link(config)) {
+        cluster.peer.watch_link(Box::new(is_down));
+    }
     Ok((assembly, way.expect("an assembly has opened its ports")))
+}
+
+impl Joining {
+    /// [`Joining::open`] on this host, with sockets at the node's addresses.
+    pub fn open_here(config: &Config, clock: SystemClock) -> Result<Joining, StartError> {
+        let own = config.cluster.as_ref().ok_or(StartError::NotJoined)?.own();
+        let bind = |what, address| {
+            let port = UdpPort::bind(address).map(AnyPort::Udp);
+            port.map_err(|cause| StartError::Address { what, address, cause })
+        };
+        let raft = bind("cluster.member.raft", own.raft)?;
+        let ports = cluster::Ports { raft, peer: bind("cluster.member.peer", own.peer)? };
+        Joining::open(
+            config,
+            clock,
+            (files(), &hot_tier(config)),
+            ports,
+            cluster::Tuning::default(),
+        )
+    }
+}
+
+/// Tells whether the link of the gateway's interface is down; `None` if no single interface has the gateway's address.
+/// It opens the kernel's file now, as the sandbox permits that no longer.
+fn watch_link(config: &Config) -> Option<impl FnMut() -> bool + Send + use<>> {
+    let name = af_xdp::Interface::with_address(*config.gateway.listen.ip()).ok()?.name;
+    let file = std::fs::File::open(format!("/sys/class/net/{name}/operstate")).ok()?;
+    Some(move || {
+        let mut state = [0; 16];
+        // Loopback and tunnels say `unknown`. The file of a removed interface cannot be read.
+        file.read_at(&mut state, 0).is_err() || !state.starts_with(b"u")
+    })
 }
 
 /// The way that datagrams take.

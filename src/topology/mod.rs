@@ -15,6 +15,7 @@ mod fill;
 mod front;
 mod groups;
 mod host;
+mod join;
 mod keys;
 mod node;
 mod notes;
@@ -25,7 +26,7 @@ mod switch;
 mod tests;
 mod wall;
 
-pub use assemble::{Assembly, Facts, PlacedAgent, Ports, Surroundings, assemble};
+pub use assemble::{Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble};
 pub use budgets::{BUDGETS_US, budget_ns};
 pub use day::calendar::{DayPlan, Next, next_day};
 pub use day::carry::CarryError;
@@ -36,6 +37,7 @@ pub use day::ignored::ignored_values;
 pub use error::StartError;
 pub use fill::Filler;
 pub use host::hot_place;
+pub use join::{Joined, Joining};
 pub use notes::{host_notes, missing_address};
 
 /// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
@@ -51,6 +53,8 @@ pub use {
 use crate::agent::{Agent, AgentPanic, Gate, Runner, RunnerHandle, RunnerOptions, usable_cores};
 use crate::board::EngineStatus;
 use crate::clock::{Clock, SystemClock};
+use crate::cluster::home::Mark;
+use crate::cluster::{DayState, Shared};
 use crate::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxWish};
 use crate::counters::{CounterSet, Distribution};
 use crate::gateway::Refusals;
@@ -99,6 +103,8 @@ pub struct Venue {
     pub host_notes: Vec<String>,
     /// Memory that stays in memory.
     pub memory_locked: Locked,
+    /// On a node of a cluster.
+    pub cluster: Option<Arc<Shared>>,
     recorder: Option<Recorder>,
     /// No other venue of this host can have the feed's groups.
     _groups: GroupClaim,
@@ -201,7 +207,18 @@ impl Venue {
         sandbox: &mut Sandbox,
         kept: &mut Option<af_xdp::Link>,
     ) -> Result<Venue, StartError> {
-        Venue::open(config, clock, sandbox, kept).inspect_err(|_| {
+        Venue::start_joined(config, clock, sandbox, kept, None)
+    }
+
+    /// As [`Venue::start_keeping`]. `joined`: the node of a cluster that has an open day; it serves when it leads.
+    pub fn start_joined(
+        config: &Config,
+        clock: SystemClock,
+        sandbox: &mut Sandbox,
+        kept: &mut Option<af_xdp::Link>,
+        joined: Option<Joining>,
+    ) -> Result<Venue, StartError> {
+        Venue::open(config, clock, sandbox, kept, joined).inspect_err(|_| {
             // Another process may have the data directory: then there is nothing to give back.
             let _ = give_back_unwritten(&FileStorage, &config.data);
         })
@@ -212,9 +229,11 @@ impl Venue {
         clock: SystemClock,
         sandbox: &mut Sandbox,
         kept: &mut Option<af_xdp::Link>,
+        joined: Option<Joining>,
     ) -> Result<Venue, StartError> {
         let goes_on = day::goes_on(config);
-        let groups = match GroupClaim::new(&config.feed) {
+        let members = config.cluster.as_ref().filter(|_| joined.is_some());
+        let groups = match GroupClaim::new(&config.feed, members.map(|cluster| cluster.node)) {
             Ok(claim) => claim,
             // The same venue started twice is told by its port. A day that members trade on goes on.
             Err(taken) => match host::port_in_use(config) {
@@ -233,9 +252,12 @@ impl Venue {
             listening.wait()?;
         }
         let capture = capture::capture(config);
-        let (mut assembly, way) = host::assemble_here(config, clock, capture.as_ref(), kept)?;
+        let (mut assembly, way) =
+            host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
         if let Some(listening) = &mut listening {
             listening.set_own(way.feed);
+            let members = members.into_iter().flat_map(|cluster| &cluster.members);
+            listening.set_members(members.map(|member| *member.repair.ip()).collect());
         }
         let clock = clock.ahead_by(assembly.facts.clock_ahead_ns);
         // Behind the assembly: each of its ports has its lanes by now.
@@ -274,6 +296,15 @@ impl Venue {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
+        let (mut cluster, mut raft_fd) = (None, None);
+        if let Some(ClusterParts { peer, shared, raft_fd: fd }) = assembly.cluster.take() {
+            let options =
+                RunnerOptions { park_fds: peer.poll_fd().into_iter().collect(), ..plain() };
+            let handle = spawn("rialto-peer", vec![Box::new(peer)], options)
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+            (cluster, raft_fd) = (Some(shared), fd);
+        }
         runners.recorder = writer.map(|writer| Recorder::start(writer, plain())).transpose()?;
         if let Some(recorder) = &runners.recorder {
             assembly.counters.push(recorder.counters.clone());
@@ -306,6 +337,7 @@ impl Venue {
                 placed.push(Box::new(CycleStart));
             }
             let has = |name| thread.agents.contains(&name);
+            options.park_fds.extend(raft_fd.filter(|_| has(AgentName::Sequencer)));
             // Frames come in before the first who reads them, and leave behind the last who writes.
             if let Some(receive) = receive.take_if(|_| has(AgentName::Ingress)) {
                 placed.push(Box::new(receive));
@@ -345,6 +377,7 @@ impl Venue {
             packets_on_huge_pages,
             host_notes: placement.notes,
             memory_locked,
+            cluster,
             recorder,
             _groups: groups,
             listening: Mutex::new(listening),
@@ -425,7 +458,14 @@ impl Venue {
             recorder.end();
         }
         joined?;
-        let over = end && self.status.day_over().is_some();
+        let mut over = end && self.status.day_over().is_some();
+        if end && self.cluster.is_some_and(|cluster| cluster.closed() == Some(DayState::GivenUp)) {
+            // The next start closes it.
+            over = false;
+            if let Err(error) = Mark::GivenUp.write(self.day.storage(), self.day.dir()) {
+                tracing::warn!("{error}");
+            }
+        }
         match close_day(self.day, over.then_some(&*self.status)) {
             Ok(true) => return Ok(true),
             Ok(false) => {

@@ -77,14 +77,23 @@ impl Node {
         gateway_slots: Option<usize>,
         times: &mut StartTimes<impl Clock>,
     ) -> Result<(Node, NodeLinks), StartError> {
-        let RecoveredDay { day, policy, snapshot, commands, events, guard, genesis, begun } =
-            recovered;
+        let RecoveredDay {
+            day,
+            policy,
+            is_raft_synced,
+            snapshot,
+            commands,
+            events,
+            guard,
+            genesis,
+            begun,
+        } = recovered;
         let Some((genesis, written)) = genesis else { return Err(NoExchange::NotBegun.into()) };
         let sessions = genesis.genesis().sessions.len();
         let control = day.control().clone();
         let (command_log, event_log) =
             (day.log(LogIndex::Command).clone(), day.log(LogIndex::Event).clone());
-        if policy == CommitPolicy::Memory {
+        if policy == CommitPolicy::Memory && !is_raft_synced {
             promise::note_memory(day.storage(), day.dir())?;
         }
         let existing = event_log.reader_unbounded()?;
@@ -156,19 +165,19 @@ impl Node {
 }
 
 /// How long a start waits for room in a log: as long as the disk gets on. A slow one is no reason not to start.
-struct Patience {
+pub(super) struct Patience {
     /// Last record written, and since when it is the last.
     written: Seq,
     since: Nanos,
 }
 
 impl Patience {
-    fn new(now: Nanos) -> Patience {
+    pub(super) fn new(now: Nanos) -> Patience {
         Patience { written: Seq(0), since: now }
     }
 
     /// False once `written` has been the log's last record for too long.
-    fn lasts(&mut self, written: Seq, now: Nanos) -> bool {
+    pub(super) fn lasts(&mut self, written: Seq, now: Nanos) -> bool {
         if written != self.written {
             *self = Patience { written, since: now };
         }

@@ -1,7 +1,7 @@
 //! Opening a day: waits for its hour and for the host's addresses, and reads the configuration anew for each day.
 
 use super::link::KeptLink;
-use super::{Arguments, STATUS_INTERVAL, load};
+use super::{Arguments, STATUS_INTERVAL, load, node};
 use crate::cli::hours;
 use crate::cli::text::{say, with_causes};
 use rialto::clock::{Clock, SystemClock};
@@ -9,13 +9,13 @@ use rialto::config::Config;
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::Sandbox;
 use rialto::store::{FileStorage, files};
-use rialto::topology::{Next, StartError, Venue, missing_address, next_day, rehearse};
+use rialto::topology::{Joining, Next, StartError, Venue, missing_address, next_day, rehearse};
 use rialto::types::Nanos;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// How often the configuration is looked at again while the next day cannot begin.
-const RETRY: Duration = Duration::from_secs(2);
+pub(super) const RETRY: Duration = Duration::from_secs(2);
 
 /// Waits for the next trading day and starts it; `None` when told to stop. Each day after the first
 /// has a clock of its own, anchored anew, and the configuration of its time. What is wrong with that
@@ -49,8 +49,11 @@ pub(super) fn open(
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
         }
+        let joins = Joining::applies(config, &FileStorage)?;
         let next = match next_day(config, &FileStorage, clock.now()) {
-            Ok(next) => next,
+            // Only the leader reads the calendar.
+            _ if joins => None,
+            Ok(next) => Some(next),
             // Somebody may add rows to the calendar.
             Err(error @ StartError::CalendarOver { .. }) if waiting => {
                 tell(not_now(&error.into()));
@@ -59,7 +62,7 @@ pub(super) fn open(
             }
             Err(error) => return Err(error.into()),
         };
-        if let Next::Wait { until, plan } = next {
+        if let Some(Next::Wait { until, plan }) = next {
             let next = format!("day {}, which begins {}", plan.name(), hours::at(config, until));
             if next != announced {
                 (waiting, looked) = (true, clock.now());
@@ -76,7 +79,7 @@ pub(super) fn open(
         if await_address(config, stop) {
             continue; // that took a while: the day may be another one
         }
-        if waiting {
+        if waiting && !joins {
             match load(a) {
                 Ok(read) => *config = read,
                 Err(error) => {
@@ -87,12 +90,22 @@ pub(super) fn open(
             }
         }
         leave_order_path(config);
-        let started = Venue::start_keeping(config, clock, sandbox, &mut link.link);
+        let joined = match joins.then(|| node::join(a, config, stop, &mut tell)).transpose()? {
+            Some(None) => continue,
+            joined => joined.flatten(),
+        };
+        if config.cluster.is_some() && !joins {
+            tracing::warn!(
+                "[cluster] applies from the next day on: this machine serves the open day alone"
+            );
+        }
+        let clock = if joins { SystemClock::new() } else { clock };
+        let started = Venue::start_joined(config, clock, sandbox, &mut link.link, joined);
         link.save();
         match started {
             Ok(venue) => return Ok(Some(venue)),
             // The hours were changed: look again.
-            Err(StartError::BetweenDays { .. }) => {}
+            Err(StartError::BetweenDays { .. } | StartError::NotJoined) => {}
             // What somebody can mend before members notice.
             Err(
                 error @ (StartError::Carry { .. }
@@ -109,11 +122,11 @@ pub(super) fn open(
     Ok(None)
 }
 
-fn not_now(error: &anyhow::Error) -> String {
+pub(super) fn not_now(error: &anyhow::Error) -> String {
     format!("the day cannot begin: {}. The venue tries again every 2 s", with_causes(error))
 }
 
-fn not_as_it_is(error: &anyhow::Error) -> String {
+pub(super) fn not_as_it_is(error: &anyhow::Error) -> String {
     format!("the next day could not begin with the present configuration: {}", with_causes(error))
 }
 
@@ -141,7 +154,7 @@ fn await_address(config: &Config, stop: &AtomicBool) -> bool {
 }
 
 /// "13 h 05 min".
-fn time_left(until: Nanos, clock: &SystemClock) -> String {
+pub(super) fn time_left(until: Nanos, clock: &SystemClock) -> String {
     let minutes = until.since(clock.now()).div_ceil(60_000_000_000);
     format!("{} h {:02} min", minutes / 60, minutes % 60)
 }

@@ -135,6 +135,7 @@ pub(super) fn status(
         memory_locked: venue.memory_locked.text().into(),
         agents,
         threads: by_thread,
+        cluster: venue.cluster.as_ref().and_then(|shared| super::node::row(config, shared)),
     }
 }
 

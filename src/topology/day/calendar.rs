@@ -7,7 +7,7 @@
 use super::closing;
 use crate::config::{Config, DayEnd, date_days, date_text};
 use crate::exchange::genesis::Genesis;
-use crate::store::{FoundDay, Storage, day_names, newest_days};
+use crate::store::{FoundDay, Storage, StoreError, day_names, newest_days};
 use crate::topology::StartError;
 use crate::types::*;
 
@@ -48,6 +48,12 @@ pub struct DayPlan {
 }
 
 impl DayPlan {
+    /// The day whose directory has this name, to open its files.
+    pub(in crate::topology) fn of_name(name: &str) -> DayPlan {
+        let (days, incarnation) = parse(name);
+        DayPlan { days, incarnation, from: None, overdue: false }
+    }
+
     /// Name of its directory.
     pub fn name(&self) -> String {
         match self.incarnation {
@@ -136,6 +142,30 @@ pub fn next_day(config: &Config, storage: &dyn Storage, now: Nanos) -> Result<Ne
         return Ok(Next::Open(open(days, incarnation, overdue)));
     }
     by_the_hours(config, now, open(today.max(days + 1), b'A', false))
+}
+
+/// The next step of a cluster's leader, whose newest day has ended or was given up. `follows_loss`: commands after that
+/// day may be lost, so the next day must not have the names that they had.
+pub(in crate::topology) fn next_of_cluster(
+    config: &Config,
+    storage: &dyn Storage,
+    now: Nanos,
+    follows_loss: bool,
+) -> Result<Next, StartError> {
+    let mut next = next_day(config, storage, now)?;
+    let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
+    if let Some(given_up) = newest_days(storage, &config.data)?.0.filter(|day| day.ended.is_none())
+    {
+        if plan.incarnation == b'Z' {
+            let why = "it is the last incarnation that a day can have".into();
+            return Err(StoreError::NotALog { path: given_up.dir, why }.into());
+        }
+        let incarnation = plan.incarnation + 1;
+        *plan = DayPlan { incarnation, ..plan.clone().anew(config, now, given_up) };
+    } else if follows_loss {
+        plan.incarnation = plan.incarnation.max(b'B');
+    }
+    Ok(next)
 }
 
 /// Whether a day that has begun is opened only to be ended, on the date `today`.

@@ -26,14 +26,13 @@ impl OpenDay {
         now: Nanos,
         hash_seed: u64,
     ) -> Result<(StoredGenesis, bool), StartError> {
+        let Some((stored, _)) = &self.recovered.genesis else {
+            let stored = make(config, &self.storage, &self.plan, now, hash_seed)?;
+            self.recovered.genesis = Some((stored.clone(), Seq(0)));
+            return Ok((stored, false));
+        };
         let DayPlan { days, incarnation, .. } = self.plan;
         let mut fresh = config.genesis_of(days, now, incarnation, hash_seed);
-        let Some((stored, _)) = &self.recovered.genesis else {
-            if let Some(left) = &self.plan.from {
-                fresh = carried(config, &self.storage, left, fresh, true)?;
-            }
-            return Ok((self.recovered.genesis_or(&fresh)?, false));
-        };
         let day = stored.genesis();
         let known: BTreeMap<AccountName, &AccountSpec> =
             day.accounts.iter().map(|account| (account.name, account)).collect();
@@ -53,6 +52,21 @@ impl OpenDay {
         };
         Ok((stored.clone(), same != *day))
     }
+}
+
+/// The Genesis of the new day `plan`, with what the last closed day left.
+pub(in crate::topology) fn make(
+    config: &Config,
+    storage: &Arc<dyn Storage>,
+    plan: &DayPlan,
+    now: Nanos,
+    hash_seed: u64,
+) -> Result<StoredGenesis, StartError> {
+    let mut fresh = config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
+    if let Some(left) = &plan.from {
+        fresh = carried(config, storage, left, fresh, true)?;
+    }
+    Ok(StoredGenesis::new(&fresh)?)
 }
 
 /// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.

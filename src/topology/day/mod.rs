@@ -2,7 +2,7 @@
 //!
 //! In order: `calendar` names the day; `carry` and `genesis` begin a new one; `recover` continues an open one; `consent`,
 //! `promise` and `give_up` handle one whose memory was lost; `ending`, `close` and `closing` end it. `changes` and
-//! `ignored` compare it with the configuration.
+//! `ignored` compare it with the configuration. `joined` begins or gives up the day of a cluster.
 //!
 //! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
 //! is refused, or given up for its next incarnation where the operator agreed. Must not know agents.
@@ -17,10 +17,15 @@ pub(super) mod ending;
 pub(super) mod genesis;
 mod give_up;
 pub(super) mod ignored;
+mod joined;
 pub(super) mod promise;
 pub(super) mod recover;
 
+pub(super) use joined::{give_up_day, remove_unserved, write_first_records};
+
+use crate::applier::NoExchange;
 use crate::clock::Clock;
+use crate::cluster::home::Mark;
 use crate::config::{Config, Durability, HotTier};
 use crate::host::needs::hot_bytes_min;
 use crate::store::{
@@ -51,12 +56,14 @@ pub(super) fn goes_on(config: &Config) -> bool {
 }
 
 /// Opens the day whose turn it is and recovers both logs. Hot tiers of days that are over are given
-/// back. `before_new_day` is called when a day that does not exist yet has been accepted.
+/// back. `before_new_day` is called when a day that does not exist yet has been accepted. `is_joined`: a node of a
+/// cluster opens the day that it has.
 pub(super) fn open_day(
     config: &Config,
     storage: Arc<dyn Storage>,
     hot: &Path,
     clock: impl Clock + Clone,
+    is_joined: bool,
     before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     let now = clock.wall();
@@ -66,7 +73,22 @@ pub(super) fn open_day(
             return Err(StartError::BetweenDays { until, date: plan.name() });
         }
     };
-    match open_planned(config, storage.clone(), hot, &clock, plan.clone(), before_new_day) {
+    let dir = config.data.join(plan.name());
+    match Mark::read(&*storage, &dir)? {
+        Some(Mark::Begins | Mark::Begun) if !is_joined => {
+            return Err(StartError::ClusterDay { day: dir });
+        }
+        None if is_joined => return Err(NoExchange::NotBegun.into()),
+        _ => {}
+    }
+    match open_planned(
+        config,
+        storage.clone(),
+        hot,
+        &clock,
+        (plan.clone(), is_joined),
+        before_new_day,
+    ) {
         Ok(opened) => {
             let (dir, plan) = (opened.recovered.day.dir(), &opened.plan);
             if let Some(letter) = consent::note_left_over(&*storage, dir, plan, config)? {
@@ -89,7 +111,7 @@ pub(super) fn open_day(
                 day.display(),
                 anew.name()
             );
-            open_planned(config, storage, hot, &clock, anew, before_new_day)
+            open_planned(config, storage, hot, &clock, (anew, false), before_new_day)
         }
         Err(error) => Err(error),
     }
@@ -100,7 +122,7 @@ fn open_planned(
     storage: Arc<dyn Storage>,
     hot: &Path,
     clock: &impl Clock,
-    plan: DayPlan,
+    (plan, is_joined): (DayPlan, bool),
     before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     if !storage.exists(&config.data.join(plan.name())) {
@@ -129,13 +151,20 @@ fn open_planned(
         });
     }
     let policy = match config.durability {
-        Durability::Memory => CommitPolicy::Memory,
-        Durability::Disk => CommitPolicy::Disk,
+        // A cluster's log has committed commands only.
+        Durability::Disk if !is_joined => CommitPolicy::Disk,
+        Durability::Disk | Durability::Memory => CommitPolicy::Memory,
     };
     let mut recovered = RecoveredDay::open(day, policy, &config.operators, now)?;
+    recovered.is_raft_synced = is_joined && config.durability == Durability::Disk;
+    if is_joined && recovered.genesis.is_none() {
+        return Err(NoExchange::NotBegun.into());
+    }
     let day = &recovered.day;
-    let lost =
-        promise::was_memory(&*storage, day.dir()) && day.may_lack_records(&recovered.commands);
+    // A node of a cluster fetches what it has lost.
+    let lost = !is_joined
+        && promise::was_memory(&*storage, day.dir())
+        && day.may_lack_records(&recovered.commands);
     if lost || give_up::is_given_up(&*storage, day.dir())? {
         let wanted = consent::wanted(&*storage, day.dir(), &plan)?;
         let day = day.dir().to_path_buf();

@@ -28,6 +28,8 @@ pub struct RecoveredDay {
     pub day: Day,
     /// When a command counts as committed.
     pub policy: CommitPolicy,
+    /// The day is a cluster's at level `disk`: what is not archived is in a Raft file on the disk.
+    pub(in crate::topology) is_raft_synced: bool,
     /// Where the logs were recovered from; `None` = from Genesis.
     pub(in crate::topology) snapshot: Option<Loaded>,
     /// What recovery found in the command log.
@@ -80,7 +82,17 @@ impl RecoveredDay {
                 Err(error) => return Err(error.into()),
             }
         }
-        Ok(RecoveredDay { day, policy, snapshot, commands, events, guard, genesis, begun })
+        Ok(RecoveredDay {
+            day,
+            policy,
+            is_raft_synced: false,
+            snapshot,
+            commands,
+            events,
+            guard,
+            genesis,
+            begun,
+        })
     }
 
     /// The Genesis that was found; in a new day `fresh`, which is written when the node starts.

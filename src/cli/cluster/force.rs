@@ -1,0 +1,132 @@
+//! `rialto cluster force`: checks that this node is the best one left, and leaves it the request to become the only voter.
+
+use super::{Cluster, ORDER_MS, REPEAT_MS};
+use crate::cli::hours;
+use crate::cli::text::{grouped, say};
+use anyhow::{Context, bail};
+use rialto::cluster::home::{self, Force, Identity};
+use rialto::cluster::{Place, Role, day_name};
+use rialto::config::Config;
+use rialto::store::{DayView, LogIndex, files};
+use rialto::topology::{Joining, hot_place};
+use rialto::types::Nanos;
+use std::time::Duration;
+
+pub(super) fn run(
+    config: &Config,
+    cluster: &mut Cluster<'_>,
+    accepts_loss: bool,
+) -> anyhow::Result<()> {
+    let (storage, data, id) = (files(), &config.data, cluster.config.node);
+    let identity = Identity::read(&*storage, data)?.with_context(|| {
+        format!("{} was never part of a cluster. Run `force` on the machine of node {id}, with its configuration", data.display())
+    })?;
+    if !Joining::applies(config, &*storage)? {
+        bail!(
+            "the open day in {} is not a cluster's: this machine serves it alone",
+            data.display()
+        );
+    }
+    let reports = cluster.look();
+    let view = cluster.view(&reports);
+    if let Some(leader) = view.members.iter().find(|node| node.role == Role::Leader) {
+        bail!(
+            "node {} leads, so the cluster needs no `force`. Use `rialto cluster promote`, or `remove-voter`",
+            leader.id
+        );
+    }
+    let place = home::place(&storage, data)?;
+    let survivor = match identity.survivor(&*storage, data, &hot_place(config))? {
+        None => identity.survivor(&*storage, data, &data.join("hot"))?,
+        found => found,
+    };
+    let known = survivor.as_ref().map_or(identity.group, |found| found.group());
+    let newest = if view.group.key() > known.key() { view.group } else { known };
+    let is_whole = newest.generation == known.generation
+        && survivor.is_some_and(|found| found.has_everything(id, &place));
+    // One of two voters has the newest commands in its Raft file, also if another node's log is longer.
+    let longest =
+        view.members.iter().filter(|node| node.id != id).max_by_key(|node| node.place.key());
+    if let Some(other) = longest.filter(|other| !is_whole && !place.reaches(&other.place)) {
+        bail!(
+            "node {} has a longer log: {}, against {} here. Run `force` on that node",
+            other.id,
+            describe(&other.place),
+            describe(&place)
+        );
+    }
+    if let Some(best) = view.best() {
+        bail!(
+            "node {best} can be elected, so the cluster needs no `force`: `rialto cluster promote {best}`"
+        );
+    }
+
+    match last_time(config, &place)? {
+        Some(time) => say!(
+            "the log of node {id} ends with {}, at {}",
+            describe(&place),
+            hours::exactly(config, time)
+        ),
+        None => say!("node {id} has no day"),
+    }
+    if is_whole {
+        say!("nothing is missing: no command was committed without this node. The day continues");
+    } else if !accepts_loss {
+        bail!(
+            "later commands may be missing, although brokers were told of them. If the other voters can come back, start \
+             them. Otherwise make sure that they reach no client, and run `rialto cluster force --accept-loss`"
+        );
+    } else if place.is_open() {
+        say!(
+            "later commands may be missing. The day is given up: its trades stand, its open orders are canceled, and its next incarnation begins"
+        );
+    } else {
+        say!("later commands may be missing. The next day begins as incarnation B");
+    }
+    Force { after: newest.generation, cluster: newest.cluster, with_loss: (!is_whole).into() }
+        .write(&*storage, data)?;
+    if view.report(id).is_none() {
+        say!("start node {id}: it then is the only voter, in generation {}", newest.generation + 1);
+        return Ok(());
+    }
+    await_leader(cluster, newest.generation + 1)
+}
+
+fn await_leader(cluster: &mut Cluster<'_>, generation: u32) -> anyhow::Result<()> {
+    let (id, begun) = (cluster.config.node, cluster.ms());
+    // The node applies its day again, from the last snapshot on.
+    while cluster.ms() - begun < 6 * ORDER_MS {
+        let reports = cluster.look();
+        let is_new =
+            |node: &&rialto::cluster::Report| node.id == id && node.group.generation == generation;
+        // A leader without a day may be about to begin one.
+        if let Some(node) = reports.iter().filter(is_new).find(|node| node.serves())
+            && (node.place.is_open() || cluster.ms() - begun > ORDER_MS / 2)
+        {
+            say!("node {id} leads as the only voter, in generation {generation}");
+            return Ok(());
+        }
+        std::thread::sleep(Duration::from_millis(REPEAT_MS));
+    }
+    bail!(
+        "node {id} has the request, but does not lead yet. Read its log; if its process has ended, start it"
+    )
+}
+
+fn describe(place: &Place) -> String {
+    match place.day {
+        0 => "no day".into(),
+        day => format!("command {} of day {}", grouped(place.seq.0), day_name(day)),
+    }
+}
+
+/// The time of the command at `place`.
+fn last_time(config: &Config, place: &Place) -> anyhow::Result<Option<Nanos>> {
+    if place.day == 0 {
+        return Ok(None);
+    }
+    let view = DayView::open(&config.data.join(day_name(place.day)))?;
+    let mut reader = view.log(LogIndex::Command).reader()?;
+    reader.seek_seq(place.seq)?;
+    Ok(reader.next()?.map(|record| record.time))
+}

@@ -1,0 +1,319 @@
+//! `rialto cluster`: shows a cluster, and changes who leads and who votes.
+
+mod force;
+mod table;
+
+use super::text::{grouped, say};
+use anyhow::{Context, bail};
+use clap::{Args, Subcommand};
+use rialto::clock::{Clock, SystemClock};
+use rialto::cluster::view::View;
+use rialto::cluster::{Console, Order, Report, Role, Verb};
+use rialto::config::{ClusterConfig, Config, VOTERS_MAX};
+use rialto::net::{AnyPort, UdpPort};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+/// How long a node has to answer, ms. It is asked again every `REPEAT_MS`.
+const ANSWER_MS: u64 = 400;
+const REPEAT_MS: u64 = 40;
+/// How long an order may take, ms.
+const ORDER_MS: u64 = 10_000;
+/// How long a node may be unable to lead before a promotion is refused, ms. The death of a leader takes that long to show.
+const REFUSAL_MS: u64 = 1_500;
+
+/// Shows the nodes of a cluster, and changes who leads and who votes
+///
+/// Each command works with the configuration of any node. All but `force` work from any machine that
+/// reaches the nodes' `peer` addresses.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  rialto cluster status --config node1.toml
+  rialto cluster promote 2                     node 2 takes over
+  rialto cluster promote                       the best voter takes over")]
+pub struct Arguments {
+    /// Configuration file
+    #[arg(long, global = true, default_value = "rialto.toml")]
+    config: PathBuf,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Prints one row for each node, and each voter's criteria for leading
+    ///
+    /// Exit code 0: the cluster has a leader. Exit code 1: it has none.
+    Status {
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Makes a voter the leader: by an election, or by a hand-over if there is a leader
+    ///
+    /// Exit code 0: that node serves. Exit code 1: it does not, and the message says why.
+    Promote {
+        /// The node; without it, the best voter that does not lead now
+        id: Option<u8>,
+    },
+    /// Makes a copy a voter. All voters must run, and the copy must be up to date
+    AddVoter {
+        /// The node
+        id: u8,
+    },
+    /// Makes a voter a copy. It must not be the leader
+    RemoveVoter {
+        /// The node
+        id: u8,
+    },
+    /// Makes this machine's node the only voter, when no majority of the voters is left
+    ///
+    /// Run it on the machine that must continue, with its configuration. A node that runs starts
+    /// again by itself; one that is stopped continues at its next start. If the node is one of two
+    /// voters, nothing is lost and the day continues. Otherwise the command needs --accept-loss.
+    Force {
+        /// Give the day up after this node's last command, and begin its next incarnation. First make
+        /// sure that the old voters reach no client
+        #[arg(long)]
+        accept_loss: bool,
+    },
+}
+
+pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    let config = Config::load(&a.config)?;
+    let mut cluster = Cluster::open(&config, &a.config)?;
+    match a.command {
+        Command::Status { json } => {
+            let reports = cluster.look();
+            let view = cluster.view(&reports);
+            match json {
+                true => say!("{}", serde_json::to_string_pretty(&view.status())?),
+                false => table::print(&view),
+            }
+            return Ok(ExitCode::from(u8::from(view.leader.is_none())));
+        }
+        Command::Promote { id } => promote(&mut cluster, id)?,
+        Command::AddVoter { id } => {
+            change_voters(&mut cluster, Order { verb: Verb::AddVoter, id })?
+        }
+        Command::RemoveVoter { id } => {
+            change_voters(&mut cluster, Order { verb: Verb::RemoveVoter, id })?
+        }
+        Command::Force { accept_loss } => force::run(&config, &mut cluster, accept_loss)?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// A console that waits for answers.
+pub(super) struct Cluster<'a> {
+    config: &'a ClusterConfig,
+    own: Report,
+    console: Console,
+    clock: SystemClock,
+    /// The nodes that answered at the last look. The next one does not wait long for the others.
+    expected: Option<Vec<u8>>,
+}
+
+impl<'a> Cluster<'a> {
+    pub(super) fn open(whole: &'a Config, path: &Path) -> anyhow::Result<Cluster<'a>> {
+        let config = whole.cluster.as_ref().with_context(|| {
+            format!(
+                "{} has no [cluster]. `rialto config example --cluster 3 --node 1` prints one",
+                path.display()
+            )
+        })?;
+        let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
+            .context("cannot open a socket")?;
+        let random = getrandom::u64().context("cannot get random numbers")?;
+        let console = Console::new(config, AnyPort::Udp(port), random);
+        Ok(Cluster {
+            config,
+            own: Report::of_config(whole, config),
+            console,
+            clock: SystemClock::new(),
+            expected: None,
+        })
+    }
+
+    fn ms(&self) -> u64 {
+        self.clock.now().0 / 1_000_000
+    }
+
+    /// New reports of all nodes that answer. Takes [`ANSWER_MS`] at most.
+    pub(super) fn look(&mut self) -> Vec<Report> {
+        let (begun, mut asked) = (self.ms(), 0);
+        self.console.forget();
+        loop {
+            let waited = self.ms() - begun;
+            if waited >= asked * REPEAT_MS {
+                self.console.ask();
+                asked += 1;
+            }
+            std::thread::sleep(Duration::from_millis(1));
+            self.console.poll();
+            let reports = self.console.reports();
+            // Nodes that hear each other wait for nobody else.
+            let has = |id: &u8| *id == 0 || reports.iter().any(|report| report.id == *id);
+            let is_whole = match &self.expected {
+                Some(ids) => !ids.is_empty() && ids.iter().all(has) && waited >= REPEAT_MS / 4,
+                None => false,
+            };
+            if is_whole || reports.len() == self.config.members.len() || waited >= ANSWER_MS {
+                self.expected = Some(reports.iter().map(|report| report.id).collect());
+                return reports;
+            }
+        }
+    }
+
+    pub(super) fn view<'v>(&self, reports: &'v [Report]) -> View<'v>
+    where
+        'a: 'v,
+    {
+        View::new(self.config, &self.own, reports)
+    }
+
+    fn check_member(&self, id: u8) -> anyhow::Result<()> {
+        let ids: Vec<String> =
+            self.config.members.iter().map(|member| member.id.to_string()).collect();
+        self.config
+            .member(id)
+            .map(drop)
+            .with_context(|| format!("there is no node {id}: the members are {}", ids.join(", ")))
+    }
+}
+
+fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> {
+    wanted.map(|id| cluster.check_member(id)).transpose()?;
+    // With a name, only that node's answer is needed to begin. A lost leader would cost the whole wait.
+    cluster.expected = wanted.map(|id| vec![id]);
+    let (begun, mut chosen, mut has_ordered) = (cluster.ms(), wanted, false);
+    loop {
+        let reports = cluster.look();
+        let view = cluster.view(&reports);
+        chosen = chosen.filter(|_| has_ordered).or(wanted).or_else(|| view.best());
+        if let Some(leader) = view.leader.filter(|leader| Some(leader.id) == chosen) {
+            let what = if leader.place.is_open() { "serves" } else { "waits for the next day" };
+            let (id, last) = (leader.id, grouped(leader.place.seq.0));
+            say!("node {id} leads in term {} and {what}; its last command is {last}", leader.term);
+            return Ok(());
+        }
+        let (row, waited) = (chosen.map(|id| view.row(id)), cluster.ms() - begun);
+        match row.as_ref().filter(|row| row.may_lead) {
+            Some(row) if waited < ORDER_MS => {
+                cluster.console.order(Order { verb: Verb::Promote, id: row.id }, view.group.origin);
+                has_ordered = true;
+            }
+            None if waited < if has_ordered { ORDER_MS } else { REFUSAL_MS } => {}
+            _ => bail!("{}", refusal(&view, chosen)),
+        }
+        std::thread::sleep(Duration::from_millis(REPEAT_MS / 4));
+    }
+}
+
+/// Why `chosen`, or any voter, does not lead, and what the operator can do.
+fn refusal(view: &View<'_>, chosen: Option<u8>) -> String {
+    let why = |id: u8| match view.row(id) {
+        row if row.may_lead => format!("node {id} does not serve after {} s", ORDER_MS / 1_000),
+        row => format!("node {id} cannot lead: {}", row.why_not.join("; ")),
+    };
+    let others =
+        view.group.voters.iter().filter(|id| view.leader.is_none_or(|leader| leader.id != *id));
+    let mut lines: Vec<String> =
+        chosen.map_or_else(|| others.map(why).collect(), |id| vec![why(id)]);
+    lines.push(match (view.best().filter(|best| Some(*best) != chosen), view.leader) {
+        (Some(best), _) => format!("Node {best} could lead: `rialto cluster promote {best}`"),
+        (None, Some(leader)) => {
+            format!("No other voter could lead, so node {} still does", leader.id)
+        }
+        (None, None) => table::advice(view),
+    });
+    lines.join(". ")
+}
+
+fn change_voters(cluster: &mut Cluster<'_>, order: Order) -> anyhow::Result<()> {
+    let (id, adds) = (order.id, order.verb == Verb::AddVoter);
+    if adds {
+        cluster.check_member(id)?;
+    }
+    let (begun, mut has_ordered) = (cluster.ms(), false);
+    loop {
+        let reports = cluster.look();
+        let view = cluster.view(&reports);
+        let is_changed = view.leader.is_some() && view.group.voters.has(id) == adds;
+        let votes =
+            view.report(id).is_some_and(|node| matches!(node.role, Role::Follower | Role::Leader));
+        if is_changed && (votes || !adds) {
+            if !adds && !has_ordered {
+                cluster.check_member(id)?;
+            }
+            let voters: Vec<String> = view.group.voters.iter().map(|id| id.to_string()).collect();
+            say!(
+                "node {id} is {}; the voters are {}",
+                if adds { "a voter" } else { "no voter" },
+                voters.join(", ")
+            );
+            return Ok(());
+        }
+        let (obstacle, waited) = (obstacle(&view, id, adds), cluster.ms() - begun);
+        match obstacle {
+            _ if is_changed && waited >= ORDER_MS => {
+                bail!(
+                    "node {id} was added, but does not follow yet: {}",
+                    view.row(id).why_not.join("; ")
+                )
+            }
+            _ if is_changed => {}
+            None if waited < ORDER_MS => {
+                cluster.console.order(order, view.group.origin);
+                has_ordered = true;
+            }
+            Some(_) if waited < if has_ordered { ORDER_MS } else { 3 * REFUSAL_MS } => {}
+            Some(why) if !has_ordered => bail!("the voters were not changed: {why}"),
+            _ => bail!(
+                "the change is not committed after {} s, and may still be: see `rialto cluster status`",
+                ORDER_MS / 1_000
+            ),
+        }
+        std::thread::sleep(Duration::from_millis(REPEAT_MS));
+    }
+}
+
+/// Why node `id` cannot be added or removed now without stopping the market.
+fn obstacle(view: &View<'_>, id: u8, adds: bool) -> Option<String> {
+    let Some(leader) = view.leader else {
+        return Some(format!("the cluster has no leader. {}", table::advice(view)));
+    };
+    let is_away = |voter: &u8| {
+        view.report(*voter).is_none_or(|r| r.leader != leader.id || r.role == Role::Recovering)
+    };
+    if let Some(away) = view.group.voters.iter().filter(|voter| *voter != id).find(is_away) {
+        return Some(format!(
+            "voter {away} does not follow the leader. Repair it, or remove it first"
+        ));
+    }
+    match view.report(id) {
+        _ if id == leader.id => Some(format!("node {id} leads. Promote another voter first")),
+        _ if !adds => None,
+        _ if view.group.voters.count() == VOTERS_MAX => {
+            Some(format!("a cluster has {VOTERS_MAX} voters at most. Remove one first"))
+        }
+        None => Some(format!(
+            "node {id} is not part of the cluster: {}",
+            view.row(id).why_not.join("; ")
+        )),
+        Some(copy) if copy.keys != leader.keys => Some(format!(
+            "gateway.key, operators or sessions of node {id} differ from the leader's"
+        )),
+        Some(copy) if copy.group.origin != leader.group.origin => {
+            Some(format!("node {id} does not hear the leader"))
+        }
+        Some(copy) => {
+            let unmet = copy.criteria().into_iter().find(|c| !c.is_strict && !c.is_met());
+            unmet.map(|c| {
+                format!("node {id} is not ready: {}", c.why.replace("{}", &c.value.to_string()))
+            })
+        }
+    }
+}

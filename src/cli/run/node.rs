@@ -1,0 +1,238 @@
+//! The supervisor's part of a cluster's node: joins the cluster, reports what changes, and ends the day with the others.
+
+use super::opening::{RETRY, not_as_it_is, not_now, time_left};
+use super::{Arguments, STATUS_INTERVAL, load};
+use crate::cli::hours;
+use crate::cli::text::say;
+use anyhow::Context;
+use rialto::clock::{Clock, SystemClock};
+use rialto::cluster::home::Force;
+use rialto::cluster::view::View;
+use rialto::cluster::{Report, Role, Shared, Stop};
+use rialto::config::Config;
+use rialto::status::cluster;
+use rialto::store::{FileStorage, files};
+use rialto::topology::{Joined, Joining, Venue, rehearse};
+use rialto::types::Nanos;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The sleep of a node without a day that has no work.
+const PAUSE: Duration = Duration::from_millis(2);
+/// Looks at the node in one `STATUS_INTERVAL`.
+const LOOKS: u32 = 10;
+/// A fault must last so many intervals before it is an alarm: longer than a restart or a day change.
+const ALARM_INTERVALS: u32 = 15;
+/// A copy that is further behind is an alarm. So are clocks that differ by more.
+const LAG_MS_MAX: u64 = 1_000;
+const CLOCK_OFFSET_MS_MAX: u64 = 250;
+
+/// Runs the node until it has an open day. `None`: the process must stop, or the node must be opened again. Reads the
+/// configuration again every 2 s, and gives faults to `tell`.
+pub(super) fn join(
+    a: &Arguments,
+    config: &mut Config,
+    stop: &AtomicBool,
+    tell: &mut dyn FnMut(String),
+) -> anyhow::Result<Option<Joining>> {
+    // What the node was opened with.
+    let settings = |config: &Config| {
+        let cluster = config.cluster.clone()?;
+        Some((Report::of_config(config, &cluster), config.data.clone(), config.durability, cluster))
+    };
+    let (opened, mut joining) = (settings(config), Joining::open_here(config, SystemClock::new())?);
+    let mut node = Node::new(joining.shared().clone());
+    let (mut looked, mut loaded, mut announced) =
+        (Nanos(0), SystemClock::new().now(), String::new());
+    loop {
+        // A new clock each time: the host's may be set while the node waits for the next day.
+        let clock = SystemClock::new();
+        let is_due = |last: &mut Nanos, interval: Duration| {
+            let is_due = clock.now().0.abs_diff(last.0) >= interval.as_nanos() as u64;
+            *last = if is_due { clock.now() } else { *last };
+            is_due
+        };
+        match joining.step(config, &clock) {
+            Ok(Joined::Ready) => return Ok(Some(joining)),
+            Ok(Joined::NotYet(0)) => std::thread::sleep(PAUSE),
+            Ok(Joined::NotYet(_)) => {}
+            Ok(Joined::Waits { until, day }) => {
+                let next = format!("day {day}, which begins {}", hours::at(config, until));
+                if std::mem::replace(&mut announced, next) != announced {
+                    say!("waiting for {announced}, in {}", time_left(until, &clock));
+                    if let Err(error) = rehearse(config, &files(), clock.now()) {
+                        tell(not_as_it_is(&error.into()));
+                    }
+                }
+            }
+            Err(error) => tell(not_now(&error.into())),
+        }
+        if is_due(&mut loaded, RETRY) {
+            match load(a) {
+                Ok(read) => *config = read,
+                Err(error) => tell(not_as_it_is(&error.into())),
+            }
+        }
+        if is_due(&mut looked, STATUS_INTERVAL) {
+            node.tell(config, "joining: ");
+            if stop.load(Ordering::Acquire) || node.must_leave(config) || settings(config) != opened
+            {
+                drop(joining);
+                return node.leave(true).map(|()| None);
+            }
+        }
+    }
+}
+
+/// The node's own row for `status.json`.
+pub(super) fn row(config: &Config, shared: &Shared) -> Option<cluster::Node> {
+    let reports = shared.reports();
+    let view = View::new(config.cluster.as_ref()?, &reports[0], &reports);
+    let cluster::Cluster { leader, term, generation, level, .. } = view.status();
+    Some(cluster::Node { row: view.row(reports[0].id), leader, term, generation, level })
+}
+
+/// What the supervisor remembers of the node.
+pub(super) struct Node {
+    shared: Arc<Shared>,
+    /// The last line about the node's role.
+    role: String,
+    /// The faults that were seen at the last look, and at how many looks in a row.
+    faults: BTreeMap<String, u32>,
+    /// The turn in which the front serves, and when that was first seen.
+    turn: Option<(u32, Nanos)>,
+}
+
+impl Node {
+    pub(super) fn new(shared: Arc<Shared>) -> Node {
+        Node { shared, role: String::new(), faults: BTreeMap::new(), turn: None }
+    }
+
+    /// True if the node cannot continue in this process.
+    pub(super) fn must_leave(&self, config: &Config) -> bool {
+        self.shared.stop().is_some() || Force::waits(&FileStorage, &config.data)
+    }
+
+    /// Waits for one `STATUS_INTERVAL`, or until the day's log has ended; true in that case. A leader ends the log when it
+    /// has served the ended day for `linger_ns`.
+    pub(super) fn watch(&mut self, config: &Config, venue: &Venue, linger_ns: u64) -> bool {
+        self.tell(config, "");
+        for _ in 0..LOOKS {
+            std::thread::sleep(STATUS_INTERVAL / LOOKS);
+            let now = venue.clock().now();
+            let same = |turn| self.turn.filter(|(known, _)| *known == turn).unwrap_or((turn, now));
+            self.turn = self.shared.serving_turn().map(same);
+            if let Some((turn, since)) = self.turn
+                && !venue.ending.is_served(
+                    since,
+                    linger_ns.max(STATUS_INTERVAL.as_nanos() as u64),
+                    now,
+                )
+            {
+                self.shared.close_day(turn);
+            }
+            if self.shared.closed().is_some() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// After the agents have ended. `saves`: the machine may be switched off now. Err: why the node has stopped.
+    pub(super) fn leave(self, saves: bool) -> anyhow::Result<()> {
+        let saved = if saves { self.shared.save() } else { Ok(()) };
+        match self.shared.stop() {
+            Some(Stop::Voided) => say!("{}: this node starts again", Stop::Voided),
+            Some(fault) => return Err(fault.clone().into()),
+            None => {}
+        }
+        let saved =
+            saved.context("the Raft file cannot be saved, so a reboot counts as a loss of memory");
+        saved.or_else(|error| {
+            tracing::warn!("{}", crate::cli::with_causes(&error));
+            Ok(())
+        })
+    }
+
+    /// Prints the node's role when it changes, and raises and clears alarms.
+    fn tell(&mut self, config: &Config, prefix: &str) {
+        let reports = self.shared.reports();
+        let (Some(cluster), own) = (&config.cluster, &reports[0]) else { return };
+        if own.id == 0 {
+            return; // the first report is not made yet
+        }
+        let view = View::new(cluster, own, &reports);
+        let (id, leader) = (own.id, view.leader.map(|leader| (leader.id, leader.term)));
+        let role = match (own.role, leader) {
+            _ if own.group.generation == 0 => {
+                format!("node {id} waits for all voters: the first start needs each of them")
+            }
+            (Role::Copy, _) => format!("copies: node {id} fetches the log, and serves nobody"),
+            (Role::Recovering, _) => format!(
+                "recovers: node {id} has lost its Raft file, and waits for the other voters"
+            ),
+            (Role::Leader, Some((_, term))) if own.serves() => {
+                format!("leads: node {id}, term {term}")
+            }
+            (_, Some((leader, term))) => {
+                format!("follows: node {id} follows node {leader}, term {term}")
+            }
+            (_, None) => format!("no leader: node {id} waits for an election"),
+        };
+        if role != self.role {
+            say!("{prefix}{role}");
+            self.role = role;
+        }
+        let before = std::mem::take(&mut self.faults);
+        for fault in faults(&view, own) {
+            let looks = before.get(&fault).map_or(1, |looks| looks.saturating_add(1));
+            if looks == ALARM_INTERVALS {
+                tracing::error!("cluster: {fault}");
+            }
+            self.faults.insert(fault, looks);
+        }
+        for (fault, _) in
+            before.iter().filter(|(f, n)| **n >= ALARM_INTERVALS && !self.faults.contains_key(*f))
+        {
+            tracing::warn!(
+                "cluster: no longer true: {}",
+                fault.split(". ").next().unwrap_or(fault)
+            );
+        }
+    }
+}
+
+/// What an operator must act on, a line each. No line has a figure that changes.
+fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
+    let mut faults = Vec::new();
+    if view.needs_force() {
+        faults.push(
+            "too many voters have lost their Raft file. See `rialto cluster force --help`".into(),
+        );
+    } else if view.leader.is_none() && own.group.generation != 0 {
+        faults.push("there is no leader. Orders get no answer: see `rialto cluster status`".into());
+    }
+    for member in view.status().members {
+        let (id, kind) = (member.id, if member.voter { "voter" } else { "copy" });
+        if member.role == "unreachable" {
+            faults.push(format!("{kind} {id} is lost: {}", member.why_not.join("; ")));
+        } else if member.role == "recovering" {
+            faults.push(format!("voter {id} has lost its Raft file, and has not recovered"));
+        } else if member.lag_ms.is_some_and(|lag| lag > LAG_MS_MAX) {
+            faults.push(format!("{kind} {id} is more than {LAG_MS_MAX} ms behind"));
+        }
+        if view.report(id).is_some_and(|other| other.keys != own.keys) {
+            faults.push(format!(
+                "gateway.key, operators or sessions of node {id} differ from this node's"
+            ));
+        }
+    }
+    if u64::from(own.clock_offset_ms) > CLOCK_OFFSET_MS_MAX {
+        faults.push(format!(
+            "the clocks of the nodes differ by more than {CLOCK_OFFSET_MS_MAX} ms. Check NTP or PTP"
+        ));
+    }
+    faults
+}

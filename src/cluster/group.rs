@@ -1,0 +1,189 @@
+//! Who votes, and how a node becomes a voter or stops being one.
+//!
+//! Raft assumes that a voter never forgets. These rules cover the rest: the first start, a voter that has lost its Raft
+//! file, and a later generation. They consume the reports of the other nodes. `cluster.md` explains each rule.
+
+use super::file::{Point, State};
+use super::place::Place;
+use super::report::Report;
+use crate::config::VOTERS_MAX;
+use crate::planted::{self, Bug};
+
+layout! {
+    /// The voters of a generation.
+    pub struct Voters: 11 {
+        /// The entry that set them.
+        0 index: u64,
+        /// Their ids, the preferred leader first; 0 = none.
+        8 ids: [u8; 3],
+    }
+}
+field!(Voters);
+
+impl Voters {
+    /// The first [`VOTERS_MAX`] of `ids`, at the beginning of a generation.
+    pub fn of(ids: impl IntoIterator<Item = u8>) -> Voters {
+        let mut ids = ids.into_iter();
+        Voters { index: 0, ids: [(); VOTERS_MAX].map(|()| ids.next().unwrap_or(0)) }
+    }
+
+    /// Their ids.
+    pub fn iter(&self) -> impl Iterator<Item = u8> + use<> {
+        self.ids.into_iter().filter(|id| *id != 0)
+    }
+
+    /// True if node `id` is one of them.
+    pub fn has(&self, id: u8) -> bool {
+        self.iter().any(|voter| voter == id)
+    }
+
+    /// How many they are.
+    pub fn count(&self) -> usize {
+        self.iter().count()
+    }
+
+    /// How many of them commit an entry or elect a leader.
+    pub fn majority(&self) -> usize {
+        self.count() / 2 + 1
+    }
+}
+
+layout! {
+    /// One generation of a cluster: a Raft group.
+    pub struct Group: 73 {
+        /// A random number of the cluster, the same in all generations; 0 before the first one.
+        0 cluster: u64,
+        /// A random number of this generation.
+        8 origin: u64,
+        /// From 1; 0 before the first start.
+        16 generation: u32,
+        /// The newest committed voters that the node knows of.
+        20 voters: Voters,
+        /// The end of the log when the generation began.
+        31 start: Place,
+        /// 1 if commands after `start` may have been lost.
+        48 after_loss: u8,
+        /// Ids of the Raft files of the first voters. These voters have forgotten nothing of this generation.
+        49 founders: [u8; 24],
+    }
+}
+field!(Group);
+
+impl Group {
+    /// The next generation, with the random number `origin`.
+    pub(super) fn next(&self, origin: u64, voters: Voters, start: Place) -> Group {
+        let cluster = if self.cluster == 0 { origin } else { self.cluster };
+        let (generation, voters) = (self.generation + 1, Voters { index: 0, ..voters });
+        Group { cluster, origin, generation, voters, start, ..Group::default() }
+    }
+
+    /// True if the two belong to different clusters, or if two nodes were forced into the same generation.
+    pub fn is_foreign_to(&self, other: &Group) -> bool {
+        self.generation != 0
+            && other.generation != 0
+            && (self.cluster != other.cluster
+                || self.generation == other.generation && self.origin != other.origin)
+    }
+
+    /// Orders groups by age.
+    pub fn key(&self) -> (u32, u64) {
+        (self.generation, self.voters.index)
+    }
+}
+
+impl State {
+    /// A node that knows `group` and has no Raft log, with the new file id `id`.
+    pub(super) fn emptied(&self, group: Group, id: u64) -> State {
+        let State { magic, count, home, boot, slots, .. } = *self;
+        State { magic, count, home, boot, slots, id, group, ..State::default() }
+    }
+
+    /// A first voter of `group`. All of them begin with the same log of one entry.
+    pub(super) fn founding(&self, group: Group) -> State {
+        let base = Point { index: 1, term: 1, place: group.start, voters: group.voters };
+        let leader = group.voters.ids[0];
+        State {
+            joined: 1,
+            leader,
+            term: 1,
+            commit: 1,
+            last: 1,
+            base,
+            ..self.emptied(group, self.id)
+        }
+    }
+}
+
+/// What the reports of the others mean for a node.
+pub(super) enum Change {
+    /// The voters have changed. The Raft log stays.
+    Voters(Voters),
+    /// The node drops its Raft log and continues with this state.
+    Restart(State),
+}
+
+/// Applies the rules. `own` is the node's report, `others` are recent ones. `settled`: each node that runs was heard.
+/// `random` is a number that was not used before.
+pub(super) fn review(
+    state: &State,
+    own: &Report,
+    others: &[Report],
+    settled: bool,
+    random: u64,
+) -> Option<Change> {
+    let groups = others.iter().map(|other| other.group);
+    if let Some(newer) = groups.filter(|g| g.key() > state.group.key()).max_by_key(Group::key) {
+        return Some(follow(state, own, newer, random));
+    }
+    let voters = state.group.voters;
+    if !voters.has(own.id) {
+        // The node was removed.
+        return (state.joined != 0).then(|| Change::Restart(state.emptied(state.group, random)));
+    }
+    let report_of = |id: u8| {
+        let is_of_group =
+            |r: &&Report| r.group.origin == state.group.origin && r.group.voters == voters;
+        [own].into_iter().chain(others).filter(is_of_group).find(|report| report.id == id)
+    };
+    if planted::is(Bug::VoteAfterLoss) && state.joined == 0 && state.group.generation != 0 {
+        let base = Point { voters, ..Point::default() };
+        return Some(Change::Restart(State { joined: 1, base, ..*state }));
+    }
+    // Both remaining rules need an answer from every voter.
+    if voters.iter().any(|id| report_of(id).is_none()) {
+        return None;
+    }
+    let reports = || voters.iter().filter_map(report_of);
+    let tellers = || reports().filter(|report| report.id != own.id);
+    let has_told = |report: &Report| report.joined != 0 && report.seen == state.id;
+    if state.joined == 0 && voters.count() > 1 && tellers().all(has_told) {
+        let (floor_term, floor_index) = tellers().map(|r| (r.last_term, r.last_index)).max()?;
+        // It may have voted in the highest term. A vote for itself prevents a second one.
+        let (term, vote) = (tellers().map(|r| r.term).max()?, own.id);
+        let base = Point { voters, ..Point::default() };
+        let told = State { joined: 1, term, vote, floor_term, floor_index, base, ..*state };
+        return Some(Change::Restart(told));
+    }
+    let lost = reports().filter(|report| report.joined == 0 || report.forgotten != 0).count();
+    let start = others.iter().fold(own.place, |newest, other| newest.later(other.place));
+    if voters.ids[0] != own.id || !settled || lost < voters.count().min(2) || start.is_open() {
+        return None;
+    }
+    let mut group = state.group.next(random, voters, start);
+    for (id, report) in group.founders.chunks_exact_mut(8).zip(reports()) {
+        id.copy_from_slice(&report.file.to_le_bytes());
+    }
+    Some(Change::Restart(state.founding(group)))
+}
+
+/// Another node knows the group `newer`.
+fn follow(state: &State, own: &Report, newer: Group, random: u64) -> Change {
+    if newer.generation == state.group.generation {
+        return Change::Voters(newer.voters);
+    }
+    let is_founder = newer.founders.chunks_exact(8).any(|id| id == state.id.to_le_bytes());
+    if is_founder && newer.voters.index == 0 && newer.start.reaches(&own.place) {
+        return Change::Restart(state.founding(newer));
+    }
+    Change::Restart(state.emptied(newer, random))
+}

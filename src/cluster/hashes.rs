@@ -1,0 +1,64 @@
+//! Compares this node's state hash with those of the others, at Tick commands.
+//!
+//! A node that differs from two others stops. Of two that differ, the one that does not lead stops.
+
+use super::report::{Report, Role};
+use super::shared::Stop;
+use crate::board::EngineStatus;
+use crate::types::{Nanos, Seq};
+use std::collections::BTreeMap;
+
+/// A node that differs from the leader waits so long for a third one, which may show that the leader is wrong.
+const THIRD_NS: u64 = 2_000_000_000;
+
+/// What is known of one other node.
+#[derive(Default)]
+struct Comparison {
+    /// A Tick and its hash that this node has not reached yet.
+    ahead: Option<(Seq, u64)>,
+    /// The last Tick with equal hashes.
+    equal: Seq,
+    /// The first Tick after that with different hashes, and when that was seen.
+    differs: Option<(Seq, Nanos)>,
+}
+
+/// See the module's head.
+#[derive(Default)]
+pub(super) struct Hashes(BTreeMap<u8, Comparison>);
+
+impl Hashes {
+    /// Compares what `others` report with what `engine` has noted. Returns why this node must stop.
+    pub fn compare(
+        &mut self,
+        engine: &EngineStatus,
+        own: &Report,
+        others: &[Report],
+        now: Nanos,
+    ) -> Option<Stop> {
+        // Nodes with different void commands differ until one has started again.
+        let is_comparable = |other: &&Report| {
+            (other.place.day, other.place.log, other.voids)
+                == (own.place.day, own.place.log, own.voids)
+        };
+        self.0.retain(|id, _| others.iter().filter(is_comparable).any(|other| other.id == *id));
+        for other in others.iter().filter(is_comparable).filter(|other| other.tick.0 != 0) {
+            let known = self.0.entry(other.id).or_default();
+            let (tick, hash) = *known.ahead.get_or_insert((other.tick, other.tick_hash));
+            if tick > own.tick {
+                continue;
+            }
+            known.ahead = None;
+            match engine.hash_at_tick(tick) {
+                Some(ours) if ours == hash => (known.equal, known.differs) = (tick, None),
+                Some(_) => _ = known.differs.get_or_insert((tick, now)),
+                None => {}
+            }
+        }
+        let mut different = self.0.iter().filter_map(|(id, known)| Some((*id, known.differs?)));
+        let (from, (command, since)) = different.next()?;
+        let leads = others.iter().any(|other| other.id == from && other.role == Role::Leader);
+        let is_confirmed = self.0.values().any(|known| known.equal >= command);
+        let loses = different.next().is_some() || leads && now.since(since) >= THIRD_NS;
+        (loses && !is_confirmed).then_some(Stop::Diverged { command, from })
+    }
+}

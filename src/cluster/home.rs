@@ -1,0 +1,202 @@
+//! The cluster's files in a node's data directory: its identity, a request of `force`, and the mark of each day.
+//!
+//! Formats: `cluster.md`. Every write is durable when it returns.
+
+use super::file::{self, Survivor, seal, unseal};
+use super::group::Group;
+use super::place::{DayState, Place, day_number};
+use crate::layout::Field;
+use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+
+/// Name of the identity in the data directory, and of the mark in a day's directory.
+const CLUSTER: &str = "cluster";
+const FORCE: &str = "force";
+
+layout! {
+    /// What a node still knows after it has lost its Raft file.
+    pub struct Identity: 81 {
+        /// A random number of the data directory. A Raft file counts only beside the directory that it names.
+        0 home: u64,
+        /// The newest group that the node knew.
+        8 group: Group,
+    }
+}
+field!(Identity);
+
+layout! {
+    /// `rialto cluster force` asks the node to become the only voter.
+    pub struct Force: 13 {
+        /// The newest generation that any node knew.
+        0 after: u32,
+        /// `Group::cluster` of that generation.
+        4 cluster: u64,
+        /// 1 if commands may be missing, and the operator has accepted that.
+        12 with_loss: u8,
+    }
+}
+field!(Force);
+
+fn read<T: Field>(storage: &dyn Storage, path: &Path) -> Result<Option<T>, StoreError> {
+    let why = "it is damaged. Remove it: the node then counts as one that has lost its memory";
+    match storage.read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(StoreError::io("read", path, error)),
+        Ok(bytes) => match unseal(&bytes, T::SIZE).and_then(T::get) {
+            None => Err(StoreError::NotALog { path: path.into(), why: why.into() }),
+            found => Ok(found),
+        },
+    }
+}
+
+fn write<T: Field>(storage: &dyn Storage, path: &Path, value: T) -> Result<(), StoreError> {
+    let mut bytes = vec![0; 4 + T::SIZE];
+    value.put(&mut bytes[4..]);
+    seal(&mut bytes, T::SIZE);
+    storage.write_durably(path, &bytes).map_err(|error| StoreError::io("write", path, error))
+}
+
+/// Removes a file, if it is there.
+pub(super) fn remove(storage: &dyn Storage, dir: &Path, name: &str) -> Result<(), StoreError> {
+    let path = dir.join(name);
+    match storage.unlink(&path).and_then(|()| storage.sync_dir(dir)) {
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(StoreError::io("remove", &path, error))
+        }
+        _ => Ok(()),
+    }
+}
+
+impl Identity {
+    /// That of the data directory `data`; `None` if it was never part of a cluster.
+    pub fn read(storage: &dyn Storage, data: &Path) -> Result<Option<Identity>, StoreError> {
+        read(storage, &data.join(CLUSTER))
+    }
+
+    pub(super) fn write(self, storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
+        write(storage, &data.join(CLUSTER), self)
+    }
+
+    /// The node's Raft file; `None` if it is lost. `hot` is the root of the hot tier. A file there counts only in the
+    /// boot that wrote it, and is never older than one in the data directory.
+    pub fn survivor(
+        &self,
+        storage: &dyn Storage,
+        data: &Path,
+        hot: &Path,
+    ) -> Result<Option<Survivor>, StoreError> {
+        for (dir, is_durable) in [(hot, false), (data, true)] {
+            let path = dir.join(file::NAME);
+            let found =
+                Survivor::read(storage, &path).map_err(|e| StoreError::io("read", &path, e))?;
+            let counts = |found: &Survivor| {
+                found.state.home == self.home && (is_durable || found.state.boot == storage.boot())
+            };
+            if let Some(found) = found.filter(counts) {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl Force {
+    /// True while a request waits in the data directory `data`. One system call.
+    pub fn waits(storage: &dyn Storage, data: &Path) -> bool {
+        storage.exists(&data.join(FORCE))
+    }
+
+    /// The request that waits.
+    pub fn read(storage: &dyn Storage, data: &Path) -> Result<Option<Force>, StoreError> {
+        read(storage, &data.join(FORCE))
+    }
+
+    /// Leaves the request for the node. A node that runs starts again to follow it.
+    pub fn write(self, storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
+        write(storage, &data.join(FORCE), self)
+    }
+
+    pub(super) fn remove(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
+        remove(storage, data, FORCE)
+    }
+}
+
+/// The mark of a day that a cluster's node has written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Mark {
+    /// The node is writing the day's Genesis. A start removes such a day.
+    Begins,
+    /// The archive has the Genesis.
+    Begun,
+    /// The cluster has given the day up at the end of this log.
+    GivenUp,
+}
+
+impl Mark {
+    fn text(self) -> &'static [u8] {
+        match self {
+            Mark::Begins => b"begins\n",
+            Mark::Begun => b"begun\n",
+            Mark::GivenUp => b"given up\n",
+        }
+    }
+
+    /// The mark of the day in `dir`; `None` for a day of one machine.
+    pub fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Mark>, StoreError> {
+        let path = dir.join(CLUSTER);
+        let why = "it must contain `begins`, `begun` or `given up`";
+        match storage.read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(StoreError::io("read", &path, error)),
+            Ok(bytes) => [Mark::Begins, Mark::Begun, Mark::GivenUp]
+                .into_iter()
+                .find(|mark| mark.text() == bytes)
+                .map(Some)
+                .ok_or(StoreError::NotALog { path, why: why.into() }),
+        }
+    }
+
+    /// Marks the day in `dir`.
+    pub fn write(self, storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
+        let path = dir.join(CLUSTER);
+        storage.write_durably(&path, self.text()).map_err(|e| StoreError::io("write", &path, e))
+    }
+}
+
+/// Removes the directory of a day that nobody has served, or its hot directory. The mark goes last.
+pub fn remove_unserved(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
+    if !storage.exists(dir) {
+        return Ok(());
+    }
+    let mut names = storage.list(dir).map_err(|e| StoreError::io("list", dir, e))?;
+    names.sort_by_key(|name| name == CLUSTER);
+    for name in names {
+        remove(storage, dir, &name.to_string_lossy())?;
+    }
+    storage.remove_dir(dir).map_err(|e| StoreError::io("remove", dir, e))
+}
+
+/// The end of the log of `day`. `is_last`: no later day has begun. After a loss of memory an open day may have a few
+/// commands more, which its recovery finds.
+pub(super) fn place_of(
+    storage: &dyn Storage,
+    day: &FoundDay,
+    view: &DayView,
+    is_last: bool,
+) -> Result<Place, StoreError> {
+    let state = match day.ended {
+        Some(_) => DayState::Ended,
+        None if is_last && Mark::read(storage, &day.dir)? != Some(Mark::GivenUp) => DayState::Open,
+        None => DayState::GivenUp,
+    };
+    let log = view.log(LogIndex::Command).options().log_id as u32;
+    Ok(Place { day: day_number(&day.date), log, seq: view.last(LogIndex::Command)?, state })
+}
+
+/// The end of the newest day in the data directory `data`.
+pub fn place(storage: &Arc<dyn Storage>, data: &Path) -> Result<Place, StoreError> {
+    let Some(day) = newest_days(&**storage, data)?.0 else { return Ok(Place::default()) };
+    place_of(&**storage, &day, &DayView::open_in(storage.clone(), &day.dir)?, true)
+}

@@ -1,0 +1,166 @@
+//! The start of a node: finds its identity and its Raft file, follows a request of `force`, and makes its two agents.
+
+use super::file::{self, RaftFile, State, Survivor};
+use super::group::{Group, Voters};
+use super::home::{self, Force, Identity};
+use super::link::{Link, digest};
+use super::member::Member;
+use super::peer::Peer;
+use super::place::Place;
+use super::report::Report;
+use super::shared::Shared;
+use crate::config::{ClusterConfig, Config, Durability};
+use crate::net::AnyPort;
+use crate::store::{Storage, StoreError};
+use crate::types::Nanos;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+/// The two ports of a node.
+pub struct Ports {
+    /// Raft's messages, and the answers to this node's fetches.
+    pub raft: AnyPort,
+    /// Reports, the fetches of other nodes, and the console.
+    pub peer: AnyPort,
+}
+
+/// What the simulator varies.
+#[derive(Clone, Copy, Debug)]
+pub struct Tuning {
+    /// Entries that a new Raft file holds; at least 64.
+    pub ring_slots: u32,
+    /// All voters have the same first timeout, so that votes split.
+    pub same_timeouts: bool,
+}
+
+impl Default for Tuning {
+    /// 10 MiB. Three quarters of them hold 80,000 orders under load: a third of a second at the peak.
+    fn default() -> Tuning {
+        Tuning { ring_slots: 8_192, same_timeouts: false }
+    }
+}
+
+impl Report {
+    /// The report of a node with this configuration that has not done anything yet.
+    pub fn of_config(config: &Config, cluster: &ClusterConfig) -> Report {
+        let short = |bytes: &[u8]| {
+            u64::from_le_bytes(digest(&cluster.key, bytes)[..8].try_into().expect("8 of 32 bytes"))
+        };
+        let operators = config.operators.iter().map(|o| format!("operator {} {:?}", o.name, o.key));
+        let sessions = config.sessions.iter().map(|session| {
+            let mut allow = session.allow.clone();
+            allow.sort_unstable();
+            format!("session {} {:?} {allow:?}", session.spec.user.text(), session.key)
+        });
+        let mut lines: Vec<String> = operators.chain(sessions).collect();
+        lines.sort_unstable();
+        lines.push(format!("gateway {:?}", config.gateway.key));
+        Report {
+            id: cluster.node,
+            venue: short(config.name.text().as_bytes()),
+            keys: short(lines.join("\n").as_bytes()),
+            group: Group { voters: Voters::of(cluster.voters.iter().copied()), ..Group::default() },
+            ..Report::default()
+        }
+    }
+}
+
+/// Opens the node of `config`, whose `[cluster]` is `cluster`. `hot` is the root of the hot tier. A day that `force` gives up
+/// must have its mark already. Err: a file cannot be read or written, or `force` would now lose commands.
+pub fn open(
+    (config, cluster): (&Config, &ClusterConfig),
+    (storage, hot): (&Arc<dyn Storage>, &Path),
+    ports: Ports,
+    tuning: Tuning,
+    now: Nanos,
+) -> Result<(Member, Peer), StoreError> {
+    let (files, data) = (&**storage, config.data.as_path());
+    let random = || files.random().map_err(|e| StoreError::io("make an id for", data, e));
+    for dir in [data, hot] {
+        crate::store::make_dir(files, dir)?;
+    }
+    let mut report = Report::of_config(config, cluster);
+    let mut identity = match Identity::read(files, data)? {
+        Some(identity) => identity,
+        None => Identity { home: random()?, group: report.group },
+    };
+    let fresh = State { home: identity.home, slots: tuning.ring_slots, ..State::default() };
+    let mut content =
+        identity.survivor(files, data, hot)?.ok_or(fresh.emptied(identity.group, random()?));
+    let place = home::place(storage, data)?;
+    let state = content.as_mut().map_or_else(|state| state, |found| &mut found.state);
+    if state.group.generation == 0 {
+        state.group = report.group;
+    }
+    if let Some(force) = Force::read(files, data)?
+        && !follow(force, &mut content, cluster.node, place, random()?)
+    {
+        Force::remove(files, data)?;
+        let why =
+            "the node has lost its Raft file since `rialto cluster force`. Run that command again";
+        return Err(StoreError::NotALog { path: data.into(), why: why.into() });
+    }
+    identity.group = content.as_ref().map_or_else(|state| state.group, Survivor::group);
+    identity.write(files, data)?;
+
+    let syncs = config.durability == Durability::Disk;
+    let (dir, other) = if syncs { (data, hot) } else { (hot, data) };
+    let path = dir.join(file::NAME);
+    let file = RaftFile::create(files, &path, content, syncs);
+    let file = file.map_err(|error| StoreError::io("create", &path, error))?;
+    // The other file is out of date as soon as this node confirms anything.
+    home::remove(files, other, file::NAME)?;
+    Force::remove(files, data)?;
+
+    (report.group, report.place) = (identity.group, place);
+    let shared = Arc::new(Shared {
+        board: Default::default(),
+        stop: Default::default(),
+        closed: Default::default(),
+        turn: 0.into(),
+        closing_turn: 0.into(),
+        storage: storage.clone(),
+        data: data.into(),
+        in_memory: (!syncs).then(|| file.handle()),
+    });
+    let numbers = Arc::new(AtomicU64::new(now.0));
+    let link = |port| Link::new(port, &cluster.key, cluster.node, numbers.clone());
+    let member = Member::new(
+        cluster,
+        link(ports.raft),
+        file,
+        report,
+        shared.clone(),
+        (tuning, random()?),
+        now,
+    );
+    Ok((member, Peer::new(cluster, link(ports.peer), identity, shared, now)))
+}
+
+/// Makes node `own` the only voter of a new generation. False: it may lack commands, and the operator has not accepted that.
+fn follow(
+    force: Force,
+    content: &mut Result<Survivor, State>,
+    own: u8,
+    place: Place,
+    origin: u64,
+) -> bool {
+    let state = content.as_ref().map_or_else(|state| *state, |found| found.state);
+    if state.group.generation > force.after && state.joined != 0 {
+        return true; // an earlier start did it
+    }
+    let newest = Group { cluster: force.cluster, generation: force.after, ..state.group };
+    let group =
+        Group { after_loss: force.with_loss, ..newest.next(origin, Voters::of([own]), place) };
+    match content {
+        _ if force.with_loss != 0 => *content = Err(state.founding(group)),
+        // The entries stay, and so does the term: the day continues.
+        Ok(found) if found.has_everything(own, &place) => {
+            let base = file::Point { voters: group.voters, ..state.base };
+            found.state = State { group, base, leader: own, ..state };
+        }
+        _ => return false,
+    }
+    true
+}

@@ -1,0 +1,268 @@
+//! The agent of the port `peer`: exchanges reports with the other nodes, and answers fetches and the console.
+//!
+//! It runs on a background thread, so a slow or lost node costs the order path nothing. Must not know Raft.
+
+use super::fetch::{Ask, Server};
+use super::hashes::Hashes;
+use super::home::Identity;
+use super::link::{CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
+use super::report::{Level, Order, Report};
+use super::shared::Shared;
+use crate::agent::Agent;
+use crate::board::EngineStatus;
+use crate::config::{ClusterConfig, MEMBERS_MAX};
+use crate::counters::CounterSet;
+use crate::guard::Voids;
+use crate::net::Port;
+use crate::store::Log;
+use crate::types::Nanos;
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddrV4;
+use std::os::fd::RawFd;
+use std::sync::Arc;
+
+const MS: u64 = 1_000_000;
+/// Reports in one election timeout.
+const REPORTS: u64 = 5;
+/// A report counts for so many election timeouts.
+const FRESH_TIMEOUTS: u64 = 5;
+/// Numbers of queries that are remembered, to drop their repeats.
+const QUERIES_KEPT: usize = 1_024;
+
+/// The last datagram from another node.
+#[derive(Clone, Copy)]
+enum Heard {
+    Report(Report),
+    Unsigned,
+    Foreign,
+}
+
+/// See the module's head.
+pub struct Peer {
+    config: ClusterConfig,
+    link: Link,
+    shared: Arc<Shared>,
+    server: Server,
+    /// As it is on the disk.
+    identity: Identity,
+    engine: Option<Arc<EngineStatus>>,
+    hashes: Hashes,
+    is_link_down: Box<dyn FnMut() -> bool + Send>,
+    heard: BTreeMap<u8, (Heard, Nanos)>,
+    report: Report,
+    reported: Option<Nanos>,
+    ticket: u64,
+    queries: VecDeque<u64>,
+    counters: Arc<PeerCounters>,
+}
+
+impl Peer {
+    pub(super) fn new(
+        config: &ClusterConfig,
+        link: Link,
+        identity: Identity,
+        shared: Arc<Shared>,
+        now: Nanos,
+    ) -> Peer {
+        Peer {
+            config: config.clone(),
+            link,
+            server: Server::new(shared.storage.clone(), shared.data.clone()),
+            shared,
+            identity,
+            engine: None,
+            hashes: Hashes::default(),
+            is_link_down: Box::new(|| false),
+            heard: BTreeMap::new(),
+            report: Report::default(),
+            reported: None,
+            ticket: now.0,
+            queries: VecDeque::new(),
+            counters: Arc::default(),
+        }
+    }
+
+    /// The node's day is assembled: this is its command log, with its void commands and its engine.
+    pub fn attach(&mut self, commands: Log, voids: Voids, engine: Arc<EngineStatus>) {
+        (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
+    }
+
+    /// `is_down` tells whether the gateway's link is down. It is called some 50 times a second.
+    pub fn watch_link(&mut self, is_down: Box<dyn FnMut() -> bool + Send>) {
+        self.is_link_down = is_down;
+    }
+
+    /// Readable when a datagram waits.
+    pub fn poll_fd(&self) -> Option<RawFd> {
+        self.link.port.poll_fd()
+    }
+
+    /// Its counters.
+    pub fn counters(&self) -> Arc<dyn CounterSet> {
+        self.counters.clone()
+    }
+
+    /// Completes the member's report, gives the member those of the others, and sends it to all nodes.
+    fn exchange(&mut self, now: Nanos) {
+        let fresh_ns = FRESH_TIMEOUTS * self.config.election_ms * MS;
+        self.heard.retain(|_, (_, at)| now.since(*at) <= fresh_ns);
+        let (mut lists, mut others, mut offset_ns) = ([const { Vec::new() }; 3], Vec::new(), 0);
+        for (&id, &(heard, at)) in &self.heard {
+            match heard {
+                Heard::Unsigned => lists[0].push(id),
+                Heard::Foreign => lists[1].push(id),
+                Heard::Report(report) => {
+                    lists[2].push(id);
+                    offset_ns = offset_ns.max(report.clock.0.abs_diff(at.0));
+                    others.push(report);
+                }
+            }
+        }
+        let [unsigned, foreign, hears] = lists.map(|ids| {
+            std::array::from_fn::<u8, MEMBERS_MAX, _>(|at| ids.get(at).copied().unwrap_or(0))
+        });
+        let (tick, tick_hash) = self.engine.as_ref().map(|e| e.last_tick()).unwrap_or_default();
+        let (link_down, clock_offset_ms) = ((self.is_link_down)().into(), millis(offset_ns));
+
+        let mut board = self.shared.lock();
+        let mut own = Report {
+            tick,
+            tick_hash,
+            link_down,
+            clock_offset_ms,
+            unsigned,
+            foreign,
+            hears,
+            ..board.report
+        };
+        if now.since(board.reported) > fresh_ns {
+            // The sequencer's thread stands still.
+            (own.level, own.stalled_ms) =
+                (Level::NoLeader, millis(now.since(board.reported)).max(501));
+        }
+        let files = board.files.clone();
+        board.whole = own;
+        board.others.clone_from(&others);
+        drop(board);
+
+        (self.report, self.link.origin) = (own, own.group.origin);
+        for member in self.config.members.iter().filter(|member| member.id != own.id) {
+            let seen = files.iter().find(|(id, _)| *id == member.id).map_or(0, |(_, file)| *file);
+            let report = Report { seen, echo: self.link.highest_of(member.id), clock: now, ..own };
+            self.link.send((member.id, member.peer), Kind::Report, |out| put(report, out));
+        }
+        let engine = self.engine.as_ref();
+        if let Some(why) = engine.and_then(|engine| self.hashes.compare(engine, &own, &others, now))
+        {
+            self.shared.stop_for(why);
+        }
+        // The Raft file has the group too. So a disk that is full stops nothing here.
+        let identity = Identity { group: own.group, ..self.identity };
+        if identity != self.identity
+            && identity.write(&*self.shared.storage, &self.shared.data).is_ok()
+        {
+            self.identity = identity;
+        }
+    }
+
+    fn take(
+        &mut self,
+        head: &Head,
+        body: &[u8],
+        source: SocketAddrV4,
+        now: Nanos,
+    ) -> Result<(), Refusal> {
+        let (own, member) = (self.report, self.config.member(head.from));
+        match (head.kind, member) {
+            (Kind::Report, Some(member)) => {
+                let report = Report::get(body).filter(|report| report.id == member.id);
+                let report = report.ok_or(Refusal::Malformed)?;
+                self.link.pass(report.echo);
+                let is_foreign =
+                    report.venue != own.venue || report.group.is_foreign_to(&own.group);
+                let heard = if is_foreign { Heard::Foreign } else { Heard::Report(report) };
+                self.heard.insert(member.id, (heard, now));
+            }
+            (Kind::Ask, Some(member)) => {
+                let (ask, to) =
+                    (Ask::get(body).ok_or(Refusal::Malformed)?, (member.id, member.raft));
+                let send = &mut |answer: super::fetch::Answer<'_>| {
+                    self.link.send(to, Kind::Answer, |out| answer.encode(out));
+                };
+                if head.origin == own.group.origin
+                    && self.server.answer(&ask, &own.place, now, send).is_err()
+                {
+                    self.counters.unreadable.add(1);
+                }
+            }
+            (Kind::Query, _) if head.from == CONSOLE => {
+                if self.queries.contains(&head.number) {
+                    return Err(Refusal::OldNumber);
+                }
+                self.queries.truncate(QUERIES_KEPT - 1);
+                self.queries.push_front(head.number);
+                let report = Report { echo: head.number, ticket: self.ticket, clock: now, ..own };
+                self.link.send((CONSOLE, source), Kind::Report, |out| put(report, out));
+            }
+            (Kind::Order, _) if head.from == CONSOLE => {
+                let order = Order::get(body).ok_or(Refusal::Malformed)?;
+                if head.number <= self.ticket {
+                    return Err(Refusal::OldNumber);
+                }
+                self.ticket = head.number;
+                self.shared.lock().order = Some(order).filter(|_| head.origin == own.group.origin);
+            }
+            _ => return Err(Refusal::Malformed),
+        }
+        Ok(())
+    }
+}
+
+fn millis(ns: u64) -> u32 {
+    u32::try_from(ns / MS).unwrap_or(u32::MAX)
+}
+
+impl Agent for Peer {
+    fn name(&self) -> &'static str {
+        "cluster_peer"
+    }
+
+    fn duty_cycle(&mut self, now: Nanos) -> usize {
+        if self.shared.stop().is_some() {
+            return self.link.port.receive(|_, _| {});
+        }
+        let interval_ns = self.config.election_ms * MS / REPORTS;
+        if self.reported.is_none_or(|at| now < at || now.since(at) >= interval_ns) {
+            self.reported = Some(now);
+            self.exchange(now);
+        }
+        let counters = self.counters.clone();
+        let counts =
+            [&counters.received, &counters.wrong_mac, &counters.old_number, &counters.malformed];
+        let mut arrived = Vec::new();
+        let done = self.link.receive(counts, |head, body, source| {
+            arrived.push((*head, body.to_vec(), source));
+            Ok(())
+        });
+        for member in self.config.members.iter().filter(|m| self.link.unsigned.contains(&m.peer)) {
+            // Anybody can send from a member's address: that must not hide the member.
+            self.heard
+                .entry(member.id)
+                .and_modify(|(heard, at)| {
+                    if matches!(heard, Heard::Unsigned) {
+                        *at = now;
+                    }
+                })
+                .or_insert((Heard::Unsigned, now));
+        }
+        for (head, body, source) in arrived {
+            match self.take(&head, &body, source, now) {
+                Ok(()) => {}
+                Err(Refusal::OldNumber) => counters.old_number.add(1),
+                Err(Refusal::Malformed) => counters.malformed.add(1),
+            }
+        }
+        self.link.port.flush();
+        done
+    }
+}

@@ -1,0 +1,238 @@
+//! What a node tells the others and the operator about itself, and what the operator tells a node.
+
+use super::group::Group;
+use super::place::Place;
+use crate::types::{Nanos, Seq};
+
+/// What a node does.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// It is no voter, and fetches the log.
+    Copy,
+    /// A voter that has lost its Raft file, and has not got back what it may have confirmed.
+    Recovering,
+    /// A voter that does not lead.
+    Follower,
+    /// A voter that asks for votes.
+    Candidate,
+    /// The voter that Raft has elected.
+    Leader,
+}
+field!(Role: Copy, Recovering, Follower, Candidate, Leader);
+
+/// What a cluster offers its users.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Level {
+    /// Orders get no answer.
+    NoLeader,
+    /// The leader's archive is far behind.
+    Halted,
+    /// The leader's archive is behind.
+    CancelsOnly,
+    /// Trading stops if one more voter fails.
+    NoSpare,
+    /// One voter may fail.
+    Full,
+}
+field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
+
+layout! {
+    /// The state of a node. Flags are 0 or 1.
+    pub struct Report: 326 {
+        /// The node.
+        0 id: u8,
+        /// What it does.
+        1 role: Role,
+        /// The leader that it hears; 0 = none.
+        2 leader: u8,
+        /// Of a leader that serves, or waits for the next day. All other nodes say [`Level::NoLeader`].
+        3 level: Level,
+        /// It takes part in Raft.
+        4 joined: u8,
+        /// Its gateway's link is down.
+        5 link_down: u8,
+        /// Its `keys` are those of no other voter.
+        6 other_keys: u8,
+        /// The others have begun a day that it has not.
+        7 missed_day: u8,
+        /// The newest group that it knows.
+        8 group: Group,
+        /// Id of its Raft file.
+        81 file: u64,
+        /// Its Raft term.
+        89 term: u64,
+        /// Term of its last entry, or of the newer log that it was told of.
+        97 last_term: u64,
+        /// Index of the same entry.
+        105 last_index: u64,
+        /// Entries that it may have confirmed before it lost its file, and does not have.
+        113 forgotten: u64,
+        /// The end of its command log.
+        121 place: Place,
+        /// The last command that its engine has applied.
+        138 applied: Seq,
+        /// Time of that command.
+        146 applied_time: Nanos,
+        /// The last command on its disk.
+        154 archived: Seq,
+        /// Committed commands that it knows of and has not applied.
+        162 behind: u64,
+        /// For how long it has had work and done none, ms.
+        170 stalled_ms: u32,
+        /// Share of its hot tier that is not archived.
+        174 backlog_percent: u32,
+        /// Why its archive cannot be written: an `errno`, or 0.
+        178 archive_error: u32,
+        /// Void commands of its day.
+        182 voids: u32,
+        /// The command before which its engine has halted; 0 = none.
+        186 halted_before: Seq,
+        /// How far the feed has left.
+        194 released: u64,
+        /// A recent Tick command, or 0.
+        202 tick: Seq,
+        /// The state hash after it.
+        210 tick_hash: u64,
+        /// Digest of `venue.name`.
+        218 venue: u64,
+        /// Digest of the keys and `allow` lists that all nodes must share.
+        226 keys: u64,
+        /// Its clock.
+        234 clock: Nanos,
+        /// The largest difference between its clock and another node's, ms.
+        242 clock_offset_ms: u32,
+        /// The newest day that it asked for and another node no longer has; 0 = none.
+        246 unavailable_day: u32,
+        /// For a node: the id of the receiver's Raft file, as the sender knew it when it made this report.
+        250 seen: u64,
+        /// For a node: the highest number received from it. For the console: the number of its query.
+        258 echo: u64,
+        /// An order must have a higher number than this.
+        266 ticket: u64,
+        /// Nodes whose datagrams have a wrong MAC; 0 = none.
+        274 unsigned: [u8; 16],
+        /// Nodes of another venue or cluster; 0 = none.
+        290 foreign: [u8; 16],
+        /// Nodes that it hears; 0 = none.
+        306 hears: [u8; 16],
+        /// For how long its archive has not taken the commands that wait, ms.
+        322 archive_stalled_ms: u32,
+    }
+}
+field!(Report);
+
+/// A condition for leading.
+#[derive(Clone, Copy, Debug)]
+pub struct Criterion {
+    /// Its name in `rialto cluster status`.
+    pub name: &'static str,
+    /// The present value.
+    pub value: u64,
+    /// The highest value with which a node may lead.
+    pub threshold: u64,
+    /// False if it no longer counts after a second without a leader: a weak leader is better than none.
+    pub is_strict: bool,
+    /// What is wrong when the value is higher. `{}` stands for the value.
+    pub why: &'static str,
+}
+
+impl Criterion {
+    /// True if it permits the node to lead.
+    pub fn is_met(&self) -> bool {
+        self.value <= self.threshold
+    }
+}
+
+impl Report {
+    /// All conditions that a voter can judge by itself.
+    pub fn criteria(&self) -> [Criterion; 10] {
+        let strict =
+            |name, value, why| Criterion { name, value, threshold: 0, is_strict: true, why };
+        let soft = |name, value, threshold, why| Criterion {
+            name,
+            value,
+            threshold,
+            is_strict: false,
+            why,
+        };
+        [
+            strict(
+                "raft_file_lost",
+                (self.joined == 0).into(),
+                "it has no Raft file, and waits for an answer from every other voter",
+            ),
+            strict(
+                "entries_forgotten",
+                self.forgotten,
+                "it lost its Raft file, and still lacks {} entries that it may have confirmed",
+            ),
+            strict(
+                "keys_differ",
+                self.other_keys.into(),
+                "its gateway.key, operators or sessions differ from those of the other voters",
+            ),
+            soft("day_missed", self.missed_day.into(), 0, "it has not begun the newest day"),
+            // The engine applies this many in less than an election timeout.
+            soft(
+                "commands_behind",
+                self.behind,
+                50_000,
+                "it has not applied {} committed commands",
+            ),
+            soft("stalled_ms", self.stalled_ms.into(), 500, "its engine has not moved for {} ms"),
+            // Half of the backlog at which a leader accepts cancels only.
+            soft(
+                "backlog_percent",
+                self.backlog_percent.into(),
+                25,
+                "{}% of its hot tier are not archived",
+            ),
+            soft(
+                "archive_error",
+                self.archive_error.into(),
+                0,
+                "its archive cannot be written (errno {})",
+            ),
+            soft(
+                "archive_stalled_ms",
+                self.archive_stalled_ms.into(),
+                10_000,
+                "its archive has not moved for {} ms",
+            ),
+            soft("link_down", self.link_down.into(), 0, "its gateway's link is down"),
+        ]
+    }
+
+    /// True for a voter that meets all of its [`Report::criteria`].
+    pub fn is_fit(&self) -> bool {
+        self.role != Role::Copy && self.criteria().iter().all(Criterion::is_met)
+    }
+
+    /// True for a leader whose front serves, or that waits for the next day.
+    pub fn serves(&self) -> bool {
+        self.level != Level::NoLeader
+    }
+}
+
+/// What an operator can ask of a running cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Verb {
+    /// Make the node the leader.
+    Promote,
+    /// Make a copy a voter.
+    AddVoter,
+    /// Make a voter a copy.
+    RemoveVoter,
+}
+field!(Verb: Promote, AddVoter, RemoveVoter);
+
+layout! {
+    /// An operator's order. It may be repeated, and a node that cannot follow it ignores it.
+    pub struct Order: 2 {
+        /// What to do.
+        0 verb: Verb,
+        /// With which node.
+        1 id: u8,
+    }
+}
+field!(Order);

@@ -1,0 +1,128 @@
+//! What the two agents of a node and its supervisor share.
+//!
+//! The sequencer's thread only tries the lock, once or twice in a tick. It never waits for it.
+
+use super::file;
+use super::place::{DayState, day_name};
+use super::report::{Order, Report};
+use crate::store::{Storage, StorageFile};
+use crate::types::{Nanos, Seq};
+use std::io;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+/// Why a node's process must end.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Stop {
+    /// No fault: the next process continues.
+    #[error("another node has a void command that this one has not applied")]
+    Voided,
+    /// The node's state differs from that of the others.
+    #[error(
+        "the state hash after command {} differs from that of node {from}. This node stops, and the \
+         others continue. `rialto replay DAY --verify` shows whether its files or its memory were wrong",
+        command.0
+    )]
+    Diverged {
+        /// Where the difference was seen. It may have begun earlier.
+        command: Seq,
+        /// A node with another hash.
+        from: u8,
+    },
+    /// The node has commands that the cluster does not have.
+    #[error(
+        "day {} has commands that the cluster does not have: the cluster was forced to continue without \
+         them, or the day is of another venue. This node serves nobody. Move the day's directory out \
+         of the data directory and keep it as evidence; then start the node again",
+        day_name(*day)
+    )]
+    Foreign {
+        /// See [`super::day_number`].
+        day: u32,
+    },
+    /// A file of the cluster cannot be written.
+    #[error("{0}")]
+    Disk(String),
+}
+
+/// The part behind the lock.
+#[derive(Default)]
+pub(super) struct Board {
+    /// From the member: its report, and when it made it.
+    pub report: Report,
+    pub reported: Nanos,
+    /// From the member: the id of each node's Raft file.
+    pub files: Vec<(u8, u64)>,
+    /// From the peer: the report with all its fields.
+    pub whole: Report,
+    /// From the peer: recent reports of the other nodes.
+    pub others: Vec<Report>,
+    /// From the peer: an order that the member has not taken yet.
+    pub order: Option<Order>,
+}
+
+/// See the module's head.
+pub struct Shared {
+    pub(super) board: Mutex<Board>,
+    pub(super) stop: OnceLock<Stop>,
+    pub(super) closed: OnceLock<DayState>,
+    /// Counts the times that the front was switched on or off, so it is odd while the front serves.
+    pub(super) turn: AtomicU32,
+    /// The turn in which the supervisor asked for the end of the day.
+    pub(super) closing_turn: AtomicU32,
+    pub(super) storage: Arc<dyn Storage>,
+    pub(super) data: PathBuf,
+    /// The Raft file and its length, if it is in memory.
+    pub(super) in_memory: Option<(Arc<dyn StorageFile>, usize)>,
+}
+
+impl Shared {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Board> {
+        self.board.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The node's report, some 20 ms old.
+    pub fn report(&self) -> Report {
+        self.lock().whole
+    }
+
+    /// The node's report, and those of the nodes that it hears.
+    pub fn reports(&self) -> Vec<Report> {
+        let board = self.lock();
+        [board.whole].into_iter().chain(board.others.iter().copied()).collect()
+    }
+
+    /// Why the process must end. The node then takes no further part in the cluster.
+    pub fn stop(&self) -> Option<&Stop> {
+        self.stop.get()
+    }
+
+    pub(super) fn stop_for(&self, why: Stop) {
+        self.stop.get_or_init(|| why);
+    }
+
+    /// While the front serves: a number that is new each time it is switched on.
+    pub fn serving_turn(&self) -> Option<u32> {
+        Some(self.turn.load(Ordering::Acquire)).filter(|turn| turn % 2 == 1)
+    }
+
+    /// The day is over and was served in `turn`. If the front still serves in that turn, the node ends the day's log.
+    pub fn close_day(&self, turn: u32) {
+        self.closing_turn.store(turn, Ordering::Release);
+    }
+
+    /// How the day's log has ended, once the engine has applied all of it. The process then ends the day.
+    pub fn closed(&self) -> Option<DayState> {
+        self.closed.get().copied()
+    }
+
+    /// Copies a Raft file that is in memory to the disk, so that the node can be switched off. Call it when the agents
+    /// have ended. Cost: writes and syncs the whole file.
+    pub fn save(&self) -> io::Result<()> {
+        let Some((file, len)) = &self.in_memory else { return Ok(()) };
+        let mut bytes = vec![0; *len];
+        file.read_exact_at(&mut bytes, 0)?;
+        self.storage.write_secretly(&self.data.join(file::NAME), &bytes)
+    }
+}

@@ -1,0 +1,321 @@
+//! Raft itself: gives messages, ticks and proposals to tikv's `RawNode`, stores what it asks for, and sends its messages.
+//!
+//! It guards the crate against a node that has forgotten entries and against a full ring. Must not know who may lead.
+
+use super::entry::{self, Entry, VoterChange};
+use super::file::{Point, RaftFile, State};
+use super::link::{Kind, Link};
+use super::log::DayLog;
+use super::message;
+use super::place::Place;
+use crate::config::ClusterConfig;
+use crate::net::Port;
+use crate::planted::{self, Bug};
+use raft::eraftpb::{ConfChange, ConfChangeType, Message, MessageType};
+use raft::{ProgressState, RawNode, SnapshotStatus, StateRole};
+use std::io;
+
+/// Ticks in `cluster.election_ms`. A leader sends a heartbeat at each one.
+pub(super) const ELECTION_TICKS: usize = 10;
+/// A snapshot that was not confirmed is sent again after so many ticks.
+const SNAPSHOT_TICKS: u64 = 3;
+/// Bytes of entries in one message, unless a single entry is longer.
+const MESSAGE_BYTES: u64 = 1_100;
+/// Messages to one follower without an answer. They fit into a receive buffer of the kernel's default size.
+const IN_FLIGHT_MAX: usize = 128;
+/// Entries applied in one cycle.
+const APPLY_MAX: usize = 32;
+
+/// A node's Raft. It does nothing while the file's state is not `joined`.
+pub(super) struct Voter {
+    /// `None` only while it is replaced.
+    node: Option<RawNode<RaftFile>>,
+    own: u8,
+    /// A snapshot that waits until the log has the commands up to its place.
+    snapshot: Option<(Message, Place)>,
+    ticks: u64,
+}
+
+impl Voter {
+    pub fn new(own: u8, file: RaftFile) -> Voter {
+        Voter { node: Some(raw_node(own, file)), own, snapshot: None, ticks: 0 }
+    }
+
+    fn node(&self) -> &RawNode<RaftFile> {
+        self.node.as_ref().expect("replaced within one call")
+    }
+
+    fn node_mut(&mut self) -> &mut RawNode<RaftFile> {
+        self.node.as_mut().expect("replaced within one call")
+    }
+
+    pub fn raft(&self) -> &raft::Raft<RaftFile> {
+        &self.node().raft
+    }
+
+    pub fn file(&self) -> &RaftFile {
+        self.node().store()
+    }
+
+    pub fn file_mut(&mut self) -> &mut RaftFile {
+        self.node_mut().mut_store()
+    }
+
+    pub fn state(&self) -> &State {
+        &self.file().state
+    }
+
+    /// Drops the Raft log, and continues with `state`.
+    pub fn restart(&mut self, state: State) -> io::Result<()> {
+        let mut file = self.node.take().expect("replaced within one call").raft.r.raft_log.store;
+        file.state = state;
+        file.restart_at(state.base);
+        let saved = file.save();
+        *self = Voter::new(self.own, file);
+        saved
+    }
+
+    pub fn leads(&self) -> bool {
+        self.raft().state == StateRole::Leader
+    }
+
+    /// Term and index of the last entry.
+    pub fn last(&self) -> (u64, u64) {
+        (self.raft().raft_log.last_term(), self.raft().raft_log.last_index())
+    }
+
+    /// Term and index of the newest log that the node was told of when it joined.
+    pub fn floor(&self) -> (u64, u64) {
+        (self.state().floor_term, self.state().floor_index)
+    }
+
+    /// True for a leader that is not handing over, and has applied every entry. One of them is of its own term.
+    pub fn is_established(&self) -> bool {
+        let is_applied = self.file().applied.index == self.last().1 || planted::is(Bug::ServeEarly);
+        self.leads() && self.raft().lead_transferee.is_none() && is_applied
+    }
+
+    /// True if a leader may propose: a few entries fit, and no change of voters is under way.
+    pub fn has_room(&self) -> bool {
+        let (file, last) = (self.file(), self.raft().raft_log.last_index());
+        last - file.applied.index < u64::from(file.state.slots / 4)
+            && file.room_after(last) > 4
+            && (!self.raft().has_pending_conf() || planted::is(Bug::ServeEarly))
+    }
+
+    /// Of a leader: true if voter `id` receives entries as they are made.
+    pub fn replicates_to(&self, id: u8) -> bool {
+        self.raft().prs().get(id.into()).is_some_and(|p| p.state == ProgressState::Replicate)
+    }
+
+    /// The place that the log must reach before this node can continue with entries.
+    pub fn wanted(&self) -> Place {
+        let applied = self.file().applied.place;
+        self.snapshot.as_ref().map_or(applied, |(_, place)| applied.later(*place))
+    }
+
+    /// Takes a message of another voter.
+    pub fn step(&mut self, message: Message) {
+        let (last, floor) = (self.last(), self.floor());
+        let end = message.index + message.entries.len() as u64;
+        let is_dropped = match message.msg_type {
+            _ if self.state().joined == 0 => true,
+            // The node may have confirmed entries that this candidate lacks.
+            MessageType::MsgRequestVote | MessageType::MsgRequestPreVote => {
+                (message.log_term, message.index) < floor
+            }
+            MessageType::MsgTimeoutNow => last < floor || !self.fits_election(),
+            // The leader has not heard yet that this node lost its file. Raft would panic.
+            MessageType::MsgHeartbeat => message.commit > last.1,
+            // The ring is full. An append that does not follow the last entry is rejected, and needs no room.
+            MessageType::MsgAppend => message.index <= last.1 && self.file().room_after(end) == 0,
+            // Raft takes the snapshot when the commands are here. A newer one each time would never be reached.
+            MessageType::MsgSnapshot => {
+                if self.snapshot.as_ref().is_none_or(|(waiting, _)| waiting.term < message.term) {
+                    let point = Point::get(&message.get_snapshot().data).unwrap_or_default();
+                    self.snapshot = Some((message, point.place));
+                }
+                return;
+            }
+            _ => false,
+        };
+        if !is_dropped {
+            // The only error is an answer from a node that is no voter any more.
+            let _ = self.node_mut().step(message);
+        }
+    }
+
+    /// Voter `id` has a new Raft file: it no longer has what it confirmed.
+    pub fn forget_progress(&mut self, id: u8) {
+        let next = self.last().1 + 1;
+        if let Some(progress) = self.node_mut().raft.mut_prs().get_mut(id.into()) {
+            progress.matched = 0;
+            progress.become_probe();
+            progress.next_idx = next;
+        }
+    }
+
+    /// True if the ring has room for the first entry of a new leader.
+    pub fn fits_election(&self) -> bool {
+        self.file().room_after(self.last().1) > 0
+    }
+
+    /// One tick. Without a heartbeat for `timeout` ticks the node asks for votes, if it `may_ask`.
+    pub fn tick(&mut self, timeout: usize, may_ask: bool) {
+        self.ticks += 1;
+        let (repeats, voters) =
+            (self.ticks.is_multiple_of(SNAPSHOT_TICKS), self.file().applied.voters);
+        // A single voter wins without a message that could be held back.
+        if self.state().joined == 0 || !(may_ask || self.leads() || voters.count() > 1) {
+            return;
+        }
+        let node = self.node_mut();
+        // Raft draws its timeouts at random. Given ones split fewer votes, and simulated runs repeat.
+        node.raft.set_randomized_election_timeout(timeout);
+        node.tick();
+        if repeats && node.raft.state == StateRole::Leader {
+            voters.iter().for_each(|id| node.report_snapshot(id.into(), SnapshotStatus::Failure));
+        }
+    }
+
+    /// Asks for votes now.
+    pub fn campaign(&mut self) {
+        self.node_mut().campaign().expect("a local message is always taken");
+    }
+
+    /// Sends a heartbeat now, if the node leads.
+    pub fn ping(&mut self) {
+        self.node_mut().ping();
+    }
+
+    /// Begins to hand over to voter `id`. Raft gives up after an election timeout.
+    pub fn hand_over(&mut self, id: u8) {
+        self.node_mut().transfer_leader(id.into());
+    }
+
+    /// Proposes an entry. The node leads, and is not handing over.
+    pub fn propose(&mut self, entry: Vec<u8>) {
+        self.node_mut().propose(Vec::new(), entry).expect("a leader takes proposals");
+    }
+
+    /// The same for a change of voters.
+    pub fn propose_change(&mut self, change: VoterChange) {
+        let proposed = self.node_mut().propose_conf_change(entry::changing(change), conf(&change));
+        proposed.expect("a leader takes proposals");
+    }
+
+    /// Stores what Raft has changed and sends its messages; returns how many. Requests for votes leave only if the
+    /// node `may_ask`. Err: the disk does not take the Raft file.
+    pub fn flush(
+        &mut self,
+        link: &mut Link,
+        config: &ClusterConfig,
+        log: &DayLog,
+        may_ask: bool,
+    ) -> io::Result<usize> {
+        if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.place.reaches(place)) {
+            self.node_mut().step(snapshot).expect("a snapshot is no answer");
+        }
+        let node = self.node_mut();
+        if !node.has_ready() {
+            return Ok(0);
+        }
+        let (id, mut sent) = (node.store().state.id, 0);
+        let mut send = |messages: Vec<Message>| {
+            for message in messages {
+                let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask;
+                if let Some(to) = config.member(message.to as u8).filter(|_| !is_held) {
+                    link.send((to.id, to.raft), Kind::Raft, |out| {
+                        message::encode(&message, id, out)
+                    });
+                    sent += 1;
+                }
+            }
+            link.port.flush();
+        };
+        let mut ready = node.ready();
+        // A leader's entries travel while it stores them.
+        send(ready.take_messages());
+        let (leader, hard) = (node.raft.leader_id as u8, node.raft.hard_state());
+        let file = node.mut_store();
+        let before = file.state;
+        (file.state.term, file.state.vote) = (hard.term, hard.vote as u8);
+        if let Some(point) = Point::get(&ready.snapshot().data) {
+            file.restart_at(point);
+            file.save()?;
+        }
+        ready.entries().iter().for_each(|entry| file.append(entry));
+        file.state.commit = hard.commit;
+        file.state.leader = if leader == 0 { before.leader } else { leader };
+        let promises = |state: &State| (state.term, state.vote, state.leader);
+        let has_entries = !ready.entries().is_empty() && !planted::is(Bug::ConfirmBeforeStore);
+        if has_entries || promises(&file.state) != promises(&before) {
+            file.compact(&log.archived());
+            file.save()?;
+        }
+        send(ready.take_persisted_messages());
+        send(node.advance_append(ready).take_messages());
+        let applied = node.store().applied.index.min(node.raft.raft_log.committed);
+        node.advance_apply_to(applied);
+        Ok(sent)
+    }
+
+    /// Frees slots of a ring that is nearly full, also while no entry arrives.
+    pub fn make_room(&mut self, log: &DayLog) -> io::Result<()> {
+        let file = self.file_mut();
+        let is_tight = file.room_after(file.state.last) < u64::from(file.state.slots / 8);
+        if is_tight && file.compact(&log.archived()) { file.save() } else { Ok(()) }
+    }
+
+    /// Gives committed entries to `log`, as far as it takes them; returns how many.
+    pub fn apply(&mut self, log: &mut DayLog) -> usize {
+        let node = self.node_mut();
+        let mut committed = node.raft.raft_log.committed;
+        if planted::is(Bug::AppendBeforeCommit) {
+            committed = node.store().state.last;
+        }
+        let mut done = 0;
+        while node.store().applied.index < committed && done < APPLY_MAX {
+            let before = node.store().applied;
+            let (entry, after) = node.store().entry_after(&before);
+            if !log.apply(&entry, after.term) {
+                break;
+            }
+            if let (Entry::Voters(change), true) = (entry, after.voters != before.voters) {
+                node.apply_conf_change(&conf(&change)).expect("a change leaves a voter");
+            }
+            node.mut_store().applied = after;
+            done += 1;
+        }
+        if done > 0 {
+            node.advance_apply_to(node.store().applied.index.min(node.raft.raft_log.committed));
+        }
+        done
+    }
+}
+
+fn conf(change: &VoterChange) -> ConfChange {
+    let adds = change.ids.contains(&change.id);
+    let change_type = if adds { ConfChangeType::AddNode } else { ConfChangeType::RemoveNode };
+    ConfChange { change_type, node_id: change.id.into(), ..ConfChange::default() }
+}
+
+fn raw_node(own: u8, file: RaftFile) -> RawNode<RaftFile> {
+    let config = raft::Config {
+        id: own.into(),
+        applied: file.applied.index,
+        election_tick: ELECTION_TICKS,
+        heartbeat_tick: 1,
+        min_election_tick: ELECTION_TICKS,
+        max_election_tick: 4 * ELECTION_TICKS,
+        max_size_per_msg: MESSAGE_BYTES,
+        max_inflight_msgs: IN_FLIGHT_MAX,
+        check_quorum: true,
+        pre_vote: true,
+        // The next entry or heartbeat tells the followers what is committed. That halves the datagrams.
+        skip_bcast_commit: true,
+        ..raft::Config::default()
+    };
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    RawNode::new(&config, file, &logger).expect("the constants above are valid")
+}

@@ -1,0 +1,65 @@
+//! The state of a cluster: what `rialto cluster status --json` prints, and a node's part of it in `status.json`.
+//!
+//! docs/cluster.md explains the keys to operators.
+
+use serde::{Deserialize, Serialize};
+
+/// The whole cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Cluster {
+    /// `None` unless a leader serves, or waits for the next day.
+    pub leader: Option<u8>,
+    pub term: u64,
+    pub generation: u32,
+    /// `full`, `no-spare`, `cancels-only`, `halted` or `no-leader`.
+    pub level: String,
+    /// The newest day of any node.
+    pub day: Option<String>,
+    pub members: Vec<Member>,
+}
+
+/// One node. A value is `None` if the node did not answer.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Member {
+    pub id: u8,
+    /// `leader`, `follower`, `candidate`, `recovering`, `copy` or `unreachable`.
+    pub role: String,
+    pub voter: bool,
+    /// The day that the three command numbers belong to.
+    pub day: Option<String>,
+    pub committed: Option<u64>,
+    pub applied: Option<u64>,
+    pub archived: Option<u64>,
+    /// How much older its last applied command is than the newest one of any node.
+    pub lag_ms: Option<u64>,
+    /// The largest difference between its clock and that of another node.
+    pub clock_offset_ms: Option<u64>,
+    pub may_lead: bool,
+    /// Sentences; empty if it may lead.
+    pub why_not: Vec<String>,
+    /// Other things that an operator should know, as sentences.
+    pub notes: Vec<String>,
+    /// Of a voter.
+    pub criteria: Vec<Criterion>,
+}
+
+/// A condition for leading. It is met if the value is at most the threshold.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Criterion {
+    pub name: String,
+    pub value: u64,
+    pub threshold: u64,
+    pub met: bool,
+}
+
+/// A node's own row, and the cluster as that node sees it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Node {
+    #[serde(flatten)]
+    pub row: Member,
+    pub leader: Option<u8>,
+    pub term: u64,
+    pub generation: u32,
+    pub level: String,
+}
