@@ -6,7 +6,7 @@
 use super::ports::UsedPorts;
 use super::table::{Fault, Section, decimal};
 use super::value::{Table, Value};
-use super::{Config, Durability, FeedConfig, GatewayConfig};
+use super::{Config, FeedConfig, GatewayConfig};
 use std::net::SocketAddrV4;
 
 /// Members of a cluster at most, voters and copies together.
@@ -93,7 +93,6 @@ impl Config {
 
 /// What the other tables of the file say about this node; `None` where a table is absent or has a fault.
 pub(super) struct Node<'a> {
-    pub(super) durability: Option<Durability>,
     pub(super) gateway: Option<&'a GatewayConfig>,
     /// `gateway.key` is written, rightly or not.
     pub(super) has_gateway_key: bool,
@@ -128,8 +127,6 @@ pub(super) fn read_cluster(
     check_ids(&mut s, node, voters.as_deref(), &entries);
     s.finish(faults);
 
-    refuse_auto(failover, faults);
-    refuse_disk(this.durability, voters.as_deref(), faults);
     if this.gateway.is_some() && !this.has_gateway_key {
         let allowed = "is missing; with [cluster] it must be 64 hex digits, the same on all nodes, \
                        so that sessions continue on another node";
@@ -287,24 +284,6 @@ fn check_own(index: usize, own: &MemberConfig, this: &Node, faults: &mut Vec<Fau
             let allowed = format!("needs another port than {user}, {other}");
             fault(format!("{name}.{key}"), quoted(address), allowed);
         }
-    }
-}
-
-fn refuse_auto(failover: Option<Failover>, faults: &mut Vec<Fault>) {
-    if failover == Some(Failover::Auto) {
-        let allowed = "is not supported by this version. Set \"manual\", and move the exchange \
-                       with `rialto cluster promote`";
-        let (key, value) = ("cluster.failover".into(), quoted("auto"));
-        faults.push(Fault { key, value, allowed: allowed.into() });
-    }
-}
-
-fn refuse_disk(durability: Option<Durability>, voters: Option<&[u8]>, faults: &mut Vec<Fault>) {
-    if durability == Some(Durability::Disk) && voters.is_some_and(|voters| voters.len() > 1) {
-        let allowed = "is not supported with several voters. Set \"memory\", or name one voter in \
-                       cluster.voters";
-        let (key, value) = ("venue.durability".into(), quoted("disk"));
-        faults.push(Fault { key, value, allowed: allowed.into() });
     }
 }
 

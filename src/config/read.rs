@@ -98,7 +98,6 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     }
     let cluster = addresses.and_then(|addresses| {
         let node = Node {
-            durability: venue.as_ref().map(|venue| venue.durability),
             gateway: gateway.as_ref().filter(|_| reads_gateway),
             has_gateway_key,
             feed: feed.as_ref().filter(|_| reads_feed),

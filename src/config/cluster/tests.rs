@@ -182,16 +182,9 @@ fn settings_have_limits() {
 }
 
 #[test]
-fn automatic_failover_is_refused() {
-    let expected = "cluster.failover = \"auto\": is not supported";
-    assert_fault("node = 2", "node = 2\nfailover = \"auto\"", expected);
-}
-
-#[test]
-fn disk_needs_a_single_voter() {
-    assert_fault("\"memory\"", "\"disk\"", "venue.durability = \"disk\": is not supported");
-    let single = good().must_replace("\"memory\"", "\"disk\"").must_replace("[3, 1, 2]", "[1]");
-    assert!(faults(&single).is_empty());
+fn automatic_failover_and_level_disk_are_accepted() {
+    let text = good().must_replace("\"memory\"", "\"disk\"");
+    assert!(faults(&text.must_replace("node = 2", "node = 2\nfailover = \"auto\"")).is_empty());
 }
 
 #[test]
