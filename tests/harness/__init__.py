@@ -2,6 +2,7 @@
 
 from . import config
 from .api import Api
+from .cluster import Cluster, cluster_of
 from .network import LOOPBACK, Host, veth_pair
 from .process import LONG, REPOSITORY, Process, faketime, program, rialto, run, until
 from .venue import Node, Services, Venue
@@ -12,12 +13,14 @@ __all__ = [
     "LOOPBACK",
     "REPOSITORY",
     "Api",
+    "Cluster",
     "Host",
     "Node",
     "Process",
     "Services",
     "Venue",
     "Witnesses",
+    "cluster_of",
     "config",
     "faketime",
     "program",

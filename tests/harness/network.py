@@ -1,11 +1,16 @@
 """Test hosts: network namespaces on this machine. Making them needs root."""
 
+import ctypes
 import os
+import socket
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
 from .process import Word, run
+
+CLONE_NEWNET = 0x40000000
 
 
 @dataclass(frozen=True)
@@ -24,23 +29,72 @@ class Host:
         """Runs `ip` on this host, and returns its output."""
         return run("ip", *(["-n", self.namespace] if self.namespace else []), *arguments)
 
+    def nft(self, *commands: str) -> str:
+        """Runs commands of nftables on this host, as one transaction, and returns their output."""
+        return run(*self.command("nft", "; ".join(commands)))
+
+    def ignore(self, *others: "Host") -> None:
+        """From now on this host drops all packets from `others`, and no other packets. The senders are not told."""
+        self.nft(
+            "add table ip ignore",
+            "add chain ip ignore input { type filter hook input priority 0; }",
+            "flush chain ip ignore input",
+            *(f"add rule ip ignore input ip saddr {other.address} drop" for other in others),
+        )
+
+    def udp_socket(self, kind: int = socket.SOCK_DGRAM) -> socket.socket:
+        """A socket on this host, for the test's own process."""
+
+        def inside() -> socket.socket:
+            with open(f"/run/netns/{self.namespace}") as namespace:
+                assert ctypes.CDLL(None).setns(namespace.fileno(), CLONE_NEWNET) == 0, "setns"
+            return socket.socket(socket.AF_INET, kind, socket.IPPROTO_UDP)
+
+        # Only this thread enters the namespace, and it ends here.
+        with ThreadPoolExecutor(1) as thread:
+            return thread.submit(inside).result()
+
 
 LOOPBACK = Host("127.0.0.1", "lo")
+
+
+def _add_namespace(name: str, undo: ExitStack) -> str:
+    name = f"rialto-{name}-{os.getpid()}"
+    run("ip", "netns", "add", name)
+    undo.callback(run, "ip", "netns", "delete", name)
+    return name
+
+
+def _bring_up(host: Host) -> None:
+    host.ip("link", "set", "lo", "up")
+    host.ip("address", "add", f"{host.address}/24", "dev", host.interface)
+    host.ip("link", "set", host.interface, "up")
+    host.ip("route", "add", "224.0.0.0/4", "dev", host.interface)
 
 
 @contextmanager
 def veth_pair() -> Iterator[tuple[Host, Host]]:
     """Two hosts joined by a veth pair, which carries multicast and native XDP."""
-    names = f"rialto-a-{os.getpid()}", f"rialto-b-{os.getpid()}"
-    a, b = Host("10.79.0.2", "w0", names[0]), Host("10.79.0.1", "w1", names[1])
     with ExitStack() as undo:
-        for name in names:
-            run("ip", "netns", "add", name)
-            undo.callback(run, "ip", "netns", "delete", name)
+        names = _add_namespace("a", undo), _add_namespace("b", undo)
+        a, b = Host("10.79.0.2", "w0", names[0]), Host("10.79.0.1", "w1", names[1])
         a.ip("link", "add", a.interface, "type", "veth", "peer", "name", b.interface, "netns", names[1])
         for host in (a, b):
-            host.ip("link", "set", "lo", "up")
-            host.ip("address", "add", f"{host.address}/24", "dev", host.interface)
-            host.ip("link", "set", host.interface, "up")
-            host.ip("route", "add", "224.0.0.0/4", "dev", host.interface)
+            _bring_up(host)
         yield a, b
+
+
+@contextmanager
+def bridged(count: int) -> Iterator[list[Host]]:
+    """Hosts 10.79.1.1 and up, on a bridge that passes multicast to all of them."""
+    with ExitStack() as undo:
+        bridge = Host("0.0.0.0", "bridge0", _add_namespace("bridge", undo))
+        bridge.ip("link", "add", bridge.interface, "up", "type", "bridge", "mcast_snooping", 0)
+        hosts = []
+        for n in range(1, count + 1):
+            namespace, port = _add_namespace(str(n), undo), f"port{n}"
+            hosts.append(Host(f"10.79.1.{n}", "w0", namespace))
+            bridge.ip("link", "add", port, "type", "veth", "peer", "name", "w0", "netns", namespace)
+            bridge.ip("link", "set", port, "master", bridge.interface, "up")
+            _bring_up(hosts[-1])
+        yield hosts

@@ -4,6 +4,8 @@ compares their records with a node's logs."""
 import copy
 import json
 import signal
+import struct
+from collections.abc import Iterator
 from typing import Any
 
 from . import config as configs
@@ -20,26 +22,26 @@ class Witnesses:
         self._evidence = venue.directory / "evidence"
         self._processes: list[Process] = []
         config = copy.deepcopy(venue.nodes[0].config)
-        config["feed"]["interface"] = host.address
         config.pop("network", None)  # they use sockets
         self._users = [session["user"] for session in config["session"]]
         self._file = configs.write(venue.directory / "witness.toml", config)
 
-    def _start(self, name: str, kind: str, *arguments: Word) -> None:
+    def _start(self, name: str, kind: str, *arguments: Word) -> Process:
         command = program("rialto"), "witness", kind, "--config", self._file, "--out", self._evidence, *arguments
         self._processes.append(self._venue.spawn(name, self._host.command(*command)))
+        return self._processes[-1]
 
-    def brokers(self, processes: int, rate: int, seed: int) -> None:
+    def brokers(self, processes: int, rate: int, seed: int, *arguments: Word) -> list[Process]:
         """Starts brokers for all sessions. Together they send `rate` orders a second."""
+        started = []
         for n in range(processes):
-            users = ",".join(self._users[n::processes])
-            self._start(
-                f"broker-{n}", "broker", "--users", users, "--rate", rate // processes, "--seed", seed * 100 + n
-            )
+            own = "--users", ",".join(self._users[n::processes]), "--rate", rate // processes, "--seed", seed * 100 + n
+            started.append(self._start(f"broker-{n}", "broker", *own, *arguments))
+        return started
 
     def subscriber(self, name: str, *arguments: Word) -> None:
         """Starts a subscriber, with further arguments of `rialto witness feed`."""
-        self._start(name, "feed", "--name", name, *arguments)
+        self._start(name, "feed", "--name", name, "--interface", self._host.address, *arguments)
         until(f"subscriber {name} records", (self._evidence / f"{name}.evidence").exists)
 
     def stop(self) -> None:
@@ -48,6 +50,15 @@ class Witnesses:
             process.signal(signal.SIGTERM)
         while self._processes:
             self._processes.pop().wait()
+
+    def records(self, name: str, letter: bytes) -> Iterator[tuple[int, bytes]]:
+        """Time and body of the records with this letter, of a session or subscriber that has ended (evidence.md)."""
+        data, at = (self._evidence / f"{name}.evidence").read_bytes(), 24
+        while at < len(data):
+            length, found, time = struct.unpack_from("<HcQ", data, at)
+            if found == letter:
+                yield time, data[at + 11 : at + 2 + length]
+            at += 2 + length
 
     def audit(self, node: Node) -> dict[str, Any]:
         """Checks that the node's newest day has lost and doubled nothing. Returns all figures of `rialto audit`."""
