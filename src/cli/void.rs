@@ -1,8 +1,11 @@
 //! `rialto void`: one operator's word that a command is not to be applied.
 
+use super::cluster::Cluster;
 use super::text::{grouped, say};
 use anyhow::{Context, bail};
 use clap::Args;
+use rialto::cluster::home::Mark;
+use rialto::config::Config;
 use rialto::guard::void::{found, good_name};
 use rialto::guard::{DEATHS_MAX, Operator, Place, Void, crash, parse_hex};
 use rialto::replay::voids;
@@ -15,7 +18,8 @@ use std::process::ExitCode;
 /// Voids a command that has crashed the exchange twice
 ///
 /// Two operators must do this, each with their own key. The next start of the venue then skips the
-/// command, and its sender is informed that it was not applied.
+/// command, and its sender is informed that it was not applied. In a cluster both do it on the same
+/// node, after a majority of the voters has halted before the command. The other nodes follow.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto void data/2026-01-31 --seq 120345 --operator ANNA --key-file /root/anna.key
@@ -32,6 +36,9 @@ pub struct Arguments {
     /// File with the operator's key (64 hex digits); only its owner may have read permission
     #[arg(long, value_name = "FILE")]
     key_file: PathBuf,
+    /// For the day of a cluster: the configuration of this node
+    #[arg(long, default_value = "rialto.toml")]
+    config: PathBuf,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -64,6 +71,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             grouped(a.seq)
         );
     }
+    if Mark::read(&*place.storage, &place.dir)?.is_some() {
+        check_majority(&a.config, &place, command)?;
+    }
     let others = found(&place, command)?;
     let operator = Operator { name: a.operator, key };
     if !Void::sign(&place, &crash, &operator).store(&place)? {
@@ -87,6 +97,37 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         ),
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// A command that crashes only a minority is not the cause: the other nodes have applied it.
+fn check_majority(path: &Path, place: &Place, command: Seq) -> anyhow::Result<()> {
+    let config = Config::load(path)
+        .context("the day is a cluster's, so --config must name this node's file")?;
+    let mut cluster = Cluster::open(&config, path)?;
+    let reports = cluster.look();
+    let view = cluster.view(&reports);
+    let of_day = || view.members.iter().filter(|node| node.place.log == place.log_id as u32);
+    if let Some(node) = of_day().find(|node| node.applied >= command) {
+        bail!(
+            "node {} has applied command {}, so the command is not the cause. Stop this node, empty its \
+             data directory, and start it again: it fetches the day",
+            node.id,
+            grouped(command.0)
+        );
+    }
+    let voters = view.group.voters;
+    let halted =
+        of_day().filter(|node| voters.has(node.id) && node.halted_before == command).count();
+    if halted < voters.majority() {
+        bail!(
+            "{halted} of {} voters have halted before command {}, and a void needs {}. Start each voter \
+             until it halts; `rialto cluster status` shows which ones have",
+            voters.count(),
+            grouped(command.0),
+            voters.majority()
+        );
+    }
+    Ok(())
 }
 
 fn read_key(path: &Path) -> anyhow::Result<[u8; 32]> {

@@ -5,6 +5,7 @@ use super::Member;
 use crate::cluster::entry::{self, VoterChange};
 use crate::cluster::group::{self, Change, Voters};
 use crate::cluster::node::Tuning;
+use crate::cluster::place::DayState;
 use crate::cluster::report::{Level, Order, Report, Role, Verb};
 use crate::cluster::shared::Stop;
 use crate::cluster::voter::ELECTION_TICKS;
@@ -165,13 +166,19 @@ impl Member {
             unavailable_day: self.fetcher.unavailable,
             ..self.report
         };
+        let mut is_excused = false;
         if let Some(day) = &self.day {
             let (control, ms) = (&day.control, self.ticks.ms);
             (report.applied, report.applied_time) = (day.engine.applied(), day.engine.time());
             report.archived = control.archived(LogIndex::Command).seq;
             report.halted_before = day.engine.halted_before().unwrap_or_default();
+            // A command that crashes every node is no fault of this one.
+            let halted = report.halted_before;
+            let has_passed =
+                |other: &Report| other.place.day == place.day && other.applied >= halted;
+            is_excused = halted.0 != 0 && !members().any(has_passed);
             let stalled_ms = |moved: &mut (Seq, u64), seq: Seq| {
-                if seq != moved.0 || seq >= place.seq || report.halted_before.0 != 0 {
+                if seq != moved.0 || seq >= place.seq || is_excused {
                     *moved = (seq, ms);
                 }
                 (ms - moved.1) as u32
@@ -190,7 +197,7 @@ impl Member {
             (report.released, report.voids) = (day.released.get(), day.voids);
         }
         report.behind = match newest.day == place.day {
-            _ if report.halted_before.0 != 0 => 0,
+            _ if is_excused => 0,
             true => newest.seq.0.saturating_sub(report.applied.0),
             false => newest.seq.0,
         };
@@ -249,7 +256,7 @@ impl Member {
         match self.fetcher.end_hash {
             // A command of the day has crashed this engine. The node waits for a void, or for another release.
             _ if day.engine.halted_before().is_some()
-                && self.log.place.state == crate::cluster::DayState::Ended => {}
+                && self.log.place.state == DayState::Ended => {}
             Some((hash, from)) if hash != own_hash => {
                 self.shared.stop_for(Stop::Diverged { command, from })
             }
