@@ -1,1 +1,222 @@
+//! The parts of a node by themselves. `sim --cluster` tests them together.
 
+use super::entry::{self, Draft, Entry, VoterChange};
+use super::file::{Point, RaftFile, State, Survivor};
+use super::group::{Change, review};
+use super::link::{Kind, Link, RaftCounters};
+use super::*;
+use crate::net::{AnyPort, MemoryNetwork, Port};
+use crate::store::{MemoryStorage, Storage};
+use crate::types::{Nanos, Seq};
+use raft::eraftpb::{Message, MessageType};
+use std::net::SocketAddrV4;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+const FILE: &str = "/memory/raft";
+
+fn place(seq: u64) -> Place {
+    Place { day: day_number("2026-12-23"), log: 7, seq: Seq(seq), state: DayState::Open }
+}
+
+/// The entry with the one command after `after`.
+fn commands(after: u64) -> Vec<u8> {
+    let mut draft = Draft::new(place(after), Nanos(0));
+    draft.push((3, 2), Nanos(0x0102), |out| out.copy_from_slice(b"ab"));
+    draft.take().unwrap()
+}
+
+fn group(voters: &[u8]) -> Group {
+    Group::default().next(9, Voters::of(voters.iter().copied()), place(0))
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[test]
+fn days_are_ordered_as_their_names() {
+    let names = ["2026-12-23", "2026-12-23-B", "2026-12-23-Z", "2026-12-24"];
+    assert!(names.map(day_number).is_sorted_by(|a, b| a < b));
+    assert_eq!(names.map(|name| day_name(day_number(name))), names);
+}
+
+/// Nodes of two releases talk to each other during an upgrade.
+#[test]
+fn an_append_has_the_documented_bytes() {
+    let entries = vec![message::to_raft(6, 2, &commands(4))].into();
+    let sent = Message {
+        msg_type: MessageType::MsgAppend,
+        term: 2,
+        log_term: 1,
+        index: 5,
+        commit: 4,
+        entries,
+        ..Message::default()
+    };
+    let mut out = [0; link::BODY_BYTES_MAX];
+    let len = message::encode(&sent, 0xAA, &mut out);
+    let head = "0000aa00000000000000020000000000000001000000000000000500000000000000\
+                040000000000000000000000000000000000000000000000";
+    let entry =
+        "0200000000000000220043414a51000700000004000000000000000102010000000000000100030002006162";
+    assert_eq!(hex(&out[..len]), format!("{head}{entry}"));
+    assert_eq!(message::decode(&out[..len]), Some((sent, 0xAA)));
+    assert!(
+        (0..len)
+            .filter(|cut| message::decode(&out[..*cut]).is_some())
+            .eq([message::MessageHead::SIZE])
+    );
+}
+
+#[test]
+fn a_link_drops_and_counts_what_is_not_new_and_signed() {
+    let network = MemoryNetwork::new();
+    let [one, two]: [SocketAddrV4; 2] = ["10.0.0.1:1", "10.0.0.2:1"].map(|a| a.parse().unwrap());
+    let link = |address, key: u8, id, number| {
+        Link::new(
+            AnyPort::Memory(network.bind(address).unwrap()),
+            &[key; 32],
+            id,
+            Arc::new(AtomicU64::new(number)),
+        )
+    };
+    let (mut receiver, c) = (link(two, 1, 2, 1), RaftCounters::default());
+    let mut deliver = |mut sender: Link, to| {
+        sender.send((to, two), Kind::Report, |_| 0);
+        sender.port.flush();
+        let mut taken = 0;
+        receiver.receive([&c.received, &c.wrong_mac, &c.old_number, &c.malformed], |_, _, _| {
+            taken += 1;
+            Ok(())
+        });
+        [taken, c.wrong_mac.get(), c.old_number.get(), c.malformed.get()]
+    };
+    assert_eq!(deliver(link(one, 1, 1, 100), 2), [1, 0, 0, 0]);
+    assert_eq!(deliver(link(one, 9, 1, 101), 2), [0, 1, 0, 0]);
+    assert_eq!(deliver(link(one, 1, 1, 100), 2), [0, 1, 1, 0]);
+    assert_eq!(deliver(link(one, 1, 1, 101), 3), [0, 1, 1, 1]);
+    // After a restart with a clock that was set back.
+    let restarted = link(one, 1, 1, 5);
+    restarted.pass(100);
+    assert_eq!(deliver(restarted, 2), [1, 1, 1, 1]);
+}
+
+/// A file of a first voter with the entries 2 to `last` of term 1.
+fn file(storage: &MemoryStorage, voters: &[u8], last: u64) -> RaftFile {
+    storage.create_dir_all(Path::new("/memory")).unwrap();
+    let state = State { slots: 64, ..State::default() }.founding(group(voters));
+    let mut file = RaftFile::create(storage, Path::new(FILE), Err(state), false).unwrap();
+    (2..=last).for_each(|index| file.append(&message::to_raft(index, 1, &commands(index - 2))));
+    file.save().unwrap();
+    file
+}
+
+fn survivor(storage: &MemoryStorage) -> Option<Survivor> {
+    Survivor::read(storage, Path::new(FILE)).unwrap()
+}
+
+#[test]
+fn a_crash_leaves_the_beginning_of_one_log() {
+    let storage = MemoryStorage::new(1, Path::new("/memory"));
+    let mut file = file(&storage, &[1, 2, 3], 10);
+    let found = || survivor(&storage).map(|found| (found.state.last, found.state.term));
+    file.append(&message::to_raft(11, 1, &commands(9)));
+    assert_eq!(found(), Some((10, 1)), "an entry counts when the state is saved");
+    // A new leader replaces entry 6. The old entries after it are still in the ring.
+    file.append(&message::to_raft(6, 2, &[]));
+    assert_eq!(found(), Some((6, 2)));
+    file.state.commit = 6;
+    file.save().unwrap();
+    let (path, state) = (Path::new(FILE), file.state.count % 2 * 4_096 + 20);
+    storage.damage(path, state, 1);
+    assert_eq!(survivor(&storage).unwrap().state.commit, 1, "the other copy of the state");
+    storage.damage(path, state, 1);
+    storage.damage(path, 8_192 + 4 * 1_280 + 40, 1);
+    assert!(found().is_none(), "a file that lacks a committed entry is lost");
+}
+
+#[test]
+fn the_ring_keeps_what_is_not_applied() {
+    let storage = MemoryStorage::new(1, Path::new("/memory"));
+    let mut file = file(&storage, &[1], 65);
+    assert_eq!((file.room_after(65), file.compact(&place(0))), (0, false));
+    (0..5).for_each(|_| file.applied = file.entry_after(&file.applied).1);
+    assert!(file.compact(&place(0)));
+    assert_eq!(
+        (file.room_after(65), file.state.base),
+        (5, Point { index: 6, place: place(5), ..file.applied })
+    );
+}
+
+#[test]
+fn only_one_of_two_voters_has_everything() {
+    let has_everything = |voters: &[u8], change: Option<(u8, [u8; 3])>| {
+        let storage = MemoryStorage::new(1, Path::new("/memory"));
+        let mut file = file(&storage, voters, 3);
+        if let Some((id, ids)) = change {
+            file.append(&message::to_raft(
+                4,
+                1,
+                &entry::changing(VoterChange { origin: 9, id, ids }),
+            ));
+            file.save().unwrap();
+        }
+        survivor(&storage).unwrap().has_everything(2, &place(0))
+    };
+    assert!(has_everything(&[1, 2], None));
+    assert!(!has_everything(&[1, 2, 3], None));
+    // The leader may have committed these changes, and continued without node 2.
+    assert!(!has_everything(&[1, 2], Some((3, [1, 2, 3]))));
+    assert!(!has_everything(&[1, 2], Some((2, [1, 0, 0]))));
+}
+
+#[test]
+fn a_voter_without_its_file_waits_for_every_other_voter() {
+    let group = group(&[1, 2, 3]);
+    let state = State::default().emptied(group, 77);
+    let own = Report { id: 1, group, place: place(5), ..Report::default() };
+    let teller = |id, term, last_term, last_index| Report {
+        id,
+        joined: 1,
+        seen: 77,
+        term,
+        last_term,
+        last_index,
+        ..own
+    };
+    let (two, three) = (teller(2, 6, 4, 90), teller(3, 5, 5, 80));
+    let waits = |others: &[Report]| review(&state, &own, others, true, 1).is_none();
+    assert!(waits(&[two]));
+    assert!(waits(&[two, Report { seen: 76, ..three }]), "a report from before the loss");
+    assert!(waits(&[two, Report { joined: 0, ..three }]), "two have lost their file during a day");
+    let Some(Change::Restart(told)) = review(&state, &own, &[two, three], true, 1) else {
+        panic!()
+    };
+    assert_eq!((told.term, told.vote, told.floor_term, told.floor_index), (6, 1, 5, 80));
+
+    // Between two days nothing can be missing: a new group begins.
+    let ended = Place { state: DayState::Ended, ..place(5) };
+    let others = [Report { place: ended, ..two }, Report { joined: 0, ..three }];
+    let Some(Change::Restart(founded)) = review(&state, &own, &others, true, 1) else { panic!() };
+    assert_eq!((founded.group.generation, founded.base.place), (2, ended));
+}
+
+#[test]
+fn a_batch_is_full_before_it_outgrows_a_datagram() {
+    let (mut draft, size) =
+        (Draft::new(place(0), Nanos(9)), crate::exchange::command::COMMAND_BYTES_MAX);
+    while draft.has_room() {
+        draft.push((1, size), Nanos(8), |out| out.fill(1));
+    }
+    let bytes = draft.take().unwrap();
+    let Some(Entry::Commands(batch)) = Entry::decode(&bytes) else { panic!() };
+    assert!(
+        batch
+            .commands(3)
+            .map(|(seq, stamp, _)| (seq.0, stamp.time.0))
+            .eq((1..=14).map(|seq| (seq, 9)))
+    );
+    assert_eq!((draft.end(), draft.take()), (place(14), None));
+}

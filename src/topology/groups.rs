@@ -160,13 +160,13 @@ mod tests {
     #[test]
     fn a_second_venue_on_a_group_is_refused_while_the_first_one_lives() {
         let first = feed(std::process::id());
-        let claimed = GroupClaim::new(&first).unwrap();
+        let claimed = GroupClaim::new(&first, None).unwrap();
         // One group in common is enough.
         let other = SocketAddrV4::new(Ipv4Addr::new(239, 0, 0, 1), 9_101);
         let second = FeedConfig { a: other, ..first };
-        let refused = GroupClaim::new(&second).unwrap_err().to_string();
+        let refused = GroupClaim::new(&second, None).unwrap_err().to_string();
         assert!(refused.contains("feed.b") && refused.contains(&first.b.to_string()), "{refused}");
         drop(claimed);
-        assert!(GroupClaim::new(&second).is_ok());
+        assert!(GroupClaim::new(&second, None).is_ok());
     }
 }

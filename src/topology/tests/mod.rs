@@ -2,6 +2,7 @@
 //! exchange, disks that fill up, slow down and fail, threads that stand still when the day ends.
 
 mod accepted;
+mod cluster;
 mod disks;
 mod ending;
 mod joined;
@@ -35,6 +36,11 @@ const DAY: &str = "/disk/data/2025-01-02";
 
 /// Two firms with one session each; `more` is added to the venue's table.
 fn config(more: &str, hot: &str) -> Config {
+    Config::parse(Path::new("/disk/rialto.toml"), &config_text(more, hot))
+        .unwrap_or_else(|e| panic!("{e}"))
+}
+
+fn config_text(more: &str, hot: &str) -> String {
     let mut text = format!(
         "[venue]\nname = \"GUARD\"\ndata = \"/disk/data\"\nhot = \"{hot}\"\ntest_keys = true\n{more}\n\
          [capacity]\norders_max = 100000\nprice_pages_max = 16\nsegment_mib = 1\nhot_segments_max = 6\n\
@@ -54,7 +60,7 @@ fn config(more: &str, hot: &str) -> Config {
     for (name, key) in [("ANNA", "0a"), ("BERT", "0b"), ("CARL", "0c")] {
         text += &format!("[[operator]]\nname = \"{name}\"\nkey = \"{}\"\n", key.repeat(32));
     }
-    Config::parse(Path::new("/disk/rialto.toml"), &text).unwrap_or_else(|e| panic!("{e}"))
+    text
 }
 
 /// A simulated host, the venue on it, and its brokers elsewhere.

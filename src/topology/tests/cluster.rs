@@ -1,0 +1,271 @@
+//! Three nodes on one thread, for what `sim --cluster` does not draw: a command that crashes the exchange, a node whose
+//! state differs, and a venue of one machine that becomes a cluster.
+
+use super::*;
+use crate::cluster::{self, Console, Order, Role, Shared, Stop, Tuning, Verb};
+use crate::exchange::fixture::POISON;
+use crate::guard::{Place, Void, crash};
+use crate::store::all_days;
+use crate::testing::MustReplace;
+use crate::topology::{Joined, Joining, close_day};
+
+const HOT: &str = "/memory/hot";
+
+fn address(id: u8, port: u16) -> SocketAddrV4 {
+    SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, id), port)
+}
+
+/// The tests' venue as node `id` of three voters. Its Genesis is longer than a datagram.
+fn node_config(id: u8, more: &str, is_cluster: bool) -> Config {
+    let mut text = config_text(more, HOT).replace("10.0.0.1", &format!("10.0.0.{id}"));
+    text = text.must_replace("[gateway]\n", &format!("[gateway]\nkey = \"{}\"\n", "05".repeat(32)));
+    for account in 100..160 {
+        text += &format!("[[account]]\nname = \"C{account}\"\nfirm = \"ALFA\"\ncash = \"1.00\"\n");
+    }
+    if is_cluster {
+        text +=
+            &format!("[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = [1, 2, 3]\n", "06".repeat(32));
+        for id in 1..=3 {
+            let [raft, peer, gateway, repair] =
+                [9_150, 9_151, 9_001, 9_103].map(|port| address(id, port));
+            text += &format!(
+                "[[cluster.member]]\nid = {id}\nraft = \"{raft}\"\npeer = \"{peer}\"\n\
+                 gateway = \"{gateway}\"\nrepair = \"{repair}\"\n"
+            );
+        }
+    }
+    Config::parse(Path::new("/disk/rialto.toml"), &text).unwrap_or_else(|e| panic!("{e}"))
+}
+
+/// A machine whose service manager starts the node again whenever its process ends without a fault, or panics.
+struct Machine {
+    id: u8,
+    config: Config,
+    storage: Arc<MemoryStorage>,
+    joining: Option<Joining>,
+    venue: Option<Assembly>,
+    stopped: Option<Stop>,
+    /// Its engine notes wrong state hashes.
+    miscounts: bool,
+}
+
+impl Machine {
+    fn shared(&self) -> Option<&Arc<Shared>> {
+        let of_day = self.venue.as_ref().map(|venue| &venue.cluster.as_ref().unwrap().shared);
+        of_day.or(self.joining.as_ref().map(Joining::shared))
+    }
+
+    fn report(&self) -> cluster::Report {
+        self.shared().map(|shared| shared.report()).unwrap_or_default()
+    }
+
+    fn kill(&mut self) {
+        self.storage.crash();
+        (self.joining, self.venue) = (None, None);
+    }
+
+    fn step(&mut self, network: &MemoryNetwork, clock: &ManualClock) {
+        let bind = |port| AnyPort::Memory(network.bind(address(self.id, port)).unwrap());
+        if let Some(venue) = &mut self.venue {
+            let (now, before) = (clock.now(), venue.status.last_tick());
+            venue.agents.iter_mut().for_each(|placed| _ = placed.agent.duty_cycle(now));
+            venue.preparer.iter_mut().for_each(|preparer| _ = preparer.duty_cycle(now));
+            let (tick, hash) = venue.status.last_tick();
+            if self.miscounts && tick != before.0 {
+                (0..32).for_each(|_| venue.status.note_tick(tick, !hash));
+            }
+            let cluster = venue.cluster.as_mut().unwrap();
+            cluster.peer.duty_cycle(now);
+            if let Some(stop) = cluster.shared.stop().cloned() {
+                self.stopped = Some(stop).filter(|stop| *stop != Stop::Voided);
+                self.kill();
+            } else if cluster.shared.closed().is_some() {
+                let Assembly { agents, preparer, cluster, day, status, .. } =
+                    self.venue.take().unwrap();
+                drop((agents, preparer, cluster));
+                assert!(close_day(day, Some(&status)).unwrap());
+            }
+        } else if let Some(joining) = &mut self.joining {
+            if joining.step(&self.config, clock).unwrap() == Joined::Ready {
+                let feed =
+                    AnyPort::Memory(network.multicast_sender(*address(self.id, 0).ip()).unwrap());
+                let surroundings = Surroundings {
+                    clock: clock.clone(),
+                    storage: self.storage.clone(),
+                    hot: HOT.into(),
+                    ports: Ports { gateway: bind(9_001), feed, repair: bind(9_103) },
+                    entropy: Entropy::seeded(clock.now().0),
+                };
+                self.venue = Some(
+                    self.joining.take().unwrap().assemble(&self.config, surroundings).unwrap(),
+                );
+            }
+        } else if self.stopped.is_none() {
+            let ports = cluster::Ports { raft: bind(9_150), peer: bind(9_151) };
+            let (files, tuning) = (
+                (self.storage.clone() as _, Path::new(HOT)),
+                Tuning { ring_slots: 256, ..Tuning::default() },
+            );
+            self.joining =
+                Some(Joining::open(&self.config, clock.clone(), files, ports, tuning).unwrap());
+        }
+    }
+}
+
+/// The machines, and the network, clock and brokers of `world`. Node 1 has the world's disk.
+struct Cluster {
+    world: World,
+    machines: Vec<Machine>,
+}
+
+impl Cluster {
+    fn new(world: World, more: &str) -> Cluster {
+        let machine = |id| Machine {
+            id,
+            config: node_config(id, more, true),
+            storage: match id {
+                1 => world.storage.clone(),
+                _ => Arc::new(MemoryStorage::new(id.into(), Path::new("/memory"))),
+            },
+            joining: None,
+            venue: None,
+            stopped: None,
+            miscounts: false,
+        };
+        Cluster { machines: (1..=3).map(machine).collect(), world }
+    }
+
+    fn trading() -> Cluster {
+        let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+        cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
+        cluster
+    }
+
+    fn run_until(&mut self, mut done: impl FnMut(&mut Cluster) -> bool) {
+        for _ in 0..20_000 {
+            if done(self) {
+                return;
+            }
+            self.world.run(MS);
+            for machine in &mut self.machines {
+                let step =
+                    AssertUnwindSafe(|| machine.step(&self.world.network, &self.world.clock));
+                if let Err(panic) = catch_unwind(step) {
+                    assert!(
+                        panic
+                            .downcast_ref::<String>()
+                            .is_some_and(|text| text.starts_with("poisoned"))
+                    );
+                    machine.kill();
+                }
+            }
+        }
+        panic!("never: {:#?}", self.machines.iter().map(Machine::report).collect::<Vec<_>>());
+    }
+
+    fn trade(&mut self) {
+        let before = self.world.firms[1].reports.len();
+        self.world.firms[0].broker.enter(&order(Side::Sell, 10_0000)).unwrap();
+        self.world.firms[1].broker.enter(&order(Side::Buy, 10_0000)).unwrap();
+        self.run_until(|cluster| cluster.world.firms[1].reports.len() == before + 2);
+    }
+}
+
+#[test]
+fn a_void_on_one_node_reaches_the_others() {
+    let mut cluster = Cluster::trading();
+    let poison = NewOrder { cl_ord_id: POISON, ..order(Side::Sell, 11_0000) };
+    cluster.world.firms[0].broker.enter(&poison).unwrap();
+    let is_halted = |machine: &Machine| machine.report().halted_before.0 != 0;
+    cluster.run_until(|c| c.machines.iter().all(is_halted) && c.machines[0].report().serves());
+    assert_eq!(cluster.machines[0].report().level, cluster::Level::Halted);
+
+    // On a follower.
+    let machine = &mut cluster.machines[2];
+    let crash = crash::read(&*machine.storage, Path::new(DAY)).unwrap().unwrap();
+    let place = Place { storage: machine.storage.clone(), dir: DAY.into(), log_id: crash.log_id };
+    for operator in &machine.config.operators[..2] {
+        assert!(Void::sign(&place, &crash, operator).store(&place).unwrap());
+    }
+    machine.kill();
+    let has_passed = |machine: &Machine| machine.report().applied > crash.command;
+    cluster.run_until(|cluster| cluster.machines.iter().all(has_passed));
+    cluster.trade();
+
+    // A node with a new disk gets the void before the command, so it does not crash.
+    let machine = &mut cluster.machines[1];
+    machine.kill();
+    machine.storage = Arc::new(MemoryStorage::new(9, Path::new("/memory")));
+    cluster
+        .run_until(|c| has_passed(&c.machines[1]) && c.machines[1].report().role == Role::Follower);
+    assert_eq!(crash::read(&*cluster.machines[1].storage, Path::new(DAY)).unwrap(), None);
+    assert!(cluster.machines.iter().all(|machine| machine.stopped.is_none()));
+}
+
+#[test]
+fn the_node_whose_state_differs_stops() {
+    for wrong in [0, 2] {
+        let mut cluster = Cluster::trading();
+        cluster.machines[wrong].miscounts = true;
+        let until = cluster.world.clock.now().plus(4 * S);
+        cluster.run_until(|cluster| cluster.world.clock.now() >= until);
+        for (at, machine) in cluster.machines.iter().enumerate() {
+            assert_eq!(matches!(machine.stopped, Some(Stop::Diverged { .. })), at == wrong);
+        }
+    }
+}
+
+#[test]
+fn of_two_that_differ_the_leader_continues() {
+    let mut cluster = Cluster::trading();
+    cluster.machines[2].kill();
+    cluster.machines.pop();
+    cluster.machines[0].miscounts = true;
+    cluster.run_until(|cluster| cluster.machines[1].stopped.is_some());
+    assert_eq!(cluster.machines[0].stopped, None);
+}
+
+#[test]
+fn one_machine_becomes_a_cluster_on_its_next_day() {
+    let trial = "trial_day_seconds = 2";
+    let mut world = World::started(node_config(1, trial, false));
+    world.rest_orders(50);
+    world.kill();
+    world.config = node_config(1, trial, true);
+    assert!(!Joining::applies(&world.config, &*world.storage).unwrap());
+    world.start().unwrap();
+    world.run_until(3 * S, |world| world.venue().status.day_over().is_some());
+    let Assembly { agents, preparer, day, status, .. } = world.venue.take().unwrap();
+    drop((agents, preparer));
+    assert!(close_day(day, Some(&status)).unwrap());
+    assert!(matches!(world.start(), Err(StartError::NotJoined)));
+
+    // The empty nodes fetch that day, whose Genesis is one long record, and any of them can lead the next one.
+    let mut cluster = Cluster::new(world, trial);
+    let next = cluster::day_number("2025-01-03");
+    cluster.run_until(|c| {
+        c.machines.iter().all(|m| m.report().place.day == next && m.report().is_fit())
+    });
+    let files = |machine: &Machine| {
+        let days = all_days(&*machine.storage, &machine.config.data).unwrap();
+        let file = |name| machine.storage.look(&days[0].dir.join(name)).unwrap();
+        let logs = ["command-0000000000.seg", "event-0000000000.seg"]
+            .map(|name| file(name)[..1 << 20].to_vec());
+        (days.len(), days[0].ended, logs, file("closing"))
+    };
+    assert!(cluster.machines.iter().all(|machine| files(machine) == files(&cluster.machines[0])));
+    let port = AnyPort::Memory(cluster.world.network.bind(address(9, 1)).unwrap());
+    let mut console = Console::new(cluster.machines[0].config.cluster.as_ref().unwrap(), port, 1);
+    cluster.run_until(|cluster| {
+        console.poll();
+        console
+            .order(Order { verb: Verb::Promote, id: 3 }, cluster.machines[0].report().group.origin);
+        console.ask();
+        cluster.machines[2].report().serves()
+    });
+
+    // Without [cluster] a node would serve the day beside the others.
+    cluster.machines[0].kill();
+    cluster.world.config = node_config(1, trial, false);
+    assert!(matches!(cluster.world.start(), Err(StartError::ClusterDay { .. })));
+}
