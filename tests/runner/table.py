@@ -76,6 +76,8 @@ GROUPS = {
     "Faults": [
         Suite("crash", "kill -9 under load, 70 times over sockets and 20 times over AF_XDP: nothing is lost or doubled",
               "pytest tests/suites/test_crash.py", seconds=200, root=True),
+        Suite("demo_cluster", "the demo's cluster: the leader is killed five times under load; one state on all nodes",
+              "pytest tests/suites/test_demo.py -k test_cluster", seconds=40),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "tests/drills.sh", seconds=100, debian="e2fsprogs", root=True),
         Suite("long_day", "restarts late in a long day", "tests/long_day.sh", seconds=40),
