@@ -86,16 +86,16 @@ pub fn check(a: &Arguments) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Runs `trade` while the operator does what `--crash` asks for. Returns the kills, and the index of the last leader.
+/// Runs `trade` while the operator does what `--crash` asks for. Returns the kills.
 pub fn operate(
     a: &Arguments,
     (plan, nodes): (&Plan, &mut [Exchange]),
     (clock, interrupt): (SystemClock, &Interrupt),
     trade: impl FnOnce(&Progress) -> anyhow::Result<()>,
-) -> anyhow::Result<(Vec<Kill>, usize)> {
+) -> anyhow::Result<Vec<Kill>> {
     let progress = &Progress::default();
     let mut operator = Operator { a, plan, nodes, clock, interrupt, progress };
-    let kills = std::thread::scope(|scope| {
+    std::thread::scope(|scope| {
         let thread = scope.spawn(|| {
             let kills = operator.run();
             progress.over.store(true, Ordering::Release);
@@ -105,10 +105,17 @@ pub fn operate(
         let operator_failed = progress.over.swap(true, Ordering::AcqRel);
         let Ok(kills) = thread.join() else { bail!("the operator panicked; see the reason above") };
         if operator_failed { kills } else { traded.and(kills) }
-    })?;
+    })
+}
+
+/// Waits until every node has applied all that is committed now. Returns the index of the leader.
+pub fn settle(
+    a: &Arguments,
+    (plan, nodes): (&Plan, &mut [Exchange]),
+    (clock, interrupt): (SystemClock, &Interrupt),
+) -> anyhow::Result<usize> {
     let progress = &Progress::default();
-    let leader = Operator { progress, ..operator }.wait_for("a leader", leader)?;
-    Ok((kills, leader as usize - 1))
+    Ok(Operator { a, plan, nodes, clock, interrupt, progress }.wait_for_all()? as usize - 1)
 }
 
 struct Operator<'a> {
@@ -141,7 +148,7 @@ impl Operator<'_> {
     }
 
     fn fail_over(&mut self, lost_memory: bool) -> anyhow::Result<Kill> {
-        let node = self.wait_for("a leader and two nodes that may lead", leader_with_spares)?;
+        let node = self.wait_for_all()?;
         let index = node as usize - 1;
         let before = self.clock.now();
         // A killed process answers nothing from the signal on, but needs a while to release its memory.
@@ -166,15 +173,28 @@ impl Operator<'_> {
         }
         self.nodes[index].restart()?;
         self.nodes[index].wait_ready(self.interrupt)?;
-        self.wait_for(&format!("the return of node {node}"), leader_with_spares)?;
+        self.wait_for_all()?;
         Ok(Kill { node, times, lost_memory, next_leader })
+    }
+
+    /// Waits until every node has applied all that is committed now, and may lead. Returns the leader.
+    fn wait_for_all(&mut self) -> anyhow::Result<u64> {
+        let mut committed = None;
+        self.wait_for("a leader, and for the other nodes to catch up", |status| {
+            let (leader, members) = (leader(status)?, status["members"].as_array()?);
+            let row = members.iter().find(|member| member["id"] == leader)?;
+            let wanted = *committed.get_or_insert(row["committed"].as_u64()?);
+            let is_spare =
+                |m: &Value| m["may_lead"] == true && m["applied"].as_u64() >= Some(wanted);
+            members.iter().all(|m| m["id"] == leader || is_spare(m)).then_some(leader)
+        })
     }
 
     /// Repeats `rialto cluster status` until `find` finds something in it.
     fn wait_for(
         &mut self,
         what: &str,
-        find: impl Fn(&Value) -> Option<u64>,
+        mut find: impl FnMut(&Value) -> Option<u64>,
     ) -> anyhow::Result<u64> {
         let since = self.clock.now();
         loop {
@@ -219,10 +239,4 @@ impl Operator<'_> {
 /// Id of the node that serves.
 fn leader(status: &Value) -> Option<u64> {
     status["leader"].as_u64()
-}
-
-/// The same, once every other node may lead.
-fn leader_with_spares(status: &Value) -> Option<u64> {
-    let (leader, members) = (leader(status)?, status["members"].as_array()?);
-    members.iter().all(|m| m["id"] == leader || m["may_lead"] == true).then_some(leader)
 }

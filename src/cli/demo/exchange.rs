@@ -5,6 +5,7 @@ use super::plan::Plan;
 use anyhow::{Context, bail};
 use rialto::host::wire;
 use rialto::status::Status;
+use rustix::process::{self, Pid};
 use std::io::{BufRead, BufReader};
 use std::os::fd::RawFd;
 use std::path::PathBuf;
@@ -109,15 +110,31 @@ impl Exchange {
         Ok(())
     }
 
-    /// Sends SIGKILL; does not wait.
+    /// Sends SIGKILL, also to the child process that serves the day; does not wait. That process would end by itself,
+    /// but only once its parent has ended, and would answer orders until then.
     pub fn kill(&mut self) -> anyhow::Result<()> {
-        Ok(self.child.kill()?)
+        let serving = self.status()?.1.pid;
+        // The file may still be from the run before.
+        let parent = format!("\nPPid:\t{}\n", self.child.id());
+        let facts = std::fs::read_to_string(format!("/proc/{serving}/status")).unwrap_or_default();
+        self.child.kill()?;
+        if let Some(pid) = Pid::from_raw(serving.cast_signed()).filter(|_| facts.contains(&parent))
+        {
+            let _ = process::kill_process(pid, process::Signal::KILL); // it may have ended already
+        }
+        Ok(())
     }
 
-    /// Waits for the end of the process.
+    /// Waits for the end of the process and of its child: then nobody holds their output open.
     pub fn wait(&mut self) -> anyhow::Result<()> {
         self.child.wait()?;
-        Ok(())
+        loop {
+            match self.lines.recv_timeout(Duration::from_nanos(super::PATIENCE_NS)) {
+                Ok(_) => {}
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+                Err(RecvTimeoutError::Timeout) => bail!("a process of the exchange does not end"),
+            }
+        }
     }
 
     /// Starts it again on the same day; does not wait.
@@ -148,7 +165,7 @@ impl Drop for Exchange {
     fn drop(&mut self) {
         // Ended already on the good path; a demo that fails must not leave a venue behind.
         let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = self.wait();
     }
 }
 

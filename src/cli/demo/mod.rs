@@ -224,7 +224,7 @@ fn run_in(
     );
 
     let begin = clock.now();
-    let (kills, leader) = if plan.is_cluster() {
+    let kills = if plan.is_cluster() {
         cluster::operate(a, (plan, &mut nodes), (clock, interrupt), |progress| {
             let between = &mut || interrupt.check().and_then(|()| progress.check());
             send_flow(a, rows, (&mut desks, &clock, &viewer), &|| progress.needs_orders(), between)
@@ -234,7 +234,7 @@ fn run_in(
         let between = &mut || crashes.step(&clock, &mut nodes[0]);
         send_flow(a, rows, (&mut desks, &clock, &viewer), &|| false, between)?;
         crashes.finish(&mut nodes[0])?;
-        (Vec::new(), 0)
+        Vec::new()
     };
     let waiting_since = clock.now();
     while desks.unanswered() > 0 && clock.now().since(waiting_since) < PATIENCE_NS {
@@ -247,6 +247,10 @@ fn run_in(
     let nanos = clock.now().since(begin);
     nodes.iter_mut().try_for_each(Exchange::check)?;
 
+    let leader = match plan.is_cluster() {
+        true => cluster::settle(a, (plan, &mut nodes), (clock, interrupt))?,
+        false => 0,
+    };
     let feed_next = settled_feed(&nodes[leader], &mut desks, interrupt)?;
     desks.close_files()?;
     let seen = judge.finish(feed_next, interrupt)?;
