@@ -6,6 +6,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
@@ -58,6 +59,14 @@ def faketime(now: float) -> dict[str, str]:
     return {"LD_PRELOAD": str(library), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
+def has_ended(pid: int) -> bool:
+    """Whether all threads of any process have ended, also if its parent has not noticed it yet."""
+    try:
+        return bool(re.search(r"(?s)State:\tZ.*Threads:\t1\n", Path(f"/proc/{pid}/status").read_text()))
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
 class Process:
     """A program in the background. Its output and errors are appended to `log`, in whose directory it runs."""
 
@@ -93,6 +102,23 @@ class Process:
             return found
 
         return until(f"{self.log.stem} prints {pattern!r}", match)
+
+    def family(self) -> list[int]:
+        """Its id, and those of the processes that it has started, and of theirs."""
+        pids = [self.pid]
+        for pid in pids:
+            with suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+                for file in Path(f"/proc/{pid}/task").glob("*/children"):
+                    pids += map(int, file.read_text().split())
+        return pids
+
+    def signal_family(self, number: int) -> list[int]:
+        """Signals all of `family`, and returns their ids."""
+        pids = self.family()
+        for pid in pids:
+            with suppress(ProcessLookupError):
+                os.kill(pid, number)
+        return pids
 
     def signal(self, number: int) -> None:
         self._child.send_signal(number)

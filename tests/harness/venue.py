@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import signal
 import tempfile
 import time
 from collections.abc import Sequence
@@ -12,7 +13,7 @@ from typing import Any, Self
 from . import config as configs
 from .config import Config
 from .network import LOOPBACK, Host
-from .process import Environment, Process, Word, program, run, until
+from .process import Environment, Process, Word, has_ended, program, run, until
 
 
 class Venue:
@@ -102,8 +103,18 @@ class Node:
         """`kill -9` of the exchange, which must still run."""
         assert self.process.alive(), f"{self.name} ended by itself:\n{self.process.output()[-3000:]}"
         before = time.time_ns()
+        # A node of a cluster runs its days in a child process.
+        pids = self.process.signal_family(signal.SIGKILL) if "cluster" in self.config else []
         self.process.kill()
+        until(f"the processes of {self.name} end", lambda: all(map(has_ended, pids)))
         self.venue.note("kill", before, time.time_ns())
+
+    def freeze(self) -> None:
+        """SIGSTOP to all processes of the exchange."""
+        self.process.signal_family(signal.SIGSTOP)
+
+    def thaw(self) -> None:
+        self.process.signal_family(signal.SIGCONT)
 
     def stop(self) -> None:
         """SIGTERM, as an operator ends the exchange, which must still run. The exit code must be 0."""
