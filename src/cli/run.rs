@@ -243,6 +243,7 @@ fn serve(
     let goes_on = |alarms: &Alarms| {
         !stop.load(Ordering::Acquire) && venue.is_running() && !alarms.must_stop()
     };
+    let started = clock.wall();
     let mut node = venue.cluster.clone().map(node::Node::new);
     let must_leave =
         |node: &Option<node::Node>| node.as_ref().is_some_and(|n| n.must_leave(config));
@@ -320,6 +321,9 @@ fn serve(
     run.alarms.status(write_status(&file, &last));
     let rejoins = must_leave(&node);
     if let Some(node) = node {
+        if ended {
+            node.spare_service_manager(started, stop);
+        }
         node.leave(!ended || stop.load(Ordering::Acquire))?;
     }
     let archived = archived?;

@@ -58,6 +58,11 @@ impl DayHead {
         Place { day: self.day, log: self.command_log as u32, seq, state: DayState::Open }
     }
 
+    /// True if the day is the next one of a node whose log ends at `end`. A node without any day takes the newest one.
+    pub(super) fn follows(&self, end: &Place) -> bool {
+        end.day == 0 || self.previous.key() == end.key()
+    }
+
     /// Reads one that can be a day's.
     pub(super) fn checked(bytes: &[u8]) -> Option<DayHead> {
         DayHead::get(bytes).filter(|head| head.genesis.0 > 0 && is_day(&day_name(head.day)))

@@ -63,7 +63,7 @@ impl Point {
 
 layout! {
     /// Everything in the file except the entries.
-    pub struct State: 204 {
+    pub struct State: 212 {
         0 magic: [u8; 8],
         /// Of the two copies, the one with the higher count is valid.
         8 count: u64,
@@ -88,6 +88,8 @@ layout! {
         /// The ring has the entries after this point.
         87 base: Point,
         131 group: Group,
+        /// The entries up to here were stored before this copy of the state. A power cut can tear the later ones.
+        204 whole: u64,
     }
 }
 field!(State);
@@ -159,11 +161,11 @@ impl Survivor {
             point = point.after(head.term, &entry, state.group.origin);
             points.push(point);
         }
-        // A crash can cut only entries that a leader was replacing. Those are never committed.
-        if point.index < state.commit {
+        // A crash can cut only entries that were being written, or that a leader was replacing.
+        if point.index < state.commit.min(state.whole) {
             return None;
         }
-        state.last = point.index;
+        (state.last, state.commit) = (point.index, state.commit.min(point.index));
         if point.term > state.term {
             (state.term, state.vote) = (point.term, 0);
         }
@@ -255,6 +257,7 @@ impl RaftFile {
         state.put(&mut copy[CHECKSUM_BYTES..]);
         seal(copy, State::SIZE);
         compiler_fence(Ordering::SeqCst);
+        self.state.whole = state.last;
         if self.syncs { self.file.sync_data() } else { Ok(()) }
     }
 
@@ -281,7 +284,7 @@ impl RaftFile {
         head.put(&mut slot[CHECKSUM_BYTES..]);
         slot[CHECKSUM_BYTES + SlotHead::SIZE..][..bytes.len()].copy_from_slice(bytes);
         seal(slot, SlotHead::SIZE + bytes.len());
-        self.state.last = entry.index;
+        (self.state.last, self.state.whole) = (entry.index, self.state.whole.min(entry.index - 1));
     }
 
     /// Term and bytes of an entry in the ring.

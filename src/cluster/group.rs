@@ -120,6 +120,8 @@ pub(super) enum Change {
     Voters(Voters),
     /// The node drops its Raft log and continues with this state.
     Restart(State),
+    /// The cluster was forced to continue without the end of this node's log.
+    Foreign,
 }
 
 /// Applies the rules. `own` is the node's report, `others` are recent ones. `settled`: each node that runs was heard.
@@ -180,6 +182,9 @@ pub(super) fn review(
 fn follow(state: &State, own: &Report, newer: Group, random: u64) -> Change {
     if newer.generation == state.group.generation {
         return Change::Voters(newer.voters);
+    }
+    if newer.after_loss != 0 && state.group.generation != 0 && !newer.start.reaches(&own.place) {
+        return Change::Foreign;
     }
     let is_founder = newer.founders.chunks_exact(8).any(|id| id == state.id.to_le_bytes());
     if is_founder && newer.voters.index == 0 && newer.start.reaches(&own.place) {

@@ -7,6 +7,7 @@ use super::group::Group;
 use super::place::{DayState, Place, day_number};
 use crate::layout::Field;
 use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
+use crate::types::Nanos;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
@@ -14,33 +15,39 @@ use std::sync::Arc;
 /// Name of the identity in the data directory, and of the mark in a day's directory.
 const CLUSTER: &str = "cluster";
 const FORCE: &str = "force";
+const PREVIOUS: &str = "previous";
+const DIVERGED: &str = "diverged";
 
 layout! {
     /// What a node still knows after it has lost its Raft file.
-    pub struct Identity: 81 {
+    pub struct Identity: 85 {
         /// A random number of the data directory. A Raft file counts only beside the directory that it names.
         0 home: u64,
         /// The newest group that the node knew.
         8 group: Group,
+        /// Checksum of the path of the hot root in which it last made its Raft file. One in another root is out of date.
+        81 hot: u32,
     }
 }
 field!(Identity);
 
 layout! {
     /// `rialto cluster force` asks the node to become the only voter.
-    pub struct Force: 13 {
+    pub struct Force: 21 {
         /// The newest generation that any node knew.
         0 after: u32,
         /// `Group::cluster` of that generation.
         4 cluster: u64,
         /// 1 if commands may be missing, and the operator has accepted that.
         12 with_loss: u8,
+        /// When the operator asked, by the host's clock.
+        13 time: Nanos,
     }
 }
 field!(Force);
 
 fn read<T: Field>(storage: &dyn Storage, path: &Path) -> Result<Option<T>, StoreError> {
-    let why = "it is damaged. Remove it: the node then counts as one that has lost its memory";
+    let why = "it is damaged. Remove it: the node learns its content again from the others";
     match storage.read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(StoreError::io("read", path, error)),
@@ -87,12 +94,14 @@ impl Identity {
         data: &Path,
         hot: &Path,
     ) -> Result<Option<Survivor>, StoreError> {
+        let is_current = self.hot == root_checksum(storage, hot);
         for (dir, is_durable) in [(hot, false), (data, true)] {
             let path = dir.join(file::NAME);
             let found =
                 Survivor::read(storage, &path).map_err(|e| StoreError::io("read", &path, e))?;
             let counts = |found: &Survivor| {
-                found.state.home == self.home && (is_durable || found.state.boot == storage.boot())
+                found.state.home == self.home
+                    && (is_durable || is_current && found.state.boot == storage.boot())
             };
             if let Some(found) = found.filter(counts) {
                 return Ok(Some(found));
@@ -108,9 +117,25 @@ impl Force {
         storage.exists(&data.join(FORCE))
     }
 
-    /// The request that waits.
-    pub fn read(storage: &dyn Storage, data: &Path) -> Result<Option<Force>, StoreError> {
-        read(storage, &data.join(FORCE))
+    /// A request counts for so long. Later the other voters may have returned and traded on.
+    pub const MINUTES: u64 = 10;
+
+    /// The request that waits at the time `wall`. One that has expired is removed, and is an error.
+    pub fn read(
+        storage: &dyn Storage,
+        data: &Path,
+        wall: Nanos,
+    ) -> Result<Option<Force>, StoreError> {
+        let path = data.join(FORCE);
+        match read::<Force>(storage, &path)? {
+            Some(force) if wall.0.abs_diff(force.time.0) > Force::MINUTES * 60_000_000_000 => {
+                Force::remove(storage, data)?;
+                let why = "this request of `rialto cluster force` has expired, and was removed. Start the \
+                           node again, and repeat the command if it is still needed";
+                Err(StoreError::NotALog { path, why: why.into() })
+            }
+            found => Ok(found),
+        }
     }
 
     /// Leaves the request for the node. A node that runs starts again to follow it.
@@ -163,6 +188,37 @@ impl Mark {
         let path = dir.join(CLUSTER);
         storage.write_durably(&path, self.text()).map_err(|e| StoreError::io("write", &path, e))
     }
+}
+
+/// Notes in the day's directory `dir` where the day before it ended.
+pub fn write_previous(storage: &dyn Storage, dir: &Path, end: Place) -> Result<(), StoreError> {
+    write(storage, &dir.join(PREVIOUS), end)
+}
+
+/// What [`write_previous`] has noted; `None` for a day of one machine.
+pub(super) fn read_previous(
+    storage: &dyn Storage,
+    dir: &Path,
+) -> Result<Option<Place>, StoreError> {
+    read(storage, &dir.join(PREVIOUS))
+}
+
+/// Notes why the node's state cannot be trusted. Its snapshots may be wrong too, so a restart would not correct it.
+pub(super) fn note_diverged(storage: &dyn Storage, data: &Path, why: &str) -> std::io::Result<()> {
+    storage.write_durably(&data.join(DIVERGED), format!("{why}\n").as_bytes())
+}
+
+/// Err: [`note_diverged`] was called, and no operator has acted since.
+pub(super) fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
+    let path = data.join(DIVERGED);
+    let Ok(text) = storage.read(&path) else { return Ok(()) };
+    Err(StoreError::NotALog { path, why: String::from_utf8_lossy(&text).trim().into() })
+}
+
+/// The value of [`Identity::hot`] for the hot root `hot`.
+pub(super) fn root_checksum(storage: &dyn Storage, hot: &Path) -> u32 {
+    let root = storage.canonicalize(hot).unwrap_or_else(|_| hot.into());
+    crc32c::crc32c(root.as_os_str().as_encoded_bytes())
 }
 
 /// Removes the directory of a day that nobody has served, or its hot directory. The mark goes last.

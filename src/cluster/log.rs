@@ -22,6 +22,10 @@ pub(super) struct DayLog {
     pub wanted: Place,
     /// True if the cluster's history does not include this log.
     pub is_foreign: bool,
+    /// True while the next entry opens a day whose Genesis the node has only in part.
+    pub lacks_genesis: bool,
+    /// True if the engine has halted. Its day must stay open until it has fetched the void.
+    pub is_halted: bool,
     /// The end of the log when the process started.
     first: Place,
     /// Records of Genesis that wait for their [`Entry::Open`].
@@ -37,6 +41,8 @@ impl DayLog {
             new_day: None,
             wanted: place,
             is_foreign: false,
+            lacks_genesis: false,
+            is_halted: false,
             first: place,
             genesis,
         }
@@ -61,7 +67,7 @@ impl DayLog {
     /// The next day begins.
     pub fn begin(&mut self, day: NewDay) {
         self.place = day.head.place(day.head.genesis);
-        self.new_day = Some(day);
+        (self.new_day, self.lacks_genesis) = (Some(day), false);
     }
 
     /// Appends the next command of the open day, as committed; false if the log has no room. O(1).
@@ -74,7 +80,8 @@ impl DayLog {
 
     /// Ends the open day, if its log ends at `end`.
     pub fn close(&mut self, end: &Place) {
-        if self.takes_commands() && *end == (Place { state: end.state, ..self.place }) {
+        let waits = self.is_halted && end.state == DayState::Ended;
+        if self.takes_commands() && !waits && *end == (Place { state: end.state, ..self.place }) {
             self.place = *end;
         }
     }
@@ -86,8 +93,13 @@ impl DayLog {
             if batch.head.after.seq == Seq(0) {
                 self.genesis.clear();
             }
-            let next = Seq(self.genesis.len() as u64 + 1);
-            let records = batch.commands(term).filter(|(seq, ..)| *seq == next);
+            // After a snapshot the next record can be that of a later attempt to begin the day.
+            let (next, first) =
+                (Seq(self.genesis.len() as u64 + 1), self.genesis.first().map(|r| r.0));
+            let follows = |(seq, stamp, _): &(Seq, Stamp, _)| {
+                *seq == next && first.is_none_or(|f| f == *stamp)
+            };
+            let records = batch.commands(term).filter(follows);
             self.genesis.extend(records.map(|(_, stamp, payload)| (stamp, payload.to_vec())));
         }
         let Some(end) = entry.place() else { return true };
@@ -105,9 +117,10 @@ impl DayLog {
                 }
             }
             Entry::Open(head) => {
-                // A node without any day begins with the newest one.
-                let follows = self.place == head.previous || self.place.day == 0;
-                if self.takes_day() && follows && self.genesis.len() as u64 == head.genesis.0 {
+                let follows = self.takes_day() && head.follows(&self.place);
+                let is_whole = self.genesis.len() as u64 == head.genesis.0;
+                self.lacks_genesis = follows && !is_whole;
+                if follows && is_whole {
                     let records = std::mem::take(&mut self.genesis);
                     self.begin(NewDay { head: *head, records });
                 } else if self.place.reaches(&end) {

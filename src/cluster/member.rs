@@ -161,6 +161,19 @@ impl Member {
         self.opening = entry::opening(head, genesis, time).into();
     }
 
+    /// True if a majority of the voters can apply a day of this release.
+    pub fn is_core_known(&self) -> bool {
+        let (voters, own) = (self.group().voters, self.report.core_version);
+        let older =
+            self.others.iter().filter(|other| voters.has(other.id) && other.core_version < own);
+        voters.count() - older.count() >= voters.majority()
+    }
+
+    /// Whether the last attempt to make or write the next day has failed. Such a node should not lead.
+    pub fn set_day_failed(&mut self, has_failed: bool) {
+        self.report.day_failed = has_failed.into();
+    }
+
     /// The day whose Genesis is committed. The caller writes it and takes it away.
     pub fn new_day(&mut self) -> &mut Option<NewDay> {
         &mut self.log.new_day
@@ -169,6 +182,7 @@ impl Member {
     /// The day of [`Member::place`] is assembled. `inbound` writes its command log, and has the rings that lead to it.
     pub fn attach(&mut self, mut inbound: Inbound, day: DayLinks) {
         self.log.place.seq = Seq(inbound.next_seq().0 - 1);
+        self.log.is_halted = day.engine.halted_before().is_some();
         self.rings = inbound.take_rings();
         self.log.open = Some((inbound, day.control.clone()));
         self.day = Some(day);
@@ -267,6 +281,7 @@ impl Member {
     }
 
     fn receive(&mut self, now: Nanos) -> usize {
+        let applied = self.day.as_ref().map_or(Seq(0), |day| day.engine.applied());
         let Member { link, voter, log, fetcher, files, shared, config, counters, .. } = self;
         let counts =
             [&counters.received, &counters.wrong_mac, &counters.old_number, &counters.malformed];
@@ -289,7 +304,9 @@ impl Member {
                 }
                 Kind::Answer => match Answer::decode(body).ok_or(Refusal::Malformed)? {
                     _ if head.origin != origin => {}
-                    Answer::Void(command, file) => store_void(shared, log, &command, file),
+                    Answer::Void(void, file) => {
+                        store_void(shared, log, (&void, file), (applied, head.from))
+                    }
                     answer => fetcher.take(answer, head.from, log, now),
                 },
                 _ => return Err(Refusal::Malformed),
@@ -331,16 +348,25 @@ impl Member {
     }
 }
 
-/// Stores the file that makes `command` void, if it is new. The next process applies the day with it.
-fn store_void(shared: &Shared, log: &DayLog, command: &Place, file: &[u8]) {
-    let path = Voids::path(&shared.data.join(day_name(log.place.day)), command.seq);
-    if (command.day, command.log) == (log.place.day, log.place.log) && !shared.storage.exists(&path)
-    {
-        shared.stop_for(match shared.storage.write_durably(&path, file) {
-            Ok(()) => Stop::Voided,
-            Err(error) => Stop::Disk(format!("{} cannot be written: {error}", path.display())),
-        });
+/// Stores the file that makes a command void, if it is new. The next process applies the day with it. `applied` is
+/// the engine's last command, and `from` the node that has sent the file.
+fn store_void(
+    shared: &Shared,
+    log: &DayLog,
+    (void, file): (&Place, &[u8]),
+    (applied, from): (Seq, u8),
+) {
+    let path = Voids::path(&shared.data.join(day_name(log.place.day)), void.seq);
+    if (void.day, void.log) != (log.place.day, log.place.log) || shared.storage.exists(&path) {
+        return;
     }
+    if applied >= void.seq {
+        return shared.stop_for(Stop::Diverged { command: void.seq, from });
+    }
+    shared.stop_for(match shared.storage.write_durably(&path, file) {
+        Ok(()) => Stop::Voided,
+        Err(error) => Stop::Disk(format!("{} cannot be written: {error}", path.display())),
+    });
 }
 
 impl Agent for Member {

@@ -10,6 +10,7 @@ use super::place::Place;
 use super::report::Report;
 use super::shared::Shared;
 use crate::config::{ClusterConfig, Config, Durability};
+use crate::exchange::rules::CORE_VERSION;
 use crate::net::AnyPort;
 use crate::store::{Storage, StoreError};
 use crate::types::Nanos;
@@ -56,24 +57,32 @@ impl Report {
         let mut lines: Vec<String> = operators.chain(sessions).collect();
         lines.sort_unstable();
         lines.push(format!("gateway {:?}", config.gateway.key));
+        let zone = config.zone.as_ref().map(|zone| zone.name().to_string());
+        let hours =
+            (config.schedule, config.day.begin, config.day.end, zone, config.zone_offset_minutes);
+        let calendar = config.calendar.as_ref().map(|calendar| calendar.last());
+        let rules = (config.durability, cluster.failover, cluster.election_ms, hours, calendar);
+        let rules = format!("{rules:?}");
         Report {
             id: cluster.node,
             venue: short(config.name.text().as_bytes()),
             keys: short(lines.join("\n").as_bytes()),
+            rules: short(rules.as_bytes()),
+            core_version: CORE_VERSION,
             group: Group { voters: Voters::of(cluster.voters.iter().copied()), ..Group::default() },
             ..Report::default()
         }
     }
 }
 
-/// Opens the node of `config`, whose `[cluster]` is `cluster`. `hot` is the root of the hot tier. A day that `force` gives up
-/// must have its mark already. Err: a file cannot be read or written, or `force` would now lose commands.
+/// Opens the node of `config`, whose `[cluster]` is `cluster`. `hot` is the root of the hot tier. `force` is the request that
+/// waits; a day that it gives up must have its mark already. Err: a file cannot be read or written, or `force` would now lose commands.
 pub fn open(
     (config, cluster): (&Config, &ClusterConfig),
     (storage, hot): (&Arc<dyn Storage>, &Path),
     ports: Ports,
     tuning: Tuning,
-    now: Nanos,
+    (force, now): (Option<Force>, Nanos),
 ) -> Result<(Member, Peer), StoreError> {
     let (files, data) = (&**storage, config.data.as_path());
     let random = || files.random().map_err(|e| StoreError::io("make an id for", data, e));
@@ -81,9 +90,11 @@ pub fn open(
         crate::store::make_dir(files, dir)?;
     }
     let mut report = Report::of_config(config, cluster);
-    let mut identity = match Identity::read(files, data)? {
+    home::refuse_diverged(files, data)?;
+    let stored = Identity::read(files, data)?;
+    let mut identity = match stored {
         Some(identity) => identity,
-        None => Identity { home: random()?, group: report.group },
+        None => Identity { home: random()?, group: report.group, hot: 0 },
     };
     let fresh = State { home: identity.home, slots: tuning.ring_slots, ..State::default() };
     let mut content =
@@ -93,7 +104,7 @@ pub fn open(
     if state.group.generation == 0 {
         state.group = report.group;
     }
-    if let Some(force) = Force::read(files, data)?
+    if let Some(force) = force
         && !follow(force, &mut content, cluster.node, place, random()?)
     {
         Force::remove(files, data)?;
@@ -102,7 +113,14 @@ pub fn open(
         return Err(StoreError::NotALog { path: data.into(), why: why.into() });
     }
     identity.group = content.as_ref().map_or_else(|state| state.group, Survivor::group);
-    identity.write(files, data)?;
+    identity.hot = home::root_checksum(files, hot);
+    // A node whose disk is full must still start. The peer stores a newer group when it can.
+    if stored.is_none_or(|stored| stored.hot != identity.hot) {
+        // A file that the new root has from earlier must not count.
+        home::remove(files, hot, file::NAME)?;
+        identity.write(files, data)?;
+    }
+    let kept = stored.filter(|stored| stored.hot == identity.hot).unwrap_or(identity);
 
     let syncs = config.durability == Durability::Disk;
     let (dir, other) = if syncs { (data, hot) } else { (hot, data) };
@@ -135,7 +153,7 @@ pub fn open(
         (tuning, random()?),
         now,
     );
-    Ok((member, Peer::new(cluster, link(ports.peer), identity, shared, now)))
+    Ok((member, Peer::new(cluster, link(ports.peer), kept, shared, now)))
 }
 
 /// Makes node `own` the only voter of a new generation. False: it may lack commands, and the operator has not accepted that.

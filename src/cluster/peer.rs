@@ -7,7 +7,7 @@ use super::hashes::Hashes;
 use super::home::Identity;
 use super::link::{CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
 use super::report::{Level, Order, Report};
-use super::shared::Shared;
+use super::shared::{Shared, Stop};
 use crate::agent::Agent;
 use crate::board::EngineStatus;
 use crate::config::{ClusterConfig, MEMBERS_MAX};
@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 const MS: u64 = 1_000_000;
 /// Reports in one election timeout.
@@ -180,6 +181,13 @@ impl Peer {
                 self.link.pass(report.echo);
                 let is_foreign =
                     report.venue != own.venue || report.group.is_foreign_to(&own.group);
+                // Of two nodes that were forced, the one that comes back gives way.
+                let is_rival = report.group.is_foreign_to(&own.group)
+                    && report.group.cluster == own.group.cluster
+                    && report.serves();
+                if is_rival && self.shared.turn.load(Ordering::Acquire) == 0 && !own.serves() {
+                    self.shared.stop_for(Stop::Rival(member.id));
+                }
                 let heard = if is_foreign { Heard::Foreign } else { Heard::Report(report) };
                 self.heard.insert(member.id, (heard, now));
             }

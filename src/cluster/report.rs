@@ -38,7 +38,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 326 {
+    pub struct Report: 337 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -117,6 +117,12 @@ layout! {
         306 hears: [u8; 16],
         /// For how long its archive has not taken the commands that wait, ms.
         322 archive_stalled_ms: u32,
+        /// Digest of the other settings that all nodes should share: durability, hours, calendar, elections.
+        326 rules: u64,
+        /// The newest core version that its release knows.
+        334 core_version: u16,
+        /// It could not make or write the next day.
+        336 day_failed: u8,
     }
 }
 field!(Report);
@@ -145,7 +151,7 @@ impl Criterion {
 
 impl Report {
     /// All conditions that a voter can judge by itself.
-    pub fn criteria(&self) -> [Criterion; 10] {
+    pub fn criteria(&self) -> [Criterion; 11] {
         let strict =
             |name, value, why| Criterion { name, value, threshold: 0, is_strict: true, why };
         let soft = |name, value, threshold, why| Criterion {
@@ -164,7 +170,7 @@ impl Report {
             strict(
                 "entries_forgotten",
                 self.forgotten,
-                "it lost its Raft file, and still lacks {} entries that it may have confirmed",
+                "it still lacks {} entries that it may have confirmed before a restart",
             ),
             strict(
                 "keys_differ",
@@ -172,6 +178,12 @@ impl Report {
                 "its gateway.key, operators or sessions differ from those of the other voters",
             ),
             soft("day_missed", self.missed_day.into(), 0, "it has not begun the newest day"),
+            soft(
+                "day_failed",
+                self.day_failed.into(),
+                0,
+                "it cannot begin the next day: its log says why",
+            ),
             // The engine applies this many in less than an election timeout.
             soft(
                 "commands_behind",

@@ -21,7 +21,8 @@ pub enum Stop {
     /// The node's state differs from that of the others.
     #[error(
         "the state hash after command {} differs from that of node {from}. This node stops, and the \
-         others continue. `rialto replay DAY --verify` shows whether its files or its memory were wrong",
+         others continue. Check its memory and its disk, and keep its data directory as evidence. \
+         Then start it with an empty one: it fetches the day again",
         command.0
     )]
     Diverged {
@@ -41,6 +42,12 @@ pub enum Stop {
         /// See [`super::day_number`].
         day: u32,
     },
+    /// Two nodes were forced, each while it did not reach the other.
+    #[error(
+        "node {0} was also forced to continue alone, and serves. The two have different commands, so \
+         this node serves nobody. Keep its data directory as evidence, and start it with an empty one"
+    )]
+    Rival(u8),
     /// A file of the cluster cannot be written.
     #[error("{0}")]
     Disk(String),
@@ -99,7 +106,13 @@ impl Shared {
     }
 
     pub(super) fn stop_for(&self, why: Stop) {
-        self.stop.get_or_init(|| why);
+        self.stop.get_or_init(|| {
+            if matches!(why, Stop::Diverged { .. }) {
+                // The node stops in any case, and says why.
+                let _ = super::home::note_diverged(&*self.storage, &self.data, &why.to_string());
+            }
+            why
+        });
     }
 
     /// While the front serves: a number that is new each time it is switched on.

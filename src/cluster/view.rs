@@ -112,12 +112,17 @@ impl<'a> View<'a> {
                 "its gateway.key, operators or sessions differ from those of node {other}"
             ));
         }
+        if let Some(other) =
+            reference.filter(|other| other.rules != report.rules).map(|other| other.id)
+        {
+            row.notes.push(format!("its durability, hours, calendar, failover or election_ms differ from those of node {other}"));
+        }
         if self.group.generation == 0 && report.group.voters != self.group.voters {
             row.notes.push("its cluster.voters differ from those of another node".into());
         }
         if report.unavailable_day != 0 {
             let day = day_name(report.unavailable_day);
-            row.notes.push(format!("the others have removed day {day}, which it needs: stop it, and empty its data directory"));
+            row.notes.push(format!("the others no longer have what follows its day {day}: stop it, and empty its data directory"));
         }
         if report.halted_before.0 != 0 {
             row.notes.push(format!("it has halted before command {}", report.halted_before.0));

@@ -75,8 +75,9 @@ impl Voter {
         saved
     }
 
+    /// Raft leaves a leader in office that has applied its own removal. It takes no proposals.
     pub fn leads(&self) -> bool {
-        self.raft().state == StateRole::Leader
+        self.raft().state == StateRole::Leader && self.raft().promotable()
     }
 
     /// Term and index of the last entry.

@@ -97,6 +97,12 @@ pub enum StartError {
         /// The day's directory.
         day: PathBuf,
     },
+    /// A majority of the voters could not apply a day of this release.
+    #[error(
+        "a majority of the voters run an older release, which does not know the rules of this one. \
+         Upgrade them, or promote one of them"
+    )]
+    OlderVoters,
     /// The configuration has a cluster, and the caller has not joined it.
     #[error("a node of a cluster must join it before it opens a day: start it with `rialto run`")]
     NotJoined,

@@ -70,13 +70,14 @@ impl Joining {
         tuning: Tuning,
     ) -> Result<Joining, StartError> {
         let cluster = config.cluster.as_ref().expect("the caller has checked `applies`");
+        let force = Force::read(&*storage, &config.data, clock.wall())?;
         if let Some(name) = day_names(&*storage, &config.data)?.pop()
             && Mark::read(&*storage, &config.data.join(&name))? == Some(Mark::Begins)
         {
             day::remove_unserved(config, &*storage, hot, &name)?;
         }
         if let Some(open) = newest_days(&*storage, &config.data)?.0.filter(|d| d.ended.is_none()) {
-            if Force::read(&*storage, &config.data)?.is_some_and(|force| force.with_loss != 0) {
+            if force.is_some_and(|force| force.with_loss != 0) {
                 Mark::GivenUp.write(&*storage, &open.dir)?;
             }
             if Mark::read(&*storage, &open.dir)? == Some(Mark::GivenUp) {
@@ -84,7 +85,7 @@ impl Joining {
             }
         }
         let (member, peer) =
-            cluster::open((config, cluster), (&storage, hot), ports, tuning, clock.now())?;
+            cluster::open((config, cluster), (&storage, hot), ports, tuning, (force, clock.now()))?;
         Ok(Joining { member, peer, storage, hot: hot.into(), pause: (Nanos(0), 0) })
     }
 
@@ -105,8 +106,22 @@ impl Joining {
         if !is_due || self.shared().stop().is_some() {
             return Ok(Joined::NotYet(done));
         }
-        if let Some(new) = self.member.new_day() {
+        let joined = self.next_day(config, clock, done);
+        self.member.set_day_failed(joined.is_err());
+        if joined.is_err() {
             self.pause = (now, RETRY_NS);
+        }
+        joined
+    }
+
+    /// Writes the day that the cluster has begun, or proposes one. `done` is the work of this step so far.
+    fn next_day(
+        &mut self,
+        config: &Config,
+        clock: &impl Clock,
+        done: usize,
+    ) -> Result<Joined, StartError> {
+        if let Some(new) = self.member.new_day() {
             day::write_first_records(config, &self.storage, &self.hot, new, clock)?;
             *self.member.new_day() = None;
             return Ok(Joined::Ready);
@@ -114,22 +129,19 @@ impl Joining {
         if !self.member.wants_day() {
             return Ok(Joined::NotYet(done));
         }
-        self.pause = (now, RETRY_NS);
-        let joined = self.propose_day(config, clock)?;
-        self.pause.1 = if joined == Joined::NotYet(1) { 0 } else { CALENDAR_NS };
-        Ok(joined)
-    }
-
-    fn propose_day(&mut self, config: &Config, clock: &impl Clock) -> Result<Joined, StartError> {
         let (previous, group) = (self.member.place(), self.member.group());
         let follows_loss = group.after_loss != 0 && group.start == previous;
         let plan =
             match calendar::next_of_cluster(config, &*self.storage, clock.wall(), follows_loss)? {
                 calendar::Next::Open(plan) => plan,
                 calendar::Next::Wait { until, plan } => {
+                    self.pause = (clock.now(), CALENDAR_NS);
                     return Ok(Joined::Waits { until, day: plan.name() });
                 }
             };
+        if !self.member.is_core_known() {
+            return Err(StartError::OlderVoters);
+        }
         let random =
             || self.storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
         let stored = genesis::make(config, &self.storage, &plan, clock.now(), random()?)?;

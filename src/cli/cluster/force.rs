@@ -4,6 +4,7 @@ use super::{Cluster, ORDER_MS, REPEAT_MS};
 use crate::cli::hours;
 use crate::cli::text::{grouped, say};
 use anyhow::{Context, bail};
+use rialto::clock::Clock;
 use rialto::cluster::home::{self, Force, Identity};
 use rialto::cluster::{Place, Role, day_name};
 use rialto::config::Config;
@@ -70,7 +71,9 @@ pub(super) fn run(
         None => say!("node {id} has no day"),
     }
     if is_whole {
-        say!("nothing is missing: no command was committed without this node. The day continues");
+        say!(
+            "nothing is missing, unless the other voter was forced before: no command was committed without this node. The day continues"
+        );
     } else if !accepts_loss {
         bail!(
             "later commands may be missing, although brokers were told of them. If the other voters can come back, start \
@@ -83,10 +86,19 @@ pub(super) fn run(
     } else {
         say!("later commands may be missing. The next day begins as incarnation B");
     }
-    Force { after: newest.generation, cluster: newest.cluster, with_loss: (!is_whole).into() }
-        .write(&*storage, data)?;
+    Force {
+        after: newest.generation,
+        cluster: newest.cluster,
+        with_loss: (!is_whole).into(),
+        time: cluster.clock.wall(),
+    }
+    .write(&*storage, data)?;
     if view.report(id).is_none() {
-        say!("start node {id}: it then is the only voter, in generation {}", newest.generation + 1);
+        say!(
+            "start node {id} within {} minutes: it then is the only voter, in generation {}",
+            Force::MINUTES,
+            newest.generation + 1
+        );
         return Ok(());
     }
     await_leader(cluster, newest.generation + 1)

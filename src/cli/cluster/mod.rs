@@ -154,12 +154,10 @@ impl<'a> Cluster<'a> {
             std::thread::sleep(Duration::from_millis(1));
             self.console.poll();
             let reports = self.console.reports();
-            // Nodes that hear each other wait for nobody else.
-            let has = |id: &u8| *id == 0 || reports.iter().any(|report| report.id == *id);
-            let is_whole = match &self.expected {
-                Some(ids) => !ids.is_empty() && ids.iter().all(has) && waited >= REPEAT_MS / 4,
-                None => false,
-            };
+            let has = |id: &u8| reports.iter().any(|report| report.id == *id);
+            let is_whole = self.expected.as_ref().is_some_and(|ids| {
+                !reports.is_empty() && ids.iter().all(has) && waited >= REPEAT_MS / 4
+            });
             if is_whole || reports.len() == self.config.members.len() || waited >= ANSWER_MS {
                 self.expected = Some(reports.iter().map(|report| report.id).collect());
                 return reports;
@@ -186,8 +184,8 @@ impl<'a> Cluster<'a> {
 
 fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> {
     wanted.map(|id| cluster.check_member(id)).transpose()?;
-    // With a name, only that node's answer is needed to begin. A lost leader would cost the whole wait.
-    cluster.expected = wanted.map(|id| vec![id]);
+    // The first look does not wait for a leader that is lost. If it is not enough, a later one waits for all.
+    cluster.expected = Some(wanted.into_iter().collect());
     let (begun, mut chosen, mut has_ordered) = (cluster.ms(), wanted, false);
     loop {
         let reports = cluster.look();
@@ -205,7 +203,10 @@ fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> 
                 cluster.console.order(Order { verb: Verb::Promote, id: row.id }, view.group.origin);
                 has_ordered = true;
             }
-            None if waited < if has_ordered { ORDER_MS } else { REFUSAL_MS } => {}
+            None if has_ordered && waited < ORDER_MS => {}
+            None if !has_ordered && waited < REFUSAL_MS => {
+                cluster.expected.take_if(|_| waited >= ANSWER_MS / 2);
+            }
             _ => bail!("{}", refusal(&view, chosen)),
         }
         std::thread::sleep(Duration::from_millis(REPEAT_MS / 4));

@@ -25,6 +25,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 const LOOKS: u32 = 10;
 /// A fault must last so many intervals before it is an alarm: longer than a restart or a day change.
 const ALARM_INTERVALS: u32 = 15;
+/// See [`Node::spare_service_manager`].
+const LIFE_NS: u64 = 15_000_000_000;
 /// A copy that is further behind is an alarm. So are clocks that differ by more.
 const LAG_MS_MAX: u64 = 1_000;
 const CLOCK_OFFSET_MS_MAX: u64 = 250;
@@ -40,7 +42,7 @@ pub(super) fn join(
     // What the node was opened with.
     let settings = |config: &Config| {
         let cluster = config.cluster.clone()?;
-        Some((Report::of_config(config, &cluster), config.data.clone(), config.durability, cluster))
+        Some((Report::of_config(config, &cluster), config.data.clone(), cluster))
     };
     let (opened, mut joining) = (settings(config), Joining::open_here(config, SystemClock::new())?);
     let mut node = Node::new(joining.shared().clone());
@@ -140,6 +142,17 @@ impl Node {
         false
     }
 
+    /// Called before a process that began at `started` ends with its day. systemd starts a unit five times a minute at
+    /// most, and a node that has missed days needs a process for each.
+    pub(super) fn spare_service_manager(&self, started: Nanos, stop: &AtomicBool) {
+        let is_counted =
+            std::env::var_os("INVOCATION_ID").is_some() && self.shared.report().missed_day != 0;
+        let is_early = || SystemClock::new().now().0.abs_diff(started.0) < LIFE_NS;
+        while is_counted && is_early() && !stop.load(Ordering::Acquire) {
+            std::thread::sleep(STATUS_INTERVAL);
+        }
+    }
+
     /// After the agents have ended. `saves`: the machine may be switched off now. Err: why the node has stopped.
     pub(super) fn leave(self, saves: bool) -> anyhow::Result<()> {
         let saved = if saves { self.shared.save() } else { Ok(()) };
@@ -228,6 +241,9 @@ fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
                 "gateway.key, operators or sessions of node {id} differ from this node's"
             ));
         }
+    }
+    for id in view.members.iter().filter(|other| other.rules != own.rules).map(|other| other.id) {
+        faults.push(format!("durability, hours, calendar, failover or election_ms of node {id} differ from this node's"));
     }
     if u64::from(own.clock_offset_ms) > CLOCK_OFFSET_MS_MAX {
         faults.push(format!(

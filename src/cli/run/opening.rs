@@ -90,9 +90,15 @@ pub(super) fn open(
             }
         }
         leave_order_path(config);
-        let joined = match joins.then(|| node::join(a, config, stop, &mut tell)).transpose()? {
-            Some(None) => continue,
-            joined => joined.flatten(),
+        let joined = match joins.then(|| node::join(a, config, stop, &mut tell)).transpose() {
+            Ok(Some(None)) => continue,
+            Ok(joined) => joined.flatten(),
+            Err(error) if waiting && matches!(error.downcast_ref(), Some(StartError::Store(_))) => {
+                tell(not_now(&error));
+                std::thread::sleep(RETRY);
+                continue;
+            }
+            Err(error) => return Err(error),
         };
         if config.cluster.is_some() && !joins {
             tracing::warn!(

@@ -82,9 +82,7 @@ impl Fetcher {
                     self.timer = (now, if chunk.more == 0 { PAUSE_NS } else { 0 });
                 }
             }
-            Answer::Day(head)
-                if log.takes_day() && head.previous == place && head.day > place.day =>
-            {
+            Answer::Day(head) if log.takes_day() && head.follows(&place) => {
                 self.new_day = Some(NewDay { head, records: Vec::new() });
                 self.timer = (now, 0);
             }

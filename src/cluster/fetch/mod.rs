@@ -80,7 +80,7 @@ const CHUNK_BYTES: usize = BODY_BYTES_MAX - 1 - Chunk::SIZE;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Answer<'a> {
     Records(Chunk, &'a [u8]),
-    /// The day after the asking node's last one. `previous` repeats the place of the request.
+    /// The day after the asking node's last one.
     Day(DayHead),
     /// The day ends where the asking node's log does, with this state hash; 0 = it was given up.
     End(Place, u64),
@@ -88,7 +88,7 @@ pub(super) enum Answer<'a> {
     Void(Place, &'a [u8]),
     /// This place is not part of the answering node's history.
     Foreign(Place),
-    /// The answering node has only later days than this place's.
+    /// The answering node has later days, but not the one that continues this place.
     Unavailable(Place),
 }
 

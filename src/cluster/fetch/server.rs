@@ -2,7 +2,7 @@
 
 use super::{Answer, Ask, CHUNK_BYTES, Chunk, Cursor, RecordHead};
 use crate::cluster::entry::{DayHead, Stamp};
-use crate::cluster::home::place_of;
+use crate::cluster::home::{place_of, read_previous};
 use crate::cluster::place::{Place, day_number};
 use crate::exchange::command::kind;
 use crate::guard::Voids;
@@ -88,12 +88,16 @@ impl Server {
                 send(Answer::End(day.end, ended.unwrap_or(0)));
             }
             _ if later == count => {}
-            // Days are removed in their order, so this node never had the one between two others.
-            None if later > 0 => send(Answer::Foreign(asked)),
-            None if asked.is_open() => send(Answer::Unavailable(asked)),
             _ => {
-                let next = if asked.day == 0 { count - 1 } else { later };
-                send(Answer::Day(self.head(next, asked)?));
+                let head = self.head(if asked.day == 0 { count - 1 } else { later })?;
+                send(match head.previous {
+                    _ if !asked.is_open() && head.follows(&asked) => Answer::Day(head),
+                    // The cluster went from an earlier day straight to a later one.
+                    end if (1..asked.day).contains(&end.day) || end.contradicts(&asked) => {
+                        Answer::Foreign(asked)
+                    }
+                    _ => Answer::Unavailable(asked),
+                });
             }
         }
         Ok(())
@@ -112,7 +116,12 @@ impl Server {
         Ok(opened.as_ref().expect("opened above"))
     }
 
-    fn head(&self, at: usize, previous: Place) -> Result<DayHead, Unreadable> {
+    fn head(&mut self, at: usize) -> Result<DayHead, Unreadable> {
+        let previous = match (read_previous(&*self.storage, &self.days[at].0.dir)?, at) {
+            (Some(end), _) => end,
+            (None, 0) => Place::default(),
+            (None, _) => self.open(at - 1)?.end,
+        };
         let day = &self.days[at].0;
         let view = DayView::open_in(self.storage.clone(), &day.dir)?;
         let [commands, events] = LogIndex::ALL.map(|log| view.log(log).options());

@@ -5,7 +5,6 @@ use super::Member;
 use crate::cluster::entry::{self, VoterChange};
 use crate::cluster::group::{self, Change, Voters};
 use crate::cluster::node::Tuning;
-use crate::cluster::place::DayState;
 use crate::cluster::report::{Level, Order, Report, Role, Verb};
 use crate::cluster::shared::Stop;
 use crate::cluster::voter::ELECTION_TICKS;
@@ -14,6 +13,7 @@ use crate::exchange::command::Mode;
 use crate::store::LogIndex;
 use crate::types::{Nanos, Seq};
 use raft::StateRole;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::Ordering;
 
@@ -39,6 +39,10 @@ pub(super) struct Ticks {
     led: Option<u64>,
     promoted: Option<u64>,
     handed_over: Option<u64>,
+    /// The last moment at which the node did not lack a Genesis.
+    had_genesis: u64,
+    /// The last digest of each other node's keys. That of a lost leader still counts.
+    keys: BTreeMap<u8, u64>,
     /// The engine's last command, and when it last moved or had no work. The same for the archive.
     applied: (Seq, u64),
     archived: (Seq, u64),
@@ -72,6 +76,9 @@ impl Member {
             self.others.clone_from(&board.others);
             (self.report.link_down, order) = (board.whole.link_down, board.order.take());
         }
+        if !self.log.lacks_genesis {
+            self.ticks.had_genesis = self.ticks.ms;
+        }
         self.review_group()?;
         self.voter.make_room(&self.log)?;
         self.publish(now);
@@ -90,6 +97,7 @@ impl Member {
 
     fn review_group(&mut self) -> io::Result<()> {
         for other in &self.others {
+            self.ticks.keys.insert(other.id, other.keys);
             if !self.files.contains(&(other.id, other.file)) {
                 self.files.retain(|(id, _)| *id != other.id);
                 self.files.push((other.id, other.file));
@@ -110,6 +118,10 @@ impl Member {
         };
         match change {
             None => Ok(()),
+            Some(Change::Foreign) => {
+                self.log.is_foreign = true;
+                Ok(())
+            }
             Some(Change::Voters(voters)) => {
                 self.voter.file_mut().state.group.voters = voters;
                 self.voter.file_mut().save()
@@ -117,7 +129,7 @@ impl Member {
             Some(Change::Restart(state)) => {
                 self.silence();
                 self.opening.clear();
-                self.log.wanted = self.log.place;
+                (self.log.wanted, self.log.lacks_genesis) = (self.log.place, false);
                 self.ticks.begin_again();
                 self.voter.restart(state)
             }
@@ -132,10 +144,8 @@ impl Member {
             || self.others.iter().filter(|other| other.group.origin == state.group.origin);
         let wanted = self.voter.wanted().later(self.log.wanted);
         let newest = members().fold(place.later(wanted), |newest, other| newest.later(other.place));
-        let mut keys = members()
-            .filter(|other| state.group.voters.has(other.id))
-            .map(|other| other.keys)
-            .peekable();
+        let mut keys =
+            state.group.voters.iter().filter_map(|id| self.ticks.keys.get(&id).copied()).peekable();
         let mut report = Report {
             role: match raft.state {
                 _ if !state.group.voters.has(self.config.node) => Role::Copy,
@@ -159,7 +169,11 @@ impl Member {
             term: raft.term,
             last_term: last.max(floor).0,
             last_index: last.max(floor).1,
-            forgotten: if last < floor { floor.1.saturating_sub(last.1).max(1) } else { 0 },
+            // A long Genesis that has left the Raft file is forgotten too, if no node has written it.
+            forgotten: match last < floor {
+                true => floor.1.saturating_sub(last.1).max(1),
+                false => (!self.ticks.is_recent(Some(self.ticks.had_genesis))).into(),
+            },
             place,
             applied: place.seq,
             archived: place.seq,
@@ -223,6 +237,7 @@ impl Member {
         let followers = voters.iter().filter(|id| self.follower(*id).is_some()).count();
         match self.day.as_ref().map(|day| (day.engine.mode(), day.engine.halted_before())) {
             Some((Mode::Halt, _) | (_, Some(_))) => Level::Halted,
+            None if self.report.day_failed != 0 => Level::Halted,
             Some((Mode::CancelOnly, _)) => Level::CancelsOnly,
             _ if followers >= voters.majority() => Level::Full,
             _ => Level::NoSpare,
@@ -254,9 +269,6 @@ impl Member {
         };
         let (command, own_hash) = day.engine.state_hash();
         match self.fetcher.end_hash {
-            // A command of the day has crashed this engine. The node waits for a void, or for another release.
-            _ if day.engine.halted_before().is_some()
-                && self.log.place.state == DayState::Ended => {}
             Some((hash, from)) if hash != own_hash => {
                 self.shared.stop_for(Stop::Diverged { command, from })
             }

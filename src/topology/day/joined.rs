@@ -43,6 +43,7 @@ pub(in crate::topology) fn write_first_records(
     remove_unserved(config, &**storage, hot, &name)?;
     storage.create_private_dir(&dir).map_err(|error| StoreError::io("create", &dir, error))?;
     Mark::Begins.write(&**storage, &dir)?;
+    home::write_previous(&**storage, &dir, new.head.previous)?;
     let spec = spec(config, storage, hot, &DayPlan::of_name(&name));
     let spec = DaySpec { segment_bytes: new.head.segment_bytes, ..spec };
     let day = Day::open_with_ids(&spec, [new.head.command_log, new.head.event_log], clock.now())?;
