@@ -274,7 +274,7 @@ fn serve(
         }
         run.shadows.look();
         ended = match &mut node {
-            Some(node) => node.watch(config, &venue, linger_ns),
+            Some(node) => node.watch(config, &venue, linger_ns, stop),
             None => {
                 std::thread::sleep(STATUS_INTERVAL);
                 // A day found over at the start is served for one interval at least.

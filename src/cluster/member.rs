@@ -203,7 +203,7 @@ impl Member {
 
     /// Switches the front on or off, as Raft and the engine now permit.
     fn switch_front(&mut self) {
-        if !self.voter.leads() {
+        if !self.voter.leads() || self.ticks.leaves {
             self.opening.clear();
             return self.silence();
         }

@@ -138,6 +138,7 @@ pub fn open(
         closed: Default::default(),
         turn: 0.into(),
         closing_turn: 0.into(),
+        leaves: false.into(),
         storage: storage.clone(),
         data: data.into(),
         in_memory: (!syncs).then(|| file.handle()),

@@ -9,7 +9,7 @@ use crate::store::{Storage, StorageFile};
 use crate::types::{Nanos, Seq};
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// Why a node's process must end.
@@ -78,6 +78,8 @@ pub struct Shared {
     pub(super) turn: AtomicU32,
     /// The turn in which the supervisor asked for the end of the day.
     pub(super) closing_turn: AtomicU32,
+    /// The process is about to stop.
+    pub(super) leaves: AtomicBool,
     pub(super) storage: Arc<dyn Storage>,
     pub(super) data: PathBuf,
     /// The Raft file and its length, if it is in memory.
@@ -123,6 +125,11 @@ impl Shared {
     /// The day is over and was served in `turn`. If the front still serves in that turn, the node ends the day's log.
     pub fn close_day(&self, turn: u32) {
         self.closing_turn.store(turn, Ordering::Release);
+    }
+
+    /// The process stops in a moment. A leader takes no further command, and hands over if failover is automatic.
+    pub fn prepare_to_stop(&self) {
+        self.leaves.store(true, Ordering::Release);
     }
 
     /// How the day's log has ended, once the engine has applied all of it. The process then ends the day.

@@ -21,6 +21,8 @@ use std::time::Duration;
 
 /// The sleep of a node without a day that has no work.
 const PAUSE: Duration = Duration::from_millis(2);
+/// A node runs on for so long after SIGTERM. Nodes that are stopped together then end with the same command.
+const STOP_DELAY: Duration = Duration::from_millis(150);
 /// Looks at the node in one `STATUS_INTERVAL`.
 const LOOKS: u32 = 10;
 /// A fault must last so many intervals before it is an alarm: longer than a restart or a day change.
@@ -119,10 +121,21 @@ impl Node {
 
     /// Waits for one `STATUS_INTERVAL`, or until the day's log has ended; true in that case. A leader ends the log when it
     /// has served the ended day for `linger_ns`.
-    pub(super) fn watch(&mut self, config: &Config, venue: &Venue, linger_ns: u64) -> bool {
+    pub(super) fn watch(
+        &mut self,
+        config: &Config,
+        venue: &Venue,
+        linger_ns: u64,
+        stop: &AtomicBool,
+    ) -> bool {
         self.tell(config, "");
         for _ in 0..LOOKS {
             std::thread::sleep(STATUS_INTERVAL / LOOKS);
+            if stop.load(Ordering::Acquire) {
+                self.shared.prepare_to_stop();
+                std::thread::sleep(STOP_DELAY);
+                break;
+            }
             let now = venue.clock().now();
             let same = |turn| self.turn.filter(|(known, _)| *known == turn).unwrap_or((turn, now));
             self.turn = self.shared.serving_turn().map(same);
@@ -136,10 +149,10 @@ impl Node {
                 self.shared.close_day(turn);
             }
             if self.shared.closed().is_some() {
-                return true;
+                break;
             }
         }
-        false
+        self.shared.closed().is_some()
     }
 
     /// Called before a process that began at `started` ends with its day. systemd starts a unit five times a minute at

@@ -28,6 +28,8 @@ pub(super) struct Ticks {
     pub may_ask: bool,
     /// The node fetches.
     pub fetches: bool,
+    /// The process is about to stop.
+    pub leaves: bool,
     same_timeouts: bool,
     /// A number that was not used as an id yet.
     random: u64,
@@ -71,6 +73,7 @@ impl Member {
         }
         self.ticks.last = Some(now);
         self.ticks.ms += tick_ms;
+        self.ticks.leaves = self.shared.leaves.load(Ordering::Acquire);
         let mut order = None;
         if let Ok(mut board) = self.shared.board.try_lock() {
             self.others.clone_from(&board.others);
@@ -296,7 +299,7 @@ impl Member {
         let has_waited = ticks.led.is_some() || is_urgent;
         let is_automatic = self.config.failover == Failover::Auto && has_waited;
         let is_wanted = self.led_last() || ticks.is_recent(ticks.promoted) || is_automatic;
-        let is_leaving = self.log.open.is_some() && !self.log.place.is_open();
+        let is_leaving = ticks.leaves || self.log.open.is_some() && !self.log.place.is_open();
         let may_ask =
             is_fit && is_wanted && !is_leaving && self.is_settled() && self.voter.fits_election();
         self.ticks.may_ask = may_ask;
@@ -326,7 +329,7 @@ impl Member {
         let (own, voters) = (self.config.node, self.voter.file().applied.voters);
         let can_lead = |id: &u8| self.follower(*id).is_some_and(Report::is_fit);
         let gives_up = self.config.failover == Failover::Auto
-            && !self.report.is_fit()
+            && (self.ticks.leaves || !self.report.is_fit())
             && !self.ticks.is_recent(self.ticks.handed_over);
         let successor = match order {
             Some(Order { verb: Verb::Promote, id }) => Some(id).filter(can_lead),
