@@ -78,6 +78,8 @@ GROUPS = {
               "pytest tests/suites/test_crash.py", seconds=200, root=True),
         Suite("demo_cluster", "the demo's cluster: the leader is killed five times under load; one state on all nodes",
               "pytest tests/suites/test_demo.py -k test_cluster", seconds=40),
+        Suite("cluster", "three nodes are cut off, frozen, killed, erased and promoted: nothing is lost or doubled",
+              "pytest tests/suites/test_cluster.py", ALONE, 180, debian="nftables", root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "tests/drills.sh", seconds=100, debian="e2fsprogs", root=True),
         Suite("long_day", "restarts late in a long day", "tests/long_day.sh", seconds=40),
