@@ -70,6 +70,10 @@ impl Joining {
         tuning: Tuning,
     ) -> Result<Joining, StartError> {
         let cluster = config.cluster.as_ref().expect("the caller has checked `applies`");
+        // Before the node takes part in a day that it could not open.
+        if let Some(found) = hot.ancestors().find_map(|dir| storage.file_system(dir).ok()) {
+            day::refuse_degraded(config, found.medium, hot)?;
+        }
         let force = Force::read(&*storage, &config.data, clock.wall())?;
         if let Some(name) = day_names(&*storage, &config.data)?.pop()
             && Mark::read(&*storage, &config.data.join(&name))? == Some(Mark::Begins)

@@ -25,6 +25,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 const STOP_DELAY: Duration = Duration::from_millis(150);
 /// Looks at the node in one `STATUS_INTERVAL`.
 const LOOKS: u32 = 10;
+/// An election that takes more intervals than these is reported.
+const ELECTION_INTERVALS: u32 = 3;
 /// A fault must last so many intervals before it is an alarm: longer than a restart or a day change.
 const ALARM_INTERVALS: u32 = 15;
 /// See [`Node::spare_service_manager`].
@@ -103,6 +105,8 @@ pub(super) struct Node {
     shared: Arc<Shared>,
     /// The last line about the node's role.
     role: String,
+    /// Looks in a row that found no leader.
+    leaderless: u32,
     /// The faults that were seen at the last look, and at how many looks in a row.
     faults: BTreeMap<String, u32>,
     /// The turn in which the front serves, and when that was first seen.
@@ -111,7 +115,7 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn new(shared: Arc<Shared>) -> Node {
-        Node { shared, role: String::new(), faults: BTreeMap::new(), turn: None }
+        Node { shared, role: String::new(), leaderless: 0, faults: BTreeMap::new(), turn: None }
     }
 
     /// True if the node cannot continue in this process.
@@ -207,7 +211,10 @@ impl Node {
             }
             (_, None) => format!("no leader: node {id} waits for an election"),
         };
-        if role != self.role {
+        // Each start and each day change has an election, which is no news.
+        self.leaderless = if leader.is_none() { self.leaderless.saturating_add(1) } else { 0 };
+        let is_news = !role.starts_with("no leader") || self.leaderless > ELECTION_INTERVALS;
+        if role != self.role && is_news {
             say!("{prefix}{role}");
             self.role = role;
         }

@@ -35,7 +35,8 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     if let Some(from) = &facts.carried_from {
         say!("carried: cash and shares come from {}", from.display());
     }
-    if facts.ended_late {
+    // The leader of a cluster has usually ended it in time.
+    if facts.ended_late && venue.cluster.is_none() {
         tracing::warn!(
             "day {} should have ended while the venue was not running: it ends now",
             day_name(venue)

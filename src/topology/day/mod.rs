@@ -144,12 +144,7 @@ fn open_planned(
         }
     }
     let day = Day::open(&spec, now)?;
-    if day.medium() == Medium::Degraded && !config.degraded_allowed {
-        return Err(match &config.hot {
-            HotTier::Auto => StartError::NoRoom { mib: hot_bytes_min(config) >> 20 },
-            HotTier::Directory(_) => StartError::Degraded { path: day.hot_dir().to_path_buf() },
-        });
-    }
+    refuse_degraded(config, day.medium(), day.hot_dir())?;
     let policy = match config.durability {
         // A cluster's log has committed commands only.
         Durability::Disk if !is_joined => CommitPolicy::Disk,
@@ -177,6 +172,19 @@ fn open_planned(
     let cut = recovered.commands.cut.take();
     recovered.take_back_events_of_crash()?;
     Ok(OpenDay { recovered, found, cut, plan, storage })
+}
+
+/// Err: the hot tier in `dir` lies on a disk, and the configuration does not allow that.
+pub(super) fn refuse_degraded(
+    config: &Config,
+    medium: Medium,
+    dir: &Path,
+) -> Result<(), StartError> {
+    match &config.hot {
+        _ if medium != Medium::Degraded || config.degraded_allowed => Ok(()),
+        HotTier::Auto => Err(StartError::NoRoom { mib: hot_bytes_min(config) >> 20 }),
+        HotTier::Directory(_) => Err(StartError::Degraded { path: dir.to_path_buf() }),
+    }
 }
 
 fn spec(config: &Config, storage: &Arc<dyn Storage>, hot: &Path, plan: &DayPlan) -> DaySpec {
