@@ -134,7 +134,7 @@ impl Peer {
             unsigned,
             foreign,
             hears,
-            ..board.report
+            ..board.partial
         };
         if now.since(board.reported) > fresh_ns {
             // The sequencer's thread stands still.

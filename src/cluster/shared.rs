@@ -57,7 +57,7 @@ pub enum Stop {
 #[derive(Default)]
 pub(super) struct Board {
     /// From the member: its report, and when it made it.
-    pub report: Report,
+    pub partial: Report,
     pub reported: Nanos,
     /// From the member: the id of each node's Raft file.
     pub files: Vec<(u8, u64)>,

@@ -224,7 +224,7 @@ impl Member {
         self.ticks.fetches = !follows_raft || !place.reaches(&wanted) || lacks_voids;
         (self.report, self.link.origin) = (report, report.group.origin);
         if let Ok(mut board) = self.shared.board.try_lock() {
-            (board.report, board.reported) = (report, now);
+            (board.partial, board.reported) = (report, now);
             board.files.clone_from(&self.files);
         }
     }
