@@ -9,7 +9,7 @@ from typing import Any
 from . import config as configs
 from .cluster import Cluster
 from .config import Config
-from .process import Word, until
+from .process import Word
 from .witness import Witnesses
 
 USERS = [f"BRK{n:03}" for n in range(4)]
@@ -38,15 +38,7 @@ class Clients(Witnesses):
 
     def trade(self, commands: int = 1000) -> int:
         """Waits until so many more commands are committed, by whichever node leads. Returns the id of the leader."""
-        seen: list[int] = []
-
-        def leader() -> int | None:
-            status = self.cluster.status()
-            seen.extend(row["committed"] for row in status["members"] if row["id"] == status["leader"])
-            return status["leader"] if seen and seen[-1] >= seen[0] + commands else None
-
-        # Without orders the timer makes 10 commands a second: too few for this time.
-        return until(f"{commands} more commands", leader, seconds=60)
+        return self.cluster.commits(commands)
 
     def judge(self) -> dict[str, Any]:
         """Ends clients and nodes. Nothing is lost or doubled, and all nodes have the same state."""

@@ -69,6 +69,21 @@ class Cluster(Venue):
         id: int = until("a leader", lambda: self.status()["leader"])
         return id
 
+    def commits(self, commands: int = 500, but: int | None = None) -> int:
+        """Waits until so many more commands are committed in one day, and a node other than `but` leads. Returns it."""
+        first: dict[str, int] = {}
+
+        def leader() -> int | None:
+            status = self.status()
+            id: int | None = status["leader"]
+            if id in (None, but):
+                return None
+            committed = next(row["committed"] for row in status["members"] if row["id"] == id)
+            return id if committed - first.setdefault(status["day"], committed) >= commands else None
+
+        # Without orders the timer makes 10 commands a second: too few for this time.
+        return until(f"{commands} more commands", leader, seconds=min(60, commands // 12))
+
     def promote(self, *id: int) -> None:
         """`rialto cluster promote`, which must succeed."""
         code, text = self.command("cluster", "promote", *id)
