@@ -77,7 +77,7 @@ GROUPS = {
         Suite("crash", "kill -9 under load, 70 times over sockets and 20 times over AF_XDP: nothing is lost or doubled",
               "pytest tests/suites/test_crash.py", seconds=200, root=True),
         Suite("demo_cluster", "the demo's cluster: the leader is killed five times under load; one state on all nodes",
-              "pytest tests/suites/test_demo.py -k test_cluster", seconds=40),
+              "pytest tests/suites/test_demo.py -k test_cluster", ALONE, 50),
         Suite("cluster", "three nodes are cut off, frozen, killed, erased and promoted: nothing is lost or doubled",
               "pytest tests/suites/test_cluster.py", ALONE, 180, debian="nftables", root=True),
         Suite("failover", "elections without an operator, full disks, force, a second site: what is lost, and what is not",

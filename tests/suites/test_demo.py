@@ -67,8 +67,9 @@ def test_rate(path):
     assert figures["executions"] >= figures["orders_sent"] * 0.05
 
 
-def test_cluster():
-    figures = demo("--cluster 3 --crash 5 --seconds 6")
+@pytest.mark.parametrize("failover", ["manual", "auto"])
+def test_cluster(failover):
+    figures = demo(f"--cluster 3 --crash 5 --seconds 6 --failover {failover}")
     cluster = figures["cluster"]
     assert (figures["lost"], figures["doubled"], figures["restarts"]) == (0, 0, 5)
     assert [kill["lost_memory"] for kill in cluster["kills"]] == [False, True, False, True, False]
@@ -81,7 +82,8 @@ def test_cluster():
 def test_cluster_of_two():
     figures = demo("--cluster 2 --seconds 3")
     cluster = figures["cluster"]
-    assert (figures["orders_sent"], cluster["nodes"], cluster["kills"], cluster["hashes_equal"]) == (30_000, 2, [], True)
+    assert figures["orders_sent"] == 30_000
+    assert (cluster["nodes"], cluster["kills"], cluster["hashes_equal"]) == (2, [], True)
 
 
 @pytest.mark.parametrize(
