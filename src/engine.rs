@@ -275,8 +275,9 @@ fn apply(
             }
             kind::END_OF_DAY => status.set_day_ended(record.time.min(now)),
             kind::CONTINUE => status.count_continue(),
-            // A hash costs O(sessions), and nobody compares those of a recovery.
-            kind::TICK if now != LONG_AGO => status.note_tick(record.seq, exchange.state_hash()),
+            kind::TICK if status.wants_ticks() => {
+                status.note_tick(record.seq, exchange.state_hash())
+            }
             _ => {}
         }
     }

@@ -235,6 +235,9 @@ impl Timer {
     }
 
     fn end_silent_sessions(&mut self, now: Nanos) -> usize {
+        if self.board.is_link_down() {
+            self.reachable_since = now;
+        }
         let mut pushed = 0;
         for index in 0..self.downs.len() {
             let slot = SessionSlot(index as u16);

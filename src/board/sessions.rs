@@ -134,6 +134,8 @@ pub struct SessionBoard {
     halted: AtomicBool,
     /// When an ingress last read the network.
     listened: Heard,
+    /// See [`SessionBoard::is_link_down`].
+    link_down: AtomicBool,
     /// See [`SessionBoard::wall_ahead`].
     wall_ahead: AtomicI64,
 }
@@ -151,6 +153,7 @@ impl SessionBoard {
             end_told: AtomicU64::new(0),
             halted: AtomicBool::new(false),
             listened: Heard::default(),
+            link_down: AtomicBool::new(false),
             wall_ahead: AtomicI64::new(0),
         })
     }
@@ -260,6 +263,16 @@ impl SessionBoard {
     #[inline]
     pub fn last_listened(&self) -> Nanos {
         Nanos(self.listened.0.load(Ordering::Relaxed))
+    }
+
+    /// True while a node of a cluster knows that its gateway has no link. No client can be heard then.
+    pub fn is_link_down(&self) -> bool {
+        self.link_down.load(Ordering::Relaxed)
+    }
+
+    /// See [`SessionBoard::is_link_down`]. Topology only.
+    pub fn set_link_down(&self, is_down: bool) {
+        self.link_down.store(is_down, Ordering::Relaxed);
     }
 
     /// The exchange stands halted before a command: nothing new is taken. Topology only, before ingress

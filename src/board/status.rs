@@ -32,6 +32,7 @@ pub struct EngineStatus {
 struct TickHashes {
     ring: [(AtomicU64, AtomicU64); 32],
     count: AtomicU64,
+    is_wanted: AtomicBool,
 }
 
 impl TickHashes {
@@ -65,6 +66,16 @@ impl EngineStatus {
     /// certainty asks twice.
     pub fn state_hash(&self) -> (Seq, u64) {
         (Seq(self.hashed.load(Ordering::Acquire)), self.state_hash.load(Ordering::Acquire))
+    }
+
+    /// From now on the engine notes the state hash at each Tick command. That costs O(sessions) each time.
+    pub fn want_ticks(&self) {
+        self.ticks.is_wanted.store(true, Ordering::Relaxed);
+    }
+
+    /// True after [`EngineStatus::want_ticks`].
+    pub fn wants_ticks(&self) -> bool {
+        self.ticks.is_wanted.load(Ordering::Relaxed)
     }
 
     /// The last Tick command and the state hash after it; zeros before the first. Nodes of a cluster compare these.

@@ -60,7 +60,10 @@ impl Report {
         let zone = config.zone.as_ref().map(|zone| zone.name().to_string());
         let hours =
             (config.schedule, config.day.begin, config.day.end, zone, config.zone_offset_minutes);
-        let calendar = config.calendar.as_ref().map(|calendar| calendar.last());
+        let next = |after: &u64| config.calendar.as_ref()?.next(after + 1);
+        let days = std::iter::successors(next(&0), next);
+        let calendar: Vec<_> =
+            days.map(|day| config.day_times(day).map(|times| times.market)).collect();
         let rules = (config.durability, cluster.failover, cluster.election_ms, hours, calendar);
         let rules = format!("{rules:?}");
         Report {

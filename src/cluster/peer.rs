@@ -85,6 +85,7 @@ impl Peer {
 
     /// The node's day is assembled: this is its command log, with its void commands and its engine.
     pub fn attach(&mut self, commands: Log, voids: Voids, engine: Arc<EngineStatus>) {
+        engine.want_ticks();
         (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
     }
 

@@ -115,8 +115,7 @@ pub(super) fn read_cluster(
     let node = read_id(&mut s, "node");
     let key = s.secret("key", true);
     let voters = read_voters(&mut s);
-    let allowed =
-        "must be \"manual\": an operator moves the exchange with `rialto cluster promote`";
+    let allowed = "must be \"manual\" (an operator runs `rialto cluster promote`) or \"auto\"";
     let failover = s.text_with("failover", Some(Failover::Manual), allowed, |text| match text {
         "manual" => Some(Failover::Manual),
         "auto" => Some(Failover::Auto),

@@ -7,8 +7,10 @@
 
 use super::StartError;
 use crate::clock::{Clock, SystemClock};
-use crate::config::FeedConfig;
+use crate::cluster::home::Identity;
+use crate::config::{ClusterConfig, Config, FeedConfig};
 use crate::net::{Port, UdpPort};
+use crate::store::FileStorage;
 use crate::types::Nanos;
 use crate::wire::mold;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -53,9 +55,32 @@ fn claim(
     interface: Ipv4Addr,
     node: Option<u8>,
 ) -> std::io::Result<UnixDatagram> {
-    let node = node.map_or(String::new(), |id| format!("/{id}"));
-    let name = format!("rialto-feed/{group}/{interface}{node}");
-    UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name)?)
+    let name = |node: Option<u8>| {
+        let node = node.map_or(String::new(), |id| format!("/{id}"));
+        SocketAddr::from_abstract_name(format!("rialto-feed/{group}/{interface}{node}"))
+    };
+    // The nodes of a cluster share the groups with each other, but not with a venue of one machine.
+    let probe = UnixDatagram::unbound()?;
+    let rivals = if node.is_some() { vec![None] } else { (1..=u8::MAX).map(Some).collect() };
+    if rivals
+        .into_iter()
+        .any(|rival| name(rival).is_ok_and(|name| probe.connect_addr(&name).is_ok()))
+    {
+        return Err(std::io::ErrorKind::AddrInUse.into());
+    }
+    UnixDatagram::bind_addr(&name(node)?)
+}
+
+/// Err: the node of `config` has never been part of a cluster, and another venue has the feed's groups. Later starts
+/// only report that, because the cluster may need the node. Cost: listens for a second, unless on loopback.
+pub(super) fn refuse_taken(config: &Config) -> Result<(), StartError> {
+    let is_new = Identity::read(&FileStorage, &config.data)?.is_none();
+    let Some(cluster) = config.cluster.as_ref().filter(|_| is_new) else { return Ok(()) };
+    GroupClaim::new(&config.feed, Some(cluster.node))?;
+    Listening::begin(&config.feed).map_or(Ok(()), |mut listening| {
+        listening.set_members(cluster);
+        listening.wait()
+    })
 }
 
 /// Listens on both groups, for a venue on another host.
@@ -94,9 +119,9 @@ impl Listening {
         self.own = Some(own);
     }
 
-    /// So are packets from these hosts.
-    pub(super) fn set_members(&mut self, members: Vec<Ipv4Addr>) {
-        self.members = members;
+    /// So are packets from the hosts of its cluster.
+    pub(super) fn set_members(&mut self, cluster: &ClusterConfig) {
+        self.members = cluster.members.iter().map(|member| *member.repair.ip()).collect();
     }
 
     /// True when a venue that runs would have been heard.
@@ -164,9 +189,12 @@ mod tests {
         // One group in common is enough.
         let other = SocketAddrV4::new(Ipv4Addr::new(239, 0, 0, 1), 9_101);
         let second = FeedConfig { a: other, ..first };
+        assert!(GroupClaim::new(&second, Some(1)).is_err());
         let refused = GroupClaim::new(&second, None).unwrap_err().to_string();
         assert!(refused.contains("feed.b") && refused.contains(&first.b.to_string()), "{refused}");
         drop(claimed);
         assert!(GroupClaim::new(&second, None).is_ok());
+        let _nodes = [1, 2].map(|id| GroupClaim::new(&second, Some(id)).unwrap());
+        assert!(GroupClaim::new(&second, None).is_err());
     }
 }

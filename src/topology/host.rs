@@ -1,7 +1,7 @@
 //! What a real host gives: sockets, a place for the hot tier, random numbers.
 
 use super::assemble::{LatePorts, assemble_late};
-use super::{Assembly, Joining, Ports, StartError, Switch};
+use super::{Assembly, Joining, Ports, StartError, Switch, groups};
 use crate::clock::SystemClock;
 use crate::cluster;
 use crate::config::{Config, HotTier};
@@ -43,8 +43,12 @@ pub(super) fn assemble_here(
     let switch = if joined.is_some() { Switch::silent() } else { Switch::on() };
     let mut assembly =
         assemble_late(config, clock, (files(), &hot), ports, entropy, &switch, joined)?;
-    if let (Some(cluster), Some(is_down)) = (&mut assembly.cluster, watch_link(config)) {
-        cluster.peer.watch_link(Box::new(is_down));
+    if let (Some(cluster), Some(mut is_down)) = (&mut assembly.cluster, watch_link(config)) {
+        let board = assembly.board.clone();
+        cluster.peer.watch_link(Box::new(move || {
+            board.set_link_down(is_down());
+            board.is_link_down()
+        }));
     }
     Ok((assembly, way.expect("an assembly has opened its ports")))
 }
@@ -59,6 +63,7 @@ impl Joining {
         };
         let raft = bind("cluster.member.raft", own.raft)?;
         let ports = cluster::Ports { raft, peer: bind("cluster.member.peer", own.peer)? };
+        groups::refuse_taken(config)?;
         Joining::open(
             config,
             clock,

@@ -256,8 +256,7 @@ impl Venue {
             host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
         if let Some(listening) = &mut listening {
             listening.set_own(way.feed);
-            let members = members.into_iter().flat_map(|cluster| &cluster.members);
-            listening.set_members(members.map(|member| *member.repair.ip()).collect());
+            members.into_iter().for_each(|cluster| listening.set_members(cluster));
         }
         let clock = clock.ahead_by(assembly.facts.clock_ahead_ns);
         // Behind the assembly: each of its ports has its lanes by now.
