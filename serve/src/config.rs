@@ -71,6 +71,29 @@ impl Reports {
     }
 }
 
+/// When the services take orders and send the feeds of levels.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Active {
+    /// While this host's node leads; on one machine, always.
+    #[default]
+    Leader,
+    /// Whichever node leads. For one host of a cluster.
+    Always,
+    /// Never. For the other hosts of that cluster.
+    Never,
+}
+
+impl Active {
+    fn of(text: &str) -> Option<Active> {
+        Some(match text {
+            "leader" => Active::Leader,
+            "always" => Active::Always,
+            "never" => Active::Never,
+            _ => return None,
+        })
+    }
+}
+
 /// A checked configuration.
 #[derive(Clone)]
 pub struct Config {
@@ -102,6 +125,8 @@ pub struct Config {
     pub feeds: Vec<LevelConfig>,
     /// The exchange's gateway, or those of a cluster's members, for orders.
     pub gateways: Vec<SocketAddr>,
+    /// When orders are taken and these feeds are sent.
+    pub active: Active,
     /// Sessions for orders, one for each firm.
     pub firms: Vec<FirmConfig>,
     /// API keys.
@@ -228,6 +253,8 @@ fn read(
     let desk = s.optional("desk", "must be a text", |text| Some(text.into()));
     let allowed = "must be \"daily\" (after the day has ended), \"live\" or \"off\"";
     let reports = s.optional("reports", allowed, Reports::of).unwrap_or(Reports::Daily);
+    let allowed = "must be \"leader\" (while this host's node leads), \"always\" or \"never\"";
+    let active = s.optional("active", allowed, Active::of).unwrap_or_default();
     let gateways = match address(&mut s, "gateway") {
         Some(gateway) => vec![gateway],
         None => exchange.gateways().into_iter().map(SocketAddr::V4).collect(),
@@ -255,6 +282,7 @@ fn read(
         delay_seconds,
         feeds: feeds.into(),
         gateways,
+        active,
         firms,
         keys,
         desk,
@@ -304,6 +332,17 @@ mod tests {
         };
         assert_eq!(gateways(&text), "[127.0.0.1:9001, 127.0.0.2:9001]");
         assert_eq!(gateways(&format!("{text}[serve]\ngateway = \"10.0.0.1:1\"")), "[10.0.0.1:1]");
+    }
+
+    #[test]
+    fn active_has_three_values() {
+        let active = |value: &str| parse(&format!("[serve]\nactive = {value}")).map(|c| c.active);
+        assert_eq!(parse("").unwrap().active, Active::Leader);
+        assert_eq!(
+            (active("'always'"), active("'never'")),
+            (Ok(Active::Always), Ok(Active::Never))
+        );
+        assert!(active("true").unwrap_err().contains("serve.active = true: must be \"leader\""));
     }
 
     /// What users copy from the manual starts.

@@ -6,7 +6,8 @@
 //! [`market`] answers from them, to each client what the [`entitlements`]
 //! allow; [`feeds`] sends multicast feeds of best prices, price levels and candles; [`snapshots`] gives the books to
 //! subscribers who join late; [`store`] keeps trades for SQL, and past days as files; [`report`] makes the reports of
-//! ended days; [`saved`] states spare them the whole day after a restart; [`metrics`] tells operators; [`http`] has the listeners; [`app`] puts the routes of a listener together,
+//! ended days; [`saved`] states spare them the whole day after a restart; [`node`] says whether this host of a cluster trades and sends;
+//! [`metrics`] tells operators; [`http`] has the listeners; [`app`] puts the routes of a listener together,
 //! [`services`] all of it.
 
 pub mod values;
@@ -20,6 +21,7 @@ pub mod usage;
 pub mod saved;
 pub mod events;
 pub mod driver;
+pub mod node;
 pub mod follow;
 pub mod http;
 pub mod entitlements;

@@ -10,6 +10,7 @@ use crate::home::{self, HomeError};
 use crate::http::{Access, Listener, acceptor};
 use crate::market::{self, MarketData};
 use crate::metrics::{self, Sources};
+use crate::node;
 use crate::page::Page;
 use crate::report;
 use crate::snapshots;
@@ -74,15 +75,17 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
         }
         made => made?,
     }
-    let live = Arc::new(Live::watching(trade::watch(config)));
     let (stop, stopped) = watch::channel(false);
     let stop_follow = Arc::new(AtomicBool::new(false));
+    let (node, watcher) = node::start(config, stop_follow.clone()).context("start a thread")?;
+    let live = Arc::new(Live::watching(trade::watch(config)).beside(node.clone()));
     let data = config.exchange.data.clone();
     let trading = match trading {
         None => None,
         Some(listener) => Some((listener, trade::start(config, &live, &stop_follow)?)),
     };
-    let (entitlements, delayed) = (Arc::new(Entitlements::new(config)), Arc::new(Live::default()));
+    let entitlements = Arc::new(Entitlements::new(config));
+    let delayed = Arc::new(Live::default().beside(node.clone()));
     let past = Arc::new(PastDays::new(&config.data, live.clone(), delayed.clone()));
     let (mut health, mut store_threads) = (Vec::new(), Vec::new());
     let needs_days = |service| {
@@ -102,10 +105,12 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
         finished::forget(&config.data, "store");
     }
     let desks = snapshots::LevelDesk::of(&config.feeds);
+    let directories = (data.clone(), config.data.clone());
     let mut threads = vec![
-        follow::start(live.clone(), data.clone(), config.data.clone(), stop_follow.clone())
+        watcher,
+        follow::start(live.clone(), data, config.data.clone(), stop_follow.clone())
             .context("start a thread")?,
-        feeds::start(&config.feeds, data, config.data.clone(), desks.clone(), stop_follow.clone())
+        feeds::start(&config.feeds, directories, node, desks.clone(), stop_follow.clone())
             .context("start a thread")?,
         public
             .start(stopped.clone(), {

@@ -119,6 +119,16 @@ impl<P: Port> Broker<P> {
         self.core.gives_way = true;
     }
 
+    /// Forgets the binding, all messages and [`Broker::give_way`], as a restart of the program does, and sends nothing.
+    /// No event follows for these messages: they may still be applied, until any program logs in as this user. The next
+    /// poll begins a login, which gives `SessionChanged` if the session's name has changed. Allocates.
+    pub fn reset(&mut self) {
+        let wanted = self.core.name.unwrap_or(self.core.config.wanted);
+        let (last_login_time, counters) = (self.core.last_login_time, self.core.counters);
+        self.core = Core::new(BrokerConfig { wanted, ..self.core.config.clone() });
+        (self.core.last_login_time, self.core.counters) = (last_login_time, counters);
+    }
+
     /// What the connection is doing.
     pub fn state(&self) -> State {
         match &self.core.phase {
@@ -258,6 +268,17 @@ mod tests {
             last.push(header.sequence + u64::from(header.count) - 1);
         });
         assert_eq!(last, (1..=40).collect::<Vec<u64>>());
+    }
+
+    #[test]
+    fn a_reset_keeps_only_the_name_of_the_session() {
+        let (mut broker, _gateway) = bound(|_| {});
+        broker.core.name = Some(name());
+        broker.query().unwrap();
+        broker.give_way();
+        broker.reset();
+        assert_eq!((broker.state(), broker.unsettled()), (State::LoggingIn, 0));
+        assert_eq!((broker.core.config.wanted, broker.core.gives_way), (name(), false));
     }
 
     #[test]

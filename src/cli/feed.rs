@@ -227,17 +227,13 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
         let repair = a.request.clone();
         return Ok((FeedAddresses { group_a, group_b, interface, repair }, None));
     }
-    let (exchange, feed) = configured(a).map_err(|error| match a.config.exists() {
+    let (exchange, feed, servers) = configured(a).map_err(|error| match a.config.exists() {
         true => error,
         false => {
             error.context("give --group-a and --group-b to follow a feed without a configuration")
         }
     })?;
-    let repair = match a.level.beside() {
-        _ if !a.request.is_empty() => a.request.clone(),
-        None => exchange.repair_servers(),
-        Some(_) => vec![feed.repair_address()],
-    };
+    let repair = if a.request.is_empty() { servers } else { a.request.clone() };
     let addresses = FeedAddresses {
         group_a: feed.a,
         group_b: feed.b,
@@ -247,19 +243,20 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
     Ok((addresses, Some(Configured { exchange, repair_rate: feed.repair_bytes_per_second })))
 }
 
-/// The exchange's configuration, and the feed of the wanted level in it.
-fn configured(a: &Arguments) -> anyhow::Result<(Config, FeedConfig)> {
+/// The exchange's configuration, the feed of the wanted level in it, and that feed's repair servers.
+fn configured(a: &Arguments) -> anyhow::Result<(Config, FeedConfig, Vec<SocketAddrV4>)> {
     let exchange = practice::load(&a.config)?;
     let Some(level) = a.level.beside() else {
-        let feed = exchange.feed;
-        return Ok((exchange, feed));
+        let (feed, servers) = (exchange.feed, exchange.repair_servers());
+        return Ok((exchange, feed, servers));
     };
     let levels = practice::load_levels(&a.config, &exchange.feed)?;
     let found = levels.into_iter().find(|found| found.level == level);
     let found = found
         .filter(|found| found.on)
         .with_context(|| format!("{}: serve.feeds.{} is off", a.config.display(), level.key()))?;
-    Ok((exchange, found.feed))
+    let servers = found.repair_servers(&exchange);
+    Ok((exchange, found.feed, servers))
 }
 
 fn options(a: &Arguments) -> anyhow::Result<FeedOptions> {

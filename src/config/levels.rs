@@ -8,7 +8,7 @@ use super::ports::{UsedPorts, overlap};
 use super::serve::sub_table;
 use super::table::{Fault, Section};
 use super::value::Table;
-use super::{ConfigError, FeedConfig};
+use super::{Config, ConfigError, FeedConfig};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
@@ -71,6 +71,20 @@ impl LevelConfig {
     /// True when `address` may request repair.
     pub fn allows(&self, address: Ipv4Addr) -> bool {
         is_allowed(&self.allow, address)
+    }
+
+    /// Where subscribers ask for repair: on this host, and in a cluster on the hosts of all members. A member's port is as
+    /// far from that of its `repair` as on this host. `exchange`: the rest of the same file. Never empty.
+    pub fn repair_servers(&self, exchange: &Config) -> Vec<SocketAddrV4> {
+        let own = self.feed.repair_address();
+        let Some(cluster) = &exchange.cluster else { return vec![own] };
+        let step = own.port().wrapping_sub(cluster.own().repair.port());
+        let beside = |at: SocketAddrV4| SocketAddrV4::new(*at.ip(), at.port().wrapping_add(step));
+        let mut servers: Vec<_> = exchange.repair_servers().into_iter().map(beside).collect();
+        if !servers.contains(&own) {
+            servers.insert(0, own);
+        }
+        servers
     }
 
     /// Reads `[serve.feeds]` out of a configuration whose `[feed]` is `exchange`; `path` is only named in faults.
@@ -240,7 +254,6 @@ fn check_addresses(
 #[cfg(all(test, feature = "cli"))]
 mod tests {
     use super::*;
-    use crate::config::Config;
     use crate::testing::MustReplace;
     use std::collections::BTreeSet;
 

@@ -62,4 +62,7 @@ pub struct Node {
     pub term: u64,
     pub generation: u32,
     pub level: String,
+    /// All members, this node included.
+    #[serde(default)]
+    pub members: Vec<Member>,
 }

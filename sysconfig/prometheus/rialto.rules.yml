@@ -156,3 +156,41 @@ groups:
         annotations:
           summary: The certificate for trading over HTTP ends within 14 days
           description: Renew the files that serve.toml names, then run `systemctl restart rialto-serve`.
+  # Each host reports the cluster as its node sees it, and a node that is cut off hears nobody. So the leader
+  # says who is lost. Give each cluster its own job.
+  - name: rialto-cluster
+    rules:
+      - alert: RialtoNoLeader
+        expr: min by (job) (rialto_cluster_level{level="no-leader"}) == 1
+        for: 5s
+        labels: { severity: critical }
+        annotations:
+          summary: The cluster has no leader, so orders get no answer
+          description: >-
+            `rialto cluster status` says which voter may lead, and why the others may not. Start the voters that are down. With
+            failover = "manual", run `rialto cluster promote`.
+      - alert: RialtoVoterLost
+        expr: rialto_cluster_member_up{kind="voter"} == 0 and on (job, instance) rialto_cluster_role{role="leader"} == 1
+        for: 10s
+        labels: { severity: critical }
+        annotations:
+          summary: Voter {{ $labels.node }} does not answer
+          description: >-
+            The loss of one more voter stops trading. Start this node again, or repair its network. It catches up by itself.
+      - alert: RialtoNodeBehind
+        expr: >-
+          (rialto_cluster_member_lag_seconds > 1 or rialto_cluster_member_up{kind="copy"} == 0)
+          and on (job, instance) rialto_cluster_role{role="leader"} == 1
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} is more than a second behind, or is a copy that does not answer
+          description: >-
+            What it lacks is lost if it has to become the exchange. Look at `rialto cluster status`, then at its network and disk.
+      - alert: RialtoClocksDiffer
+        expr: max by (job) (rialto_cluster_member_clock_offset_seconds) > 0.25
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The clocks of the nodes differ by more than 250 ms
+          description: Check NTP or PTP on every node. `rialto cluster status --json` has the offset of each one.

@@ -42,7 +42,8 @@ def queries() -> dict[str, str]:
     rules = (ROOT / "sysconfig/prometheus/rialto.rules.yml").read_text()
     for expression in re.findall(r"expr:(.*?)\n +(?:for|labels):", rules, re.DOTALL):
         for name in set(re.findall(r"rialto_\w+", expression)) - OPTIONAL:
-            found[f"alert with {name}"] = name
+            if not name.startswith("rialto_cluster_"):  # test_failover_services.py asks a cluster for these
+                found[f"alert with {name}"] = name
     return found
 
 

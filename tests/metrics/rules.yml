@@ -46,3 +46,27 @@ tests:
               description: >-
                 Trading is not affected. Look at `journalctl -u rialto-serve -n 50`, then run `systemctl restart rialto-serve`.
                 Meanwhile `status.json` in the day's directory tells how the exchange is.
+  - name: voter 3 and copy 4 are lost, copy 5 is behind, a clock is wrong, host b is cut off; later nobody leads
+    interval: 5s
+    input_series:
+      - { series: 'rialto_cluster_level{job="rialto",instance="a",level="no-leader"}', values: "0x19 1x4" }
+      - { series: 'rialto_cluster_level{job="rialto",instance="b",level="no-leader"}', values: "1x24" }
+      - { series: 'rialto_cluster_role{job="rialto",instance="a",role="leader"}', values: "1x24" }
+      - { series: 'rialto_cluster_role{job="rialto",instance="b",role="leader"}', values: "0x24" }
+      - { series: 'rialto_cluster_member_up{job="rialto",instance="a",node="2",kind="voter"}', values: "1x24" }
+      - { series: 'rialto_cluster_member_up{job="rialto",instance="a",node="3",kind="voter"}', values: "0x24" }
+      - { series: 'rialto_cluster_member_up{job="rialto",instance="a",node="4",kind="copy"}', values: "0x24" }
+      - { series: 'rialto_cluster_member_up{job="rialto",instance="b",node="2",kind="voter"}', values: "0x24" }
+      - { series: 'rialto_cluster_member_lag_seconds{job="rialto",instance="a",node="5",kind="copy"}', values: "2x24" }
+      - { series: 'rialto_cluster_member_clock_offset_seconds{job="rialto",instance="a",node="2"}', values: "0.3x24" }
+    promql_expr_test:
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing",alertname!="RialtoMetricsMissing"})
+        eval_time: 90s
+        exp_samples:
+          - { labels: '{alertname="RialtoVoterLost",node="3"}', value: 1 }
+          - { labels: '{alertname="RialtoNodeBehind",node="4"}', value: 1 }
+          - { labels: '{alertname="RialtoNodeBehind",node="5"}', value: 1 }
+          - { labels: '{alertname="RialtoClocksDiffer"}', value: 1 }
+      - expr: count(ALERTS{alertstate="firing",alertname="RialtoNoLeader"})
+        eval_time: 110s
+        exp_samples: [{ labels: "{}", value: 1 }]

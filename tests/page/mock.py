@@ -8,7 +8,8 @@ POST /mock with JSON changes what it does: {"market": "halted"}, {"symbol": "ALP
 {"next": "late"} (no answer to the next order in time), {"next": {"code": ..., "detail": ...}} (refused),
 {"gap": true} (one message of a book is lost), {"day": "2026-12-24-A"} (that day begins: nothing has traded yet),
 {"revoked": true} (the key is not known any more), {"busy": "orders"} (refuses this channel once, for now),
-{"used": 8900} (shares of each symbol that count against the account's limit of 10,000 a day).
+{"used": 8900} (shares of each symbol that count against the account's limit of 10,000 a day),
+{"cluster": {"active": false, "node": 2, "leader": 1, "level": "full"}} (as in /v1/status).
 """
 
 import asyncio
@@ -274,6 +275,8 @@ class Mock:
     def control(self, wish: dict[str, object]) -> dict[str, object]:
         if "market" in wish:
             self.state = {"market": wish["market"], "since": stamp(time.time())}
+        if "cluster" in wish:
+            self.state["cluster"] = wish["cluster"]
         if "symbol" in wish:
             self.market.books[wish["symbol"]].state = wish["state"]
         if "day" in wish:

@@ -323,6 +323,23 @@ def a_halt_closes_what_the_exchange_refuses(browser: Browser) -> None:
 
 
 @check
+def a_host_of_a_cluster_names_level_and_leader(browser: Browser) -> None:
+    with venue("--still") as server, page(browser, server.address) as shown:
+        log_in(shown)
+        for active, node, leader, level, line, button in (
+            (True, 1, 1, "no-spare", "Cluster no-spare, leader node 1", "Buy"),
+            (False, 1, 2, "full", "This host takes no orders. The leader is node 2", "Not on this host"),
+            (False, 1, None, "no-leader", "The cluster has no leader.", "No leader"),
+            (False, None, None, None, "This host's node does not answer.", "Not on this host"),
+        ):
+            server.does(cluster={"active": active, "node": node, "leader": leader, "level": level})
+            expect(shown.locator(".status")).to_contain_text(line)
+            expect(shown.locator("#send")).to_contain_text(button)
+            fits(shown)
+            shot(shown, f"cluster-{level}")
+
+
+@check
 def refusals_say_the_reason_and_the_way_out(browser: Browser) -> None:
     with venue("--still") as server, page(browser, server.address) as shown:
         server.does(used=8900)

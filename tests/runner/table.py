@@ -81,7 +81,7 @@ GROUPS = {
         Suite("cluster", "three nodes are cut off, frozen, killed, erased and promoted: nothing is lost or doubled",
               "pytest tests/suites/test_cluster.py", ALONE, 180, debian="nftables", root=True),
         Suite("failover", "elections without an operator, full disks, force, a second site: what is lost, and what is not",
-              "pytest tests/suites/test_failover.py", ALONE, 180, programs=SERVICES, debian="nftables faketime curl",
+              "pytest tests/suites/test_failover*.py", ALONE, 200, programs=SERVICES, debian="nftables faketime curl",
               root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "tests/drills.sh", seconds=100, debian="e2fsprogs", root=True),

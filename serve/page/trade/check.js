@@ -4,6 +4,7 @@
 import { walk } from "../market/book.js";
 import { decimal, money, shares, step, tickAt, typed, typedPrice, units, value } from "../state/numbers.js";
 import { hour } from "../state/times.js";
+import { elsewhere } from "./words.js";
 
 const SHARES_MAX = 999_999; // the exchange's largest order
 const strong = (text) => ({ strong: true, text });
@@ -16,6 +17,8 @@ export function closedBecause(state) {
   const no = (button, text) => ({ button, title: "Orders cannot be sent now.", text: `${stay}${text}` });
   if (link.state !== "live") return no("Waiting for the connection", desk);
   if (status?.exchange !== "running") return no("Exchange not running", " Nothing is sent until you press the button again.");
+  const away = elsewhere(status.cluster);
+  if (away) return no(status.cluster.level === "no-leader" ? "No leader" : "Not on this host", ` ${away.text}`);
   if (session && session.role !== "trade") return { button: "This key cannot trade", title: "This key can only read.", text: "" };
   if (status.market === "halted") return no("Market halted", " When trading resumes, nothing is sent until you press the button.");
   if (status.market === "cancels only") return no("Cancels only", " You can cancel open orders.");
@@ -33,7 +36,7 @@ export function judge(state) {
   const buying = ticket.side === "buy";
   const market = ticket.type === "market";
   const old = ticket.changing;
-  const facts = resources(state, spec, buying, old);
+  const facts = resources(state, buying, old);
   const opposite = (buying ? state.book?.asks : state.book?.bids) ?? [];
   const best = opposite[0]?.price ?? null;
   const count = wholeNumber(ticket.shares);
@@ -54,7 +57,7 @@ export function judge(state) {
 const same = (old, count, limit) => old.open === count && units(old.price) === limit;
 
 /** Cash or shares that the order can use, and what the limits leave. An order that is changed frees what it holds. */
-function resources(state, spec, buying, old) {
+function resources(state, buying, old) {
   const { limits, balances, positions, symbol } = state;
   const held = old?.open ?? 0;
   const cash = money(balances?.available);

@@ -59,7 +59,7 @@ async function place(judged) {
     if (!(problem instanceof Problem)) throw problem;
     if (problem.unknown) return ask(order, day);
     if (problem.code === "day_ended") return notFound(order, true);
-    await refusedOrder(problem, order, judged);
+    refusedOrder(problem, order, judged);
   }
 }
 
@@ -75,7 +75,7 @@ function accepted(order, changed = false) {
   say(text);
 }
 
-async function refusedOrder(problem, order, judged) {
+function refusedOrder(problem, order, judged) {
   const { title, text, fix } = problem.status === 422
     ? refusalWords(problem, order, judged)
     : { title: `Not sent: ${problem.message}`, text: "This order is not in the market." };

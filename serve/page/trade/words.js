@@ -46,6 +46,15 @@ export function outcomeWords(order) {
   return order.open ? `${part} ${shares(order.open)} wait at ${decimal(units(order.price))}.` : `${part} ${rest} were canceled.`;
 }
 
+/** Why this host of a cluster takes no orders now: {title, text}, or null. `cluster`: that of /v1/status, if any. */
+export function elsewhere(cluster) {
+  if (!cluster) return null;
+  if (!cluster.node) return { title: "This host's node does not answer.", text: "These prices may be old. Use another host." };
+  if (!cluster.leader) return { title: "The cluster has no leader.", text: "Trading continues after an election." };
+  if (cluster.active) return null;
+  return { title: "This host takes no orders.", text: `The leader is node ${cluster.leader}, at level ${cluster.level}. This is node ${cluster.node}.` };
+}
+
 /** A refusal in full: what happened, what it means, the way out. `facts` come from trade/check.js. */
 export function refusalWords(problem, order, facts) {
   const gone = "This order is not in the market.";

@@ -22,7 +22,7 @@ function layout({ session, status }) {
 export function App() {
   const state = useStore();
   const kind = layout(state);
-  const old = state.link.state !== "live" || state.status?.exchange !== "running";
+  const old = state.link.state !== "live" || state.status?.exchange !== "running" || state.status.cluster?.node === null;
   return html`<div class="page is-${kind} ${old ? "old" : ""}" data-screen=${state.screen}>
     <${Status} state=${state} />
     <${Symbols} symbols=${state.symbols} statistics=${state.statistics} symbol=${state.symbol} open=${state.panel === "symbols"} />

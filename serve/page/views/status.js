@@ -3,6 +3,7 @@
 import { setting } from "../state/settings.js";
 import { set } from "../state/store.js";
 import { city, clock, day, hour } from "../state/times.js";
+import { elsewhere } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 
 const BACK_SHOWN_MS = 5000;
@@ -22,6 +23,9 @@ function trouble({ link, status, symbol, statistics, orders, session, cancelAt }
     const from = status.time ? ` These prices are from ${clock(status.time)}.` : "";
     return { title: status.exchange === "ended" ? "The trading day has ended." : "The exchange is not running.", text: from };
   }
+  const away = elsewhere(status.cluster);
+  // Who only reads needs no other host while this one follows a leader.
+  if (away && (status.trading || !status.cluster.leader)) return { title: away.title, text: `${away.text}${mine("can still trade.")}` };
   if (status.market === "halted") {
     const since = status.since ? ` at ${clock(status.since)}` : "";
     return { title: `Market halted${since}.`, text: `${HALT}${mine("keep their places.").replace("order keep their places", "order keeps its place")}` };
@@ -51,6 +55,7 @@ export function Status({ state }) {
   }
   const back = link.backAt && now - link.backAt < BACK_SHOWN_MS;
   const [market, until] = marketWords(state);
+  const cluster = state.status?.cluster;
   const seconds = setting("cancelAfter");
   return html`<header class="status">
     <b class="wide">rialto</b>
@@ -58,6 +63,7 @@ export function Status({ state }) {
       ? html`<span class="what"><b>Connected again.</b> Prices and orders are up to date.</span>`
       : html`<span><b>${market}</b>${until}</span>
         <span class="connection"><span class="wide">Connection </span><b>${link.state === "live" ? "live" : "…"}</b></span>
+        ${cluster && html`<span class="wide">Cluster <b>${cluster.level}</b>, leader <b>node ${cluster.leader}</b></span>`}
         ${session?.role === "trade" && html`<span class="wide">Automatic cancel ${seconds
           ? html`<b>${seconds} s</b> after a lost connection` : html`<b>off</b>`}</span>`}`}
     <span class="end">

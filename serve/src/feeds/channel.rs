@@ -3,7 +3,7 @@
 //! Consumes messages in order and the time; produces datagrams. The lines have a highest rate, so that a feed that
 //! catches up does not overrun the receive buffers of its subscribers. What an earlier run has sent is not sent again,
 //! except for the last messages, by which subscribers know that it is the same feed. Of a day that was over before,
-//! only the end is sent.
+//! only the end is sent. A host that stands by takes its messages as sent by another one.
 
 use super::history::History;
 use super::repair::{Repair, Use};
@@ -30,6 +30,10 @@ const DOUBT_NS: u64 = 1_000_000_000;
 /// The end of session is repeated every second for this long, as on the exchange's own feed.
 const END_REPEATED_NS: u64 = 30_000_000_000;
 
+/// A host that takes over repeats what it made in the last one or two of these periods. Its node may have led for some
+/// 250 ms by then, and all subscribers would request those messages at once.
+const STANDBY_PERIOD_NS: u64 = 500_000_000;
+
 /// How far the lines are, as the past is read again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Past {
@@ -54,6 +58,8 @@ struct Day {
     /// The last message of the day is in the history.
     ended: bool,
     end_said: Option<Nanos>,
+    /// While another host sends: `sent` at the start of the last period and of this one, and when this one began.
+    standby: Option<([u64; 2], Nanos)>,
 }
 
 impl Day {
@@ -65,6 +71,14 @@ impl Day {
             Past::Unknown | Past::Over => last,
         };
         self.sent = self.sent.max(left_out);
+    }
+
+    /// Nobody knows how far the host before has come. Subscribers request what is older than the repeated messages.
+    fn take_over(&mut self) {
+        if let Some(([older, _], _)) = self.standby.take() {
+            self.sent = first_resent(older).max(self.history.first()) - 1;
+            self.leave_out();
+        }
     }
 
     /// True while the log may be another one than that of which more was sent. Subscribers would wait for messages that
@@ -123,6 +137,7 @@ impl<P: Port> Channel<P> {
             doubted: None,
             ended: false,
             end_said: None,
+            standby: None,
         });
         self.heartbeat = Heartbeat::new();
     }
@@ -202,7 +217,8 @@ impl<P: Port> Channel<P> {
     /// True when nothing waits to be sent, the end of session included.
     pub fn is_silent(&self) -> bool {
         self.day.as_ref().is_none_or(|day| {
-            day.sent == day.history.last() && (!day.ended || day.end_said.is_some())
+            day.sent == day.history.last()
+                && (!day.ended || day.end_said.is_some() || day.standby.is_some())
         })
     }
 
@@ -230,6 +246,7 @@ impl<P: Port> Channel<P> {
 
     /// Sends what is due and answers requests. True when there was something to do.
     pub fn work(&mut self, now: Nanos) -> bool {
+        self.day.iter_mut().for_each(Day::take_over);
         let mut sent = false;
         while self.send_packet(now) {
             sent = true;
@@ -239,9 +256,24 @@ impl<P: Port> Channel<P> {
         }
         self.speak_when_silent(now);
         self.lines.flush();
-        let Some((session, last)) = self.sent() else { return sent };
-        let Some(day) = &self.day else { return sent };
-        self.repair.answer(session, &day.history, last, now) > 0 || sent
+        self.answer(now) || sent
+    }
+
+    /// In the place of [`Channel::work`] while another host sends: nothing goes to the lines, and requests are answered.
+    pub fn stand_by(&mut self, now: Nanos) -> bool {
+        let Some(day) = &mut self.day else { return false };
+        let (marks, since) = day.standby.get_or_insert(([day.sent; 2], now));
+        if now.since(*since) >= STANDBY_PERIOD_NS {
+            (*marks, *since) = ([marks[1], day.sent], now);
+        }
+        day.sent = day.history.last();
+        self.answer(now)
+    }
+
+    /// True when there were requests.
+    fn answer(&mut self, now: Nanos) -> bool {
+        let (Some((session, last)), Some(day)) = (self.sent(), &self.day) else { return false };
+        self.repair.answer(session, &day.history, last, now) > 0
     }
 
     /// Sends the next packet of messages, if there is one and the rate allows it.

@@ -1,7 +1,7 @@
 //! The thread of the feeds: makes messages of each command, and gives each feed its turn.
 //!
 //! One process of a host sends a feed: the one that has its repair address. Another one waits for it, and goes on where
-//! that one ended. Must not know what messages mean.
+//! that one ended. In a cluster the hosts that are not active make the same messages, for repair and snapshots. Must not know what messages mean.
 
 mod days;
 mod ports;
@@ -14,6 +14,7 @@ use super::marks::Marks;
 use super::usage::Usage;
 use crate::driver::{self, Leave, Progress, Service};
 use crate::events::Entry;
+use crate::node::Node;
 use crate::snapshots::LevelDesk;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::{FeedLevel, LevelConfig};
@@ -36,15 +37,15 @@ const SAVE_NS: u64 = 60 * SECOND;
 /// `desks`: where subscribers who join late ask for snapshots.
 pub fn start(
     levels: &[LevelConfig],
-    data: PathBuf,
-    own: PathBuf,
+    (data, own): (PathBuf, PathBuf),
+    node: Arc<Node>,
     desks: Vec<LevelDesk>,
     stop: Arc<AtomicBool>,
 ) -> io::Result<JoinHandle<()>> {
     let levels: Vec<LevelConfig> = levels.iter().filter(|level| level.on).cloned().collect();
     driver::spawn("feeds", data.clone(), own.clone(), stop.clone(), move || {
         let channels = ports::open(&levels, &stop).filter(|channels| !channels.is_empty())?;
-        Some(Feeds::new(channels, &data, &own, &desks))
+        Some(Feeds { node: node.clone(), ..Feeds::new(channels, &data, &own, &desks) })
     })
 }
 
@@ -62,6 +63,7 @@ pub fn session_name(genesis: &Genesis, level: FeedLevel) -> SessionName {
 /// All feeds of an exchange.
 pub(super) struct Feeds<P: Port> {
     channels: Vec<Channel<P>>,
+    pub(super) node: Arc<Node>,
     data: PathBuf,
     content: Option<Content>,
     joining: Joining,
@@ -88,6 +90,7 @@ impl<P: Port> Feeds<P> {
         let clock = SystemClock::new();
         Feeds {
             channels,
+            node: Arc::default(),
             data: data.into(),
             content: None,
             joining: Joining::new(desks),
@@ -124,9 +127,9 @@ impl<P: Port> Feeds<P> {
 
     /// Each feed has its turn. False when there was nothing to do.
     pub(super) fn send(&mut self, now: Nanos) -> bool {
-        let mut worked = false;
+        let (mut worked, is_active) = (false, self.node.turn().is_some());
         for channel in &mut self.channels {
-            worked |= channel.work(now);
+            worked |= if is_active { channel.work(now) } else { channel.stand_by(now) };
             if let Some((session, sent)) = channel.sent() {
                 self.marks.write(channel.config().level, session, sent, now);
             }

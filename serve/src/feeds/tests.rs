@@ -7,8 +7,10 @@ use super::bars;
 use super::channel::{Channel, RESENT_MESSAGES};
 use super::content::Content;
 use super::service::Feeds;
+use crate::config::Active;
 use crate::driver::Service;
 use crate::driver::tests::commands;
+use crate::node::Node;
 use crate::records::market::{RESOLUTIONS, Resolution, Trade};
 use crate::records::tests::Day;
 use crate::snapshots::LevelDesk;
@@ -25,6 +27,7 @@ use rialto::wire::soup;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
+use std::sync::Arc;
 
 const SYMBOLS: u16 = 5;
 
@@ -368,6 +371,42 @@ fn a_restarted_service_continues_byte_for_byte() {
     assert!(rig.heard == undisturbed.heard, "the same messages under the same numbers");
     let counters = rig.subscribers.iter().map(FeedHandler::counters);
     assert_eq!(counters.map(|c| c.lost + c.gaps).sum::<u64>(), 0, "nothing was missing");
+}
+
+#[test]
+fn a_host_that_stands_by_repairs_and_repeats_the_last_messages_when_it_takes_over() {
+    let mut day = open(5);
+    (0..6_000).for_each(|_| day.step());
+    let mut rig = Rig::new();
+    let mut line = rig.network.join(rig.levels[1].feed.a, CLIENT).unwrap();
+    let mut feeds = rig.start(&day);
+    feeds.node = Arc::new(Node::new(Active::Never, true));
+    feeds.caught_up(true);
+    rig.apply(&mut feeds, &day.log);
+    (0..3).for_each(|_| rig.pass(&mut feeds));
+    assert_eq!(line.receive(|_, _| {}), 0, "not even a heartbeat");
+
+    let mut asker = rig.network.bind(SocketAddrV4::new(CLIENT, 0)).unwrap();
+    let session = super::service::session_name(day.exchange.genesis(), FeedLevel::Two);
+    let request = Header { session, sequence: 7, count: 1 };
+    asker.send(rig.levels[1].feed.repair, |out| request.write(out));
+    asker.flush();
+    feeds.send(rig.now);
+    assert_eq!(lowest(&mut asker), Some(7));
+
+    // What it made in the last moments is repeated in addition.
+    let before = day.log.len();
+    (0..500).for_each(|_| day.step());
+    let mut known = 0;
+    let mut content = Content::new(day.exchange.genesis());
+    let mut count = |level, _: &[u8]| known += u64::from(level == FeedLevel::Two);
+    commands(&day.log[..before]).for_each(|events| content.command(&events, &mut count));
+    rig.apply(&mut feeds, &day.log[before..]);
+    rig.pass(&mut feeds);
+    feeds.node = Arc::default();
+    rig.pass(&mut feeds);
+    assert_eq!(lowest(&mut line), Some(known + 1 - RESENT_MESSAGES));
+    assert!(rig.heard[1].len() as u64 > known);
 }
 
 impl Rig {

@@ -2,14 +2,17 @@
 
 use super::Standing;
 use crate::events::Entry;
+use crate::node::Node;
 use crate::records::Records;
 use crate::records::accounts::Watch;
 use rialto::types::*;
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use tokio::sync::watch;
 
 /// What is known now. Shared by all services.
 pub struct Live {
+    /// The node whose log the records come from.
+    pub node: Arc<Node>,
     pub(super) watch: Watch,
     records: RwLock<Option<Records>>,
     pub(super) standing: RwLock<Standing>,
@@ -26,11 +29,17 @@ impl Live {
     /// With records of accounts.
     pub fn watching(watch: Watch) -> Live {
         Live {
+            node: Arc::default(),
             watch,
             records: RwLock::new(None),
             standing: RwLock::default(),
             news: watch::Sender::new(Seq(0)),
         }
+    }
+
+    /// The same beside this node, which may be one of a cluster.
+    pub fn beside(self, node: Arc<Node>) -> Live {
+        Live { node, ..self }
     }
 
     /// Looks at the records: copy what you need and serialise it outside. `None` until a day has been read.

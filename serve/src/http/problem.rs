@@ -19,6 +19,8 @@ pub struct Problem {
     pub detail: String,
     /// The same, for clients that look for it here.
     pub message: String,
+    /// Id of the cluster's leader, when another host has to be asked.
+    pub leader: Option<u8>,
 }
 
 /// A problem as it is sent.
@@ -39,6 +41,9 @@ pub struct Body<'a> {
     message: &'a str,
     /// Name of the request, to ask about it; also in the header `X-Request-Id`.
     request_id: &'a str,
+    /// Id of the cluster's leader: only when another host has to be asked, and the leader is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leader: Option<u8>,
 }
 
 impl PartialSchema for Problem {
@@ -57,7 +62,7 @@ impl Problem {
     /// A problem with a stable word and a sentence for people.
     pub fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Problem {
         let detail = detail.into();
-        Problem { status: status.as_u16(), code, message: detail.clone(), detail }
+        Problem { status: status.as_u16(), code, message: detail.clone(), detail, leader: None }
     }
 
     /// 503: the records of a trading day are not there yet.
@@ -87,6 +92,7 @@ impl Problem {
             code: self.code,
             message: &self.message,
             request_id,
+            leader: self.leader,
         };
         let mut response = (status, Json(body)).into_response();
         let kind = HeaderValue::from_static("application/problem+json");

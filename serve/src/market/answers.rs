@@ -33,6 +33,22 @@ pub struct Status {
     pub trading: bool,
     /// Release of this program.
     pub version: &'static str,
+    /// Only beside a node of a cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<Cluster>,
+}
+
+/// The cluster as this host's node sees it. All but `active` is null while that node is down or has no open day.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct Cluster {
+    /// True while this host takes orders and sends the feeds of levels.
+    pub active: bool,
+    /// Id of this host's node.
+    pub node: Option<u8>,
+    /// Id of the leader; null when there is none.
+    pub leader: Option<u8>,
+    /// `full`, `no-spare`, `cancels-only`, `halted` or `no-leader`.
+    pub level: Option<String>,
 }
 
 /// The venue's hours today.

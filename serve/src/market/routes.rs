@@ -47,6 +47,17 @@ impl MarketData {
             behind_ms: standing.behind_ms,
             trading: self.trading,
             version: env!("CARGO_PKG_VERSION"),
+            cluster: self.live.node.is_cluster().then(|| self.cluster()),
+        }
+    }
+
+    fn cluster(&self) -> Cluster {
+        let seen = self.live.node.cluster();
+        Cluster {
+            active: self.live.node.turn().is_some(),
+            node: seen.as_ref().map(|seen| seen.row.id),
+            leader: seen.as_ref().and_then(|seen| seen.leader),
+            level: seen.map(|seen| seen.level),
         }
     }
 

@@ -4,6 +4,7 @@
 //! nothing in it about accounts, keys or users.
 
 mod certificate;
+mod cluster;
 mod day;
 mod exchange;
 mod family;
@@ -86,6 +87,10 @@ impl Sources {
         let help =
             "Firms whose orders over HTTP are refused, because their session is not logged in";
         all.push(Family::gauge("rialto_trade_firms_closed", help).value(Some(closed as f64)));
+        let active = u8::from(self.live.node.turn().is_some());
+        let help = "1 while this host takes orders over HTTP and sends the feeds of levels";
+        all.push(Family::gauge("rialto_services_active", help).value(Some(active.into())));
+        all.extend(self.live.node.cluster().iter().flat_map(cluster::families));
         all.extend(self.reports.iter().flat_map(|standing| reports::families(standing)));
         all.push(day::writing(&self.health));
         let left = self.certificate_ends.map(|end| (end.0 as f64 - now.0 as f64) / 1e9);

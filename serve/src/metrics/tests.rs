@@ -74,6 +74,33 @@ fn the_status_file_in_numbers() {
 }
 
 #[test]
+fn a_cluster_in_numbers() {
+    let node = json!({
+        "id": 2, "role": "follower", "leader": 1, "term": 7, "generation": 1, "level": "no-spare",
+        "members": [
+            { "id": 1, "role": "leader", "voter": true, "may_lead": true, "clock_offset_ms": 300 },
+            { "id": 3, "role": "unreachable", "voter": true },
+            { "id": 4, "role": "copy", "lag_ms": 1_500 },
+        ],
+    });
+    let text = written(cluster::families(&serde_json::from_value(node).unwrap()));
+    for line in [
+        "rialto_cluster_level{level=\"no-spare\"} 1.0",
+        "rialto_cluster_level{level=\"full\"} 0.0",
+        "rialto_cluster_role{role=\"follower\"} 1.0",
+        "rialto_cluster_leader 1.0",
+        "rialto_cluster_term 7.0",
+        "rialto_cluster_member_up{node=\"3\",kind=\"voter\"} 0.0",
+        "rialto_cluster_member_may_lead{node=\"1\",kind=\"voter\"} 1.0",
+        "rialto_cluster_member_lag_seconds{node=\"4\",kind=\"copy\"} 1.5",
+        "rialto_cluster_member_clock_offset_seconds{node=\"1\",kind=\"voter\"} 0.3",
+    ] {
+        has(&text, line);
+    }
+    assert!(!text.contains("lag_seconds{node=\"3\""), "not known: {text}");
+}
+
+#[test]
 fn a_day_has_to_be_served_from_its_hour_until_it_is_over() {
     let config = config("open = \"09:30\"\nclose = \"16:00\"\nbegin = \"08:00\"\nend = \"17:00\"");
     let should = |day, hours| day::should_serve(&config, day, FRIDAY.plus(hours * HOUR));

@@ -48,12 +48,14 @@ pub async fn authorise_secret(
     }
 }
 
-/// Counts a request of `caller`, and lets it pass.
+/// Counts a request of `caller`, and lets it pass. One that changes something passes on an active host only.
 async fn admit(trading: &Trading, caller: Caller, mut request: Request, next: Next) -> Response {
     let allowance = trading.keys.count(&caller, trading.clock.now());
-    let mut response = match allowance.wait {
-        Some(wait) => ([(header::RETRY_AFTER, wait)], too_many(wait)).into_response(),
-        None => {
+    let active = if request.method().is_safe() { Ok(()) } else { trading.must_be_active() };
+    let mut response = match (allowance.wait, active) {
+        (Some(wait), _) => ([(header::RETRY_AFTER, wait)], too_many(wait)).into_response(),
+        (None, Err(problem)) => problem.into_response(),
+        (None, Ok(())) => {
             request.extensions_mut().insert(caller);
             next.run(request).await
         }

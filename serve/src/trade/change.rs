@@ -148,20 +148,19 @@ impl Trading {
         let desk = self.own_desk(caller, &old)?;
         let replace =
             ReplaceOrder { cl_ord_id: id, ..ReplaceOrder::new(old.key.urn, total, price) };
-        let order = match desk.begin(account, id, terms, Ask::Replace(replace))? {
+        let known = desk.begin(account, id, terms, Ask::Replace(replace))?;
+        if let Some(client) = &request.client_order_id {
+            self.note_id(id, client);
+        }
+        let order = match known {
             Some(order) => order,
-            None => {
-                if let Some(client) = &request.client_order_id {
-                    self.note_id(id, client);
+            None => match desk.outcome(account, id, Instant::now() + PATIENCE).await {
+                Outcome::Known(order) => order,
+                Outcome::Never => return Err(self.not_replaced(account, old)?),
+                Outcome::Unknown => {
+                    return Err(unknown("the exchange has not answered within a second").into());
                 }
-                match desk.outcome(account, id, Instant::now() + PATIENCE).await {
-                    Outcome::Known(order) => order,
-                    Outcome::Never => return Err(self.not_replaced(account, old)?),
-                    Outcome::Unknown => {
-                        return Err(unknown("the exchange has not answered within a second").into());
-                    }
-                }
-            }
+            },
         };
         self.refuse_rejected(account, &order)?;
         let same = order.terms.price == price && order.terms.shares == total;

@@ -147,6 +147,12 @@ impl Desk {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// See [`DeskState::is_whole`].
+    pub fn is_whole(&self) -> bool {
+        let state = self.state();
+        self.live.read(|records| state.is_whole(records, self.user)) == Some(true)
+    }
+
     /// Wakes whoever waits for an order.
     pub fn tell(&self) {
         self.changed.send_replace(());

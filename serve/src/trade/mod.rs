@@ -25,6 +25,7 @@ mod refusals;
 mod requests;
 mod session;
 mod signature;
+mod standby;
 mod stream;
 mod viewers;
 
@@ -194,7 +195,11 @@ impl Trading {
     }
 
     /// Firms whose session takes no orders now: it is not logged in, or what was sent before is still being read.
+    /// 0 on a host that is not active.
     pub fn firms_closed(&self) -> usize {
+        if self.live.node.turn().is_none() {
+            return 0;
+        }
         let closed = self.desks.values().filter(|desk| !desk.state().open);
         closed.map(|desk| desk.user).collect::<BTreeSet<User>>().len()
     }

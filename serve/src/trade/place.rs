@@ -50,18 +50,18 @@ impl Trading {
         let account = caller.account;
         let id = inner_id(account, client_id);
         let ask = Ask::Enter(new_order(caller, id, &terms));
-        let (new, order) = match desk.begin(account, id, terms, ask)? {
+        let known = desk.begin(account, id, terms, ask)?;
+        // Also of a known order, which another host may have placed.
+        self.note_id(id, client_id);
+        let (new, order) = match known {
             Some(order) => (false, order),
-            None => {
-                self.note_id(id, client_id);
-                match desk.outcome(account, id, Instant::now() + PATIENCE).await {
-                    Outcome::Known(order) => (true, order),
-                    Outcome::Never => return Err(never()),
-                    Outcome::Unknown => {
-                        return Err(unknown("the exchange has not answered within a second").into());
-                    }
+            None => match desk.outcome(account, id, Instant::now() + PATIENCE).await {
+                Outcome::Known(order) => (true, order),
+                Outcome::Never => return Err(never()),
+                Outcome::Unknown => {
+                    return Err(unknown("the exchange has not answered within a second").into());
                 }
-            }
+            },
         };
         if !order.may_be_placed_with(&terms) {
             return Err(conflict().into());
@@ -99,6 +99,8 @@ impl Trading {
             let detail = "order not found: you have none of this id today";
             Problem::not_found("order_not_found", detail)
         };
+        // Before the look at the records: what was not read by then may be missing there.
+        let knows_all = self.must_know_all(account);
         if let Some(client) = text.strip_prefix("client:") {
             let id = inner_id(account, client);
             let found = match self.desks.get(&account) {
@@ -110,9 +112,14 @@ impl Trading {
                 }
             };
             return match found {
-                Outcome::Known(order) => Ok(order),
-                Outcome::Never => Err(not_found()),
-                Outcome::Unknown => Err(unknown("the exchange has not answered yet")),
+                Outcome::Known(order) => {
+                    self.note_id(id, client);
+                    Ok(order)
+                }
+                Outcome::Never => knows_all.and(Err(not_found())),
+                Outcome::Unknown => {
+                    knows_all.and(Err(unknown("the exchange has not answered yet")))
+                }
             };
         }
         let id: OrderId = text.parse().map_err(|NoOrderId| not_found())?;
@@ -121,7 +128,7 @@ impl Trading {
             let order = (accounts.day() == id.day).then(|| accounts.order(account, id.key));
             order.flatten().copied()
         })?
-        .ok_or_else(not_found)
+        .ok_or_else(|| knows_all.err().unwrap_or_else(not_found))
     }
 
     /// The order as it stands by now.

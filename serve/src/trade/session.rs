@@ -6,11 +6,13 @@
 //! never apply it.
 
 mod cancels;
+mod standby;
 
 use super::deadlines::Deadlines;
 use super::desk::{Ask, Desk, Login, Way};
 use super::pace::Pace;
 use crate::follow::Live;
+use crate::node::{self, Turn};
 use cancels::{Done, Sweep};
 use rialto::broker::{
     Broker, BrokerConfig, BrokerEvent, Gone, Settled, SettledBy, StartAt, WINDOW, refusal_text,
@@ -32,6 +34,8 @@ use std::time::Duration;
 const IDLE: Duration = Duration::from_millis(1);
 /// Before a session that another program took over is tried again.
 const TAKEN_OVER_NS: u64 = 10_000_000_000;
+/// How long the host that was active before may still log in.
+const OVERLAP_NS: u64 = node::STALE_NS;
 
 /// How the services log in for a firm.
 pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
@@ -71,6 +75,11 @@ pub struct Session<P> {
     live: Arc<Live>,
     asks: Receiver<(ClOrdId, Ask)>,
     broker: Broker<P>,
+    /// Session name of the last login.
+    name: Option<SessionName>,
+    /// `None` while this host is not active.
+    active: Option<Turn>,
+    active_since: Nanos,
     pace: Pace,
     clock: SystemClock,
     deadlines: Arc<Deadlines>,
@@ -93,8 +102,8 @@ pub struct Session<P> {
     again: Nanos,
     /// Threads that write down that an account's deadline was carried out.
     writing: BTreeMap<AccountName, JoinHandle<()>>,
-    /// When to log in again after another program did.
-    back: Option<Nanos>,
+    /// When to log in again after another program did, and whether only if that one has left.
+    back: Option<(Nanos, bool)>,
     /// Why the last login was refused, as it was told.
     told: Option<&'static str>,
 }
@@ -113,6 +122,9 @@ impl<P: Port> Session<P> {
             live,
             asks,
             broker,
+            name: None,
+            active: None,
+            active_since: Nanos(0),
             pace,
             clock: SystemClock::new(),
             deadlines,
@@ -176,6 +188,10 @@ impl<P: Port> Session<P> {
     /// Everything but new requests; false when there was nothing to do.
     fn turn(&mut self) -> bool {
         let now = self.clock.now();
+        if !self.follow_node(now) {
+            self.conclude();
+            return false;
+        }
         let mut events = Vec::new();
         let work = self.broker.poll(now, |event| events.push(event));
         for event in events {
@@ -185,9 +201,10 @@ impl<P: Port> Session<P> {
         self.look_at_deadlines(now);
         self.begin_later();
         self.send_cancels();
-        if self.back.is_some_and(|back| back <= now) {
-            self.back = None;
-            self.broker.give_way();
+        if let Some((_, gives_way)) = self.back.take_if(|(back, _)| *back <= now) {
+            if gives_way {
+                self.broker.give_way();
+            }
             self.broker.login();
         }
         work > 0
@@ -230,7 +247,7 @@ impl<P: Port> Session<P> {
         match event {
             BrokerEvent::LoggedIn(login) => {
                 tracing::info!("session {}: logged in", self.desk.user);
-                (self.told, self.new_day) = (None, false);
+                (self.told, self.new_day, self.name) = (None, false, Some(login.name));
                 let mut state = self.desk.state();
                 let (name, generation) = (login.name, login.generation);
                 state.login = Some(Login { name, generation });
@@ -267,12 +284,7 @@ impl<P: Port> Session<P> {
             BrokerEvent::Disconnected(gone) => {
                 self.close();
                 if gone == Gone::Displaced {
-                    tracing::error!(
-                        "session {}: another program logged in as this user, so no orders are taken here. Give \
-                         that program another user, or end it",
-                        self.desk.user
-                    );
-                    self.back = Some(now.plus(TAKEN_OVER_NS));
+                    self.displaced(now);
                 }
             }
             BrokerEvent::EndOfDay | BrokerEvent::LoggedOff => {
@@ -280,6 +292,26 @@ impl<P: Port> Session<P> {
                 self.broker.login();
             }
             _ => {}
+        }
+    }
+
+    fn displaced(&mut self, now: Nanos) {
+        let user = self.desk.user;
+        self.back = Some((now.plus(TAKEN_OVER_NS), true));
+        if self.live.node.is_cluster() {
+            // A late login of the host before, which will not try again.
+            if now.since(self.active_since) < 2 * OVERLAP_NS {
+                self.back = Some((now.plus(OVERLAP_NS), false));
+            }
+            tracing::warn!(
+                "session {user}: another host or program logged in as this user. That is normal when the leader \
+                 changes. Otherwise compare serve.active of all hosts"
+            );
+        } else {
+            tracing::error!(
+                "session {user}: another program logged in as this user, so no orders are taken here. Give \
+                 that program another user, or end it"
+            );
         }
     }
 
@@ -356,7 +388,7 @@ impl<P: Port> Session<P> {
         let seen = self.live.read(|records| {
             let accounts = &records.accounts;
             let slot = accounts.session_slot(user)?;
-            let same = records.genesis().downstream_name(slot) == self.broker.session_name();
+            let same = records.genesis().downstream_name(slot) == self.name;
             let service = accounts.service(slot).filter(|_| same)?;
             Some((service, state.is_whole(records, user), records.is_over()))
         });

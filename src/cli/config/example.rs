@@ -85,18 +85,13 @@ fn cluster(voters: u8, node: u8) -> String {
 
 fn services(node: u8) -> String {
     let Ports { public, trade, .. } = Ports::of(node);
-    let mut text = format!(
+    format!(
         "\n# `rialto serve` beside this node (docs/api.md).\n\
          [serve]\n\
          public = \"127.0.0.1:{public}\"\n\
          trade = \"127.0.0.1:{trade}\"\n\
          data = \"serve-{node}\"\n"
-    );
-    if node > 1 {
-        text += "\n[serve.feeds]\n\
-                 on = false                # the services beside node 1 send the feeds of levels\n";
-    }
-    text
+    )
 }
 
 #[cfg(test)]
@@ -122,7 +117,10 @@ mod tests {
 
                 let own = cluster.own();
                 let levels = LevelConfig::parse(path, &text, &config.feed).unwrap();
-                assert!(levels.iter().all(|level| level.on == (node == 1)));
+                let servers = levels[1].repair_servers(&config);
+                assert_eq!(servers.len(), usize::from(voters));
+                assert_eq!(servers[usize::from(node - 1)], levels[1].feed.repair);
+                assert_eq!(servers[0].to_string(), "127.0.0.1:9123");
                 let snapshots = SnapshotsConfig::parse(path, &text, &config.feed).unwrap();
                 let services = serve::table(serve::values_of(path, &text).unwrap());
                 let addresses = [own.raft, own.peer, own.gateway, own.repair, snapshots.listen];

@@ -96,8 +96,8 @@ pub(super) fn join(
 pub(super) fn row(config: &Config, shared: &Shared) -> Option<cluster::Node> {
     let reports = shared.reports();
     let view = View::new(config.cluster.as_ref()?, &reports[0], &reports);
-    let cluster::Cluster { leader, term, generation, level, .. } = view.status();
-    Some(cluster::Node { row: view.row(reports[0].id), leader, term, generation, level })
+    let cluster::Cluster { leader, term, generation, level, members, .. } = view.status();
+    Some(cluster::Node { row: view.row(reports[0].id), leader, term, generation, level, members })
 }
 
 /// What the supervisor remembers of the node.

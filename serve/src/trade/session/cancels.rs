@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 const CANCELS_MAX: usize = 256;
 /// Pause between two looks at deadlines, and before a deadline is tried again that the exchange refused.
 const LOOK_NS: u64 = 100_000_000;
-const AGAIN_NS: u64 = 1_000_000_000;
+pub const AGAIN_NS: u64 = 1_000_000_000;
 
 /// Cancels that belong together.
 pub struct Sweep {
