@@ -61,7 +61,11 @@ impl Server {
         if asked.day > own.day || asked.day == own.day && !asked.is_open() {
             return Ok(());
         }
-        if let Some((log, voids)) = self.today.as_ref().filter(|_| asked.day == own.day) {
+        // Not by `own`: at the beginning of a day it can still be the end of the day before.
+        let is_asked = |(log, _): &&(Log, Voids)| {
+            asked.day == own.day && log.options().log_id as u32 == asked.log
+        };
+        if let Some((log, voids)) = self.today.as_ref().filter(is_asked) {
             return records(log, voids, ask, send);
         }
         let has_own = self.days.last().is_some_and(|(day, _)| day_number(&day.date) == own.day);
