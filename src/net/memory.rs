@@ -75,7 +75,12 @@ struct State {
     waiting_max: usize,
     pool: Vec<Datagram>,
     flight: Option<Box<Flight>>,
+    /// Addresses whose process dies when it has sent so many more datagrams from there.
+    crash_in: BTreeMap<SocketAddrV4, u64>,
 }
+
+/// What unwinds a process that [`MemoryNetwork::crash_after`] ends.
+pub(crate) struct SenderCrashed;
 
 /// A network in memory. Clones are the same network.
 #[derive(Clone)]
@@ -111,6 +116,7 @@ impl MemoryNetwork {
                 waiting_max: WAITING_MAX,
                 pool: Vec::new(),
                 flight: None,
+                crash_in: BTreeMap::new(),
             })),
             passed: Arc::default(),
         }
@@ -149,6 +155,23 @@ impl MemoryNetwork {
         }
     }
 
+    /// Cuts the one direction from host `from` to host `to` of a simulated network, or mends it.
+    pub fn set_pair_cut(&self, from: Ipv4Addr, to: Ipv4Addr, cut: bool) {
+        if let Some(flight) = self.lock().flight.as_deref_mut() {
+            flight.set_pair_cut(from, to, cut);
+        }
+    }
+
+    /// The process that sends the `n`th datagram from `address` (1 = the next) dies right after it: the flush unwinds
+    /// with [`SenderCrashed`], and the rest of its datagrams is lost. 0 = not at all.
+    #[cfg(feature = "cli")]
+    pub(crate) fn crash_after(&self, address: SocketAddrV4, n: u64) {
+        match n {
+            0 => self.lock().crash_in.remove(&address),
+            _ => self.lock().crash_in.insert(address, n),
+        };
+    }
+
     /// Datagrams that wait at one port at most, from now on.
     pub fn set_waiting_max(&self, datagrams: usize) {
         self.lock().waiting_max = datagrams;
@@ -176,8 +199,8 @@ impl MemoryNetwork {
         self.lock().flight.as_deref().map_or_else(NetworkCounts::default, |f| f.counts)
     }
 
-    /// Watches the ports of one host of a simulated network: what leaves them, whatever becomes of it,
-    /// and what its processes take from them.
+    /// Watches the ports of one more host of a simulated network: what leaves them, whatever becomes of
+    /// it, and what its processes take from them.
     pub fn tap(&self, host: Ipv4Addr) {
         if let Some(flight) = self.lock().flight.as_deref_mut() {
             flight.tap(host);
@@ -435,10 +458,18 @@ impl Port for MemoryPort {
             return;
         }
         let mut state = self.place.network.lock();
-        for datagram in &self.outgoing[..self.queued] {
+        for datagram in &self.outgoing[..std::mem::take(&mut self.queued)] {
             state.deliver(datagram, false);
+            match state.crash_in.get_mut(&datagram.from) {
+                Some(1) => {
+                    state.crash_in.remove(&datagram.from);
+                    drop(state);
+                    std::panic::resume_unwind(Box::new(SenderCrashed));
+                }
+                Some(left) => *left -= 1,
+                None => {}
+            }
         }
-        self.queued = 0;
     }
 
     fn local(&self) -> SocketAddrV4 {
@@ -632,6 +663,32 @@ mod tests {
         network.advance(2);
         assert_eq!((received(&mut a).len(), received(&mut b).len()), (1, 1));
         assert_eq!(network.counts().cut, 1);
+    }
+
+    #[test]
+    fn a_cut_between_two_hosts_leaves_the_other_directions() {
+        let network = link(LinkFaults::default());
+        let mut ports = [1, 2, 3].map(|host| network.bind(address(host, 100)).unwrap());
+        network.set_pair_cut(*address(1, 0).ip(), *address(2, 0).ip(), true);
+        for (from, to) in [(1, 2), (2, 1), (1, 3), (3, 2)] {
+            send(&mut ports[from - 1], address(to, 100), "x");
+        }
+        network.advance(1);
+        assert_eq!(ports.each_mut().map(|port| received(port).len()), [1, 1, 1]);
+        assert_eq!(network.counts().cut, 1);
+    }
+
+    #[test]
+    #[cfg(feature = "cli")]
+    fn a_sender_crashes_after_the_chosen_datagram() {
+        let network = MemoryNetwork::new();
+        let mut a = network.bind(address(1, 100)).unwrap();
+        let mut b = network.bind(address(2, 100)).unwrap();
+        network.crash_after(a.local(), 2);
+        (0..3).for_each(|_| a.send(b.local(), |_| 1));
+        let flush = std::panic::AssertUnwindSafe(|| a.flush());
+        assert!(std::panic::catch_unwind(flush).unwrap_err().is::<SenderCrashed>());
+        assert_eq!(received(&mut b).len(), 2);
     }
 
     #[test]

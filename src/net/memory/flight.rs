@@ -91,7 +91,7 @@ impl NetworkCounts {
     }
 }
 
-/// Datagrams that passed the ports of one host, in order.
+/// Datagrams that passed the ports of the watched hosts, in order.
 #[derive(Default)]
 pub struct Taps {
     entries: Vec<(bool, SocketAddrV4, SocketAddrV4, usize)>,
@@ -160,13 +160,15 @@ pub(super) struct Flight {
     /// Hosts whose sending, or whose receiving, is cut.
     cut_from: BTreeSet<Ipv4Addr>,
     cut_to: BTreeSet<Ipv4Addr>,
+    /// Senders and receivers between which nothing passes in that direction.
+    cut_pairs: BTreeSet<(Ipv4Addr, Ipv4Addr)>,
     random: SplitMix64,
     trace: u64,
     pub counts: NetworkCounts,
     overheard: VecDeque<(SocketAddrV4, SocketAddrV4, Vec<u8>)>,
     listening: bool,
-    /// Host whose ports are watched.
-    tapped: Option<Ipv4Addr>,
+    /// Hosts whose ports are watched.
+    tapped: Vec<Ipv4Addr>,
     taps: Taps,
     /// Something passed there: shared with the network, which looks without its lock.
     passed: Arc<AtomicBool>,
@@ -181,12 +183,13 @@ impl Flight {
             links: Vec::new(),
             cut_from: BTreeSet::new(),
             cut_to: BTreeSet::new(),
+            cut_pairs: BTreeSet::new(),
             random: SplitMix64::new(seed),
             trace: 0,
             counts: NetworkCounts::default(),
             overheard: VecDeque::new(),
             listening: false,
-            tapped: None,
+            tapped: Vec::new(),
             taps: Taps::default(),
             passed,
         }
@@ -205,8 +208,15 @@ impl Flight {
         set(&mut self.cut_to, to);
     }
 
+    pub(super) fn set_pair_cut(&mut self, from: Ipv4Addr, to: Ipv4Addr, cut: bool) {
+        match cut {
+            true => self.cut_pairs.insert((from, to)),
+            false => self.cut_pairs.remove(&(from, to)),
+        };
+    }
+
     pub(super) fn tap(&mut self, host: Ipv4Addr) {
-        self.tapped = Some(host);
+        self.tapped.push(host);
     }
 
     pub(super) fn swap_taps(&mut self, taps: &mut Taps) {
@@ -216,7 +226,7 @@ impl Flight {
     }
 
     fn tap_into(&mut self, sent: bool, local: SocketAddrV4, peer: SocketAddrV4, bytes: &[u8]) {
-        if self.tapped == Some(*local.ip()) {
+        if self.tapped.contains(local.ip()) {
             self.taps.push(sent, local, peer, bytes);
             self.passed.store(true, Ordering::Release);
         }
@@ -276,7 +286,11 @@ impl Flight {
             }
             let corrupt = self.chance(faults.corrupt);
             let truncate = self.chance(faults.truncate);
-            if self.cut_from.contains(datagram.from.ip()) || self.cut_to.contains(&host) {
+            let sender = *datagram.from.ip();
+            if self.cut_from.contains(&sender)
+                || self.cut_to.contains(&host)
+                || self.cut_pairs.contains(&(sender, host))
+            {
                 self.counts.cut += 1;
                 continue;
             }

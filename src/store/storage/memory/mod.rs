@@ -232,6 +232,9 @@ impl MemoryStorage {
         let below: Vec<PathBuf> =
             world.directories.keys().filter(|p| p.starts_with(&dir)).cloned().collect();
         for path in below.into_iter().rev() {
+            if world.entry(&path).is_err() {
+                continue; // it was removed before
+            }
             for name in world.names(&path).unwrap_or_default() {
                 if let Ok(Entry::File(_)) = world.entry(&path.join(&name)) {
                     world.unlink(&path.join(&name))?;
