@@ -71,6 +71,9 @@ bugs! {
         ServeEarly: "cluster: a new leader serves before the earlier entries are applied",
         TimerKeepsCounts: "timer: a new leader keeps its old counts of Continue and Mode commands",
         EntryTwice: "cluster: an entry that is already in the command log is appended again",
+        ConfirmBeforeSync: "cluster: at level disk a voter confirms an entry before the Raft file is synced",
+        SameIncarnation: "cluster: after `force --accept-loss` the day continues under the same names",
+        OlderGeneration: "cluster: a node obeys Raft's messages of another generation",
     }
 }
 

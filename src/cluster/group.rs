@@ -61,7 +61,7 @@ layout! {
         20 voters: Voters,
         /// The end of the log when the generation began.
         31 start: Place,
-        /// 1 if commands after `start` may have been lost.
+        /// Not 0 if commands after `start` may have been lost: the next day skips so many incarnations.
         48 after_loss: u8,
         /// Ids of the Raft files of the first voters. These voters have forgotten nothing of this generation.
         49 founders: [u8; 24],

@@ -38,7 +38,7 @@ layout! {
         0 after: u32,
         /// `Group::cluster` of that generation.
         4 cluster: u64,
-        /// 1 if commands may be missing, and the operator has accepted that.
+        /// Not 0 if commands may be missing, and the operator has accepted that. It becomes `Group::after_loss`.
         12 with_loss: u8,
         /// When the operator asked, by the host's clock.
         13 time: Nanos,

@@ -1,10 +1,24 @@
 //! The whole cluster as an operator sees it, made from the reports of its nodes.
 
+use super::file::Survivor;
 use super::group::Group;
-use super::place::day_name;
+use super::home::{Force, Identity};
+use super::place::{Place, day_name};
 use super::report::{Level, Report, Role};
 use crate::config::ClusterConfig;
 use crate::status::cluster::{Cluster, Criterion, Member};
+use crate::types::Nanos;
+
+/// Why a node must not be forced to continue alone.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NoForce {
+    /// This node leads.
+    Leads(u8),
+    /// This node has a longer log, which ends there.
+    Longer(u8, Place),
+    /// This node can be elected.
+    Electable(u8),
+}
 
 /// The reports of one cluster's nodes, and what follows from them.
 pub struct View<'a> {
@@ -212,6 +226,37 @@ impl<'a> View<'a> {
             day: newest.map(day_name),
             members: self.config.members.iter().map(|member| self.row(member.id)).collect(),
         }
+    }
+
+    /// The request that makes node `id` the only voter, at the time `wall`. The node has this identity and this Raft file,
+    /// and its log ends at `place`.
+    pub fn force(
+        &self,
+        id: u8,
+        (identity, survivor, place): (&Identity, Option<Survivor>, Place),
+        wall: Nanos,
+    ) -> Result<Force, NoForce> {
+        if let Some(leader) = self.members.iter().find(|node| node.role == Role::Leader) {
+            return Err(NoForce::Leads(leader.id));
+        }
+        let known = survivor.as_ref().map_or(identity.group, Survivor::group);
+        let newest = if self.group.key() > known.key() { self.group } else { known };
+        let is_whole = newest.generation == known.generation
+            && survivor.is_some_and(|found| found.has_everything(id, &place));
+        // One of two voters has the newest commands in its Raft file, also if another node's log is longer.
+        let longest =
+            self.members.iter().filter(|node| node.id != id).max_by_key(|node| node.place.key());
+        if let Some(other) = longest.filter(|other| !is_whole && !place.reaches(&other.place)) {
+            return Err(NoForce::Longer(other.id, other.place));
+        }
+        if let Some(best) = self.best() {
+            return Err(NoForce::Electable(best));
+        }
+        let (after, cluster) = (newest.generation, newest.cluster);
+        // An earlier force may have begun an incarnation that this node has not fetched.
+        let earlier = if newest.start.day == place.day { newest.after_loss } else { 0 };
+        let with_loss = if is_whole { 0 } else { earlier.saturating_add(1) };
+        Ok(Force { after, cluster, with_loss, time: wall })
     }
 
     /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day.

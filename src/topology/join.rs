@@ -12,6 +12,7 @@ use crate::clock::Clock;
 use crate::cluster::home::{Force, Mark};
 use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning};
 use crate::config::Config;
+use crate::planted::{self, Bug};
 use crate::store::{Storage, StoreError, day_names, newest_days};
 use crate::types::{Nanos, Seq};
 use std::path::{Path, PathBuf};
@@ -81,7 +82,8 @@ impl Joining {
             day::remove_unserved(config, &*storage, hot, &name)?;
         }
         if let Some(open) = newest_days(&*storage, &config.data)?.0.filter(|d| d.ended.is_none()) {
-            if force.is_some_and(|force| force.with_loss != 0) {
+            if force.is_some_and(|force| force.with_loss != 0) && !planted::is(Bug::SameIncarnation)
+            {
                 Mark::GivenUp.write(&*storage, &open.dir)?;
             }
             if Mark::read(&*storage, &open.dir)? == Some(Mark::GivenUp) {
@@ -134,15 +136,14 @@ impl Joining {
             return Ok(Joined::NotYet(done));
         }
         let (previous, group) = (self.member.place(), self.member.group());
-        let follows_loss = group.after_loss != 0 && group.start == previous;
-        let plan =
-            match calendar::next_of_cluster(config, &*self.storage, clock.wall(), follows_loss)? {
-                calendar::Next::Open(plan) => plan,
-                calendar::Next::Wait { until, plan } => {
-                    self.pause = (clock.now(), CALENDAR_NS);
-                    return Ok(Joined::Waits { until, day: plan.name() });
-                }
-            };
+        let losses = if group.start == previous { group.after_loss } else { 0 };
+        let plan = match calendar::next_of_cluster(config, &*self.storage, clock.wall(), losses)? {
+            calendar::Next::Open(plan) => plan,
+            calendar::Next::Wait { until, plan } => {
+                self.pause = (clock.now(), CALENDAR_NS);
+                return Ok(Joined::Waits { until, day: plan.name() });
+            }
+        };
         if !self.member.is_core_known() {
             return Err(StartError::OlderVoters);
         }

@@ -6,7 +6,8 @@ use crate::cli::text::{grouped, say};
 use anyhow::{Context, bail};
 use rialto::clock::Clock;
 use rialto::cluster::home::{self, Force, Identity};
-use rialto::cluster::{Place, Role, day_name};
+use rialto::cluster::view::NoForce;
+use rialto::cluster::{Place, day_name};
 use rialto::config::Config;
 use rialto::store::{DayView, LogIndex, files};
 use rialto::topology::{Joining, hot_place};
@@ -30,37 +31,25 @@ pub(super) fn run(
     }
     let reports = cluster.look();
     let view = cluster.view(&reports);
-    if let Some(leader) = view.members.iter().find(|node| node.role == Role::Leader) {
-        bail!(
-            "node {} leads, so the cluster needs no `force`. Use `rialto cluster promote`, or `remove-voter`",
-            leader.id
-        );
-    }
     let place = home::place(&storage, data)?;
     let survivor = match identity.survivor(&*storage, data, &hot_place(config))? {
         None => identity.survivor(&*storage, data, &data.join("hot"))?,
         found => found,
     };
-    let known = survivor.as_ref().map_or(identity.group, |found| found.group());
-    let newest = if view.group.key() > known.key() { view.group } else { known };
-    let is_whole = newest.generation == known.generation
-        && survivor.is_some_and(|found| found.has_everything(id, &place));
-    // One of two voters has the newest commands in its Raft file, also if another node's log is longer.
-    let longest =
-        view.members.iter().filter(|node| node.id != id).max_by_key(|node| node.place.key());
-    if let Some(other) = longest.filter(|other| !is_whole && !place.reaches(&other.place)) {
-        bail!(
-            "node {} has a longer log: {}, against {} here. Run `force` on that node",
-            other.id,
-            describe(&other.place),
+    let force = match view.force(id, (&identity, survivor, place), cluster.clock.wall()) {
+        Ok(force) => force,
+        Err(NoForce::Leads(leader)) => bail!(
+            "node {leader} leads, so the cluster needs no `force`. Use `rialto cluster promote`, or `remove-voter`"
+        ),
+        Err(NoForce::Longer(other, end)) => bail!(
+            "node {other} has a longer log: {}, against {} here. Run `force` on that node",
+            describe(&end),
             describe(&place)
-        );
-    }
-    if let Some(best) = view.best() {
-        bail!(
+        ),
+        Err(NoForce::Electable(best)) => bail!(
             "node {best} can be elected, so the cluster needs no `force`: `rialto cluster promote {best}`"
-        );
-    }
+        ),
+    };
 
     match last_time(config, &place)? {
         Some(time) => say!(
@@ -70,7 +59,7 @@ pub(super) fn run(
         ),
         None => say!("node {id} has no day"),
     }
-    if is_whole {
+    if force.with_loss == 0 {
         say!(
             "nothing is missing, unless the other voter was forced before: no command was committed without this node. The day continues"
         );
@@ -86,22 +75,16 @@ pub(super) fn run(
     } else {
         say!("later commands may be missing. The next day begins as incarnation B");
     }
-    Force {
-        after: newest.generation,
-        cluster: newest.cluster,
-        with_loss: (!is_whole).into(),
-        time: cluster.clock.wall(),
-    }
-    .write(&*storage, data)?;
+    force.write(&*storage, data)?;
     if view.report(id).is_none() {
         say!(
             "start node {id} within {} minutes: it then is the only voter, in generation {}",
             Force::MINUTES,
-            newest.generation + 1
+            force.after + 1
         );
         return Ok(());
     }
-    await_leader(cluster, newest.generation + 1)
+    await_leader(cluster, force.after + 1)
 }
 
 fn await_leader(cluster: &mut Cluster<'_>, generation: u32) -> anyhow::Result<()> {

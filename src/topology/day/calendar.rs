@@ -144,26 +144,26 @@ pub fn next_day(config: &Config, storage: &dyn Storage, now: Nanos) -> Result<Ne
     by_the_hours(config, now, open(today.max(days + 1), b'A', false))
 }
 
-/// The next step of a cluster's leader, whose newest day has ended or was given up. `follows_loss`: commands after that
-/// day may be lost, so the next day must not have the names that they had.
+/// The next step of a cluster's leader, whose newest day has ended or was given up. `losses`: so many incarnations
+/// after that day may be lost, and the next day must not have their names.
 pub(in crate::topology) fn next_of_cluster(
     config: &Config,
     storage: &dyn Storage,
     now: Nanos,
-    follows_loss: bool,
+    losses: u8,
 ) -> Result<Next, StartError> {
     let mut next = next_day(config, storage, now)?;
     let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
     if let Some(given_up) = newest_days(storage, &config.data)?.0.filter(|day| day.ended.is_none())
     {
-        if plan.incarnation == b'Z' {
+        let incarnation = plan.incarnation.saturating_add(losses.max(1));
+        if incarnation > b'Z' {
             let why = "it is the last incarnation that a day can have".into();
             return Err(StoreError::NotALog { path: given_up.dir, why }.into());
         }
-        let incarnation = plan.incarnation + 1;
         *plan = DayPlan { incarnation, ..plan.clone().anew(config, now, given_up) };
-    } else if follows_loss {
-        plan.incarnation = plan.incarnation.max(b'B');
+    } else {
+        plan.incarnation = plan.incarnation.max(b'A' + losses.min(25));
     }
     Ok(next)
 }
