@@ -141,8 +141,10 @@ impl Timer {
     /// timeouts start again, however short the outage was.
     #[cfg_attr(not(feature = "cli"), allow(dead_code))]
     pub(crate) fn take_over(&mut self, now: Nanos) {
-        self.continues_pushed = self.status.continues();
-        self.modes_pushed = self.status.modes();
+        if !planted::is(Bug::TimerKeepsCounts) {
+            self.continues_pushed = self.status.continues();
+            self.modes_pushed = self.status.modes();
+        }
         (self.phase_pushed, self.end_pushed, self.end_reached) = (None, None, None);
         self.downs.fill((0, Nanos(0)));
         (self.next_tick, self.next_scan) = (now, now);

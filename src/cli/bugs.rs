@@ -3,63 +3,89 @@
 //! Only in binaries with the feature `planted-bugs`. A seed counts when it fails with the bug and not
 //! without it.
 
-use super::plan::run_to_its_end;
+use super::plan::{run_cluster_to_its_end, run_to_its_end};
 use rialto::clock::{Clock, SystemClock};
 use rialto::planted::{self, Bug};
-use rialto::sim::{Outcome, Plan, Reduction};
+use rialto::sim::{Plan, Reduction, Violation};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Each bug is found within so many seeds, or not at all.
-const SEEDS_MAX: u64 = 500;
+/// A simulated world, and the bugs that it must find.
+pub struct World {
+    bugs: &'static [Bug],
+    /// Each bug is found within so many seeds, or not at all.
+    seeds_max: u64,
+    run: fn(u64) -> Option<Failure>,
+}
+
+/// The first violation of a seed, and the rounds up to it.
+type Failure = (Violation, u64);
+
+/// One machine.
+pub const MACHINE: World = World {
+    bugs: Bug::ALL,
+    seeds_max: 500,
+    run: |seed| {
+        let outcome = run_to_its_end(&Plan::draw(seed, Reduction::default()), false);
+        Some((outcome.violations.into_iter().next()?, outcome.counts.rounds))
+    },
+};
+
+/// A cluster.
+pub const CLUSTER: World = World {
+    bugs: Bug::CLUSTER,
+    seeds_max: 200,
+    run: |seed| {
+        let outcome = run_cluster_to_its_end(seed);
+        Some((outcome.violation?, outcome.counts.get("rounds")))
+    },
+};
 
 /// Runs every planted bug; exit code 1 when one was not found.
-pub fn run(first: u64, jobs: usize) -> anyhow::Result<ExitCode> {
-    println!("{}: {} bugs, at most {SEEDS_MAX} seeds each", planted::MARKER, Bug::ALL.len());
+pub fn run(world: &World, first: u64, jobs: usize) -> anyhow::Result<ExitCode> {
+    let World { bugs, seeds_max, .. } = world;
+    println!("{}: {} bugs, at most {seeds_max} seeds each", planted::MARKER, bugs.len());
     let clock = SystemClock::new();
     let begun = clock.now();
     let (next, missed) = (AtomicUsize::new(0), AtomicUsize::new(0));
     std::thread::scope(|scope| {
         for _ in 0..jobs.max(1) {
             scope.spawn(|| {
-                while let Some(&bug) = Bug::ALL.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let found = hunt(bug, first);
+                while let Some(&bug) = bugs.get(next.fetch_add(1, Ordering::Relaxed)) {
+                    let found = hunt(world, bug, first);
                     missed.fetch_add(found.is_none() as usize, Ordering::Relaxed);
-                    println!("{}", line(bug, first, found));
+                    println!("{}", line(world, bug, first, found));
                 }
             });
         }
     });
     let missed = missed.into_inner();
     let seconds = clock.now().since(begun) / 1_000_000_000;
-    println!("found {} of {}, {seconds} s", Bug::ALL.len() - missed, Bug::ALL.len());
+    println!("found {} of {}, {seconds} s", bugs.len() - missed, bugs.len());
     Ok(ExitCode::from((missed > 0) as u8))
 }
 
 /// The bug of this name, planted in the calling thread; false when there is none.
 pub fn plant(name: &str) -> bool {
-    let bug = Bug::ALL.iter().find(|bug| format!("{bug:?}") == name).copied();
+    let bug = Bug::ALL.iter().chain(Bug::CLUSTER).find(|bug| format!("{bug:?}") == name).copied();
     planted::plant(bug);
     bug.is_some()
 }
 
-fn hunt(bug: Bug, first: u64) -> Option<(u64, Outcome)> {
-    (first..first + SEEDS_MAX).find_map(|seed| {
-        let plan = Plan::draw(seed, Reduction::default());
+fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
+    (first..first + world.seeds_max).find_map(|seed| {
         planted::plant(Some(bug));
-        let outcome = run_to_its_end(&plan, false);
+        let failure = (world.run)(seed);
         planted::plant(None);
-        let fails = !outcome.violations.is_empty();
-        (fails && run_to_its_end(&plan, false).violations.is_empty()).then_some((seed, outcome))
+        Some((seed, failure?)).filter(|_| (world.run)(seed).is_none())
     })
 }
 
-fn line(bug: Bug, first: u64, found: Option<(u64, Outcome)>) -> String {
+fn line(world: &World, bug: Bug, first: u64, found: Option<(u64, Failure)>) -> String {
     let name = format!("{bug:?}");
     match found {
-        Some((seed, outcome)) => {
-            let (rounds, nth) = (outcome.counts.rounds, seed - first + 1);
-            let violation = &outcome.violations[0];
+        Some((seed, (violation, rounds))) => {
+            let nth = seed - first + 1;
             format!(
                 "{name:<25} seed {seed:>4} (number {nth}), {rounds:>6} steps: {}\n    {}\n    {}",
                 violation.rule,
@@ -67,6 +93,6 @@ fn line(bug: Bug, first: u64, found: Option<(u64, Outcome)>) -> String {
                 violation.what.chars().take(200).collect::<String>()
             )
         }
-        None => format!("{name:<25} NOT FOUND in {SEEDS_MAX} seeds\n    {}", bug.text()),
+        None => format!("{name:<25} NOT FOUND in {} seeds\n    {}", world.seeds_max, bug.text()),
     }
 }

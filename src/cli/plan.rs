@@ -1,6 +1,6 @@
 //! Runs one plan of the simulator, and tells when it does not end: for `rialto sim` and its `--bugs`.
 
-use rialto::sim::{self, Outcome, Plan};
+use rialto::sim::{self, Outcome, Plan, cluster};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
@@ -10,8 +10,16 @@ const REAL_TIME_MAX: Duration = Duration::from_secs(180);
 /// Runs a plan. A step of it that never ends cannot be a violation: it is told here, and the process
 /// ends with exit code 1.
 pub(super) fn run_to_its_end(plan: &Plan, history: bool) -> Outcome {
+    watched(plan.seed, plan.command(), || sim::run(plan, history))
+}
+
+/// The same for one seed of a cluster.
+pub(super) fn run_cluster_to_its_end(seed: u64) -> cluster::Outcome {
+    watched(seed, cluster::command(seed), || cluster::run(seed))
+}
+
+fn watched<T>(seed: u64, command: String, run: impl FnOnce() -> T) -> T {
     let (ended, waits) = mpsc::channel::<()>();
-    let (seed, command) = (plan.seed, plan.command());
     let guard = std::thread::spawn(move || {
         if waits.recv_timeout(REAL_TIME_MAX) == Err(RecvTimeoutError::Timeout) {
             let s = REAL_TIME_MAX.as_secs();
@@ -20,7 +28,7 @@ pub(super) fn run_to_its_end(plan: &Plan, history: bool) -> Outcome {
             std::process::exit(1);
         }
     });
-    let outcome = sim::run(plan, history);
+    let outcome = run();
     drop(ended);
     // It has nothing to say.
     let _ = guard.join();

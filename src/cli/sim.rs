@@ -1,5 +1,7 @@
 //! `rialto sim`: the venue's agents on one thread, with simulated network, storage and time.
 
+mod cluster;
+
 use super::plan::run_to_its_end;
 use anyhow::Context;
 use clap::Args;
@@ -23,9 +25,12 @@ const FAILURES_MAX: u64 = 5;
     after_help = "Examples:\n  rialto sim --seeds 1000           the first thousand seeds\n  \
                   rialto sim --seed 17              one seed, with its history; the trace is the \
                   same each time\n  rialto sim --seed 17 --off loss   the same without lost \
-                  datagrams"
+                  datagrams\n  rialto sim --cluster --seeds 300  clusters with failovers"
 )]
 pub struct Arguments {
+    /// Simulates clusters of several nodes instead of one machine. A failure prints its history.
+    #[arg(long, conflicts_with_all = ["off", "incidents", "run_ms", "no_shrink"])]
+    cluster: bool,
     /// Number of seeds to run.
     #[arg(long, default_value_t = 100, conflicts_with = "seed")]
     seeds: u64,
@@ -50,7 +55,7 @@ pub struct Arguments {
     /// Do not search for smaller plans that also fail.
     #[arg(long)]
     no_shrink: bool,
-    /// Adds known bugs, one after the other; the checks must find each within 500 seeds.
+    /// Adds known bugs, one after the other; the checks must find each within 500 seeds (a cluster: 200).
     #[cfg(feature = "planted-bugs")]
     #[arg(long)]
     bugs: bool,
@@ -69,13 +74,16 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     #[cfg(feature = "planted-bugs")]
     {
         if arguments.bugs {
-            return super::bugs::run(arguments.first, arguments.jobs);
+            let world = if arguments.cluster { super::bugs::CLUSTER } else { super::bugs::MACHINE };
+            return super::bugs::run(&world, arguments.first, arguments.jobs);
         }
         if let Some(name) = &arguments.plant {
             anyhow::ensure!(super::bugs::plant(name), "{name}: no known bug has this name");
         }
     }
     match arguments.seed {
+        Some(seed) if arguments.cluster => Ok(cluster::one(seed)),
+        None if arguments.cluster => cluster::many(&arguments),
         Some(seed) => one(seed, reduction),
         None => many(&arguments, &reduction),
     }
@@ -90,7 +98,7 @@ fn one(seed: u64, reduction: Reduction) -> anyhow::Result<ExitCode> {
     let plan = Plan::draw(seed, reduction);
     println!("{}", plan.command());
     let outcome = run_to_its_end(&plan, true);
-    print_history(&outcome);
+    print_history(&outcome.history);
     let mut summary = Summary::default();
     summary.add(&outcome);
     println!("{summary}");
@@ -159,12 +167,11 @@ fn tell_failure(plan: &Plan, outcome: &Outcome, smaller: bool) {
     let (reduction, outcome) = sim::shrink(plan, outcome);
     let plan = Plan::draw(plan.seed, reduction);
     println!("smallest plan found: {} incidents", plan.incidents.len());
-    print_history(&outcome);
+    print_history(&outcome.history);
     println!("  again: {}\n", plan.command());
 }
 
-fn print_history(outcome: &Outcome) {
-    let lines = &outcome.history;
+fn print_history(lines: &[String]) {
     let skipped = lines.len().saturating_sub(HISTORY_LINES);
     if skipped > 0 {
         println!("({skipped} lines before)");

@@ -8,6 +8,7 @@ use super::group::{Group, Voters};
 use super::message::{bytes_of, to_raft};
 use super::place::Place;
 use crate::layout::Field;
+use crate::planted::{self, Bug};
 use crate::store::{Mapping, OpenMode, Storage, StorageFile};
 use raft::eraftpb::{self, ConfState, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, StorageError};
@@ -258,7 +259,8 @@ impl RaftFile {
         seal(copy, State::SIZE);
         compiler_fence(Ordering::SeqCst);
         self.state.whole = state.last;
-        if self.syncs { self.file.sync_data() } else { Ok(()) }
+        let syncs = self.syncs && !planted::is(Bug::ConfirmBeforeSync);
+        if syncs { self.file.sync_data() } else { Ok(()) }
     }
 
     /// Forgets all entries: the log continues after `base`.

@@ -214,7 +214,9 @@ impl Member {
         }
         if let (Some(day), Some((inbound, _))) = (&mut self.day, &self.log.open) {
             self.draft = Some(Draft::new(self.log.place, inbound.last_time()));
-            (day.switch)(Some(self.voter.raft().term as u32));
+            let term = self.voter.raft().term as u32;
+            (day.switch)(Some(term));
+            self.shared.term.store(term, Ordering::Relaxed);
             self.shared.turn.fetch_add(1, Ordering::Release);
         }
     }
@@ -295,7 +297,8 @@ impl Member {
                     // What a voter confirmed before it lost its file must not count any more.
                     let is_current =
                         files.iter().all(|&(id, known)| id != head.from || known == file);
-                    if head.origin == origin && is_current {
+                    let is_ours = head.origin == origin || planted::is(Bug::OlderGeneration);
+                    if is_ours && is_current {
                         if !files.contains(&(head.from, file)) {
                             files.push((head.from, file));
                         }

@@ -140,6 +140,7 @@ pub fn open(
         stop: Default::default(),
         closed: Default::default(),
         turn: 0.into(),
+        term: 0.into(),
         closing_turn: 0.into(),
         leaves: false.into(),
         storage: storage.clone(),

@@ -76,6 +76,8 @@ pub struct Shared {
     pub(super) closed: OnceLock<DayState>,
     /// Counts the times that the front was switched on or off, so it is odd while the front serves.
     pub(super) turn: AtomicU32,
+    /// The term of the last turn in which the front served.
+    pub(super) term: AtomicU32,
     /// The turn in which the supervisor asked for the end of the day.
     pub(super) closing_turn: AtomicU32,
     /// The process is about to stop.
@@ -120,6 +122,11 @@ impl Shared {
     /// While the front serves: a number that is new each time it is switched on.
     pub fn serving_turn(&self) -> Option<u32> {
         Some(self.turn.load(Ordering::Acquire)).filter(|turn| turn % 2 == 1)
+    }
+
+    /// While the front serves: its term. [`Shared::report`] has it only later.
+    pub fn serving_term(&self) -> Option<u32> {
+        self.serving_turn().map(|_| self.term.load(Ordering::Relaxed))
     }
 
     /// The day is over and was served in `turn`. If the front still serves in that turn, the node ends the day's log.

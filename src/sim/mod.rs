@@ -12,8 +12,10 @@
 //! | `shrink` | a failing plan -> a smaller one |
 //! | `actors` | brokers, subscribers, hostile peers |
 //! | `observe` | what must hold, checked from outside |
+//! | `cluster` | a second, small world: several nodes, failovers |
 
 pub mod actors;
+pub mod cluster;
 mod dice;
 pub mod observe;
 mod outcome;

@@ -1,5 +1,6 @@
 //! Panics inside a simulation: kept for the violation instead of printed.
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::panic;
 
@@ -16,7 +17,16 @@ pub fn capture_panics() {
     }));
 }
 
+/// What a panic said, and where.
+pub(super) fn panic_text(payload: Box<dyn Any + Send>) -> String {
+    let text = payload.downcast_ref::<&str>().map(|s| s.to_string());
+    let text = text.or_else(|| payload.downcast_ref::<String>().cloned());
+    let text = text.unwrap_or_else(|| "no text".into());
+    let place = last_place().unwrap_or_else(|| "place unknown".into());
+    format!("{text} ({place})")
+}
+
 /// Where the last panic of this thread was, when panics are captured.
-pub(super) fn last_place() -> Option<String> {
+fn last_place() -> Option<String> {
     LAST.with(|last| last.borrow_mut().take())
 }

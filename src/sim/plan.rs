@@ -12,6 +12,7 @@ mod settings;
 pub use features::{Feature, Features};
 pub use incidents::{Incident, What};
 pub use settings::config_text;
+pub(super) use settings::{hex, threads};
 
 use super::{Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
 use crate::config::Durability;

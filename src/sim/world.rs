@@ -4,7 +4,7 @@
 //! actor that is up and not frozen, in an order drawn anew; then time moves on: a little when there
 //! was work, else to the next thing that can happen. Must not know what agents and actors do.
 
-mod clock;
+pub(super) mod clock;
 mod disk;
 mod exchange;
 mod followers;
@@ -20,6 +20,7 @@ mod start;
 mod waits;
 
 use super::outcome::{Counts, Outcome};
+use super::panics::panic_text;
 use super::plan::{Incident, MS, Plan, What};
 use super::{
     Actor, Cast, Dice, EXCHANGE, Evidence, GATEWAY, Happening, Observer, Stage, Tally, Tap,
@@ -172,7 +173,7 @@ pub fn run(plan: &Plan, history: bool) -> Outcome {
     let mut world = World::new(plan, history);
     if let Err(payload) = catch_unwind(AssertUnwindSafe(|| world.run())) {
         // An agent that panics is caught where it steps: this is the simulator itself.
-        world.violate("the world panicked", exchange::panic_text(payload));
+        world.violate("the world panicked", panic_text(payload));
     }
     world.outcome()
 }

@@ -1,5 +1,6 @@
 //! Planted bugs never reach a binary that trades.
 
+use rialto::planted::Bug;
 use std::collections::BTreeSet;
 use std::process::Command;
 
@@ -26,7 +27,7 @@ fn every_planted_bug_has_its_hook() {
         .skip(1)
         .filter_map(|rest| rest.split(')').next())
         .collect();
-    for bug in rialto::planted::Bug::ALL {
+    for bug in Bug::ALL.iter().chain(Bug::CLUSTER) {
         assert!(planted.contains(&*format!("{bug:?}")), "{bug:?} is nowhere planted");
     }
 }

@@ -2,7 +2,7 @@
 //! thousands.
 
 use crate::length;
-use rialto::sim::{Outcome, Plan, Reduction, run};
+use rialto::sim::{Outcome, Plan, Reduction, cluster, run};
 
 fn outcome(seed: u64, run_ms: Option<u64>) -> Outcome {
     run(&Plan::draw(seed, Reduction { run_ms, ..Reduction::default() }), false)
@@ -46,4 +46,21 @@ fn a_history_changes_nothing() {
     let (silent, told) = (run(&plan, false), run(&plan, true));
     assert_eq!(silent.trace, told.trace);
     assert!(silent.history.is_empty() && !told.history.is_empty());
+}
+
+#[test]
+fn seeds_of_a_cluster_hold_and_repeat() {
+    let mut sums = cluster::Counts::default();
+    for seed in 1..=length(3, 30) {
+        let outcome = cluster::run(seed);
+        let (history, again) = (outcome.history.join("\n"), cluster::command(seed));
+        assert_eq!(outcome.violation, None, "\n{history}\nagain: {again}");
+        sums.merge(&outcome.counts);
+        if seed == 1 {
+            assert_eq!(cluster::run(seed).counts, outcome.counts);
+        }
+    }
+    for name in ["orders", "crashes", "failovers"] {
+        assert!(sums.get(name) > 0, "{sums}");
+    }
 }

@@ -40,6 +40,8 @@ GROUPS = {
               f"nice -n 19 env {LOOM}", BACKGROUND, 100, programs="", build=f"{LOOM} --no-run"),
         Suite("sim", "whole venues simulated under faults: 300 fixed seeds, 100 from the commit's hash",
               "tests/sim.sh", BACKGROUND, 90),
+        Suite("sim_cluster", "clusters simulated under faults: 300 fixed seeds; the same trace for the same seed",
+              "tests/sim_cluster.sh", BACKGROUND, 45),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
               "nice -n 19 cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs 2",
               BACKGROUND, 420, programs="", long=True, isolated=False),

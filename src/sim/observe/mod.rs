@@ -20,7 +20,7 @@
 //! | `day`, `rate` | verdicts against the rate, ticks, phases, dead times; brokers' and subscribers' own word |
 //! | `stream`, `bytes`, `seen`, `scene` | contents under numbers; the wire; what actors wrote down; what was configured |
 
-mod bytes;
+pub(super) mod bytes;
 mod day;
 mod estate;
 mod feed;

@@ -61,7 +61,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
 }
 
 /// The default placement, or each agent on a thread chosen at random; the archiver has its own.
-fn threads(dice: &mut Dice, spread: bool) -> Vec<Vec<usize>> {
+pub(in crate::sim) fn threads(dice: &mut Dice, spread: bool) -> Vec<Vec<usize>> {
     let last = AgentName::ALL.len() - 1;
     let count = dice.between(1, last as u64);
     let mut threads = vec![Vec::new(); count as usize];
@@ -252,7 +252,7 @@ impl Houses {
     }
 }
 
-fn hex(bytes: &[u8]) -> String {
+pub(in crate::sim) fn hex(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text

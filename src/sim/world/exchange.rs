@@ -7,6 +7,7 @@ use crate::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use crate::board::EngineStatus;
 use crate::config::{AgentName, Durability};
 use crate::sim::Happening;
+use crate::sim::panics::panic_text;
 use crate::store::{Control, Day, LogIndex};
 use crate::topology::{Assembly, Ending, Facts, close_day};
 use crate::types::*;
@@ -132,15 +133,6 @@ impl Death {
         }
         Death::Panic(panic_text(payload))
     }
-}
-
-/// What a panic said, and where.
-pub(super) fn panic_text(payload: Box<dyn Any + Send>) -> String {
-    let text = payload.downcast_ref::<&str>().map(|s| s.to_string());
-    let text = text.or_else(|| payload.downcast_ref::<String>().cloned());
-    let text = text.unwrap_or_else(|| "no text".into());
-    let place = crate::sim::panics::last_place().unwrap_or_else(|| "place unknown".into());
-    format!("{text} ({place})")
 }
 
 impl World<'_> {

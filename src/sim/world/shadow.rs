@@ -63,7 +63,7 @@ impl World<'_> {
             shadow.fault().map(|f| (matches!(f, ShadowError::Diverged { .. }), f.to_string()));
         match (result, fault) {
             (Err(payload), _) => {
-                let text = super::exchange::panic_text(payload);
+                let text = crate::sim::panics::panic_text(payload);
                 self.violate("an agent panicked", format!("shadow: {text}"));
             }
             (Ok(_), Some((true, text))) => self.violate("the shadow came to another state", text),

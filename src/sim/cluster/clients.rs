@@ -1,0 +1,272 @@
+//! Clients: brokers and a subscriber, made of the real libraries.
+//!
+//! They know all nodes' addresses, and never who leads. Everything that a library delivers is compared with the ledger.
+
+use super::ledger::Ledger;
+use super::plan::SYMBOL;
+use super::{Checked, MS, SECOND, ensure};
+use crate::broker::*;
+use crate::config::Config;
+use crate::exchange::mass::STEP_ORDERS;
+use crate::net::{MemoryNetwork, MemoryPort};
+use crate::sim::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
+use crate::subscriber::{FeedHandler, FeedListener, FeedOptions};
+use crate::types::*;
+use crate::wire::ouch::Outbound;
+use crate::wire::session::RefusedCode;
+use std::collections::BTreeMap;
+use std::net::SocketAddrV4;
+
+/// A broker. The one of slot 0 has cancel on disconnect: it collects more resting orders than one command can cancel,
+/// and then logs off or falls silent. The others trade with each other.
+pub(super) struct Trader {
+    slot: usize,
+    broker: Broker<MemoryPort>,
+    dice: Dice,
+    name: SessionName,
+    next_report: u64,
+    own: OwnOrders,
+    /// Ids of the orders that are not settled, by client sequence.
+    unsettled: BTreeMap<u64, ClOrdId>,
+    act_at: Nanos,
+    silent_until: Nanos,
+    pub entered: u64,
+    /// The last order that was accepted, counted like `entered`.
+    pub accepted: u64,
+    /// It enters one order at a time, and only until one after this is accepted.
+    pub winding_down_from: Option<u64>,
+}
+
+impl Trader {
+    pub(super) fn new(seed: u64, slot: usize, venue: &Config, network: &MemoryNetwork) -> Trader {
+        let mut dice = Dice::new(seed, &format!("broker {slot}"));
+        let mut config = BrokerConfig::new(user(slot), key(slot), venue.gateways());
+        dice.shuffle(&mut config.gateways);
+        config.cancel_on_disconnect = slot == 0 || dice.percent(50);
+        config.dead_time_ms = if slot == 0 { 1_000 } else { dice.pick(&[0, 1_000, 2_000]) };
+        config.packet_mac = dice.percent(30);
+        config.keep_unsettled = dice.percent(70);
+        config.seed = Some(dice.draw());
+        let port = network.bind(SocketAddrV4::new(broker_host(slot), 5_000)).expect("a free port");
+        Trader {
+            slot,
+            broker: Broker::new(config, port).expect("settings that are allowed"),
+            dice,
+            name: SessionName::BLANK,
+            next_report: 1,
+            own: OwnOrders::new(),
+            unsettled: BTreeMap::new(),
+            act_at: Nanos(0),
+            silent_until: Nanos(0),
+            entered: 0,
+            accepted: 0,
+            winding_down_from: None,
+        }
+    }
+
+    /// Returns how much it did. Tells `note` when its session begins or ends.
+    pub(super) fn step(
+        &mut self,
+        now: Nanos,
+        ledger: &mut Ledger,
+        note: &mut impl FnMut(String),
+    ) -> Checked<usize> {
+        if now < self.silent_until {
+            return Ok(0);
+        }
+        let mut events = Vec::new();
+        let done = self.broker.poll_with_bytes(now, |e, block| events.push((e, block.to_vec())));
+        for (event, block) in events {
+            match event {
+                BrokerEvent::LoggedIn(login) => {
+                    note(format!("broker {} logs in at {}", self.slot, login.gateway))
+                }
+                BrokerEvent::Disconnected(why) => {
+                    note(format!("broker {} is disconnected: {why:?}", self.slot))
+                }
+                BrokerEvent::Refused { why, .. } if why != RefusedCode::NotLeader => {
+                    note(format!("broker {} is refused: {why:?}", self.slot))
+                }
+                _ => {}
+            }
+            self.on_event(event, &block, ledger)
+                .map_err(|(rule, what)| (rule, format!("broker {}: {what}", self.slot)))?;
+        }
+        if now >= self.act_at {
+            self.act_at = now.plus(self.dice.magnitude(MS / 2, 60 * MS));
+            self.act(now);
+            self.broker.flush(now);
+        }
+        Ok(done)
+    }
+
+    fn on_event(&mut self, event: BrokerEvent, block: &[u8], ledger: &mut Ledger) -> Checked {
+        match event {
+            BrokerEvent::LoggedIn(login) => self.name = login.name,
+            BrokerEvent::SessionChanged { new, .. } => {
+                (self.name, self.next_report, self.own) = (new, 1, OwnOrders::new());
+            }
+            BrokerEvent::Report { number, report } => {
+                let next = std::mem::replace(&mut self.next_report, number + 1);
+                ensure!(number == next, "numbers leave a gap", "report {number}, not {next}");
+                ledger.check_content(self.name, number, block)?;
+                self.own.apply(&report);
+                if let Outbound::Accepted(order) = report {
+                    self.accepted = order.cl_ord_id.text()[2..].parse().unwrap_or(0);
+                }
+            }
+            BrokerEvent::Settled(Settled { sequence, by, .. }) => {
+                match (by, self.unsettled.remove(&sequence)) {
+                    (SettledBy::Report | SettledBy::Applied, _) => {
+                        ledger.check_applied(self.name, sequence)?;
+                    }
+                    (SettledBy::NotApplied | SettledBy::Withdrawn, Some(order)) => {
+                        ledger.on_not_applied(order)?;
+                    }
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn act(&mut self, now: Nanos) {
+        if self.broker.state() == State::Stopped {
+            return self.broker.login();
+        }
+        if !self.broker.is_bound() {
+            return;
+        }
+        let resting = self.own.live().len();
+        if self.slot == 0 && resting > STEP_ORDERS as usize && self.dice.percent(10) {
+            match self.dice.percent(70) {
+                true => self.broker.logoff(),
+                false => self.silent_until = now.plus(self.dice.between(500, 1_500) * MS),
+            }
+        } else if let Some(last) = self.winding_down_from {
+            if self.accepted <= last && self.broker.unsettled() == 0 {
+                self.enter();
+            }
+        } else if self.broker.unsettled() < 100 {
+            (0..self.dice.between(1, if self.slot == 0 { 12 } else { 3 }))
+                .for_each(|_| self.enter());
+            let oldest = self.own.live().map(|order| order.urn).min();
+            if let Some(urn) = oldest.filter(|_| self.slot > 0 && resting > 20) {
+                // Not taken when the window is full: the order rests longer.
+                let _ = self.broker.cancel(urn, Quantity(0));
+            }
+        }
+    }
+
+    fn enter(&mut self) {
+        let (side, cents) = match self.slot {
+            0 => (Side::Buy, self.dice.between(900, 910)),
+            _ => (self.dice.pick(&[Side::Buy, Side::Sell]), self.dice.between(995, 1_005)),
+        };
+        let symbol = Symbol::new(SYMBOL).expect("a short name");
+        let quantity = Quantity(self.dice.between(1, 100) as u32);
+        let id = ClOrdId::new(&format!("{}-{}", self.slot, self.entered + 1)).expect("a short id");
+        let order = NewOrder::limit(side, symbol, quantity, Price(cents as u32 * 100));
+        if let Ok(sent) = self.broker.enter(&NewOrder { cl_ord_id: id, ..order }) {
+            self.entered += 1;
+            self.unsettled.insert(sent.sequence, id);
+        }
+    }
+
+    /// What it still waits for, when it winds down.
+    pub(super) fn unfinished(&self, ledger: &Ledger) -> Option<String> {
+        let (state, unsettled) = (self.broker.state(), self.broker.unsettled());
+        let missing = ledger.count(self.name) + 1 - self.next_report;
+        let answered = self.winding_down_from.is_some_and(|last| self.accepted > last);
+        (!answered || unsettled > 0 || missing > 0).then(|| {
+            format!(
+                "broker {} is {state:?}: order answered {answered}, {unsettled} unsettled, \
+                 {missing} reports missing",
+                self.slot
+            )
+        })
+    }
+}
+
+/// A subscriber that listens from the start.
+pub(super) struct Subscriber {
+    handler: FeedHandler<MemoryPort>,
+    heard: Heard,
+}
+
+#[derive(Default)]
+struct Heard {
+    session: SessionName,
+    last: u64,
+    /// Messages of this session were given up.
+    lost: bool,
+}
+
+struct Listener<'a> {
+    heard: &'a mut Heard,
+    ledger: &'a Ledger,
+    result: Checked,
+}
+
+impl Listener<'_> {
+    fn check(&mut self, holds: bool, rule: &'static str, number: u64) {
+        if !holds && self.result.is_ok() {
+            let Heard { session, last, .. } = self.heard;
+            self.result = Err((rule, format!("subscriber: {session} {number} after {last}")));
+        }
+    }
+}
+
+impl FeedListener for Listener<'_> {
+    fn on_message(&mut self, number: u64, payload: &[u8], _: bool) {
+        self.check(number == self.heard.last + 1 || self.heard.lost, "numbers leave a gap", number);
+        self.heard.last = number;
+        if self.result.is_ok() {
+            self.result = self.ledger.check_content(self.heard.session, number, payload);
+        }
+    }
+
+    fn on_session(&mut self, session: SessionName) {
+        self.check(session != self.heard.session, "a node is taken for another venue", 0);
+        *self.heard = Heard { session, ..Heard::default() };
+    }
+
+    fn on_lost(&mut self, from: u64, _: u64) {
+        // Nobody repairs a day that is closed.
+        self.check(self.ledger.feed() != Some(self.heard.session), "messages are given up", from);
+        self.heard.lost = true;
+    }
+
+    fn on_end(&mut self, next: u64) {
+        self.check(next == self.ledger.count(self.heard.session) + 1, "the feed ends early", next);
+    }
+}
+
+impl Subscriber {
+    pub(super) fn new(venue: &Config, network: &MemoryNetwork) -> Subscriber {
+        let host = subscriber_host(0);
+        let [a, b] = [GROUP_A, GROUP_B].map(|group| network.join(group, host).expect("a group"));
+        let request = network.bind(SocketAddrV4::new(host, 6_000)).expect("a free port");
+        let give_up_ns = 3_600 * SECOND;
+        let options =
+            FeedOptions { window_messages: 1 << 14, give_up_ns, ..FeedOptions::default() };
+        let handler = FeedHandler::new(a, b, request, venue.repair_servers(), options);
+        Subscriber { handler, heard: Heard::default() }
+    }
+
+    /// Returns how much it did.
+    pub(super) fn step(&mut self, now: Nanos, ledger: &Ledger) -> Checked<usize> {
+        let mut listener = Listener { heard: &mut self.heard, ledger, result: Ok(()) };
+        let done = self.handler.poll(now, &mut listener);
+        listener.result.map(|()| done)
+    }
+
+    /// What it still waits for.
+    pub(super) fn unfinished(&self, ledger: &Ledger) -> Option<String> {
+        let Heard { session, last, .. } = self.heard;
+        let all = ledger.feed().map(|feed| (feed, ledger.count(feed)));
+        (all != Some((session, last)))
+            .then(|| format!("the subscriber has {session} {last} of {all:?}"))
+    }
+}

@@ -1,0 +1,193 @@
+//! Faults: what goes wrong, and when.
+//!
+//! Consumes who leads now; produces episodes, each a few faults with their delays. Must not know how a fault is made.
+
+use super::MS;
+use super::plan::Plan;
+use crate::cluster::{Order, Verb};
+use crate::config::Durability;
+use crate::sim::Dice;
+use std::time::Duration;
+
+/// One thing that happens to the cluster.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Fault {
+    /// The process dies.
+    Crash { node: u8, moment: Moment, loss: Loss, down: Duration },
+    /// The process is stopped in good order. `loss` strikes afterwards.
+    Stop { node: u8, loss: Loss, down: Duration },
+    /// One thread stands still, or all do.
+    Freeze { node: u8, thread: Option<usize>, time: Duration },
+    /// Nothing passes between `node` and `from`, in one direction or both.
+    Cut { node: u8, from: Others, sends: bool, receives: bool, time: Duration },
+    /// The operator gives this order, whatever the state of the cluster.
+    Order(Order),
+}
+
+/// When a process dies.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Moment {
+    BetweenCycles,
+    /// Right after it has sent so many more datagrams of Raft.
+    AfterRaftSent(u64),
+    /// The same from its gateway.
+    AfterGatewaySent(u64),
+    /// Inside this operation of its storage, counted from the next.
+    InStorage(u64),
+}
+
+/// What a machine loses with its process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Loss {
+    Nothing,
+    /// The hot tier and the Raft file.
+    Memory,
+    /// The same, and what was not synced to the disk.
+    Power,
+    /// Memory and disk.
+    Everything,
+}
+
+/// The other side of a cut.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Others {
+    Node(u8),
+    Nodes,
+    /// Brokers, the subscriber and the operator.
+    Outside,
+    All,
+}
+
+/// Draws episodes.
+pub(super) struct Episodes {
+    dice: Dice,
+    plan: Plan,
+    /// Mean time between two episodes, ns.
+    pause_ns: u64,
+}
+
+impl Episodes {
+    pub(super) fn new(plan: &Plan) -> Episodes {
+        let mut dice = Dice::new(plan.seed, "faults");
+        let pause_ns = dice.pick(&[200, 500, 1_000]) * MS;
+        Episodes { dice, plan: plan.clone(), pause_ns }
+    }
+
+    /// Time until the next episode, ns. Some overlap.
+    pub(super) fn pause_ns(&mut self) -> u64 {
+        match self.dice.percent(20) {
+            true => self.dice.magnitude(MS / 10, 100 * MS),
+            false => self.dice.below(2 * self.pause_ns),
+        }
+    }
+
+    /// Faults, each with its delay from now in ns.
+    pub(super) fn draw(&mut self, leader: u8, voters: &[u8]) -> Vec<(u64, Fault)> {
+        let any = self.dice.between(1, self.plan.nodes.into()) as u8;
+        let node = self.dice.pick(&[leader, any]);
+        match self.dice.below(100) {
+            0..20 => vec![(0, promote(any))],
+            20..30 => {
+                let (delay, time) = (self.dice.magnitude(MS / 20, 20 * MS), self.time());
+                vec![(0, promote(any)), (delay, self.outage(node, time))]
+            }
+            30..36 => {
+                let survives = self.plan.durability == Durability::Disk || self.plan.reckless;
+                let loss = if survives { Loss::Power } else { Loss::Nothing };
+                (1..=self.plan.nodes).map(|node| (0, self.crash(node, loss))).collect()
+            }
+            36..55 if voters.len() == 3 => self.smallest_majority(leader, voters),
+            55..63 if self.plan.reckless => self.site_loss(any),
+            63..80 if self.plan.changes_voters => {
+                let verb = if voters.contains(&any) { Verb::RemoveVoter } else { Verb::AddVoter };
+                vec![(0, Fault::Order(Order { verb, id: any }))]
+            }
+            _ => {
+                let time = self.time();
+                vec![(0, self.outage(node, time))]
+            }
+        }
+    }
+
+    /// The leader commits with one follower, which then crashes. The leader is lost before that follower is back, and
+    /// the operator promotes one of the two that may lack the last entries.
+    fn smallest_majority(&mut self, leader: u8, voters: &[u8]) -> Vec<(u64, Fault)> {
+        let mut followers: Vec<u8> = voters.iter().copied().filter(|id| *id != leader).collect();
+        self.dice.shuffle(&mut followers);
+        let crashes = self.dice.between(20, 200) * MS;
+        let lost = crashes + self.dice.between(2, 20) * MS;
+        let isolate = |node, ns| {
+            let time = Duration::from_nanos(ns);
+            Fault::Cut { node, from: Others::Nodes, sends: true, receives: true, time }
+        };
+        let moment = Moment::AfterRaftSent(self.dice.between(1, 2));
+        let (loss, down) = (self.loss(), Duration::from_millis(20));
+        let promoted = self.dice.pick(&followers);
+        vec![
+            (0, isolate(followers[0], lost)),
+            (crashes, Fault::Crash { node: followers[1], moment, loss, down }),
+            (lost, isolate(leader, self.dice.between(500, 1_500) * MS)),
+            (lost + self.dice.between(30, 300) * MS, promote(promoted)),
+        ]
+    }
+
+    /// Nobody reaches the nodes other than `survivor`. They are down, or continue among themselves.
+    fn site_loss(&mut self, survivor: u8) -> Vec<(u64, Fault)> {
+        let (time, are_down) =
+            (Duration::from_millis(self.dice.between(1_000, 2_000)), self.dice.percent(40));
+        let nodes = self.plan.nodes;
+        let cut = |node, from| Fault::Cut { node, from, sends: true, receives: true, time };
+        let lose = |node| match node == survivor {
+            true => (0, cut(node, Others::Nodes)),
+            false if are_down => (
+                20 * MS,
+                Fault::Crash { node, moment: Moment::BetweenCycles, loss: self.loss(), down: time },
+            ),
+            false => (20 * MS, cut(node, Others::Outside)),
+        };
+        (1..=nodes).map(lose).collect()
+    }
+
+    fn outage(&mut self, node: u8, time: Duration) -> Fault {
+        let loss = self.loss();
+        match self.dice.below(100) {
+            0..35 => self.crash(node, loss),
+            35..45 => Fault::Stop { node, loss, down: time },
+            45..65 => {
+                let thread = self.dice.percent(50).then_some(self.dice.below(8) as usize);
+                Fault::Freeze { node, thread, time }
+            }
+            _ => {
+                let other = Others::Node(self.dice.between(1, self.plan.nodes.into()) as u8);
+                let from = self.dice.pick(&[other, Others::Nodes, Others::All]);
+                let (sends, receives) =
+                    self.dice.pick(&[(true, true), (true, false), (false, true)]);
+                Fault::Cut { node, from, sends, receives, time }
+            }
+        }
+    }
+
+    fn crash(&mut self, node: u8, loss: Loss) -> Fault {
+        let n = self.dice.magnitude(1, 40);
+        let moment = self.dice.pick(&[
+            Moment::BetweenCycles,
+            Moment::AfterRaftSent(n.div_ceil(8)),
+            Moment::AfterGatewaySent(n.div_ceil(8)),
+            Moment::InStorage(n),
+        ]);
+        Fault::Crash { node, moment, loss, down: self.time() }
+    }
+
+    fn loss(&mut self) -> Loss {
+        let loss = self.dice.pick(&[Loss::Memory, Loss::Power, Loss::Everything]);
+        self.dice.pick(&[Loss::Nothing, loss])
+    }
+
+    fn time(&mut self) -> Duration {
+        Duration::from_millis(self.dice.magnitude(5, 2_500))
+    }
+}
+
+fn promote(id: u8) -> Fault {
+    Fault::Order(Order { verb: Verb::Promote, id })
+}

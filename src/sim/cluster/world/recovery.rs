@@ -1,0 +1,63 @@
+//! What the cluster must do after the faults end: answer orders, finish mass cancels and days, bring all nodes up to date.
+
+use super::{Machine, World};
+use crate::cluster::Role;
+use crate::sim::cluster::plan::START;
+use crate::sim::cluster::{Checked, SECOND, ensure};
+
+/// The cluster has so long to recover after the last fault. A broker that is refused at the end of a trial day waits for
+/// up to 5 s, and may meet the end of another one.
+const RECOVERY_NS: u64 = 60 * SECOND;
+
+impl World {
+    /// After the faults: true when the cluster has done all that it must. Err when it takes too long.
+    pub(super) fn has_recovered(&mut self) -> Checked<bool> {
+        let faults_end = START + self.plan.run_ns;
+        if self.now < faults_end || !self.agenda.is_empty() {
+            return Ok(false);
+        }
+        if self.healed.is_none() {
+            self.note("no more faults".into());
+            self.healed = Some(self.ledger.end());
+            self.network.set_links(Vec::new());
+            self.cuts.values_mut().for_each(|until| *until = 0);
+            self.traders
+                .iter_mut()
+                .for_each(|trader| trader.winding_down_from = Some(trader.entered));
+        }
+        let Some(what) = self.unfinished() else { return Ok(true) };
+        ensure!(
+            self.now < faults_end + RECOVERY_NS,
+            "no progress after the faults ended",
+            "{what}"
+        );
+        Ok(false)
+    }
+
+    fn unfinished(&mut self) -> Option<String> {
+        let clients = self.traders.iter().find_map(|trader| trader.unfinished(&self.ledger));
+        if let Some(what) = clients.or_else(|| self.subscriber.unfinished(&self.ledger)) {
+            return Some(what);
+        }
+        let (day, last) = &*self.answered.get_or_insert_with(|| self.ledger.end());
+        if self.plan.trial_day_seconds > 0
+            && self.healed.as_ref().is_some_and(|(open, _)| *open == self.ledger.end().0)
+        {
+            return Some(format!("day {day} does not end"));
+        }
+        self.machines.iter().find_map(|Machine { node, .. }| {
+            let lacks = match (node.engine(), node.report()) {
+                (Some((cursor, engine)), _) if (&cursor.day, engine.applied().0) < (day, *last) => {
+                    "has not caught up"
+                }
+                (Some((_, engine)), _) if engine.continue_wanted() => {
+                    "has a mass cancel that does not end"
+                }
+                (Some(_), Some(report)) if report.role != Role::Recovering => return None,
+                (Some(_), _) => "has not recovered",
+                (None, _) => "has no day",
+            };
+            Some(format!("node {} {lacks}: {:?}", node.id, node.report()))
+        })
+    }
+}
