@@ -106,6 +106,10 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     say!("    memory  {:>9}  hot tier of both logs (shared memory)", size(s.hot_tier));
     say!("    memory  {:>9}  orders, price pages and indices", size(s.tables));
     say!("    memory  {:>9}  accounts and their holdings", size(s.accounts));
+    if config.cluster.is_some() {
+        let place = if config.durability == Durability::Memory { "memory" } else { "disk" };
+        say!("    {place:<7} {:>9}  Raft file", size(rialto::config::RAFT_FILE_BYTES));
+    }
     if let Some(capture) = &config.capture {
         let most = capture.file_bytes_max * capture.files_max as u64;
         say!("    disk    {:>9}  files of the capture, at most", size(most));

@@ -108,7 +108,7 @@ layout! {
 
 const _: () = assert!(CHECKSUM_BYTES + SlotHead::SIZE + ENTRY_BYTES_MAX <= SLOT_BYTES);
 
-fn file_bytes(slots: u32) -> usize {
+pub(super) const fn file_bytes(slots: u32) -> usize {
     2 * STATE_BYTES + slots as usize * SLOT_BYTES
 }
 

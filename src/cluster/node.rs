@@ -9,7 +9,7 @@ use super::peer::Peer;
 use super::place::Place;
 use super::report::Report;
 use super::shared::Shared;
-use crate::config::{ClusterConfig, Config, Durability};
+use crate::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
 use crate::exchange::rules::CORE_VERSION;
 use crate::net::AnyPort;
 use crate::store::{Storage, StoreError};
@@ -35,10 +35,13 @@ pub struct Tuning {
     pub same_timeouts: bool,
 }
 
+/// Three quarters of them hold 80,000 orders under load: a third of a second at the peak.
+const RING_SLOTS: u32 = 8_184;
+const _: () = assert!(file::file_bytes(RING_SLOTS) as u64 <= RAFT_FILE_BYTES);
+
 impl Default for Tuning {
-    /// 10 MiB. Three quarters of them hold 80,000 orders under load: a third of a second at the peak.
     fn default() -> Tuning {
-        Tuning { ring_slots: 8_192, same_timeouts: false }
+        Tuning { ring_slots: RING_SLOTS, same_timeouts: false }
     }
 }
 

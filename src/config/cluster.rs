@@ -14,6 +14,9 @@ pub const MEMBERS_MAX: usize = 16;
 /// Voters of a cluster at most.
 pub const VOTERS_MAX: usize = 3;
 
+/// Size of a node's Raft file. It lies in the hot tier at level `memory`, and in the data directory at level `disk`.
+pub const RAFT_FILE_BYTES: u64 = 10 << 20;
+
 /// Who may start an election when the leader is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Failover {

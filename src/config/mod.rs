@@ -30,7 +30,9 @@ mod zone;
 
 pub use address::{AddressError, parse_address};
 pub use calendar::Calendar;
-pub use cluster::{ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, VOTERS_MAX};
+pub use cluster::{
+    ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, RAFT_FILE_BYTES, VOTERS_MAX,
+};
 pub use dates::{civil_date, date_days, date_text};
 pub use hours::DayTimes;
 pub use levels::{FeedLevel, LevelConfig};

@@ -4,7 +4,9 @@
 //! doctor holds against the host and configure writes into it.
 
 use super::cpus;
-use crate::config::{Config, Idle, LockMemory, Realtime, ThreadConfig};
+use crate::config::{
+    Config, Durability, Idle, LockMemory, RAFT_FILE_BYTES, Realtime, ThreadConfig,
+};
 use crate::net::xdp::{CHUNK_BYTES, PathWish, RECEIVE_FRAMES, TRANSMIT_FRAMES};
 use crate::table::large_pages;
 use std::path::PathBuf;
@@ -92,6 +94,9 @@ impl Needs {
         let path = options.path.unwrap_or(config.network.path);
         let queues = config.network.queues.len() as u32;
         let umem_bytes = if path == PathWish::Udp { 0 } else { UMEM_BYTES * u64::from(queues) };
+        let mut ports = vec![config.gateway.listen.port(), config.feed.repair.port()];
+        let raft = config.cluster.as_ref().map(|cluster| cluster.own().raft);
+        ports.extend(raft.filter(|raft| raft.ip() == config.gateway.listen.ip()).map(|r| r.port()));
         Needs {
             application,
             housekeeping: config.host.housekeeping.clone(),
@@ -105,7 +110,7 @@ impl Needs {
             must_lock_memory: config.host.lock_memory == LockMemory::On,
             spins_with_priority: spins_with_priority(config),
             hot,
-            hot_bytes: sizing.hot_tier,
+            hot_bytes: sizing.hot_tier + raft_memory_bytes(config),
             hot_bytes_min: hot_bytes_min(config),
             degraded: config.degraded_allowed,
             table_bytes: 2 * (sizing.tables + sizing.accounts),
@@ -120,7 +125,7 @@ impl Needs {
             fill_entries: FILL_ENTRIES,
             huge_pages: config.host.huge_pages.max(umem_bytes.div_ceil(2 << 20)),
             table_pages: 2 * (large_pages(sizing.tables) + large_pages(sizing.accounts)),
-            ports: vec![config.gateway.listen.port(), config.feed.repair.port()],
+            ports,
         }
     }
 
@@ -136,6 +141,13 @@ impl Needs {
 /// Memory that must be free for the hot tier before a start, bytes.
 pub(crate) fn hot_bytes_min(config: &Config) -> u64 {
     2 * config.hot_segments_max.min(SEGMENTS_MIN) as u64 * config.segment_bytes
+        + raft_memory_bytes(config)
+}
+
+/// What the Raft file takes of the hot tier's memory.
+fn raft_memory_bytes(config: &Config) -> u64 {
+    let is_in_memory = config.cluster.is_some() && config.durability == Durability::Memory;
+    if is_in_memory { RAFT_FILE_BYTES } else { 0 }
 }
 
 /// Whether a thread never sleeps and has a SCHED_FIFO priority: it may keep even the kernel's tasks off its CPU.

@@ -24,6 +24,9 @@ pub struct Status {
     pub pid: u32,
     /// How datagrams travel.
     pub path: String,
+    /// How Raft's datagrams travel. Only on a node of a cluster. Since 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub raft_path: Option<String>,
     /// `None` with sockets. Since 0.2.0.
     pub packets_on_huge_pages: Option<bool>,
     pub scheduling: String,

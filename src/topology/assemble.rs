@@ -188,22 +188,31 @@ pub fn assemble_behind<C: Clock + Clone + Send + 'static>(
 
 /// Ports that are opened when the day's data has been accepted: opening a card can take its link down.
 pub(super) enum LatePorts<'a> {
-    Closed(&'a mut dyn FnMut() -> Result<Ports, StartError>),
+    /// The function gets the port `raft` of a cluster's node, and may replace it.
+    Closed(&'a mut dyn FnMut(Option<&mut AnyPort>) -> Result<Ports, StartError>),
     Open(Ports),
 }
 
 impl LatePorts<'_> {
     /// Opens them now, unless they are open.
-    fn open<C: Clock + Clone>(&mut self, times: &mut StartTimes<C>) -> Result<(), StartError> {
+    fn open<C: Clock + Clone>(
+        &mut self,
+        joined: &mut Option<Joining>,
+        times: &mut StartTimes<C>,
+    ) -> Result<(), StartError> {
         if let LatePorts::Closed(open) = self {
-            *self = LatePorts::Open(open()?);
+            *self = LatePorts::Open(open(joined.as_mut().map(|joined| joined.member.port()))?);
             times.note("network");
         }
         Ok(())
     }
 
-    fn take<C: Clock + Clone>(mut self, times: &mut StartTimes<C>) -> Result<Ports, StartError> {
-        self.open(times)?;
+    fn take<C: Clock + Clone>(
+        mut self,
+        joined: &mut Option<Joining>,
+        times: &mut StartTimes<C>,
+    ) -> Result<Ports, StartError> {
+        self.open(joined, times)?;
         let LatePorts::Open(ports) = self else { unreachable!("opened above") };
         Ok(ports)
     }
@@ -220,14 +229,14 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     mut ports: LatePorts,
     mut entropy: Entropy,
     switch: &Switch,
-    joined: Option<Joining>,
+    mut joined: Option<Joining>,
 ) -> Result<Assembly, StartError> {
     if joined.is_none() && Joining::applies(config, &*storage)? {
         return Err(StartError::NotJoined);
     }
     let mut times = StartTimes::new(clock.clone());
     let mut opened = open_day(config, storage, hot, clock.clone(), joined.is_some(), &mut || {
-        ports.open(&mut times)
+        ports.open(&mut joined, &mut times)
     })?;
     times.note("logs");
     // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
@@ -247,7 +256,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not
     // open, and the reboot that repairs it.
     if found == 0 || recovered.day.was_sealed() {
-        ports.open(&mut times)?;
+        ports.open(&mut joined, &mut times)?;
     }
     let behind = found - recovered.snapshot_commands().0;
     if behind > RECOVERY_TOLD {
@@ -276,7 +285,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if let Some(minutes) = passed_minutes.filter(|_| !status.day_ended()) {
         return Err(StartError::EndPassed { day: day.dir().to_path_buf(), minutes });
     }
-    let ports = front_ports(ports.take(&mut times)?)?;
+    let ports = front_ports(ports.take(&mut joined, &mut times)?)?;
     let ended_late = ends.is_some_and(|end| clock.wall() >= end) && !status.day_ended();
     if ended_late && switch.is_on() {
         // Before anything that clients may have sent meanwhile.

@@ -4,7 +4,7 @@ use super::assemble::{LatePorts, assemble_late};
 use super::{Assembly, Joining, Ports, StartError, Switch, groups};
 use crate::clock::SystemClock;
 use crate::cluster;
-use crate::config::{Config, HotTier};
+use crate::config::{AgentName, Config, HotTier, Idle};
 use crate::gateway::Entropy;
 use crate::host::doctor::size;
 use crate::host::needs::hot_bytes_min;
@@ -29,14 +29,14 @@ pub(super) fn assemble_here(
     let entropy = Entropy::system()
         .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
     let mut way = None;
-    let mut open = || {
-        let (ports, taken) = Ports::open(config, capture, kept)?;
+    let mut open = |raft: Option<&mut AnyPort>| {
+        let (ports, taken) = Ports::open(config, capture, kept, raft)?;
         way = Some(taken);
         Ok(ports)
     };
     let ports = match config.network.path.modes().is_empty() {
         // Sockets disturb nobody, and keep what arrives during the recovery.
-        true => LatePorts::Open(open()?),
+        true => LatePorts::Open(open(None)?),
         false => LatePorts::Closed(&mut open),
     };
     let hot = hot_tier(config);
@@ -90,6 +90,8 @@ fn watch_link(config: &Config) -> Option<impl FnMut() -> bool + Send + use<>> {
 pub(super) struct Way {
     /// Its name.
     pub(super) path: NetworkPath,
+    /// That of Raft's datagrams, on a node of a cluster.
+    pub(super) raft: NetworkPath,
     /// Why none of the better ones, one line each.
     pub(super) why: Vec<String>,
     /// The NIC, if there is one.
@@ -127,21 +129,19 @@ pub(super) fn nic_address(config: &Config) -> Result<Ipv4Addr, XdpError> {
 }
 
 impl Ports {
-    /// Ports by the best way that the configuration allows and the host can.
+    /// Ports by the best way that the configuration allows and the host can. `raft` is the socket with which a node
+    /// has joined its cluster. It becomes a port of the NIC if its address is on that interface.
     fn open(
         config: &Config,
         capture: Option<&Capture>,
         kept: &mut Option<Link>,
+        raft: Option<&mut AnyPort>,
     ) -> Result<(Ports, Way), StartError> {
         let wish = config.network.path;
         let mut why = Vec::new();
         if !wish.modes().is_empty() {
-            match Ports::on_nic(config, capture, kept) {
-                Ok((ports, nic)) => {
-                    why.clone_from(&nic.refused);
-                    let feed = ports.feed.local();
-                    return Ok((ports, Way { path: nic.path(), why, nic: Some(nic), feed }));
-                }
+            match Ports::on_nic(config, capture, kept, raft) {
+                Ok(opened) => return Ok(opened),
                 Err(cause) if !wish.allows_udp() => {
                     return Err(StartError::Path { path: wish.text(), cause });
                 }
@@ -152,14 +152,15 @@ impl Ports {
         // After the sockets have their address: the card may lose it with the program.
         kept.take().into_iter().for_each(Link::detach);
         let feed = ports.feed.local();
-        Ok((ports, Way { path: NetworkPath::Udp, why, nic: None, feed }))
+        Ok((ports, Way { path: NetworkPath::Udp, raft: NetworkPath::Udp, why, nic: None, feed }))
     }
 
     fn on_nic(
         config: &Config,
         capture: Option<&Capture>,
         kept: &mut Option<Link>,
-    ) -> Result<(Ports, Nic), XdpError> {
+        raft: Option<&mut AnyPort>,
+    ) -> Result<(Ports, Way), XdpError> {
         let (network, feed) = (&config.network, &config.feed);
         let listen = nic_address(config)?;
         let interface = match &network.interface {
@@ -172,12 +173,16 @@ impl Ports {
                 error => error.into(),
             }),
         };
-        let interface = interface?.name;
+        let interface = interface?;
+        let raft =
+            raft.filter(|port| interface.addresses.iter().any(|own| own.ip == *port.local().ip()));
+        let mut destinations = vec![config.gateway.listen, feed.repair];
+        destinations.extend(raft.as_ref().map(|port| port.local()));
         let nic_config = NicConfig {
-            interface,
+            interface: interface.name,
             queues: network.queues.clone(),
             modes: network.path.modes(),
-            destinations: vec![config.gateway.listen, feed.repair],
+            destinations,
             busy_poll: network.busy_poll,
         };
         let mut nic = Nic::open_keeping(&nic_config, kept, &mut |state| {
@@ -193,7 +198,17 @@ impl Ports {
         let gateway = lossy(nic.bind(config.gateway.listen)?.for_strangers(), 11);
         let lines = AnyPort::Xdp(Box::new(nic.multicast_sender(feed.interface, feed.ttl)?));
         let repair = lossy(nic.bind(feed.repair)?.for_strangers(), 12);
-        Ok((Ports { gateway, feed: lines, repair }, nic))
+        let (path, mut raft_path) = (nic.path(), NetworkPath::Udp);
+        // Last, and with a second handle: after an error the node still has its socket, and can go on without AF_XDP.
+        if let Some(port) = raft
+            && let AnyPort::Udp(socket) = port.try_clone()?
+        {
+            *port = AnyPort::Xdp(Box::new(nic.adopt(socket, sequencer_sleeps_apart(config))?));
+            raft_path = path;
+        }
+        let (why, feed) = (nic.refused.clone(), lines.local());
+        let way = Way { path, raft: raft_path, why, nic: Some(nic), feed };
+        Ok((Ports { gateway, feed: lines, repair }, way))
     }
 
     /// Sockets at the addresses that the configuration names.
@@ -228,6 +243,14 @@ impl Ports {
             repair: bind("feed.repair", "repair", feed.repair, 12)?,
         })
     }
+}
+
+/// True if the sequencer's thread sleeps without work, and is not that of ingress, which any frame wakes.
+fn sequencer_sleeps_apart(config: &Config) -> bool {
+    config.threads.iter().any(|thread| {
+        let has = |name| thread.agents.contains(&name);
+        thread.idle == Idle::Park && has(AgentName::Sequencer) && !has(AgentName::Ingress)
+    })
 }
 
 /// The error of a start whose port for orders another process has.

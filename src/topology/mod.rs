@@ -95,6 +95,8 @@ pub struct Venue {
     pub refusals: Arc<Refusals>,
     /// The way that datagrams take.
     pub path: Path,
+    /// The way that Raft's datagrams take, on a node of a cluster.
+    pub raft_path: Option<Path>,
     /// Better ways that were tried, and why each was refused.
     pub path_refusals: Vec<String>,
     /// Whether the memory for packets is on huge pages. `None`: ordinary sockets, which have none.
@@ -372,6 +374,7 @@ impl Venue {
             ending: assembly.ending,
             refusals: assembly.refusals,
             path: way.path,
+            raft_path: cluster.as_ref().map(|_| way.raft),
             path_refusals: way.why,
             packets_on_huge_pages,
             host_notes: placement.notes,

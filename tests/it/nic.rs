@@ -5,7 +5,7 @@ use rialto::agent::Agent;
 use rialto::clock::{Clock, SystemClock};
 use rialto::host::wire::{INTERFACE, Side, Wire};
 use rialto::net::xdp::{Duties, Nic, NicConfig};
-use rialto::net::{BURST, DATAGRAM_BYTES_MAX, Port, XdpPort};
+use rialto::net::{BURST, DATAGRAM_BYTES_MAX, Port, UdpPort, XdpPort};
 use rialto::testing::skipped;
 use rialto::types::Nanos;
 use std::net::{SocketAddrV4, UdpSocket};
@@ -32,6 +32,10 @@ fn host() -> Option<Host> {
 }
 
 fn host_on(wire: Wire) -> Host {
+    host_with(wire, |nic, address| nic.bind(address).unwrap())
+}
+
+fn host_with(wire: Wire, second: fn(&mut Nic, SocketAddrV4) -> XdpPort) -> Host {
     let at = |port| SocketAddrV4::new(wire.exchange.ip, port);
     let open = || {
         let mut nic = Nic::open(&NicConfig {
@@ -42,7 +46,7 @@ fn host_on(wire: Wire) -> Host {
             busy_poll: false,
         })
         .unwrap();
-        (nic.bind(at(9_001)).unwrap(), nic.bind(at(9_103)).unwrap(), nic.start().unwrap())
+        (nic.bind(at(9_001)).unwrap(), second(&mut nic, at(9_103)), nic.start().unwrap())
     };
     let (first, second, duties) = wire.exchange.run(open).unwrap();
     Host { wire, first, second, duties }
@@ -221,7 +225,19 @@ fn without_its_errand_a_nic_hears_the_kernel_too() {
 
 #[test]
 fn a_port_that_does_not_read_leaves_frames_to_the_others() {
-    let Some(mut host) = host() else { return };
+    let Some(host) = host() else { return };
+    flood_second_and_hear_first(host);
+}
+
+/// The gateway reads nothing while Raft has no room, and Raft gets room only by the datagrams of its own port.
+#[test]
+fn an_adopted_port_receives_while_the_first_one_does_not_read() {
+    let Some(wire) = wire() else { return };
+    let host = host_with(wire, |nic, at| nic.adopt(UdpPort::bind(at).unwrap(), false).unwrap());
+    flood_second_and_hear_first(Host { first: host.second, second: host.first, ..host });
+}
+
+fn flood_second_and_hear_first(mut host: Host) {
     let (side, ip) = (&host.wire.clients, host.wire.clients.ip);
     let client = side.run(|| UdpSocket::bind((ip, 0))).unwrap().unwrap();
     let (flooded, wanted) = (host.second.local(), host.first.local());

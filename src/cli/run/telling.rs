@@ -91,8 +91,9 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     }
     let next = hours::next_of(&facts.times, now);
     let next = next.map_or(String::new(), |next| format!("; next: {}", next.text(config)));
+    let raft = venue.raft_path.map_or(String::new(), |path| format!(", Raft over {path}"));
     say!(
-        "ready: orders on {} ({}), feed {} and {}, repair {}, durability {}, hot tier {:?}, {} commands recovered in {} ms ({} of a snapshot), hours: {}{next}",
+        "ready: orders on {} ({}), feed {} and {}, repair {}{raft}, durability {}, hot tier {:?}, {} commands recovered in {} ms ({} of a snapshot), hours: {}{next}",
         config.gateway.listen,
         venue.path,
         config.feed.a,

@@ -7,6 +7,7 @@ use super::XdpError;
 use super::bell::Bell;
 use super::beside::Beside;
 use crate::lane::{Receiver, Sender, lane};
+use crate::net::port::BURST;
 use af_xdp::Frame;
 use std::net::SocketAddrV4;
 
@@ -40,6 +41,9 @@ pub(super) struct Endpoint {
     pub(super) bell: Option<Bell>,
     /// Frames of this cycle are in the lane.
     pub(super) has_new: bool,
+    /// Frames that the port has not given back, and how many it may have.
+    pub(super) held: u32,
+    pub(super) held_max: u32,
 }
 
 /// One port as the transmitting duty sees it.
@@ -58,6 +62,8 @@ pub(super) struct Plan {
     /// Kernel's sockets beside the ports that receive.
     pub(super) kernel: Vec<Beside>,
     pub(super) spare: Vec<Frame>,
+    /// Frames that the receiving duty takes from a queue in one cycle.
+    pub(super) burst: usize,
     pub(super) started: bool,
 }
 
@@ -105,12 +111,25 @@ impl Plan {
                 emptied: emptied_here,
                 bell: for_frames,
                 has_new: false,
+                held: 0,
+                held_max: share,
             });
             (received, emptied) = (Some(to_port), Some(from_port));
         }
         let lanes =
             Lanes { received, emptied, bell, empty: empty_to_port, written: written_by_port };
         Ok((lanes, self.lanes.len() - 1))
+    }
+
+    /// The port that was made last must receive also while the first one is flooded or does not read.
+    pub(super) fn protect_last(&mut self, is_woken: bool) {
+        let [first, others @ ..] = &mut self.endpoints[..] else { return };
+        first.held_max = RECEIVE_FRAMES.saturating_sub(others.len() as u32 * SHARE_FRAMES);
+        if let Some(last) = others.last_mut().filter(|_| !is_woken) {
+            last.bell = None;
+        }
+        // More than the first port reads: its backlog then waits in its lane, and not in the queue before other frames.
+        self.burst = 4 * BURST;
     }
 
     pub(super) fn set_urgency(&mut self, index: usize, urgency: u8) {

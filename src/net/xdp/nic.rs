@@ -21,7 +21,7 @@ use super::{Path, XdpError, XdpPort};
 use crate::counters::CounterSet;
 use crate::net::UdpPort;
 use crate::net::capture::{Capture, CapturedPort};
-use crate::net::port::Port;
+use crate::net::port::{BURST, Port};
 use crate::types::Nanos;
 use af_xdp::packet::Parser;
 use af_xdp::{
@@ -150,6 +150,7 @@ impl Nic {
             lanes: Vec::new(),
             kernel: Vec::new(),
             spare,
+            burst: BURST,
             started: false,
         };
         let shared = NicShared {
@@ -199,6 +200,17 @@ impl Nic {
     /// too: nobody else can take it, and what does not come by the queues comes through there.
     pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
         self.port(address, self.socket(*address.ip(), || UdpPort::bind(address))?, true, 64)
+    }
+
+    /// A port at the address of `socket`, which must be one of the destinations, for datagrams that the first port's
+    /// agent waits for. Make it after the other ports that receive. Its frames are sent before reports. It receives also
+    /// while the first port is flooded or does not read. `is_woken`: its frames wake its thread, for two system calls.
+    /// A thread that never sleeps, or that has the first port, does not need that.
+    pub fn adopt(&mut self, socket: UdpPort, is_woken: bool) -> Result<XdpPort, XdpError> {
+        let mut port = self.port(socket.local(), socket, true, 64)?;
+        port.urgency(0);
+        self.shared.plan().protect_last(is_woken);
+        Ok(port)
     }
 
     /// A port that receives `group`, which must be one of the destinations. The kernel's socket
@@ -268,7 +280,7 @@ impl Nic {
         let counters = Arc::new(NicCounters::default());
         let mut plan = shared.plan();
         plan.started = true;
-        let endpoints = std::mem::take(&mut plan.endpoints);
+        let (endpoints, burst) = (std::mem::take(&mut plan.endpoints), plan.burst);
         let mut lanes = std::mem::take(&mut plan.lanes);
         let kernel = std::mem::take(&mut plan.kernel);
         plan.spare.drain(..).for_each(|frame| tx.cancel(frame));
@@ -290,6 +302,7 @@ impl Nic {
         let receive = Receive {
             rx,
             endpoints,
+            burst,
             parser,
             own_mac: shared.interface.mac,
             link,

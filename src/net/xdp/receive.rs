@@ -9,7 +9,6 @@ use super::lanes::{Endpoint, Received};
 use super::nic::NicShared;
 use crate::agent::Agent;
 use crate::net::capture::{Direction, Tap};
-use crate::net::port::BURST;
 use crate::types::Nanos;
 use af_xdp::packet::Parser;
 use af_xdp::{Link, MacAddress, Rx, Tx};
@@ -25,6 +24,8 @@ const ERRAND_LATE_NS: u64 = 200_000_000;
 /// Takes frames from the RX rings to their ports.
 pub struct Receive {
     pub(super) endpoints: Vec<Endpoint>,
+    /// Frames taken from each queue in one cycle.
+    pub(super) burst: usize,
     pub(super) parser: Parser,
     pub(super) own_mac: MacAddress,
     pub(super) counters: Arc<NicCounters>,
@@ -43,10 +44,10 @@ pub struct Receive {
 
 impl Receive {
     fn deliver(&mut self, queue: usize, now: Nanos) -> usize {
-        let Receive { endpoints, parser, own_mac, counters, rx, tap, shared, .. } = self;
+        let Receive { endpoints, burst, parser, own_mac, counters, rx, tap, shared, .. } = self;
         let rx = &mut rx[queue];
         let mut taken = 0;
-        while taken < BURST {
+        while taken < *burst {
             let Some(frame) = rx.take() else { break };
             taken += 1;
             let bytes = rx.data(&frame);
@@ -86,8 +87,9 @@ impl Receive {
                 queue: queue as u8,
                 frame,
             };
-            match endpoint.frames.push(received) {
-                Ok(()) => endpoint.has_new = true,
+            let has_room = endpoint.held < endpoint.held_max;
+            match if has_room { endpoint.frames.push(received) } else { Err(received) } {
+                Ok(()) => (endpoint.has_new, endpoint.held) = (true, endpoint.held + 1),
                 Err(received) => {
                     counters.frames_crowded_out.add(1);
                     rx.release(received.frame);
@@ -108,6 +110,7 @@ impl Agent for Receive {
         for endpoint in &mut self.endpoints {
             while let Some((frame, queue)) = endpoint.emptied.pop() {
                 self.rx[usize::from(queue)].release(frame);
+                endpoint.held -= 1;
             }
         }
         let mut taken = 0;

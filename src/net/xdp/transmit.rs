@@ -11,7 +11,7 @@ use crate::types::Nanos;
 use af_xdp::Tx;
 use std::sync::Arc;
 
-/// Sends what ports have written: the feed, then reports, then everything else.
+/// Sends what ports have written: the feed and Raft's messages, then reports, then everything else.
 pub struct Transmit {
     pub(super) lanes: Vec<TransmitLane>,
     pub(super) tx: Tx,
