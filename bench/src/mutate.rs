@@ -1,7 +1,7 @@
 //! `mutate`: the mutator of `tests/it/mutate`, which is a part of this binary too, at full length.
 //!
-//! Consumes a seed and a count; prints what every decoder, the gateway and the retransmitter
-//! answered, row by row. A violation panics with the seed and the bytes; a row at 0 fails the run.
+//! Consumes a seed and a count; prints what every decoder, the gateway, the retransmitter
+//! and a cluster answered, row by row. A violation panics with the seed and the bytes; a row at 0 fails the run.
 
 // The harness is written for the tests, which use all of it.
 #[allow(dead_code)]
@@ -9,7 +9,7 @@
 pub mod mutants;
 
 use clap::{Args, ValueEnum};
-use mutants::{Tally, decoders, gateway, repair};
+use mutants::{Tally, cluster, decoders, gateway, repair};
 use std::time::Instant;
 
 /// What is tested.
@@ -23,11 +23,13 @@ enum Through {
     Gateway,
     /// The retransmitter.
     Repair,
+    /// The decoders and a node of a cluster.
+    Cluster,
 }
 
 #[derive(Args)]
 pub struct MutateArgs {
-    /// Mutants for each decoder, for the gateway and for the retransmitter
+    /// Mutants for each decoder, for the gateway, for the retransmitter and for a cluster
     #[arg(long, default_value_t = 10_000_000, value_name = "N")]
     count: u64,
     /// Seed of the random numbers
@@ -68,6 +70,11 @@ pub fn run(args: &MutateArgs) -> Result<(), String> {
         let tally = repair::run(args.seed, args.count);
         println!("\nretransmitter: {} mutants\n{}", tally.mutants, tally.table());
         never.extend(tally.never().iter().map(|row| format!("repair: {row}")));
+    }
+    if wanted(Through::Cluster) {
+        let tally = cluster::run(args.seed, args.count);
+        println!("\ncluster: {} mutants\n{}", tally.mutants, tally.table());
+        never.extend(tally.never().iter().map(|row| format!("cluster: {row}")));
     }
     if !never.is_empty() {
         return Err(format!("no mutant came to:\n  {}", never.join("\n  ")));

@@ -14,7 +14,8 @@ use subtle::ConstantTimeEq;
 
 /// Longest datagram: it passes a tunnel such as WireGuard or IPsec in one piece.
 const DATAGRAM_BYTES_MAX: usize = 1_350;
-const MAC_BYTES: usize = 16;
+/// Bytes of the MAC, which ends each datagram.
+pub const MAC_BYTES: usize = 16;
 /// Longest body.
 pub(super) const BODY_BYTES_MAX: usize = DATAGRAM_BYTES_MAX - Head::SIZE - MAC_BYTES;
 const VERSION: u8 = 1;
@@ -102,7 +103,7 @@ pub(super) struct Link {
 
 impl Link {
     pub fn new(port: AnyPort, key: &[u8; 32], own: u8, numbers: Arc<AtomicU64>) -> Link {
-        let key = digest(key, b"datagram")[..16].try_into().expect("16 of 32 bytes");
+        let key = datagram_key(key);
         let unsigned = Vec::with_capacity(crate::net::BURST);
         Link { port, origin: 0, unsigned, key, own, numbers, highest: vec![[0; KINDS]; 256] }
     }
@@ -180,7 +181,11 @@ impl Link {
     }
 }
 
-fn mac(key: &[u8; 16], bytes: &[u8]) -> [u8; MAC_BYTES] {
+pub(super) fn datagram_key(key: &[u8; 32]) -> [u8; 16] {
+    digest(key, b"datagram")[..16].try_into().expect("16 of 32 bytes")
+}
+
+pub(super) fn mac(key: &[u8; 16], bytes: &[u8]) -> [u8; MAC_BYTES] {
     SipHasher24::new_with_key(key).hash(bytes).as_bytes()
 }
 

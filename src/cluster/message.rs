@@ -9,7 +9,7 @@ use raft::CAMPAIGN_TRANSFER;
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 
 /// A message's type is its place in this list.
-const TYPES: [MessageType; 10] = [
+pub(super) const TYPES: [MessageType; 10] = [
     MessageType::MsgAppend,
     MessageType::MsgAppendResponse,
     MessageType::MsgHeartbeat,

@@ -43,6 +43,8 @@ macro_rules! field {
     };
 }
 
+#[doc(hidden)]
+pub mod codecs;
 mod console;
 mod entry;
 mod fetch;
@@ -74,16 +76,3 @@ pub use peer::Peer;
 pub use place::{DayState, Place, day_name, day_number};
 pub use report::{Level, Order, Report, Role, Verb};
 pub use shared::{Shared, Stop};
-
-/// Hands `bytes` to every decoder of the cluster; true if one of them accepts them. For tests with mutants.
-pub fn decodes(bytes: &[u8]) -> bool {
-    let accepted = [
-        message::decode(bytes).is_some(),
-        entry::Entry::decode(bytes).is_some(),
-        fetch::Ask::get(bytes).is_some(),
-        fetch::Answer::decode(bytes).is_some(),
-        Report::get(bytes).is_some(),
-        Order::get(bytes).is_some(),
-    ];
-    accepted.contains(&true)
-}

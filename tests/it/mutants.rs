@@ -1,7 +1,7 @@
-//! Some thousand mutants through the decoders, a whole venue and repair: `mutate` says what must hold.
+//! Some thousand mutants through the decoders, a whole venue, repair and a cluster: `mutate` says what must hold.
 
 use crate::length;
-use crate::mutate::{decoders, gateway, repair};
+use crate::mutate::{cluster, decoders, gateway, repair};
 
 fn all_came(what: &str, never: &[impl std::fmt::Display]) {
     let never: Vec<String> = never.iter().map(|row| row.to_string()).collect();
@@ -27,4 +27,9 @@ fn the_gateway_survives_mutants() {
 #[test]
 fn the_retransmitter_survives_mutants() {
     all_came("repair", &repair::run(1, length(5_000, 20_000)).never());
+}
+
+#[test]
+fn a_cluster_survives_mutants() {
+    all_came("cluster", &cluster::run(1, length(5_000, 20_000)).never());
 }

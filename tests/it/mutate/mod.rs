@@ -3,14 +3,17 @@
 //!
 //! Consumes a seed and a count; produces a table of what every decoder and the whole gateway
 //! answered, and panics with seed and bytes at the first violation. `decoders` holds each decoder
-//! against its encoder, `gateway` a venue against an oracle of its own, `repair` the retransmitter.
+//! against its encoder, `gateway` a venue against an oracle of its own, `repair` the retransmitter,
+//! `cluster` the ports `raft` and `peer`.
 //! A row of the table that stays at 0 is a fault too: a reason that no input reaches is not tested.
 //!
 //! `mutants.rs` beside this folder runs some thousands; `rialto-bench mutate`, which includes this
 //! folder, runs 10 million of each.
 
+pub mod cluster;
 pub mod decoders;
 pub mod gateway;
+mod nodes;
 mod oracle;
 pub mod repair;
 mod samples;

@@ -1,0 +1,81 @@
+//! All codecs of the two ports behind one function, for tests with mutants. A node does not use it.
+
+use super::entry::Entry;
+use super::fetch::{Answer, Ask};
+use super::link::{self, Head, Kind, put};
+use super::message;
+use super::report::{Order, Report};
+
+pub use super::link::MAC_BYTES;
+
+/// Decodes a datagram without its MAC, and encodes it again into `out`, which is at least as long. Gives `found` the name
+/// of each part. Returns the length in `out`; `None` if a node would count the datagram as malformed.
+pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str)) -> Option<usize> {
+    let head = Head::get(bytes)?;
+    head.put(out);
+    let (body, out) = (&bytes[Head::SIZE..], &mut out[Head::SIZE..]);
+    let (name, len) = match head.kind {
+        Kind::Raft => {
+            let (message, file) = message::decode(body)?;
+            for entry in &message.entries {
+                found(entry_name(&Entry::decode(message::bytes_of(entry))?));
+            }
+            let len = message::encode(&message, file, out);
+            (RAFT[usize::from(out[0])], len)
+        }
+        Kind::Answer => {
+            let answer = Answer::decode(body)?;
+            let name = match answer {
+                Answer::Records(..) => "answer: records",
+                Answer::Day(_) => "answer: day",
+                Answer::End(..) => "answer: end",
+                Answer::Void(..) => "answer: void",
+                Answer::Foreign(_) => "answer: foreign",
+                Answer::Unavailable(_) => "answer: unavailable",
+            };
+            (name, answer.encode(out))
+        }
+        Kind::Ask => ("ask", put(Ask::get(body)?, out)),
+        Kind::Report => ("report", put(Report::get(body)?, out)),
+        Kind::Query => ("query", 0),
+        Kind::Order => ("order", put(Order::get(body)?, out)),
+    };
+    found(name);
+    Some(Head::SIZE + len)
+}
+
+/// In the order of the types' numbers.
+const RAFT: [&str; message::TYPES.len()] = [
+    "append",
+    "append response",
+    "heartbeat",
+    "heartbeat response",
+    "pre-vote",
+    "pre-vote response",
+    "vote",
+    "vote response",
+    "snapshot",
+    "timeout now",
+];
+
+/// Also reads what a node reads of an entry when it applies it.
+fn entry_name(entry: &Entry<'_>) -> &'static str {
+    if let Entry::Commands(batch) | Entry::Genesis(batch) = entry {
+        assert_eq!(batch.commands(1).count(), usize::from(batch.head.count));
+    }
+    std::hint::black_box(entry.place());
+    match entry {
+        Entry::Empty => "entry: empty",
+        Entry::Commands(_) => "entry: commands",
+        Entry::Genesis(_) => "entry: genesis",
+        Entry::Open(_) => "entry: open",
+        Entry::Close(_) => "entry: close",
+        Entry::Voters(_) => "entry: voters",
+    }
+}
+
+/// A function that appends the MAC under this `cluster.key` to a datagram.
+pub fn signer(key: &[u8; 32]) -> impl Fn(&mut Vec<u8>) + use<> {
+    let key = link::datagram_key(key);
+    move |bytes| bytes.extend(link::mac(&key, bytes))
+}
