@@ -77,6 +77,9 @@ enum Command {
     /// Measures orders without and with a thousand subscribers, of which some repair the same loss;
     /// needs root
     Subscribers(wire::subscribers::SubscribersArgs),
+    /// Measures what a cluster costs: round trip, highest rate and CPU time without a cluster, with
+    /// one voter and with three; as root also over AF_XDP
+    Cluster(wire::cluster::ClusterArgs),
     /// Measures how long a subscriber who joins late takes to have the exact books
     Join(join::JoinArgs),
     /// One attacker of `flood`
@@ -160,6 +163,7 @@ fn main() -> ExitCode {
         Command::Steady(args) => wire::steady::run(&args),
         Command::Fairness(args) => wire::fairness::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),
+        Command::Cluster(args) => wire::cluster::run(&args),
         Command::Join(args) => join::run(&args),
         Command::Attacker(args) => flood::attack(&args),
     };

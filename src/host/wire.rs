@@ -1,5 +1,5 @@
-//! Two hosts that are none, and a wire between them: network namespaces of this process with a veth
-//! pair. For demo, benchmarks and tests; needs root and `ip` (iproute2).
+//! Network namespaces of this process: two that a veth pair joins, or several on a bridge.
+//! For demo, benchmarks and tests; needs root and `ip` (iproute2).
 //!
 //! The namespaces have no names, only descriptors: they and the wire vanish with the last process
 //! that is in them, however it ends.
@@ -35,34 +35,74 @@ pub struct Wire {
 impl Wire {
     /// Makes both hosts and the wire. Err says what is missing.
     pub fn new() -> Result<Wire> {
-        let side = |ip| Ok::<_, Error>(Side { namespace: namespace()?, ip });
-        let clients = side(Ipv4Addr::new(10, 77, 0, 1))?;
-        let exchange = side(Ipv4Addr::new(10, 77, 0, 2))?;
-        let peer = format!("/proc/{}/fd/{}", std::process::id(), exchange.fd());
-        let mac = |ip: Ipv4Addr| format!("02:00:0a:4d:00:{:02x}", ip.octets()[3]);
-        clients.ip(&format!(
-            "link add {INTERFACE} address {} type veth peer name {INTERFACE} address {} netns {peer}",
-            mac(clients.ip),
-            mac(exchange.ip)
-        ))?;
-        for (here, there) in [(&clients, &exchange), (&exchange, &clients)] {
-            here.ip("link set lo up")?;
-            here.ip(&format!("address add {}/24 dev {INTERFACE}", here.ip))?;
-            here.ip(&format!("link set {INTERFACE} up"))?;
-            here.ip(&format!("route add 224.0.0.0/4 dev {INTERFACE}"))?;
-            let (ip, mac) = (there.ip, mac(there.ip));
-            here.ip(&format!("neighbour replace {ip} lladdr {mac} dev {INTERFACE}"))?;
+        let (clients, exchange) = (Side::new(1)?, Side::new(2)?);
+        let (mac, peer) = (clients.mac(), exchange.as_peer());
+        clients.ip(&format!("link add {INTERFACE} address {mac} type veth {peer}"))?;
+        bring_up(&[&clients, &exchange])?;
+        Ok(Wire { clients, exchange })
+    }
+}
+
+/// Hosts 10.77.0.1 and up on one switch, which passes no multicast.
+pub struct Bridge {
+    /// In the order of their addresses.
+    pub hosts: Vec<Side>,
+    _switch: Side,
+}
+
+impl Bridge {
+    /// Makes `count` hosts and the switch. Err says what is missing.
+    pub fn new(count: u8) -> Result<Bridge> {
+        let (switch, mut hosts) = (Side::new(254)?, Vec::new());
+        switch.ip("link add switch0 up type bridge")?;
+        for n in 1..=count {
+            let host = Side::new(n)?;
+            switch
+                .ip(&format!("link add port{n} up master switch0 type veth {}", host.as_peer()))?;
+            switch.ip(&format!("link set port{n} type bridge_slave mcast_flood off"))?;
+            hosts.push(host);
         }
-        let wire = Wire { clients, exchange };
-        wire.warm_up(&wire.clients, &wire.exchange)?;
-        wire.warm_up(&wire.exchange, &wire.clients)?;
-        Ok(wire)
+        bring_up(&hosts.iter().collect::<Vec<_>>())?;
+        Ok(Bridge { hosts, _switch: switch })
+    }
+}
+
+/// Gives the hosts their addresses and those of each other, and waits until datagrams pass between all.
+fn bring_up(hosts: &[&Side]) -> Result<()> {
+    for host in hosts {
+        host.ip("link set lo up")?;
+        host.ip(&format!("address add {}/24 dev {INTERFACE}", host.ip))?;
+        host.ip(&format!("link set {INTERFACE} up"))?;
+        host.ip(&format!("route add 224.0.0.0/4 dev {INTERFACE}"))?;
+    }
+    let all = hosts.iter().flat_map(|here| hosts.iter().map(move |there| (here, there)));
+    let mut pairs = all.filter(|(here, there)| here.ip != there.ip);
+    for (here, there) in pairs.clone() {
+        here.ip(&format!("neighbour replace {} lladdr {} dev {INTERFACE}", there.ip, there.mac()))?;
+    }
+    pairs.try_for_each(|(here, there)| here.warm_up(there))
+}
+
+impl Side {
+    /// Host 10.77.0.`n`, without an interface.
+    fn new(n: u8) -> Result<Side> {
+        Ok(Side { namespace: namespace()?, ip: Ipv4Addr::new(10, 77, 0, n) })
+    }
+
+    fn mac(&self) -> String {
+        format!("02:00:0a:4d:00:{:02x}", self.ip.octets()[3])
+    }
+
+    /// The words of `ip link add` that put the other end of a veth pair on this host.
+    fn as_peer(&self) -> String {
+        let namespace = format!("/proc/{}/fd/{}", std::process::id(), self.fd());
+        format!("peer name {INTERFACE} address {} netns {namespace}", self.mac())
     }
 
     /// Waits until datagrams pass: an interface that has just come up drops in silence for a while.
-    fn warm_up(&self, from: &Side, to: &Side) -> Result<()> {
+    fn warm_up(&self, to: &Side) -> Result<()> {
         let receiver = to.run(|| UdpSocket::bind((to.ip, 0)))??;
-        let sender = from.run(|| UdpSocket::bind((from.ip, 0)))??;
+        let sender = self.run(|| UdpSocket::bind((self.ip, 0)))??;
         receiver.set_read_timeout(Some(Duration::from_millis(2)))?;
         let address = receiver.local_addr()?;
         for _ in 0..TRIES {
@@ -73,9 +113,7 @@ impl Wire {
         }
         Err(Error::other("no datagram passes the veth pair"))
     }
-}
 
-impl Side {
     /// Descriptor of its namespace, open as long as this lives.
     pub fn fd(&self) -> RawFd {
         self.namespace.as_raw_fd()

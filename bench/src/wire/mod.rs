@@ -8,6 +8,7 @@ mod again;
 mod args;
 mod chart;
 mod client;
+pub mod cluster;
 mod echo;
 pub mod fairness;
 mod flow;

@@ -33,9 +33,9 @@ pub struct Cpus {
 }
 
 /// The wire and the directories of a run.
-pub struct Place {
-    /// Both hosts.
-    pub wire: Wire,
+pub struct Place<W = Wire> {
+    /// The hosts.
+    pub wire: W,
     /// Configuration and logs.
     pub dir: PathBuf,
     /// Hot tier of the logs.
@@ -47,13 +47,29 @@ pub struct Place {
 impl Place {
     /// Makes everything. Err says what this user or host lacks.
     pub fn make() -> Result<Place, String> {
+        Place::around(Wire::new().map_err(|e| format!("no veth pair: {e}"))?)
+    }
+
+    /// Address of the client's host.
+    pub fn client(&self) -> Ipv4Addr {
+        self.wire.clients.ip
+    }
+
+    /// Address of the server's host.
+    pub fn server(&self) -> Ipv4Addr {
+        self.wire.exchange.ip
+    }
+}
+
+impl<W> Place<W> {
+    /// Makes the directories for a run on these hosts. Err says what this host lacks.
+    pub fn around(wire: W) -> Result<Place<W>, String> {
         // SAFETY: the handler stores into an atomic, which a handler may do.
         unsafe {
             let handler = on_signal as extern "C" fn(libc::c_int);
             libc::signal(libc::SIGINT, handler as libc::sighandler_t);
             libc::signal(libc::SIGTERM, handler as libc::sighandler_t);
         }
-        let wire = Wire::new().map_err(|e| format!("no veth pair: {e}"))?;
         let id = std::process::id();
         let dir = std::env::temp_dir().join(format!("rialto-wire-{id}"));
         let shm = Path::new("/dev/shm");
@@ -91,19 +107,9 @@ impl Place {
         let _ = std::fs::remove_dir_all(&self.dir);
         let _ = std::fs::remove_dir_all(&self.hot);
     }
-
-    /// Address of the client's host.
-    pub fn client(&self) -> Ipv4Addr {
-        self.wire.clients.ip
-    }
-
-    /// Address of the server's host.
-    pub fn server(&self) -> Ipv4Addr {
-        self.wire.exchange.ip
-    }
 }
 
-impl Drop for Place {
+impl<W> Drop for Place<W> {
     fn drop(&mut self) {
         self.remove();
     }

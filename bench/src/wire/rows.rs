@@ -26,7 +26,7 @@ use super::{echo, login, raw};
 /// Where the server listens, and where clients send from.
 const GATEWAY_PORT: u16 = 7_000;
 const KERNEL_CLIENT_PORT: u16 = 7_100;
-const XDP_CLIENT_PORT: u16 = 7_101;
+pub const XDP_CLIENT_PORT: u16 = 7_101;
 /// Lines A and B; nobody listens on the other side, as on a wire behind which switches copy.
 pub const GROUPS: [SocketAddrV4; 2] = [
     SocketAddrV4::new(Ipv4Addr::new(239, 192, 7, 1), 7_201),
@@ -174,6 +174,8 @@ pub fn setting(place: &Place, plan: &Plan, path: PathWish) -> Setting {
         groups: GROUPS,
         apart: false,
         snapshots: false,
+        yields: false,
+        cluster: None,
     }
 }
 
@@ -290,7 +292,15 @@ pub fn with_port<R>(
         let port = UdpPort::bind(at(KERNEL_CLIENT_PORT)).map_err(|e| e.to_string())?;
         return job(Either::Kernel(port), &mut || {});
     }
-    let local = at(XDP_CLIENT_PORT);
+    with_xdp_port(at(XDP_CLIENT_PORT), plan, |port, errand| job(Either::Xdp(port), errand))
+}
+
+/// The same with AF_XDP at `local`.
+pub fn with_xdp_port<R>(
+    local: SocketAddrV4,
+    plan: &Plan,
+    job: impl FnOnce(rialto::net::XdpPort, &mut dyn FnMut()) -> Result<R, String>,
+) -> Result<R, String> {
     let config = NicConfig {
         interface: INTERFACE.into(),
         queues: vec![0],
@@ -303,7 +313,7 @@ pub fn with_port<R>(
     let mut duties = nic.start().map_err(|e| e.to_string())?;
     let port = port.alone(duties.receive, duties.transmit);
     let clock = SystemClock::new();
-    job(Either::Xdp(port), &mut || {
+    job(port, &mut || {
         duties.errand.duty_cycle(clock.now());
     })
 }

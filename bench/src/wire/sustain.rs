@@ -14,7 +14,7 @@ use super::args::CommonArgs;
 use super::client::{Client, Outcome, SILENCE_NS};
 use super::place::{Place, check_interrupt, take_cpu};
 use super::rows::{Either, Plan, Row, enter, gateway, setting, with_port};
-use super::venue::{Setting, Venue};
+use super::venue::{Setting, Venue, cpu_ns};
 use super::{chart, login, write_json};
 
 #[derive(Args)]
@@ -80,15 +80,14 @@ const REACHED: f64 = 0.99;
 const PACKED: usize = 25;
 
 impl Held {
-    fn is_whole(&self) -> bool {
-        let Outcome { sent, unanswered, rejected, not_applied, .. } = self.out;
-        let sent_all = sent >= self.goal.rate * self.goal.seconds;
-        sent_all && unanswered == 0 && rejected == 0 && not_applied == 0
-    }
-
     fn is_held(&self) -> bool {
-        self.is_whole() && self.out.rate() >= REACHED * self.goal.rate as f64
+        self.out.sent >= self.goal.rate * self.goal.seconds && holds(&self.out, self.goal.rate)
     }
+}
+
+/// True if every order was accepted, and nearly at `rate`.
+pub fn holds(out: &Outcome, rate: u64) -> bool {
+    out.unanswered + out.rejected + out.not_applied == 0 && out.rate() >= REACHED * rate as f64
 }
 
 pub fn run(args: &SustainArgs) -> Result<(), String> {
@@ -125,29 +124,40 @@ pub fn run(args: &SustainArgs) -> Result<(), String> {
     }
 }
 
-/// Goes up by a quarter until a rate does not hold, then halves the distance four times. The highest
-/// that held comes last.
+/// Every try of a search.
 fn search(place: &Place, plan: &Plan, packed: usize, seconds: u64) -> Result<Vec<Held>, String> {
     let mut tried = Vec::new();
-    let (mut low, mut high) = (0, None);
-    let mut rate = 100_000 * if packed == 1 { 1 } else { 5 };
-    for _ in 0..24 {
+    let rate = highest(100_000 * if packed == 1 { 1 } else { 5 }, |rate| {
         let held = try_goal(place, plan, Goal { rate, packed, seconds }, false)?;
         tell(&held);
-        if held.is_held() {
+        let is_held = held.is_held();
+        tried.push(held);
+        Ok(is_held)
+    })?;
+    println!("highest that held, {packed} per datagram: {rate} orders/s");
+    Ok(tried)
+}
+
+/// The highest rate that `holds`, to 5%; 0 if not even 1,000 a second do. Goes up from `first` by a quarter until a rate
+/// does not hold, then halves the distance.
+pub fn highest(
+    first: u64,
+    mut holds: impl FnMut(u64) -> Result<bool, String>,
+) -> Result<u64, String> {
+    let (mut low, mut high, mut rate) = (0, None, first);
+    for _ in 0..24 {
+        if holds(rate)? {
             low = rate
         } else {
             high = Some(rate)
         }
-        tried.push(held);
         rate = match high {
             None => rate * 5 / 4,
-            Some(high) if high - low > (high / 20).max(1) => (low + high) / 2,
+            Some(high) if high - low > (high / 20).max(1_000) => (low + high) / 2,
             Some(_) => break,
         };
     }
-    println!("highest that held, {packed} per datagram: {low} orders/s");
-    Ok(tried)
+    Ok(low)
 }
 
 /// One goal on a fresh venue, which is killed and started `again` if asked.
@@ -193,15 +203,15 @@ fn load(
     }
     // How long a cycle without work takes: nothing happens between these two looks.
     let quiet = [venue.status()?, venue.status()?];
-    let before = venue.cpu_ms();
+    let before = cpu_ns(quiet[1].1.pid);
     let out = client.open_loop(goal.rate, goal.packed, goal.rate * goal.seconds, SILENCE_NS)?;
-    let after = venue.cpu_ms();
+    let after = cpu_ns(quiet[1].1.pid);
     let last = venue.status()?;
     let cpu_ms = after
         .into_iter()
-        .map(|(name, ms)| {
-            let was = before.iter().find(|(known, _)| *known == name).map_or(0, |(_, ms)| *ms);
-            (name, ms - was)
+        .map(|(name, ns)| {
+            let was = before.iter().find(|(known, _)| *known == name).map_or(0, |(_, ns)| *ns);
+            (name, ns.saturating_sub(was) / 1_000_000)
         })
         .collect();
     let (share, faults) = (Share::between(&quiet, &last), faults(&last.1));
@@ -209,7 +219,7 @@ fn load(
 }
 
 /// The thread that orders pass.
-const THREAD: &str = "rialto-ingress";
+pub const THREAD: &str = "rialto-ingress";
 
 impl Share {
     /// From the end of `quiet`, in which nothing was asked for, to `last`.

@@ -3,14 +3,14 @@
 
 use std::fmt::Write;
 use std::io::{BufRead, BufReader};
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
 use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::place;
+use rialto::host::wire::{Side, place};
 use rialto::net::xdp::PathWish;
 use rialto::status::Status;
 use rialto::types::Nanos;
@@ -50,12 +50,18 @@ pub struct Setting {
     pub apart: bool,
     /// It writes snapshots, as often as one that is told nothing. Their shadow shares a CPU with the client.
     pub snapshots: bool,
+    /// The order path shares its CPU with other threads that never sleep, and gives way to them when it has no work.
+    pub yields: bool,
+    /// The tables of a cluster's node.
+    pub cluster: Option<String>,
 }
 
 /// The running child.
 pub struct Venue {
     child: Child,
-    status: PathBuf,
+    lines: Receiver<String>,
+    /// Its status file.
+    pub status: PathBuf,
     clock: SystemClock,
     /// The way that its datagrams take, as it says.
     pub path: String,
@@ -67,9 +73,7 @@ impl Venue {
     /// Starts a venue on empty logs; returns when it serves. Err says why it does not.
     pub fn start(place_of: &Place, setting: &Setting) -> Result<Venue, String> {
         place_of.clear()?;
-        let config = place_of.dir.join(CONFIG);
-        std::fs::write(&config, text(place_of, setting))
-            .map_err(|e| format!("write {}: {e}", config.display()))?;
+        configure(&place_of.dir, &place_of.hot, place_of.client(), setting)?;
         Venue::launch(place_of, setting)
     }
 
@@ -81,9 +85,24 @@ impl Venue {
     }
 
     fn launch(place_of: &Place, setting: &Setting) -> Result<Venue, String> {
-        let config = place_of.dir.join(CONFIG);
+        let mut venue =
+            Venue::spawn(&place_of.dir, Some(&place_of.wire.exchange), setting, Stdio::inherit())?;
+        venue.wait_ready()?;
+        Ok(venue)
+    }
+
+    /// Starts the venue that was configured in `dir`, on `host` or on this one, and does not wait. It writes to `log`.
+    pub fn spawn(
+        dir: &Path,
+        host: Option<&Side>,
+        setting: &Setting,
+        log: Stdio,
+    ) -> Result<Venue, String> {
+        let config = dir.join(CONFIG);
         let mut command = Command::new(&setting.program);
-        place(&mut command, place_of.wire.exchange.fd());
+        if let Some(host) = host {
+            place(&mut command, host.fd());
+        }
         die_with_parent(&mut command);
         let mut child = command
             .arg("run")
@@ -91,19 +110,19 @@ impl Venue {
             .arg(&config)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
+            .stderr(log)
             .spawn()
             .map_err(|e| format!("start {}: {e}", setting.program.display()))?;
         let lines = lines(&mut child);
         let (status, path, ready) = (PathBuf::new(), String::new(), String::new());
-        let mut venue = Venue { child, status, clock: SystemClock::new(), path, ready };
-        venue.wait_ready(&lines)?;
-        Ok(venue)
+        Ok(Venue { child, lines, status, clock: SystemClock::new(), path, ready })
     }
 
-    fn wait_ready(&mut self, lines: &Receiver<String>) -> Result<(), String> {
+    /// Returns when it has its day. Err says why it has none.
+    pub fn wait_ready(&mut self) -> Result<(), String> {
         let begun = self.clock.now();
         while self.clock.now().since(begun) < START_MAX_NS {
-            match lines.recv_timeout(Duration::from_millis(50)) {
+            match self.lines.recv_timeout(Duration::from_millis(50)) {
                 Ok(line) => {
                     if let Some(day) = line.strip_prefix("day ") {
                         self.status = Path::new(day).join("status.json");
@@ -138,24 +157,6 @@ impl Venue {
         self.child.id()
     }
 
-    /// CPU time of each of its threads so far, by name, ms.
-    pub fn cpu_ms(&self) -> Vec<(String, u64)> {
-        let tasks = format!("/proc/{}/task", self.child.id());
-        let Ok(tasks) = std::fs::read_dir(tasks) else { return Vec::new() };
-        let read = |task: std::fs::DirEntry| {
-            let stat = std::fs::read_to_string(task.path().join("stat")).ok()?;
-            let (head, rest) = stat.rsplit_once(") ")?;
-            let name = head.split_once('(')?.1.to_string();
-            let fields: Vec<&str> = rest.split(' ').collect();
-            let ticks =
-                fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?;
-            // SAFETY: takes a constant and returns a number.
-            let per_second = unsafe { libc::sysconf(libc::_SC_CLK_TCK) }.max(1) as u64;
-            Some((name, ticks * 1_000 / per_second))
-        };
-        tasks.flatten().filter_map(read).collect()
-    }
-
     /// Ends it. Err: it ended by itself, or with an error.
     pub fn stop(mut self) -> Result<(), String> {
         // SAFETY: the child is ours and not yet waited for.
@@ -181,6 +182,17 @@ impl Drop for Venue {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+/// CPU time of each thread of process `pid` so far, by name, ns.
+pub fn cpu_ns(pid: u32) -> Vec<(String, u64)> {
+    let read = |task: std::fs::DirEntry| {
+        let text = |file| std::fs::read_to_string(task.path().join(file)).ok();
+        let ns = text("schedstat")?.split(' ').next()?.parse().ok()?;
+        Some((text("comm")?.trim_end().to_string(), ns))
+    };
+    let tasks = std::fs::read_dir(format!("/proc/{pid}/task"));
+    tasks.into_iter().flatten().flatten().filter_map(read).collect()
 }
 
 /// Its output, line by line.
@@ -215,8 +227,21 @@ pub fn repair_server(gateway: SocketAddrV4) -> SocketAddrV4 {
     SocketAddrV4::new(*gateway.ip(), gateway.port() + 1)
 }
 
+/// Writes the configuration into `dir`, which is also where the logs go. `client` may log in.
+pub fn configure(
+    dir: &Path,
+    hot: &Path,
+    client: Ipv4Addr,
+    setting: &Setting,
+) -> Result<(), String> {
+    let config = dir.join(CONFIG);
+    std::fs::create_dir_all(dir)
+        .and_then(|()| std::fs::write(&config, text(hot, client, setting)))
+        .map_err(|e| format!("write {}: {e}", config.display()))
+}
+
 /// The configuration: everything that orders pass on one spinning thread, services beside it.
-fn text(place: &Place, setting: &Setting) -> String {
+fn text(hot: &Path, client: Ipv4Addr, setting: &Setting) -> String {
     let Setting { path, cpus, sessions, gateway, groups, .. } = setting;
     let repair = repair_server(*gateway);
     // The CPUs need not be isolated: whoever asks for it here has been told.
@@ -229,19 +254,21 @@ fn text(place: &Place, setting: &Setting) -> String {
         }
     };
     let snapshots = if setting.snapshots { "" } else { "[snapshot]\nevery_seconds = 0\n\n" };
-    let mut t = String::new();
+    let idle = if setting.yields { "yield" } else { "spin" };
+    let shared_key = setting.cluster.as_ref().map(|_| format!("key = \"{}\"\n", "a1".repeat(32)));
+    let (shared_key, mut t) = (shared_key.unwrap_or_default(), String::new());
     let _ = write!(
         t,
         "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n\n\
          [capacity]\norders_max = 400000\nsegment_mib = {}\nhot_segments_max = {}\n\n\
-         [gateway]\nlisten = \"{gateway}\"\n\n\
+         [gateway]\nlisten = \"{gateway}\"\n{shared_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
          [network]\npath = \"{path}\"\n\n{snapshots}[observe]\nstages = true\n\n{realtime}\
          [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
-         cpu = {}\nidle = \"spin\"\n{fifo}\n{threads}\
+         cpu = {}\nidle = \"{idle}\"\n{fifo}\n{threads}\
          [[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n\n\
          [[thread]]\nagents = [\"archiver\"]\n",
-        place.hot,
+        hot,
         SEGMENT_BYTES >> 20,
         HOT_BYTES / 2 / SEGMENT_BYTES,
         groups[0],
@@ -263,8 +290,8 @@ fn text(place: &Place, setting: &Setting) -> String {
              [[session]]\nuser = \"{}\"\nfirm = \"F{session:03}\"\naccount = \"A{session:03}\"\n\
              key = \"{key}\"\nallow = [\"{}\"]\nrate = {RATE}\nburst = {RATE}\n",
             user(session),
-            place.client(),
+            client,
         );
     }
-    t
+    t + setting.cluster.as_deref().unwrap_or_default()
 }

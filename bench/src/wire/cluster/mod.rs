@@ -1,0 +1,230 @@
+//! `cluster`: what replication costs. The same orders go to a venue without a cluster, to one voter and to three.
+//!
+//! Produces for each the round trip at a low rate, the highest rate that it sustains, and the CPU time of its nodes for
+//! one order. See the README beside this crate.
+
+mod nodes;
+
+use clap::Args;
+use rialto::host::wire::Bridge;
+use serde_json::{Value, json};
+
+use super::args::CommonArgs;
+use super::client::{PATIENCE_NS, SILENCE_NS};
+use super::place::Place;
+use super::{sustain, write_json};
+use nodes::{Load, Site, Trial};
+
+#[derive(Args)]
+pub struct ClusterArgs {
+    /// Rounds for the round trip; each measures every row
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    rounds: u32,
+    /// Orders per second while the round trip is measured
+    #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = clap::value_parser!(u64).range(100..=RATE_AIM))]
+    rate: u64,
+    /// Length of each measurement, in seconds
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=600))]
+    seconds: u64,
+    /// Orders per datagram while the highest rate is searched
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=28))]
+    packed: u64,
+    /// Only check in one short round that every order is answered
+    #[arg(long)]
+    quick: bool,
+    #[command(flatten)]
+    common: CommonArgs,
+}
+
+/// Voters of each row, and its name.
+const ROWS: [(usize, &str); 3] = [(0, "no cluster"), (1, "1 voter"), (3, "3 voters")];
+/// What three voters may add to the median round trip of one, ns.
+const ADDED_AIM_NS: f64 = 45_000.0;
+/// The peak of a day with a billion orders, a second.
+const RATE_AIM: u64 = 215_000;
+/// A thread that works for more than this share of the time is the limit.
+const BUSY: f64 = 0.85;
+
+/// What was measured with one number of voters.
+#[derive(Default)]
+struct Row {
+    /// One for each round.
+    rounds: Vec<Trial>,
+    /// The highest rate that held, and its trial.
+    highest: Option<(u64, Trial)>,
+}
+
+impl Row {
+    /// The median over the rounds, ns.
+    fn round_trip(&self, quantile: f64) -> f64 {
+        median(self.rounds.iter().map(|trial| trial.out.latency.value_at_quantile(quantile) as f64))
+    }
+
+    /// What the median round trip is longer than that of `other` in the same round; the median over the rounds, ns.
+    fn added_to(&self, other: &Row) -> f64 {
+        let p50 = |trial: &Trial| trial.out.latency.value_at_quantile(0.5) as f64;
+        median(self.rounds.iter().zip(&other.rounds).map(|(own, other)| p50(own) - p50(other)))
+    }
+
+    /// CPU time of the order path for one order, ns: of the leader and of a follower at the low rate, then at the highest.
+    fn costs(&self) -> [Option<f64>; 4] {
+        let of = |trial: &Trial, node: usize| Some(trial.costs.get(node)?.path.round());
+        let low = |node| {
+            let rounds: Option<Vec<_>> = self.rounds.iter().map(|trial| of(trial, node)).collect();
+            rounds.map(|costs| median(costs.into_iter()))
+        };
+        let high = |node| of(&self.highest.as_ref()?.1, node);
+        [low(0), low(1), high(0), high(1)]
+    }
+
+    fn rate(&self) -> Option<u64> {
+        self.highest.as_ref().map(|(rate, _)| *rate)
+    }
+}
+
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values = Vec::from_iter(values);
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
+}
+
+pub fn run(args: &ClusterArgs) -> Result<(), String> {
+    let plan = args.common.plan(Vec::new())?;
+    let cpus = core_affinity::get_core_ids().unwrap_or_default().into_iter().map(|core| core.id);
+    let spare =
+        Vec::from_iter(cpus.filter(|id| ![plan.cpus.server, plan.cpus.client].contains(id)));
+    let follower_cpus = spare.first_chunk().copied();
+    let bridge = Bridge::new(4).inspect_err(|why| eprintln!("AF_XDP is not measured: {why}"));
+    let mut all = Vec::new();
+    for hosts in [None].into_iter().chain(bridge.ok().map(Some)) {
+        let site = Site { place: Place::around(hosts)?, plan: &plan, follower_cpus };
+        let rows = measure(args, &site)?;
+        tell(args, &site, &rows);
+        all.extend(ROWS.iter().zip(&rows).map(|(name, row)| as_json(*name, row, &rows)));
+    }
+    let mut conditions = crate::host::conditions(Some(plan.cpus.client), args.rounds as usize);
+    conditions["followers_share_cpu"] = follower_cpus.is_none().into();
+    (conditions["rate"], conditions["packed"]) = (args.rate.into(), args.packed.into());
+    write_json(args.common.json.as_deref(), &json!({ "rows": all, "conditions": conditions }))
+}
+
+/// Err: an order at the low rate was not accepted.
+fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
+    let (rounds, ms) = if args.quick { (1, 500) } else { (args.rounds, args.seconds * 1_000) };
+    let mut rows: [Row; 3] = Default::default();
+    for round in 1..=rounds {
+        for ((voters, name), row) in ROWS.into_iter().zip(&mut rows) {
+            let load = Load { rate: args.rate, packed: 1, ms, patience_ns: PATIENCE_NS };
+            let trial = site.trial(voters, load)?;
+            let lost = trial.out.unanswered + trial.out.rejected + trial.out.not_applied;
+            if lost > 0 {
+                return Err(format!(
+                    "{name}: {lost} of {} orders were not accepted",
+                    trial.out.sent
+                ));
+            }
+            row.rounds.push(trial);
+        }
+        eprintln!("round {round} of {rounds}");
+    }
+    for ((voters, name), row) in ROWS.into_iter().zip(&mut rows).filter(|_| !args.quick) {
+        sustain::highest(RATE_AIM, |rate| {
+            let load = Load { rate, packed: args.packed as usize, ms, patience_ns: SILENCE_NS };
+            let trial = site.trial(voters, load)?;
+            let is_held = sustain::holds(&trial.out, rate);
+            eprintln!(
+                "{name}, {rate} orders/s: {}; answered {:.0}/s, {} unanswered",
+                if is_held { "held" } else { "not held" },
+                trial.out.rate(),
+                trial.out.unanswered
+            );
+            if is_held {
+                row.highest = Some((rate, trial));
+            }
+            Ok(is_held)
+        })?;
+    }
+    Ok(rows)
+}
+
+fn tell(args: &ClusterArgs, site: &Site, rows: &[Row; 3]) {
+    let us = |ns: f64| format!("{:.1}", ns / 1_000.0);
+    let network = if site.place.wire.is_some() { "veth and a bridge" } else { "loopback" };
+    let line = |name: &str, cells: [&str; 8]| {
+        println!("{name:<10}{}", String::from_iter(cells.map(|cell| format!("{cell:>11}"))));
+    };
+    println!("\n{} over {network}; times in us", rows[2].rounds[0].path);
+    println!(
+        "{:18}{:<50}at the highest rate",
+        "",
+        format!("round trip and CPU time at {}/s", args.rate)
+    );
+    line("", ["p50", "p99", "added p50", "leader", "follower", "orders/s", "leader", "follower"]);
+    for ((_, name), row) in ROWS.iter().zip(rows) {
+        let [p50, p99, added] =
+            [row.round_trip(0.5), row.round_trip(0.99), row.added_to(&rows[0])].map(us);
+        let rate = row.rate().map_or("-".into(), |rate| rate.to_string());
+        let cpu = row.costs().map(|ns| ns.map_or("-".into(), us));
+        line(name, [&p50, &p99, &added, &cpu[0], &cpu[1], &rate, &cpu[2], &cpu[3]]);
+    }
+    println!("leader, follower: CPU time of that node's order path for one order, without polling");
+    if args.quick {
+        return println!("every order was answered; there are too few to judge the times");
+    }
+    let word = |is_met| if is_met { "met" } else { "MISSED" };
+    let (added, rate) = (rows[2].added_to(&rows[1]), rows[2].rate().unwrap_or(0));
+    println!(
+        "3 voters add {} us to the median round trip of 1 voter (aim {}: {}), and sustain {rate} \
+         orders/s (aim {RATE_AIM}: {}).",
+        us(added),
+        us(ADDED_AIM_NS),
+        word(added <= ADDED_AIM_NS),
+        word(rate >= RATE_AIM)
+    );
+    println!("{}", limits(site, &rows[2]));
+}
+
+/// What limits three voters on this host, in sentences.
+fn limits(site: &Site, row: &Row) -> String {
+    let mut text = String::from(match site.follower_cpus {
+        None => {
+            "Both followers and the client take turns on one CPU, so an order also waits for their turns."
+        }
+        Some(_) => "Each node's order path and the client have a CPU of their own.",
+    });
+    text += " The sender's CPU also does the receiver's work in the kernel, and all nodes write to one disk.\n";
+    let Some((rate, trial)) = &row.highest else { return text + "No rate held." };
+    let share = |ns: f64| ns * *rate as f64 / 1e9;
+    let (leader, all) = (trial.costs[0].path, trial.costs.iter().map(|c| c.path + c.others).sum());
+    text += &format!(
+        "At {rate} orders/s the leader's order path works {:.0}% of the time, and all threads of \
+         the three nodes take {:.1} CPUs. ",
+        100.0 * share(leader),
+        share(all)
+    );
+    text + match share(leader) > BUSY {
+        true => "The leader's order path is the limit.",
+        false => {
+            "The leader's order path is not the limit: the CPUs that it shares with the other \
+             threads are, or orders are lost while a thread waits for one (without root, \
+             net.core.rmem_max limits the sockets' buffers)."
+        }
+    }
+}
+
+fn as_json((voters, name): (usize, &str), row: &Row, rows: &[Row; 3]) -> Value {
+    let [leader, follower, leader_at_highest, follower_at_highest] = row.costs();
+    json!({
+        "name": name,
+        "voters": voters,
+        "path": row.rounds[0].path,
+        "p50": row.round_trip(0.5),
+        "p99": row.round_trip(0.99),
+        "added_p50": row.added_to(&rows[0]),
+        "highest_rate": row.rate(),
+        "leader_cpu_ns": leader,
+        "follower_cpu_ns": follower,
+        "leader_cpu_ns_at_highest": leader_at_highest,
+        "follower_cpu_ns_at_highest": follower_at_highest,
+    })
+}

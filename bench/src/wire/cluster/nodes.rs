@@ -1,0 +1,260 @@
+//! One trial of `cluster`: new nodes, a client, orders at one rate, and the CPU time that the nodes took for them.
+
+use std::fs::File;
+use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
+use std::os::fd::RawFd;
+
+use rialto::clock::SystemClock;
+use rialto::host::wire::{Bridge, Side};
+use rialto::net::xdp::PathWish;
+use rialto::net::{Port, UdpPort};
+
+use crate::wire::client::{Client, Outcome, SILENCE_NS};
+use crate::wire::login;
+use crate::wire::place::{Cpus, Place, check_interrupt, take_cpu};
+use crate::wire::rows::{GROUPS, Plan, XDP_CLIENT_PORT, enter, with_xdp_port};
+use crate::wire::sustain::THREAD;
+use crate::wire::venue::{Setting, Venue, configure, cpu_ns, repair_server};
+
+/// Longer than usual: nodes that share a CPU must not hold elections when one of them has to wait for it.
+const ELECTION_MS: u64 = 500;
+/// What all nodes write to standard error.
+const LOG: &str = "nodes.log";
+/// Status files of a leader that are read until it has all its followers: 30 s.
+const LOOKS_MAX: usize = 75;
+
+/// Where the trials take place.
+pub struct Site<'a> {
+    /// With a bridge: the client's host, then those of the nodes, all with AF_XDP. Without: sockets on loopback.
+    pub place: Place<Option<Bridge>>,
+    pub plan: &'a Plan,
+    /// CPUs of the two followers. `None`: the host has too few, and they share the client's.
+    pub follower_cpus: Option<[usize; 2]>,
+}
+
+/// Orders on a schedule.
+#[derive(Clone, Copy)]
+pub struct Load {
+    /// Orders a second.
+    pub rate: u64,
+    /// Orders in each datagram.
+    pub packed: usize,
+    pub ms: u64,
+    /// How long the client waits for the last answers.
+    pub patience_ns: u64,
+}
+
+/// CPU time of a node for each order, ns.
+#[derive(Clone, Copy)]
+pub struct Cost {
+    /// Of the order path's thread, without its cycles that found no work.
+    pub path: f64,
+    /// Of all other threads.
+    pub others: f64,
+}
+
+/// What came of a load.
+pub struct Trial {
+    pub out: Outcome,
+    /// Of each node, the leader first.
+    pub costs: Vec<Cost>,
+    /// The way that the leader's datagrams took.
+    pub path: String,
+}
+
+/// What a node has used so far.
+struct Used {
+    path_ns: u64,
+    others_ns: u64,
+    idle_cycles: u64,
+}
+
+impl Site<'_> {
+    /// Host 0 is the client's.
+    fn host(&self, n: usize) -> Option<&Side> {
+        self.place.wire.as_ref().map(|bridge| &bridge.hosts[n])
+    }
+
+    fn ip(&self, n: usize) -> Ipv4Addr {
+        self.host(n).map_or(Ipv4Addr::LOCALHOST, |host| host.ip)
+    }
+
+    /// Runs `load` on a new cluster of so many voters; 0 = a venue without a cluster. After an error it prints the nodes' log.
+    pub fn trial(&self, voters: usize, load: Load) -> Result<Trial, String> {
+        check_interrupt()?;
+        let log = || std::fs::read_to_string(self.place.dir.join(LOG)).unwrap_or_default();
+        self.run(voters, load).inspect_err(|_| eprint!("{}", log()))
+    }
+
+    fn run(&self, voters: usize, load: Load) -> Result<Trial, String> {
+        let (mut nodes, gateway) = self.start(voters)?;
+        let running = &mut nodes;
+        let client = move || {
+            self.host(0).map(enter).transpose()?;
+            take_cpu(self.plan.cpus.client, self.plan.cpus.fifo)?;
+            if self.place.wire.is_some() {
+                let local = SocketAddrV4::new(self.ip(0), XDP_CLIENT_PORT);
+                return with_xdp_port(local, self.plan, |port, errand| {
+                    self.send(port, errand, gateway, running, load)
+                });
+            }
+            let port =
+                UdpPort::bind(SocketAddrV4::new(self.ip(0), 0)).map_err(|e| e.to_string())?;
+            self.send(port, &mut || {}, gateway, running, load)
+        };
+        let trial = std::thread::scope(|scope| scope.spawn(client).join());
+        let trial = trial.unwrap_or_else(|_| Err("the client panicked".into()))?;
+        nodes.into_iter().try_for_each(Venue::stop)?;
+        Ok(trial)
+    }
+
+    /// The nodes, once the first one leads all others, and its gateway.
+    fn start(&self, voters: usize) -> Result<(Vec<Venue>, SocketAddrV4), String> {
+        let Site { place, plan, follower_cpus } = self;
+        place.clear()?;
+        place.settle()?;
+        let (ids, first_port) = (1..=voters.max(1), free_ports(12)?);
+        let address = |id: usize, n: u16| {
+            SocketAddrV4::new(self.ip(id), first_port + 4 * (id as u16 - 1) + n)
+        };
+        let member = |id| {
+            let [gateway, raft, peer] = [0, 2, 3].map(|n| address(id, n));
+            format!(
+                "\n[[cluster.member]]\nid = {id}\nraft = \"{raft}\"\npeer = \"{peer}\"\n\
+                 gateway = \"{gateway}\"\nrepair = \"{}\"\n",
+                repair_server(gateway)
+            )
+        };
+        let (members, list) = (String::from_iter(ids.clone().map(member)), Vec::from_iter(ids));
+        let mut nodes = Vec::new();
+        for &id in &list {
+            let cluster = format!(
+                "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {list:?}\n\
+                 election_ms = {ELECTION_MS}\n{members}",
+                "c1".repeat(32)
+            );
+            let own_cpu =
+                if id == 1 { Some(plan.cpus.server) } else { follower_cpus.map(|c| c[id - 2]) };
+            let setting = Setting {
+                program: plan.program.clone(),
+                path: if place.wire.is_some() { plan.path } else { PathWish::Udp },
+                cpus: Cpus { server: own_cpu.unwrap_or(plan.cpus.client), ..plan.cpus },
+                sessions: plan.sessions,
+                gateway: address(id, 0),
+                groups: GROUPS,
+                apart: false,
+                snapshots: false,
+                yields: own_cpu.is_none(),
+                cluster: (voters > 0).then_some(cluster),
+            };
+            let (dir, hot) = (place.dir.join(id.to_string()), place.hot.join(id.to_string()));
+            configure(&dir, &hot, self.ip(0), &setting)?;
+            let log = File::options().create(true).append(true).open(place.dir.join(LOG));
+            let log = log.map_err(|e| format!("create {LOG} in {}: {e}", place.dir.display()))?;
+            nodes.push(Venue::spawn(&dir, self.host(id), &setting, log.into())?);
+        }
+        nodes.iter_mut().try_for_each(Venue::wait_ready)?;
+        let level = if voters == 3 { "full" } else { "no-spare" };
+        for _ in 0..LOOKS_MAX {
+            check_interrupt()?;
+            let cluster = nodes[0].status()?.1.cluster;
+            if cluster.is_none_or(|node| node.leader == Some(1) && node.level == level) {
+                return Ok((nodes, address(1, 0)));
+            }
+        }
+        Err(format!("node 1 of {voters} does not lead at level {level}"))
+    }
+
+    fn send(
+        &self,
+        port: impl Port,
+        errand: &mut dyn FnMut(),
+        gateway: SocketAddrV4,
+        nodes: &[Venue],
+        load: Load,
+    ) -> Result<Trial, String> {
+        let (mut port, clock) = (Yielding(port, self.follower_cpus.is_none()), SystemClock::new());
+        let seats = login::seats(&mut port, gateway, &clock, self.plan.sessions, &mut *errand)?;
+        let mut client = Client::new(port, gateway, clock, seats);
+        for _ in 0..10 {
+            errand();
+            client.one_in_flight(10_000_000, load.patience_ns.max(SILENCE_NS));
+        }
+        // The first two looks give the cost of a cycle without work.
+        let (quiet, before) = (used(nodes)?, used(nodes)?);
+        let orders = load.rate * load.ms / 1_000;
+        let out = client.open_loop(load.rate, load.packed, orders, load.patience_ns)?;
+        let cost = |(after, (quiet, before)): (Used, (Used, Used))| {
+            let quiet_cycles = (before.idle_cycles - quiet.idle_cycles).max(1);
+            let cycle_ns = (before.path_ns - quiet.path_ns) as f64 / quiet_cycles as f64;
+            let idle_ns = (after.idle_cycles - before.idle_cycles) as f64 * cycle_ns;
+            let answered = (out.sent - out.unanswered).max(1) as f64;
+            Cost {
+                path: ((after.path_ns - before.path_ns) as f64 - idle_ns).max(0.0) / answered,
+                others: after.others_ns.saturating_sub(before.others_ns) as f64 / answered,
+            }
+        };
+        let costs = used(nodes)?.into_iter().zip(quiet.into_iter().zip(before)).map(cost).collect();
+        Ok(Trial { out, costs, path: nodes[0].path.clone() })
+    }
+}
+
+/// Waits for the next status file of each node, and reads its CPU time at that moment.
+fn used(nodes: &[Venue]) -> Result<Vec<Used>, String> {
+    let look = |file: &std::path::Path| {
+        let status = crate::status::anew(file)?;
+        let threads = cpu_ns(status.pid);
+        let sum = |is_path| {
+            threads.iter().filter(|(name, _)| (name == THREAD) == is_path).map(|t| t.1).sum()
+        };
+        let counters = &status.threads.get(THREAD).ok_or("the order path has no thread")?.counters;
+        let idle_cycles = counters["cycles"] - counters["busy_cycles"];
+        Ok(Used { path_ns: sum(true), others_ns: sum(false), idle_cycles })
+    };
+    std::thread::scope(|scope| {
+        let files = nodes.iter().map(|node| node.status.as_path());
+        let looks: Vec<_> = files.map(|file| scope.spawn(move || look(file))).collect();
+        looks.into_iter().map(|look| look.join().expect("it only reads files")).collect()
+    })
+}
+
+/// The first of `count` UDP ports in a row that nobody on this host has.
+fn free_ports(count: u16) -> Result<u16, String> {
+    let is_free = |port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+    let mut firsts = (17_000..18_000).step_by(count.into());
+    let found = firsts.find(|first| (*first..first + count).all(is_free));
+    found.ok_or_else(|| "no free UDP ports between 17000 and 18000".into())
+}
+
+/// The client's port. If the second field is true, it gives the CPU to the followers whenever nothing has come.
+struct Yielding<P>(P, bool);
+
+impl<P: Port> Port for Yielding<P> {
+    fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        let received = self.0.receive(on_datagram);
+        if received == 0 && self.1 {
+            std::thread::yield_now();
+        }
+        received
+    }
+
+    fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
+        self.0.send(to, fill);
+    }
+
+    fn flush(&mut self) {
+        self.0.flush();
+    }
+
+    fn local(&self) -> SocketAddrV4 {
+        self.0.local()
+    }
+
+    fn poll_fd(&self) -> Option<RawFd> {
+        self.0.poll_fd()
+    }
+
+    fn dropped(&self) -> u64 {
+        self.0.dropped()
+    }
+}
