@@ -47,6 +47,7 @@ pub struct Peer {
     /// As it is on the disk.
     identity: Identity,
     engine: Option<Arc<EngineStatus>>,
+    wall: Option<Box<dyn Fn() -> Nanos + Send>>,
     hashes: Hashes,
     is_link_down: Box<dyn FnMut() -> bool + Send>,
     heard: BTreeMap<u8, (Heard, Nanos)>,
@@ -72,6 +73,7 @@ impl Peer {
             shared,
             identity,
             engine: None,
+            wall: None,
             hashes: Hashes::default(),
             is_link_down: Box::new(|| false),
             heard: BTreeMap::new(),
@@ -83,8 +85,16 @@ impl Peer {
         }
     }
 
-    /// The node's day is assembled: this is its command log, with its void commands and its engine.
-    pub fn attach(&mut self, commands: Log, voids: Voids, engine: Arc<EngineStatus>) {
+    /// The node's day is assembled: this is its command log, with its void commands and its engine. `wall` reads the
+    /// host's clock, from which the agents' time can now differ.
+    pub fn attach(
+        &mut self,
+        commands: Log,
+        voids: Voids,
+        engine: Arc<EngineStatus>,
+        wall: Box<dyn Fn() -> Nanos + Send>,
+    ) {
+        self.wall = Some(wall);
         engine.want_ticks();
         (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
     }
@@ -107,6 +117,7 @@ impl Peer {
     /// Completes the member's report, gives the member those of the others, and sends it to all nodes.
     fn exchange(&mut self, now: Nanos) {
         let fresh_ns = FRESH_TIMEOUTS * self.config.election_ms * MS;
+        let wall = self.wall.as_ref().map_or(now, |wall| wall());
         self.heard.retain(|_, (_, at)| now.since(*at) <= fresh_ns);
         let (mut lists, mut others, mut offset_ns) = ([const { Vec::new() }; 3], Vec::new(), 0);
         for (&id, &(heard, at)) in &self.heard {
@@ -115,7 +126,8 @@ impl Peer {
                 Heard::Foreign => lists[1].push(id),
                 Heard::Report(report) => {
                     lists[2].push(id);
-                    offset_ns = offset_ns.max(report.clock.0.abs_diff(at.0));
+                    offset_ns =
+                        offset_ns.max((report.clock.plus(now.since(at))).0.abs_diff(wall.0));
                     others.push(report);
                 }
             }
@@ -131,6 +143,7 @@ impl Peer {
             tick,
             tick_hash,
             link_down,
+            clock: wall,
             clock_offset_ms,
             unsigned,
             foreign,
@@ -150,7 +163,7 @@ impl Peer {
         (self.report, self.link.origin) = (own, own.group.origin);
         for member in self.config.members.iter().filter(|member| member.id != own.id) {
             let seen = files.iter().find(|(id, _)| *id == member.id).map_or(0, |(_, file)| *file);
-            let report = Report { seen, echo: self.link.highest_of(member.id), clock: now, ..own };
+            let report = Report { seen, echo: self.link.highest_of(member.id), ..own };
             self.link.send((member.id, member.peer), Kind::Report, |out| put(report, out));
         }
         let engine = self.engine.as_ref();
@@ -210,7 +223,7 @@ impl Peer {
                 }
                 self.queries.truncate(QUERIES_KEPT - 1);
                 self.queries.push_front(head.number);
-                let report = Report { echo: head.number, ticket: self.ticket, clock: now, ..own };
+                let report = Report { echo: head.number, ticket: self.ticket, ..own };
                 self.link.send((CONSOLE, source), Kind::Report, |out| put(report, out));
             }
             (Kind::Order, _) if head.from == CONSOLE => {

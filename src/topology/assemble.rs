@@ -304,11 +304,12 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         None => (wiring.place(inbound, links, &mut times)?, None),
         Some(Joining { mut member, mut peer, .. }) => {
             member.attach(inbound, day_links(&links, switch, voids.commands().len()));
-            peer.attach(day.log(LogIndex::Command).clone(), voids, status.clone());
             let (shared, raft_fd) = (member.shared().clone(), member.poll_fd());
             let counters = [member.counters(), peer.counters()];
             let mut front = wiring.place(member, links, &mut times)?;
             front.counters.extend(counters);
+            let (commands, host) = (day.log(LogIndex::Command).clone(), clock.clone());
+            peer.attach(commands, voids, status.clone(), Box::new(move || host.wall()));
             (front, Some(ClusterParts { peer, shared, raft_fd }))
         }
     };
