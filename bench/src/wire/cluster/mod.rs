@@ -108,7 +108,7 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
     write_json(args.common.json.as_deref(), &json!({ "rows": all, "conditions": conditions }))
 }
 
-/// Err: an order at the low rate was not accepted.
+/// Err: most orders at the low rate were not accepted, or with `--quick` any.
 fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
     let (rounds, ms) = if args.quick { (1, 500) } else { (args.rounds, args.seconds * 1_000) };
     let mut rows: [Row; 3] = Default::default();
@@ -117,11 +117,12 @@ fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
             let load = Load { rate: args.rate, packed: 1, ms, patience_ns: PATIENCE_NS };
             let trial = site.trial(voters, load)?;
             let lost = trial.out.unanswered + trial.out.rejected + trial.out.not_applied;
-            if lost > 0 {
-                return Err(format!(
-                    "{name}: {lost} of {} orders were not accepted",
-                    trial.out.sent
-                ));
+            let fault = format!("{name}: {lost} of {} orders were not accepted", trial.out.sent);
+            match lost {
+                0 => {}
+                _ if args.quick || lost > trial.out.sent / 2 => return Err(fault),
+                // The client repeats nothing, and a small socket buffer is full after a pause of some 20 ms.
+                _ => eprintln!("{fault}"),
             }
             row.rounds.push(trial);
         }
