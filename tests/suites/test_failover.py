@@ -314,7 +314,7 @@ def test_alarms_for_a_lost_voter_a_copy_that_lags_and_clocks_that_differ():
         watcher, copy = cluster[1], cluster[4]
         assert not [alarm for alarm in alarms(watcher) if alarm.startswith(expected)]
         cluster[2].stop()
-        cluster[2].env = faketime(time.time() + 2)
+        cluster[2].env = faketime(time.time() + 4)
         cluster[2].start()
         reaches(cluster, "full")
         cluster[3].kill()
@@ -324,15 +324,16 @@ def test_alarms_for_a_lost_voter_a_copy_that_lags_and_clocks_that_differ():
             reaches(cluster, "no-spare")
             assert row_of(cluster, 4)["lag_ms"] > 1000 and row_of(cluster, 2)["clock_offset_ms"] > 1000
 
-        cluster.promote(2)
-        cluster.commits()
         cluster[3].start()
         reaches(cluster, "full")
+        cluster.promote(2)
+        cluster.commits()
+        # It returns with a right clock, while the newest times in its log are still in the future.
         cluster[2].stop()
         cluster[2].env = {}
         cluster[2].start()
         cluster.commits()
-        print("the node whose clock was 2 s ahead led for a while; then all three faults were repaired")
+        print("the node whose clock was 4 s ahead led for a while; then all three faults were repaired")
         for text in expected:
             print(watcher.process.expect(f"^.*cluster: no longer true: {text}.*")[0])
         clients.judge()
