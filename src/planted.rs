@@ -69,11 +69,11 @@ bugs! {
         AppendBeforeCommit: "cluster: the leader appends an entry to the command log before it is committed",
         VoteAfterLoss: "cluster: a voter that has lost its Raft file votes at once",
         ServeEarly: "cluster: a new leader serves before the earlier entries are applied",
-        TimerKeepsCounts: "timer: a new leader keeps its old counts of Continue and Mode commands",
+        TimerKeepsCounts: "timer: a new leader keeps its old counts of commands, and waits until the engine's are equal",
         EntryTwice: "cluster: an entry that is already in the command log is appended again",
         ConfirmBeforeSync: "cluster: at level disk a voter confirms an entry before the Raft file is synced",
         SameIncarnation: "cluster: after `force --accept-loss` the day continues under the same names",
-        OlderGeneration: "cluster: a node obeys Raft's messages of another generation",
+        OlderGeneration: "cluster: a node that hears of an older generation joins it",
     }
 }
 

@@ -289,7 +289,9 @@ impl Agent for Timer {
         let mut done = 0;
         // The count first: whoever sees a Continue counted also sees whether another is wanted.
         let continues = self.status.continues();
+        let is_stuck = planted::is(Bug::TimerKeepsCounts) && continues != self.continues_pushed;
         if continues >= self.continues_pushed
+            && !is_stuck
             && self.status.continue_wanted()
             && self.push(&Command::Continue)
         {

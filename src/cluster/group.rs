@@ -134,7 +134,11 @@ pub(super) fn review(
     random: u64,
 ) -> Option<Change> {
     let groups = others.iter().map(|other| other.group);
-    if let Some(newer) = groups.filter(|g| g.key() > state.group.key()).max_by_key(Group::key) {
+    let is_obeyed = |g: &Group| {
+        let is_older = (1..state.group.generation).contains(&g.generation);
+        g.key() > state.group.key() || is_older && planted::is(Bug::OlderGeneration)
+    };
+    if let Some(newer) = groups.filter(is_obeyed).max_by_key(Group::key) {
         return Some(follow(state, own, newer, random));
     }
     let voters = state.group.voters;

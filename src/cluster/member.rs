@@ -297,8 +297,7 @@ impl Member {
                     // What a voter confirmed before it lost its file must not count any more.
                     let is_current =
                         files.iter().all(|&(id, known)| id != head.from || known == file);
-                    let is_ours = head.origin == origin || planted::is(Bug::OlderGeneration);
-                    if is_ours && is_current {
+                    if head.origin == origin && is_current {
                         if !files.contains(&(head.from, file)) {
                             files.push((head.from, file));
                         }

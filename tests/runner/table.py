@@ -6,6 +6,8 @@ ALONE, BACKGROUND = Lane.ALONE, Lane.BACKGROUND
 SERVICES = "rialto rialto-serve"
 BENCH = "rialto rialto-bench"
 LOOM = "RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom"
+# Not optimised: the bugs show within a few seeds, and a release build takes minutes.
+PLANTED_DEV = "--features planted-bugs --target-dir target/planted"
 # Prometheus is unpacked, because installing its package would start a service.
 UNPACK_PROMETHEUS = """place=${CARGO_TARGET_DIR:-target}/suites/prometheus
 [ ! -x "$place/usr/bin/promtool" ] || exit 0
@@ -42,6 +44,9 @@ GROUPS = {
               "tests/sim.sh", BACKGROUND, 90),
         Suite("sim_cluster", "clusters simulated under faults: 300 fixed seeds; the same trace for the same seed",
               "tests/sim_cluster.sh", BACKGROUND, 45),
+        Suite("sim_planted", "the simulator finds each planted bug of the cluster within 200 seeds, from seed 1",
+              f"nice -n 19 cargo run {PLANTED_DEV} -- sim --cluster --bugs --jobs 2", BACKGROUND, 90, programs="",
+              build=f"cargo build {PLANTED_DEV}"),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
               "nice -n 19 cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs 2",
               BACKGROUND, 420, programs="", long=True, isolated=False),

@@ -8,6 +8,8 @@ use crate::sim::cluster::{Checked, SECOND, ensure};
 /// The cluster has so long to recover after the last fault. A broker that is refused at the end of a trial day waits for
 /// up to 5 s, and may meet the end of another one.
 const RECOVERY_NS: u64 = 60 * SECOND;
+/// Meanwhile it must commit something this often. The last faults can last for 2.5 s more.
+const STANDSTILL_NS: u64 = 10 * SECOND;
 
 impl World {
     /// After the faults: true when the cluster has done all that it must. Err when it takes too long.
@@ -26,11 +28,9 @@ impl World {
                 .for_each(|trader| trader.winding_down_from = Some(trader.entered));
         }
         let Some(what) = self.unfinished() else { return Ok(true) };
-        ensure!(
-            self.now < faults_end + RECOVERY_NS,
-            "no progress after the faults ended",
-            "{what}"
-        );
+        let moved = faults_end.max(self.ledger.last_time().0);
+        let limit = (faults_end + RECOVERY_NS).min(moved + STANDSTILL_NS);
+        ensure!(self.now < limit, "no progress after the faults ended", "{what}");
         Ok(false)
     }
 
