@@ -145,7 +145,9 @@ fn cluster_text(cluster: &ClusterConfig) -> String {
         2 => "acknowledged orders survive the loss of one machine, but trading needs both voters",
         _ => "acknowledged orders survive the loss of one machine",
     };
-    format!("node {node} is a {role}; voters {voters:?}, copies {copies:?}; {survives}")
+    format!(
+        "node {node} is a {role}; voters {voters:?}, copies {copies:?}; {survives}. After the first start `rialto cluster status` has the voters"
+    )
 }
 
 /// A rate of repair that no client can have: the limit of all clients together is lower.

@@ -68,7 +68,7 @@ impl Report {
         let calendar: Vec<_> =
             days.map(|day| config.day_times(day).map(|times| times.market)).collect();
         let rules = (config.durability, cluster.failover, cluster.election_ms, hours, calendar);
-        let rules = format!("{rules:?}");
+        let rules = format!("{} {rules:?}", config.name.text());
         Report {
             id: cluster.node,
             venue: short(config.name.text().as_bytes()),

@@ -193,8 +193,7 @@ impl Peer {
                 let report = Report::get(body).filter(|report| report.id == member.id);
                 let report = report.ok_or(Refusal::Malformed)?;
                 self.link.pass(report.echo);
-                let is_foreign =
-                    report.venue != own.venue || report.group.is_foreign_to(&own.group);
+                let is_foreign = report.is_foreign_to(&own);
                 // Of two nodes that were forced, the one that comes back gives way.
                 let is_rival = report.group.is_foreign_to(&own.group)
                     && report.group.cluster == own.group.cluster

@@ -117,7 +117,7 @@ layout! {
         306 hears: [u8; 16],
         /// For how long its archive has not taken the commands that wait, ms.
         322 archive_stalled_ms: u32,
-        /// Digest of the other settings that all nodes should share: durability, hours, calendar, elections.
+        /// Digest of the other settings that all nodes should share: name, durability, hours, calendar, elections.
         326 rules: u64,
         /// The newest core version that its release knows.
         334 core_version: u16,
@@ -218,6 +218,14 @@ impl Report {
     /// True for a voter that meets all of its [`Report::criteria`].
     pub fn is_fit(&self) -> bool {
         self.role != Role::Copy && self.criteria().iter().all(Criterion::is_met)
+    }
+
+    /// True if the two nodes are not of one cluster. Until both are part of one, `venue.name` decides: it can change later.
+    pub fn is_foreign_to(&self, other: &Report) -> bool {
+        match self.group.generation.min(other.group.generation) {
+            0 => self.venue != other.venue,
+            _ => self.group.is_foreign_to(&other.group),
+        }
     }
 
     /// True for a leader whose front serves, or that waits for the next day.

@@ -35,7 +35,10 @@ pub struct View<'a> {
 impl<'a> View<'a> {
     /// `own` has the venue and the voters of the configuration at hand ([`Report::of_config`]).
     pub fn new(config: &'a ClusterConfig, own: &Report, all: &'a [Report]) -> View<'a> {
-        let of_venue = || all.iter().filter(|report| report.venue == own.venue);
+        let named = || all.iter().filter(|report| report.venue == own.venue);
+        let of_venue = || {
+            all.iter().filter(|one| named().any(|r| r.venue == one.venue || !r.is_foreign_to(one)))
+        };
         let supporters = |one: &&Report| {
             let is_same = |other: &&Report| !other.group.is_foreign_to(&one.group);
             (
@@ -129,10 +132,13 @@ impl<'a> View<'a> {
         if let Some(other) =
             reference.filter(|other| other.rules != report.rules).map(|other| other.id)
         {
-            row.notes.push(format!("its durability, hours, calendar, failover or election_ms differ from those of node {other}"));
+            row.notes.push(format!("its venue.name, durability, hours, calendar, failover or election_ms differ from those of node {other}"));
         }
         if self.group.generation == 0 && report.group.voters != self.group.voters {
             row.notes.push("its cluster.voters differ from those of another node".into());
+        }
+        if report.hears[0] == 0 && self.members.len() > 1 {
+            row.notes.push("it hears no other node: check the network, and that their [[cluster.member]] list it".into());
         }
         if report.unavailable_day != 0 {
             let day = day_name(report.unavailable_day);

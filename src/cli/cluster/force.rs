@@ -31,6 +31,10 @@ pub(super) fn run(
     }
     let reports = cluster.look();
     let view = cluster.view(&reports);
+    let is_unsigned = |voter: &u8| view.members.iter().any(|node| node.unsigned.contains(voter));
+    if let Some(voter) = view.group.voters.iter().find(is_unsigned) {
+        bail!("voter {voter} runs, with another cluster.key. Correct the key, or stop that node");
+    }
     let place = home::place(&storage, data)?;
     let survivor = match identity.survivor(&*storage, data, &hot_place(config))? {
         None => identity.survivor(&*storage, data, &data.join("hot"))?,
@@ -91,7 +95,7 @@ fn await_leader(cluster: &mut Cluster<'_>, generation: u32) -> anyhow::Result<()
     let (id, begun) = (cluster.config.node, cluster.ms());
     // The node applies its day again, from the last snapshot on.
     while cluster.ms() - begun < 6 * ORDER_MS {
-        let reports = cluster.look();
+        let reports = cluster.look_until(|view| view.report(id).is_some());
         let is_new =
             |node: &&rialto::cluster::Report| node.id == id && node.group.generation == generation;
         // A leader without a day may be about to begin one.

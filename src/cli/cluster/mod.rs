@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// How long a node has to answer, ms. It is asked again every `REPEAT_MS`.
 const ANSWER_MS: u64 = 400;
-const REPEAT_MS: u64 = 40;
+const REPEAT_MS: u64 = 20;
 /// How long an order may take, ms.
 const ORDER_MS: u64 = 10_000;
 /// How long a node may be unable to lead before a promotion is refused, ms. The death of a leader takes that long to show.
@@ -112,8 +112,6 @@ pub(super) struct Cluster<'a> {
     own: Report,
     console: Console,
     clock: SystemClock,
-    /// The nodes that answered at the last look. The next one does not wait long for the others.
-    expected: Option<Vec<u8>>,
 }
 
 impl<'a> Cluster<'a> {
@@ -133,7 +131,6 @@ impl<'a> Cluster<'a> {
             own: Report::of_config(whole, config),
             console,
             clock: SystemClock::new(),
-            expected: None,
         })
     }
 
@@ -143,6 +140,11 @@ impl<'a> Cluster<'a> {
 
     /// New reports of all nodes that answer. Takes [`ANSWER_MS`] at most.
     pub(super) fn look(&mut self) -> Vec<Report> {
+        self.look_until(|_| false)
+    }
+
+    /// The same, but returns as soon as the reports so far are `enough`.
+    fn look_until(&mut self, enough: impl Fn(&View<'_>) -> bool) -> Vec<Report> {
         let (begun, mut asked) = (self.ms(), 0);
         self.console.forget();
         loop {
@@ -154,12 +156,9 @@ impl<'a> Cluster<'a> {
             std::thread::sleep(Duration::from_millis(1));
             self.console.poll();
             let reports = self.console.reports();
-            let has = |id: &u8| reports.iter().any(|report| report.id == *id);
-            let is_whole = self.expected.as_ref().is_some_and(|ids| {
-                !reports.is_empty() && ids.iter().all(has) && waited >= REPEAT_MS / 4
-            });
-            if is_whole || reports.len() == self.config.members.len() || waited >= ANSWER_MS {
-                self.expected = Some(reports.iter().map(|report| report.id).collect());
+            // Nodes that are as near get the time to answer too.
+            let is_enough = waited >= REPEAT_MS / 2 && enough(&self.view(&reports));
+            if is_enough || reports.len() == self.config.members.len() || waited >= ANSWER_MS {
                 return reports;
             }
         }
@@ -184,13 +183,19 @@ impl<'a> Cluster<'a> {
 
 fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> {
     wanted.map(|id| cluster.check_member(id)).transpose()?;
-    // The first look does not wait for a leader that is lost. If it is not enough, a later one waits for all.
-    cluster.expected = Some(wanted.into_iter().collect());
     let (begun, mut chosen, mut has_ordered) = (cluster.ms(), wanted, false);
     loop {
-        let reports = cluster.look();
+        // A leader that is lost must not delay its successor.
+        let next = chosen.filter(|_| has_ordered).or(wanted);
+        let reports = cluster.look_until(|view| {
+            let node = next.or_else(|| view.best()).and_then(|id| view.report(id));
+            node.is_some_and(|node| {
+                (node.leader == 0 || view.report(node.leader).is_some())
+                    && view.row(node.id).may_lead
+            })
+        });
         let view = cluster.view(&reports);
-        chosen = chosen.filter(|_| has_ordered).or(wanted).or_else(|| view.best());
+        chosen = next.or_else(|| view.best());
         if let Some(leader) = view.leader.filter(|leader| Some(leader.id) == chosen) {
             let what = if leader.place.is_open() { "serves" } else { "waits for the next day" };
             let (id, last) = (leader.id, grouped(leader.place.seq.0));
@@ -203,13 +208,10 @@ fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> 
                 cluster.console.order(Order { verb: Verb::Promote, id: row.id }, view.group.origin);
                 has_ordered = true;
             }
-            None if has_ordered && waited < ORDER_MS => {}
-            None if !has_ordered && waited < REFUSAL_MS => {
-                cluster.expected.take_if(|_| waited >= ANSWER_MS / 2);
-            }
+            None if waited < if has_ordered { ORDER_MS } else { REFUSAL_MS } => {}
             _ => bail!("{}", refusal(&view, chosen)),
         }
-        std::thread::sleep(Duration::from_millis(REPEAT_MS / 4));
+        std::thread::sleep(Duration::from_millis(REPEAT_MS / 2));
     }
 }
 
@@ -258,6 +260,8 @@ fn change_voters(cluster: &mut Cluster<'_>, order: Order) -> anyhow::Result<()> 
             return Ok(());
         }
         let (obstacle, waited) = (obstacle(&view, id, adds), cluster.ms() - begun);
+        let is_full = adds && view.group.voters.count() == VOTERS_MAX;
+        let is_certain = view.leader.is_some_and(|leader| leader.id == id || is_full);
         match obstacle {
             _ if is_changed && waited >= ORDER_MS => {
                 bail!(
@@ -270,7 +274,9 @@ fn change_voters(cluster: &mut Cluster<'_>, order: Order) -> anyhow::Result<()> 
                 cluster.console.order(order, view.group.origin);
                 has_ordered = true;
             }
-            Some(_) if waited < if has_ordered { ORDER_MS } else { 3 * REFUSAL_MS } => {}
+            Some(_) if has_ordered && waited < ORDER_MS => {}
+            // A node that has just started needs a moment. Waiting changes nothing for the other obstacles.
+            Some(_) if !has_ordered && waited < 3 * REFUSAL_MS && !is_certain => {}
             Some(why) if !has_ordered => bail!("the voters were not changed: {why}"),
             _ => bail!(
                 "the change is not committed after {} s, and may still be: see `rialto cluster status`",

@@ -66,6 +66,9 @@ pub(super) fn print(view: &View<'_>) {
             lines.push(format!("node {}: its numbers are of day {behind}", member.id));
         }
     }
+    if view.leader.is_some_and(|leader| !leader.place.is_open()) {
+        lines.push("No day is open, so orders get no answer. The leader's log says when the next day begins".into());
+    }
     lines.extend(cluster.leader.is_none().then(|| advice(view)));
     if !lines.is_empty() {
         say!("\n{}", lines.join("\n"));
@@ -78,9 +81,9 @@ pub(super) fn advice(view: &View<'_>) -> String {
         Some(best) => format!("Node {best} could lead: `rialto cluster promote {best}`"),
         None if view.members.is_empty() => "No node answers: check that they run, that this machine reaches their peer \
              addresses, and that cluster.key is theirs".into(),
-        None if view.group.generation == 0 => "The first start needs all voters: start them".into(),
+        None if view.group.generation == 0 => "The first start needs all voters. One that still serves a day alone does not answer, and joins when that day has ended".into(),
         None if view.needs_force() => "Too many voters have lost their Raft file: see `rialto cluster force --help`".into(),
-        None => "No node could lead: start the voters that do not answer. If they are lost for good, see `rialto \
-             cluster force --help`".into(),
+        None => "No node could lead now. A voter does not answer while it opens a day, so look again. Then start the \
+             voters that are down; if they are lost for good, see `rialto cluster force --help`".into(),
     }
 }

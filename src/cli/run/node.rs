@@ -200,9 +200,9 @@ impl Node {
                 format!("node {id} waits for all voters: the first start needs each of them")
             }
             (Role::Copy, _) => format!("copies: node {id} fetches the log, and serves nobody"),
-            (Role::Recovering, _) => format!(
-                "recovers: node {id} has lost its Raft file, and waits for the other voters"
-            ),
+            (Role::Recovering, _) => {
+                format!("recovers: node {id} has no Raft file, and waits for the other voters")
+            }
             (Role::Leader, Some((_, term))) if own.serves() => {
                 format!("leads: node {id}, term {term}")
             }
@@ -249,7 +249,12 @@ fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
     }
     for member in view.status().members {
         let (id, kind) = (member.id, if member.voter { "voter" } else { "copy" });
-        if member.role == "unreachable" {
+        let answers = |why: &String| why != "it does not answer";
+        if own.group.generation == 0
+            && !(member.role == "unreachable" && member.why_not.iter().any(answers))
+        {
+            // The first start waits for each voter, and has said so.
+        } else if member.role == "unreachable" {
             faults.push(format!("{kind} {id} is lost: {}", member.why_not.join("; ")));
         } else if member.role == "recovering" {
             faults.push(format!("voter {id} has lost its Raft file, and has not recovered"));
@@ -263,7 +268,7 @@ fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
         }
     }
     for id in view.members.iter().filter(|other| other.rules != own.rules).map(|other| other.id) {
-        faults.push(format!("durability, hours, calendar, failover or election_ms of node {id} differ from this node's"));
+        faults.push(format!("venue.name, durability, hours, calendar, failover or election_ms of node {id} differ from this node's"));
     }
     if u64::from(own.clock_offset_ms) > CLOCK_OFFSET_MS_MAX {
         faults.push(format!(
