@@ -201,7 +201,8 @@ pub(super) struct RaftFile {
     pub applied: Point,
     map: Mapping,
     file: Arc<dyn StorageFile>,
-    syncs: bool,
+    /// Each save waits for the disk.
+    pub syncs: bool,
 }
 
 impl RaftFile {

@@ -34,11 +34,19 @@ pub(super) struct Voter {
     /// A snapshot that waits until the log has the commands up to its place.
     snapshot: Option<(Message, Place)>,
     ticks: u64,
+    /// The last leader has asked for votes, and has an older log than this node.
+    pub outlives_leader: bool,
 }
 
 impl Voter {
     pub fn new(own: u8, file: RaftFile) -> Voter {
-        Voter { node: Some(raw_node(own, file)), own, snapshot: None, ticks: 0 }
+        Voter {
+            node: Some(raw_node(own, file)),
+            own,
+            snapshot: None,
+            ticks: 0,
+            outlives_leader: false,
+        }
     }
 
     fn node(&self) -> &RawNode<RaftFile> {
@@ -119,6 +127,9 @@ impl Voter {
     pub fn step(&mut self, message: Message) {
         let (last, floor) = (self.last(), self.floor());
         let end = message.index + message.entries.len() as u64;
+        self.outlives_leader |= message.msg_type == MessageType::MsgRequestPreVote
+            && message.from == u64::from(self.state().leader)
+            && (message.log_term, message.index) < last;
         let is_dropped = match message.msg_type {
             _ if self.state().joined == 0 => true,
             // The node may have confirmed entries that this candidate lacks.
@@ -235,8 +246,11 @@ impl Voter {
             link.port.flush();
         };
         let mut ready = node.ready();
-        // A leader's entries travel while it stores them.
-        send(ready.take_messages());
+        // A leader's entries travel while it waits for its disk. In memory it stores them first: if it is killed, it
+        // then has all that the others have, and can be elected again.
+        if node.store().syncs {
+            send(ready.take_messages());
+        }
         let (leader, hard) = (node.raft.leader_id as u8, node.raft.hard_state());
         let file = node.mut_store();
         let before = file.state;
@@ -254,6 +268,7 @@ impl Voter {
             file.compact(&log.archived());
             file.save()?;
         }
+        send(ready.take_messages());
         send(ready.take_persisted_messages());
         send(node.advance_append(ready).take_messages());
         let applied = node.store().applied.index.min(node.raft.raft_log.committed);

@@ -292,6 +292,10 @@ impl Member {
         if promoted.is_some() || has_leader {
             self.ticks.promoted = (promoted == Some(true)).then_some(ms);
         }
+        // A last leader that has lost its newest entries may not win. This node then stands in for it.
+        if std::mem::take(&mut self.voter.outlives_leader) && !has_leader {
+            self.ticks.promoted = Some(ms);
+        }
         let ticks = &self.ticks;
         let is_urgent = !ticks.is_recent(ticks.led.or(Some(ticks.begun)));
         let is_fit = self.report.criteria().iter().all(|c| c.is_met() || is_urgent && !c.is_strict);
