@@ -151,6 +151,10 @@ fn expect_everything(tally: &mut Tally) {
     tally.excuse("gateway_egress ahead_of_feed", alone);
     let poison = "needs a command that the exchange died of twice: the guard's own tests";
     tally.excuse("gateway_ingress halted", poison);
+    tally.excuse(
+        "gateway_ingress not_leader",
+        "only a node of a cluster that does not lead refuses so",
+    );
     let damage = "our own memory would have to be damaged";
     tally.excuse("gateway_egress undecodable", damage);
     tally.excuse("gateway_replayer read_errors", damage);
