@@ -198,21 +198,12 @@ impl Venue {
         clock: SystemClock,
         sandbox: &mut Sandbox,
     ) -> Result<Venue, StartError> {
-        Venue::start_keeping(config, clock, sandbox, &mut None)
+        Venue::start_joined(config, clock, sandbox, &mut None, None)
     }
 
     /// As [`Venue::start_in`], without a reset of the card if `kept` holds the XDP program of an earlier start: see
     /// [`af_xdp::open_keeping`].
-    pub fn start_keeping(
-        config: &Config,
-        clock: SystemClock,
-        sandbox: &mut Sandbox,
-        kept: &mut Option<af_xdp::Link>,
-    ) -> Result<Venue, StartError> {
-        Venue::start_joined(config, clock, sandbox, kept, None)
-    }
-
-    /// As [`Venue::start_keeping`]. `joined`: the node of a cluster that has an open day; it serves when it leads.
+    /// `joined`: the node of a cluster that has an open day; it serves when it leads.
     pub fn start_joined(
         config: &Config,
         clock: SystemClock,
