@@ -4,7 +4,7 @@ use super::entry::Entry;
 use super::fetch::{Answer, Ask};
 use super::link::{self, Head, Kind, put};
 use super::message;
-use super::report::{Order, Report};
+use super::report::{Instruction, Report};
 
 pub use super::link::MAC_BYTES;
 
@@ -38,7 +38,7 @@ pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str))
         Kind::Ask => ("ask", put(Ask::get(body)?, out)),
         Kind::Report => ("report", put(Report::get(body)?, out)),
         Kind::Query => ("query", 0),
-        Kind::Order => ("order", put(Order::get(body)?, out)),
+        Kind::Instruction => ("instruction", put(Instruction::get(body)?, out)),
     };
     found(name);
     Some(Head::SIZE + len)

@@ -1,7 +1,7 @@
-//! The operator's side of the port `peer`: asks all nodes for their reports, and gives them orders.
+//! The operator's side of the port `peer`: asks all nodes for their reports, and gives them instructions.
 
 use super::link::{CONSOLE, Kind, Link, PeerCounters, Refusal, put};
-use super::report::{Order, Report};
+use super::report::{Instruction, Report};
 use crate::config::ClusterConfig;
 use crate::net::{AnyPort, Port};
 use std::collections::BTreeMap;
@@ -64,18 +64,18 @@ impl Console {
         self.reports.values().copied().collect()
     }
 
-    /// Sends `order` once to each node of the generation `origin` that has answered. Repeat it until the reports show
+    /// Sends `instruction` once to each node of the generation `origin` that has answered. Repeat it until the reports show
     /// its effect.
-    pub fn order(&mut self, order: Order, origin: u64) {
+    pub fn instruct(&mut self, instruction: Instruction, origin: u64) {
         self.link.origin = origin;
         for report in self.reports.values_mut().filter(|report| report.group.origin == origin) {
             if let Some(member) = self.config.member(report.id) {
                 report.ticket += 1;
                 self.link.send_numbered(
                     (member.id, member.peer),
-                    Kind::Order,
+                    Kind::Instruction,
                     report.ticket,
-                    |out| put(order, out),
+                    |out| put(instruction, out),
                 );
             }
         }

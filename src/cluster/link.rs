@@ -56,11 +56,11 @@ pub enum Kind {
     Report,
     /// The console asks for a report.
     Query,
-    /// The console gives an order.
-    Order,
+    /// The console gives an instruction.
+    Instruction,
 }
-field!(Kind: Raft, Ask, Answer, Report, Query, Order);
-const KINDS: usize = Kind::Order as usize + 1;
+field!(Kind: Raft, Ask, Answer, Report, Query, Instruction);
+const KINDS: usize = Kind::Instruction as usize + 1;
 
 layout! {
     /// The beginning of every datagram.

@@ -74,5 +74,5 @@ pub use member::{DayLinks, Member};
 pub use node::{Ports, Tuning, open};
 pub use peer::Peer;
 pub use place::{DayState, Place, day_name, day_number};
-pub use report::{Level, Order, Report, Role, Verb};
+pub use report::{Instruction, Level, Report, Role, Verb};
 pub use shared::{Shared, Stop};

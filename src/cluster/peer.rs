@@ -6,7 +6,7 @@ use super::fetch::{Ask, Server};
 use super::hashes::Hashes;
 use super::home::Identity;
 use super::link::{CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
-use super::report::{Level, Order, Report};
+use super::report::{Instruction, Level, Report};
 use super::shared::{Shared, Stop};
 use crate::agent::Agent;
 use crate::board::EngineStatus;
@@ -225,13 +225,14 @@ impl Peer {
                 let report = Report { echo: head.number, ticket: self.ticket, ..own };
                 self.link.send((CONSOLE, source), Kind::Report, |out| put(report, out));
             }
-            (Kind::Order, _) if head.from == CONSOLE => {
-                let order = Order::get(body).ok_or(Refusal::Malformed)?;
+            (Kind::Instruction, _) if head.from == CONSOLE => {
+                let instruction = Instruction::get(body).ok_or(Refusal::Malformed)?;
                 if head.number <= self.ticket {
                     return Err(Refusal::OldNumber);
                 }
                 self.ticket = head.number;
-                self.shared.lock().order = Some(order).filter(|_| head.origin == own.group.origin);
+                self.shared.lock().instruction =
+                    Some(instruction).filter(|_| head.origin == own.group.origin);
             }
             _ => return Err(Refusal::Malformed),
         }

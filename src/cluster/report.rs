@@ -107,7 +107,7 @@ layout! {
         250 seen: u64,
         /// For a node: the highest number received from it. For the console: the number of its query.
         258 echo: u64,
-        /// An order must have a higher number than this.
+        /// An instruction must have a higher number than this.
         266 ticket: u64,
         /// Nodes whose datagrams have a wrong MAC; 0 = none.
         274 unsigned: [u8; 16],
@@ -247,12 +247,12 @@ pub enum Verb {
 field!(Verb: Promote, AddVoter, RemoveVoter);
 
 layout! {
-    /// An operator's order. It may be repeated, and a node that cannot follow it ignores it.
-    pub struct Order: 2 {
+    /// An operator's instruction. It may be repeated, and a node that cannot follow it ignores it.
+    pub struct Instruction: 2 {
         /// What to do.
         0 verb: Verb,
         /// With which node.
         1 id: u8,
     }
 }
-field!(Order);
+field!(Instruction);

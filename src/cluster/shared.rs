@@ -4,7 +4,7 @@
 
 use super::file;
 use super::place::{DayState, day_name};
-use super::report::{Order, Report};
+use super::report::{Instruction, Report};
 use crate::store::{Storage, StorageFile};
 use crate::types::{Nanos, Seq};
 use std::io;
@@ -65,8 +65,8 @@ pub(super) struct Board {
     pub whole: Report,
     /// From the peer: recent reports of the other nodes.
     pub others: Vec<Report>,
-    /// From the peer: an order that the member has not taken yet.
-    pub order: Option<Order>,
+    /// From the peer: an instruction that the member has not taken yet.
+    pub instruction: Option<Instruction>,
 }
 
 /// See the module's head.

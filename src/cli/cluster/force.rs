@@ -1,6 +1,6 @@
 //! `rialto cluster force`: checks that this node is the best one left, and leaves it the request to become the only voter.
 
-use super::{Cluster, ORDER_MS, REPEAT_MS};
+use super::{Cluster, INSTRUCTION_MS, REPEAT_MS};
 use crate::cli::hours;
 use crate::cli::text::{grouped, say};
 use anyhow::{Context, bail};
@@ -94,13 +94,13 @@ pub(super) fn run(
 fn await_leader(cluster: &mut Cluster<'_>, generation: u32) -> anyhow::Result<()> {
     let (id, begun) = (cluster.config.node, cluster.ms());
     // The node applies its day again, from the last snapshot on.
-    while cluster.ms() - begun < 6 * ORDER_MS {
+    while cluster.ms() - begun < 6 * INSTRUCTION_MS {
         let reports = cluster.look_until(|view| view.report(id).is_some());
         let is_new =
             |node: &&rialto::cluster::Report| node.id == id && node.group.generation == generation;
         // A leader without a day may be about to begin one.
         if let Some(node) = reports.iter().filter(is_new).find(|node| node.serves())
-            && (node.place.is_open() || cluster.ms() - begun > ORDER_MS / 2)
+            && (node.place.is_open() || cluster.ms() - begun > INSTRUCTION_MS / 2)
         {
             say!("node {id} leads as the only voter, in generation {generation}");
             return Ok(());

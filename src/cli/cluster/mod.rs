@@ -8,7 +8,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use rialto::clock::{Clock, SystemClock};
 use rialto::cluster::view::View;
-use rialto::cluster::{Console, Order, Report, Role, Verb};
+use rialto::cluster::{Console, Instruction, Report, Role, Verb};
 use rialto::config::{ClusterConfig, Config, VOTERS_MAX};
 use rialto::net::{AnyPort, UdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -19,8 +19,8 @@ use std::time::Duration;
 /// How long a node has to answer, ms. It is asked again every `REPEAT_MS`.
 const ANSWER_MS: u64 = 400;
 const REPEAT_MS: u64 = 20;
-/// How long an order may take, ms.
-const ORDER_MS: u64 = 10_000;
+/// How long an instruction may take, ms.
+const INSTRUCTION_MS: u64 = 10_000;
 /// How long a node may be unable to lead before a promotion is refused, ms. The death of a leader takes that long to show.
 const REFUSAL_MS: u64 = 1_500;
 
@@ -96,10 +96,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         }
         Command::Promote { id } => promote(&mut cluster, id)?,
         Command::AddVoter { id } => {
-            change_voters(&mut cluster, Order { verb: Verb::AddVoter, id })?
+            change_voters(&mut cluster, Instruction { verb: Verb::AddVoter, id })?
         }
         Command::RemoveVoter { id } => {
-            change_voters(&mut cluster, Order { verb: Verb::RemoveVoter, id })?
+            change_voters(&mut cluster, Instruction { verb: Verb::RemoveVoter, id })?
         }
         Command::Force { accept_loss } => force::run(&config, &mut cluster, accept_loss)?,
     }
@@ -183,10 +183,10 @@ impl<'a> Cluster<'a> {
 
 fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> {
     wanted.map(|id| cluster.check_member(id)).transpose()?;
-    let (begun, mut chosen, mut has_ordered) = (cluster.ms(), wanted, false);
+    let (begun, mut chosen, mut has_instructed) = (cluster.ms(), wanted, false);
     loop {
         // A leader that is lost must not delay its successor.
-        let next = chosen.filter(|_| has_ordered).or(wanted);
+        let next = chosen.filter(|_| has_instructed).or(wanted);
         let reports = cluster.look_until(|view| {
             let node = next.or_else(|| view.best()).and_then(|id| view.report(id));
             node.is_some_and(|node| {
@@ -204,11 +204,13 @@ fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> 
         }
         let (row, waited) = (chosen.map(|id| view.row(id)), cluster.ms() - begun);
         match row.as_ref().filter(|row| row.may_lead) {
-            Some(row) if waited < ORDER_MS => {
-                cluster.console.order(Order { verb: Verb::Promote, id: row.id }, view.group.origin);
-                has_ordered = true;
+            Some(row) if waited < INSTRUCTION_MS => {
+                cluster
+                    .console
+                    .instruct(Instruction { verb: Verb::Promote, id: row.id }, view.group.origin);
+                has_instructed = true;
             }
-            None if waited < if has_ordered { ORDER_MS } else { REFUSAL_MS } => {}
+            None if waited < if has_instructed { INSTRUCTION_MS } else { REFUSAL_MS } => {}
             _ => bail!("{}", refusal(&view, chosen)),
         }
         std::thread::sleep(Duration::from_millis(REPEAT_MS / 2));
@@ -218,7 +220,9 @@ fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> 
 /// Why `chosen`, or any voter, does not lead, and what the operator can do.
 fn refusal(view: &View<'_>, chosen: Option<u8>) -> String {
     let why = |id: u8| match view.row(id) {
-        row if row.may_lead => format!("node {id} does not serve after {} s", ORDER_MS / 1_000),
+        row if row.may_lead => {
+            format!("node {id} does not serve after {} s", INSTRUCTION_MS / 1_000)
+        }
         row => format!("node {id} cannot lead: {}", row.why_not.join("; ")),
     };
     let others =
@@ -235,12 +239,12 @@ fn refusal(view: &View<'_>, chosen: Option<u8>) -> String {
     lines.join(". ")
 }
 
-fn change_voters(cluster: &mut Cluster<'_>, order: Order) -> anyhow::Result<()> {
-    let (id, adds) = (order.id, order.verb == Verb::AddVoter);
+fn change_voters(cluster: &mut Cluster<'_>, instruction: Instruction) -> anyhow::Result<()> {
+    let (id, adds) = (instruction.id, instruction.verb == Verb::AddVoter);
     if adds {
         cluster.check_member(id)?;
     }
-    let (begun, mut has_ordered) = (cluster.ms(), false);
+    let (begun, mut has_instructed) = (cluster.ms(), false);
     loop {
         let reports = cluster.look();
         let view = cluster.view(&reports);
@@ -248,7 +252,7 @@ fn change_voters(cluster: &mut Cluster<'_>, order: Order) -> anyhow::Result<()> 
         let votes =
             view.report(id).is_some_and(|node| matches!(node.role, Role::Follower | Role::Leader));
         if is_changed && (votes || !adds) {
-            if !adds && !has_ordered {
+            if !adds && !has_instructed {
                 cluster.check_member(id)?;
             }
             let voters: Vec<String> = view.group.voters.iter().map(|id| id.to_string()).collect();
@@ -263,24 +267,24 @@ fn change_voters(cluster: &mut Cluster<'_>, order: Order) -> anyhow::Result<()> 
         let is_full = adds && view.group.voters.count() == VOTERS_MAX;
         let is_certain = view.leader.is_some_and(|leader| leader.id == id || is_full);
         match obstacle {
-            _ if is_changed && waited >= ORDER_MS => {
+            _ if is_changed && waited >= INSTRUCTION_MS => {
                 bail!(
                     "node {id} was added, but does not follow yet: {}",
                     view.row(id).why_not.join("; ")
                 )
             }
             _ if is_changed => {}
-            None if waited < ORDER_MS => {
-                cluster.console.order(order, view.group.origin);
-                has_ordered = true;
+            None if waited < INSTRUCTION_MS => {
+                cluster.console.instruct(instruction, view.group.origin);
+                has_instructed = true;
             }
-            Some(_) if has_ordered && waited < ORDER_MS => {}
+            Some(_) if has_instructed && waited < INSTRUCTION_MS => {}
             // A node that has just started needs a moment. Waiting changes nothing for the other obstacles.
-            Some(_) if !has_ordered && waited < 3 * REFUSAL_MS && !is_certain => {}
-            Some(why) if !has_ordered => bail!("the voters were not changed: {why}"),
+            Some(_) if !has_instructed && waited < 3 * REFUSAL_MS && !is_certain => {}
+            Some(why) if !has_instructed => bail!("the voters were not changed: {why}"),
             _ => bail!(
                 "the change is not committed after {} s, and may still be: see `rialto cluster status`",
-                ORDER_MS / 1_000
+                INSTRUCTION_MS / 1_000
             ),
         }
         std::thread::sleep(Duration::from_millis(REPEAT_MS));

@@ -1,11 +1,11 @@
 //! What a member does ten times in an election timeout: it reads the reports of the others and makes its own, decides
-//! whether it may ask for votes or must hand over, follows the operator's orders, and ends the day.
+//! whether it may ask for votes or must hand over, follows the operator's instructions, and ends the day.
 
 use super::Member;
 use crate::cluster::entry::{self, VoterChange};
 use crate::cluster::group::{self, Change, Voters};
 use crate::cluster::node::Tuning;
-use crate::cluster::report::{Level, Order, Report, Role, Verb};
+use crate::cluster::report::{Instruction, Level, Report, Role, Verb};
 use crate::cluster::shared::Stop;
 use crate::cluster::voter::ELECTION_TICKS;
 use crate::config::{Failover, VOTERS_MAX};
@@ -74,10 +74,11 @@ impl Member {
         self.ticks.last = Some(now);
         self.ticks.ms += tick_ms;
         self.ticks.leaves = self.shared.leaves.load(Ordering::Acquire);
-        let mut order = None;
+        let mut instruction = None;
         if let Ok(mut board) = self.shared.board.try_lock() {
             self.others.clone_from(&board.others);
-            (self.report.link_down, order) = (board.whole.link_down, board.order.take());
+            (self.report.link_down, instruction) =
+                (board.whole.link_down, board.instruction.take());
         }
         if !self.log.lacks_genesis {
             self.ticks.had_genesis = self.ticks.ms;
@@ -86,9 +87,9 @@ impl Member {
         self.voter.make_room(&self.log)?;
         self.publish(now);
         self.review_log();
-        self.elect(order);
+        self.elect(instruction);
         if self.voter.leads() && self.voter.raft().lead_transferee.is_none() {
-            self.lead(order);
+            self.lead(instruction);
         }
         Ok(())
     }
@@ -280,12 +281,13 @@ impl Member {
     }
 
     /// Decides whether the node may ask for votes, and lets Raft's clock tick.
-    fn elect(&mut self, order: Option<Order>) {
+    fn elect(&mut self, instruction: Option<Instruction>) {
         let (own, raft, ms) = (self.config.node, self.voter.raft(), self.ticks.ms);
         let (has_leader, is_candidate, term) =
             (raft.leader_id != 0, raft.state == StateRole::Candidate, raft.term);
-        let promoted =
-            order.filter(|order| order.verb == Verb::Promote).map(|order| order.id == own);
+        let promoted = instruction
+            .filter(|instruction| instruction.verb == Verb::Promote)
+            .map(|instruction| instruction.id == own);
         if has_leader {
             self.ticks.led = Some(ms);
         }
@@ -329,14 +331,14 @@ impl Member {
     }
 
     /// What a leader does beside proposing commands.
-    fn lead(&mut self, order: Option<Order>) {
+    fn lead(&mut self, instruction: Option<Instruction>) {
         let (own, voters) = (self.config.node, self.voter.file().applied.voters);
         let can_lead = |id: &u8| self.follower(*id).is_some_and(Report::is_fit);
         let gives_up = self.config.failover == Failover::Auto
             && (self.ticks.leaves || !self.report.is_fit())
             && !self.ticks.is_recent(self.ticks.handed_over);
-        let successor = match order {
-            Some(Order { verb: Verb::Promote, id }) => Some(id).filter(can_lead),
+        let successor = match instruction {
+            Some(Instruction { verb: Verb::Promote, id }) => Some(id).filter(can_lead),
             _ => voters.iter().filter(|_| gives_up).find(can_lead),
         };
         if let Some(id) = successor {
@@ -348,13 +350,13 @@ impl Member {
         if !self.voter.has_room() || !self.opening.is_empty() {
             return;
         }
-        let ids = match order {
-            Some(Order { verb: Verb::AddVoter, id })
+        let ids = match instruction {
+            Some(Instruction { verb: Verb::AddVoter, id })
                 if !voters.has(id) && voters.count() < VOTERS_MAX =>
             {
                 self.config.member(id).map(|_| (id, Voters::of(voters.iter().chain([id])).ids))
             }
-            Some(Order { verb: Verb::RemoveVoter, id }) if voters.has(id) && id != own => {
+            Some(Instruction { verb: Verb::RemoveVoter, id }) if voters.has(id) && id != own => {
                 Some((id, Voters::of(voters.iter().filter(|voter| *voter != id)).ids))
             }
             _ => None,

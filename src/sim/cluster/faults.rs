@@ -4,7 +4,7 @@
 
 use super::MS;
 use super::plan::Plan;
-use crate::cluster::{Order, Verb};
+use crate::cluster::{Instruction, Verb};
 use crate::config::Durability;
 use crate::sim::Dice;
 use std::time::Duration;
@@ -20,8 +20,8 @@ pub(super) enum Fault {
     Freeze { node: u8, thread: Option<usize>, time: Duration },
     /// Nothing passes between `node` and `from`, in one direction or both.
     Cut { node: u8, from: Others, sends: bool, receives: bool, time: Duration },
-    /// The operator gives this order, whatever the state of the cluster.
-    Order(Order),
+    /// The operator gives this instruction, whatever the state of the cluster.
+    Instruction(Instruction),
 }
 
 /// When a process dies.
@@ -100,7 +100,7 @@ impl Episodes {
             55..63 if self.plan.reckless => self.site_loss(any),
             63..80 if self.plan.changes_voters => {
                 let verb = if voters.contains(&any) { Verb::RemoveVoter } else { Verb::AddVoter };
-                vec![(0, Fault::Order(Order { verb, id: any }))]
+                vec![(0, Fault::Instruction(Instruction { verb, id: any }))]
             }
             _ => {
                 let time = self.time();
@@ -189,5 +189,5 @@ impl Episodes {
 }
 
 fn promote(id: u8) -> Fault {
-    Fault::Order(Order { verb: Verb::Promote, id })
+    Fault::Instruction(Instruction { verb: Verb::Promote, id })
 }

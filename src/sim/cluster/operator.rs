@@ -1,11 +1,11 @@
-//! Operator: gives orders through the real console, and promotes a node when the cluster has no leader.
+//! Operator: gives instructions through the real console, and promotes a node when the cluster has no leader.
 //!
 //! It knows only what `rialto cluster status` shows.
 
 use super::MS;
 use super::plan::{CONSOLE, Plan};
 use crate::cluster::view::View;
-use crate::cluster::{Console, Order, Report, Verb};
+use crate::cluster::{Console, Instruction, Report, Verb};
 use crate::config::{ClusterConfig, Config, Failover};
 use crate::net::{AnyPort, MemoryNetwork};
 use crate::sim::Dice;
@@ -13,8 +13,8 @@ use std::net::SocketAddrV4;
 
 /// Time between two looks at the nodes.
 const LOOK_NS: u64 = 20 * MS;
-/// An order is repeated for so long.
-pub(super) const ORDER_NS: u64 = 150 * MS;
+/// An instruction is repeated for so long.
+pub(super) const INSTRUCTION_NS: u64 = 150 * MS;
 
 /// See the module's head.
 pub(super) struct Operator {
@@ -25,8 +25,8 @@ pub(super) struct Operator {
     patience_ns: u64,
     look_at: u64,
     led_at: u64,
-    /// The order that is being given, and until when.
-    pub order: Option<(Order, u64)>,
+    /// The instruction that is being given, and until when.
+    pub instruction: Option<(Instruction, u64)>,
     /// The answers at the last look.
     reports: Vec<Report>,
 }
@@ -43,7 +43,7 @@ impl Operator {
             patience_ns: dice.magnitude(20 * MS, 600 * MS),
             look_at: now,
             led_at: now,
-            order: None,
+            instruction: None,
             reports: Vec::new(),
         }
     }
@@ -59,27 +59,27 @@ impl Operator {
     }
 
     /// Returns a promotion that it has decided on.
-    pub(super) fn step(&mut self, now: u64) -> Option<Order> {
+    pub(super) fn step(&mut self, now: u64) -> Option<Instruction> {
         if now < self.look_at {
             return None;
         }
         self.look_at = now + LOOK_NS;
         self.console.poll();
         self.reports = self.console.reports();
-        self.order.take_if(|(_, until)| now >= *until);
+        self.instruction.take_if(|(_, until)| now >= *until);
         let view = self.view();
         let (origin, has_leader) = (view.group.origin, view.leader.is_some());
         let is_needed =
-            !has_leader && self.config.failover == Failover::Manual && self.order.is_none();
+            !has_leader && self.config.failover == Failover::Manual && self.instruction.is_none();
         let best = (is_needed && self.leaderless_ns(now) >= self.patience_ns).then(|| view.best());
         if has_leader {
             self.led_at = now;
         }
-        if let Some((order, _)) = self.order {
-            self.console.order(order, origin);
+        if let Some((instruction, _)) = self.instruction {
+            self.console.instruct(instruction, origin);
         }
         self.console.forget();
         self.console.ask();
-        best.flatten().map(|id| Order { verb: Verb::Promote, id })
+        best.flatten().map(|id| Instruction { verb: Verb::Promote, id })
     }
 }

@@ -58,7 +58,7 @@ struct World {
     /// The node that began to serve last, and the newest group that a node has reported.
     leader: u8,
     group: Group,
-    /// When the last change of voters was ordered.
+    /// When the last change of voters was asked for.
     changed_at: u64,
     /// The generation that the last `force` has asked for, and the last one that has accepted a loss.
     forced: u32,
@@ -162,8 +162,8 @@ impl World {
         for trader in &mut self.traders {
             work += trader.step(Nanos(self.now), &mut self.ledger, &mut note)?;
         }
-        if let Some(order) = self.operator.step(self.now) {
-            self.order(order);
+        if let Some(instruction) = self.operator.step(self.now) {
+            self.instruct(instruction);
         }
         Ok(work + self.subscriber.step(Nanos(self.now), &self.ledger)?)
     }

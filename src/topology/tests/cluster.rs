@@ -2,7 +2,7 @@
 //! state differs, and a venue of one machine that becomes a cluster.
 
 use super::*;
-use crate::cluster::{self, Console, Order, Role, Shared, Stop, Tuning, Verb};
+use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Verb};
 use crate::exchange::fixture::POISON;
 use crate::guard::{Place, Void, crash};
 use crate::store::all_days;
@@ -258,8 +258,10 @@ fn one_machine_becomes_a_cluster_on_its_next_day() {
     let mut console = Console::new(cluster.machines[0].config.cluster.as_ref().unwrap(), port, 1);
     cluster.run_until(|cluster| {
         console.poll();
-        console
-            .order(Order { verb: Verb::Promote, id: 3 }, cluster.machines[0].report().group.origin);
+        console.instruct(
+            Instruction { verb: Verb::Promote, id: 3 },
+            cluster.machines[0].report().group.origin,
+        );
         console.ask();
         cluster.machines[2].report().serves()
     });

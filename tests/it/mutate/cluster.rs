@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 const FROM: usize = 2;
 const NUMBER: usize = 4;
 const BODY: usize = 20;
-/// Ten messages of Raft, six entries, six answers, and ask, report, query and order.
+/// Ten messages of Raft, six entries, six answers, and ask, report, query and instruction.
 const KINDS: usize = 26;
 /// Mutants for the node between two moments in which time passes.
 const ROUND: u64 = 2_048;
@@ -41,7 +41,7 @@ pub fn run(seed: u64, count: u64) -> Tally {
     let mut nodes = eventful_day();
     let mut heard = std::mem::take(&mut nodes.heard);
     through_node(&mut nodes, &heard, &mut random, count / 8, &mut tally);
-    nodes.order(Verb::Promote, 1, |all| all.is_led_by(1));
+    nodes.instruct(Verb::Promote, 1, |all| all.is_led_by(1));
     through_node(&mut nodes, &heard, &mut random, count / 8, &mut tally);
 
     let leader = nodes.nodes[0].shared.clone();
@@ -63,18 +63,20 @@ pub fn run(seed: u64, count: u64) -> Tally {
 /// Node 1 leads, hands over, falls behind and returns; the voters change; a copy fetches from it. Node 2 leads at the end.
 fn eventful_day() -> Nodes {
     let mut nodes = Nodes::start();
-    nodes.order(Verb::Promote, 2, |all| all.is_led_by(2));
+    nodes.instruct(Verb::Promote, 2, |all| all.is_led_by(2));
     nodes.cut(1, true);
     let missed = nodes.report(2).last_index + 80;
     nodes.run_until("the Raft file drops entries", |all| all.report(2).last_index > missed);
     nodes.cut(1, false);
     nodes.run_until("node 1 is back", |all| all.report(1).last_index > missed);
-    nodes.order(Verb::RemoveVoter, 3, |all| all.report(3).role == Role::Copy);
+    nodes.instruct(Verb::RemoveVoter, 3, |all| all.report(3).role == Role::Copy);
     nodes.add();
     nodes.run_until("the copy has the day", |all| all.report(COPY).place.is_open());
     // From now on the copy's id is free for datagrams that are signed here.
     nodes.nodes.pop();
-    nodes.order(Verb::AddVoter, 3, |all| all.is_led_by(2) && all.report(3).role == Role::Follower);
+    nodes.instruct(Verb::AddVoter, 3, |all| {
+        all.is_led_by(2) && all.report(3).role == Role::Follower
+    });
     nodes
 }
 

@@ -3,7 +3,7 @@
 use crate::venue::{MS, START};
 use rialto::agent::Agent;
 use rialto::clock::{Clock, ManualClock};
-use rialto::cluster::{self, Console, Level, Order, Report, Shared, Tuning, Verb};
+use rialto::cluster::{self, Console, Instruction, Level, Report, Shared, Tuning, Verb};
 use rialto::config::Config;
 use rialto::gateway::Entropy;
 use rialto::net::{AnyPort, MemoryNetwork, Taps};
@@ -116,12 +116,12 @@ impl Nodes {
         self.network.set_host_cut(host(id), is_cut, is_cut);
     }
 
-    /// Repeats the operator's order until `is_done`.
-    pub fn order(&mut self, verb: Verb, id: u8, is_done: impl Fn(&Nodes) -> bool) {
+    /// Repeats the operator's instruction until `is_done`.
+    pub fn instruct(&mut self, verb: Verb, id: u8, is_done: impl Fn(&Nodes) -> bool) {
         let origin = self.report(1).group.origin;
         self.run_until(&format!("{verb:?} {id}"), |all| {
             all.console.poll();
-            all.console.order(Order { verb, id }, origin);
+            all.console.instruct(Instruction { verb, id }, origin);
             all.console.forget();
             all.console.ask();
             is_done(all)

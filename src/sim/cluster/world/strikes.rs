@@ -1,11 +1,11 @@
 //! Makes the faults that are due, as far as the cluster promises to survive them.
 
 use super::{World, of};
-use crate::cluster::{Order, Role, Verb};
+use crate::cluster::{Instruction, Role, Verb};
 use crate::config::Durability;
 use crate::sim::cluster::faults::{Fault, Loss, Moment, Others};
 use crate::sim::cluster::node::Step;
-use crate::sim::cluster::operator::ORDER_NS;
+use crate::sim::cluster::operator::INSTRUCTION_NS;
 use crate::sim::cluster::plan::{BROKERS, CONSOLE, START, host};
 use crate::sim::cluster::{Checked, MS, SECOND};
 use crate::sim::{broker_host, subscriber_host};
@@ -30,7 +30,7 @@ impl World {
 
     fn strike(&mut self, fault: Fault) -> Checked {
         let ns = |time: std::time::Duration| time.as_nanos() as u64;
-        if !matches!(fault, Fault::Order(_)) {
+        if !matches!(fault, Fault::Instruction(_)) {
             self.note(format!("{fault:?}"));
         }
         match fault {
@@ -69,7 +69,7 @@ impl World {
                 }
                 self.counts.add("cuts", 1);
             }
-            Fault::Order(order) => self.order(order),
+            Fault::Instruction(instruction) => self.instruct(instruction),
         }
         Ok(())
     }
@@ -80,17 +80,17 @@ impl World {
         *end = until.max(*end);
     }
 
-    pub(super) fn order(&mut self, order: Order) {
-        if order.verb == Verb::Promote {
+    pub(super) fn instruct(&mut self, instruction: Instruction) {
+        if instruction.verb == Verb::Promote {
             self.counts.add("promotions", 1);
-        } else if self.can_do_without(order.id) {
+        } else if self.can_do_without(instruction.id) {
             self.changed_at = self.now;
             self.counts.add("changes of voters", 1);
         } else {
             return;
         }
-        self.note(format!("{order:?}"));
-        self.operator.order = Some((order, self.now + ORDER_NS));
+        self.note(format!("{instruction:?}"));
+        self.operator.instruction = Some((instruction, self.now + INSTRUCTION_NS));
     }
 
     /// True if the cluster promises to survive that node `id` forgets everything: the voters are known, and all others
