@@ -1,16 +1,16 @@
 //! What a member does ten times in an election timeout: it reads the reports of the others and makes its own, decides
 //! whether it may ask for votes or must hand over, follows the operator's instructions, and ends the day.
 
+mod reporting;
+
 use super::Member;
 use crate::cluster::entry::{self, VoterChange};
 use crate::cluster::group::{self, Change, Voters};
 use crate::cluster::node::Tuning;
-use crate::cluster::report::{Instruction, Level, Report, Role, Verb};
+use crate::cluster::report::{Instruction, Report, Verb};
 use crate::cluster::shared::Stop;
 use crate::cluster::voter::ELECTION_TICKS;
 use crate::config::{Failover, VOTERS_MAX};
-use crate::exchange::command::Mode;
-use crate::store::LogIndex;
 use crate::types::{Nanos, Seq};
 use raft::StateRole;
 use std::collections::BTreeMap;
@@ -138,124 +138,6 @@ impl Member {
                 self.voter.restart(state)
             }
         }
-    }
-
-    /// Makes the node's report, and gives it to the peer.
-    pub(super) fn publish(&mut self, now: Nanos) {
-        let (raft, state, place) = (self.voter.raft(), self.voter.state(), self.log.place);
-        let (last, floor) = (self.voter.last(), self.voter.floor());
-        let members =
-            || self.others.iter().filter(|other| other.group.origin == state.group.origin);
-        let wanted = self.voter.wanted().later(self.log.wanted);
-        let newest = members().fold(place.later(wanted), |newest, other| newest.later(other.place));
-        let mut keys =
-            state.group.voters.iter().filter_map(|id| self.ticks.keys.get(&id).copied()).peekable();
-        let mut report = Report {
-            role: match raft.state {
-                _ if !state.group.voters.has(self.config.node) => Role::Copy,
-                _ if state.joined == 0 || last < floor => Role::Recovering,
-                StateRole::Leader => Role::Leader,
-                StateRole::Candidate | StateRole::PreCandidate if self.ticks.may_ask => {
-                    Role::Candidate
-                }
-                _ => Role::Follower,
-            },
-            leader: raft.leader_id as u8,
-            level: self.level(),
-            joined: state.joined,
-            other_keys: (!self.led_last()
-                && keys.peek().is_some()
-                && keys.all(|keys| keys != self.report.keys))
-            .into(),
-            missed_day: (newest.day > place.day).into(),
-            group: state.group,
-            file: state.id,
-            term: raft.term,
-            last_term: last.max(floor).0,
-            last_index: last.max(floor).1,
-            // A long Genesis that has left the Raft file is forgotten too, if no node has written it.
-            forgotten: match last < floor {
-                true => floor.1.saturating_sub(last.1).max(1),
-                false => (!self.ticks.is_recent(Some(self.ticks.had_genesis))).into(),
-            },
-            place,
-            applied: place.seq,
-            archived: place.seq,
-            unavailable_day: self.fetcher.unavailable,
-            ..self.report
-        };
-        let mut is_excused = false;
-        if let Some(day) = &self.day {
-            let (control, ms) = (&day.control, self.ticks.ms);
-            (report.applied, report.applied_time) = (day.engine.applied(), day.engine.time());
-            report.archived = control.archived(LogIndex::Command).seq;
-            report.halted_before = day.engine.halted_before().unwrap_or_default();
-            // A command that crashes every node is no fault of this one.
-            let halted = report.halted_before;
-            let has_passed =
-                |other: &Report| other.place.day == place.day && other.applied >= halted;
-            is_excused = halted.0 != 0 && !members().any(has_passed);
-            let stalled_ms = |moved: &mut (Seq, u64), seq: Seq| {
-                if seq != moved.0 || seq >= place.seq || is_excused {
-                    *moved = (seq, ms);
-                }
-                (ms - moved.1) as u32
-            };
-            report.stalled_ms = stalled_ms(&mut self.ticks.applied, report.applied);
-            report.archive_stalled_ms = stalled_ms(&mut self.ticks.archived, report.archived);
-            let [commands, events] = LogIndex::ALL.map(|log| control.backlog(log).percent());
-            report.backlog_percent = commands.max(events) as u32;
-            report.archive_error =
-                control.archive_failed().or(control.archive_waits()).unwrap_or(0) as u32;
-            if self.draft.is_none() {
-                let same_day = members()
-                    .filter(|other| (other.place.day, other.place.log) == (place.day, place.log));
-                same_day.for_each(|other| day.released.follow(other.released));
-            }
-            (report.released, report.voids) = (day.released.get(), day.voids);
-        }
-        report.behind = match newest.day == place.day {
-            _ if is_excused => 0,
-            true => newest.seq.0.saturating_sub(report.applied.0),
-            false => newest.seq.0,
-        };
-        let lacks_voids =
-            members().any(|other| other.place.day == place.day && other.voids > report.voids);
-        let follows_raft = !matches!(report.role, Role::Copy | Role::Recovering);
-        self.ticks.fetches = !follows_raft || !place.reaches(&wanted) || lacks_voids;
-        (self.report, self.link.origin) = (report, report.group.origin);
-        if let Ok(mut board) = self.shared.board.try_lock() {
-            (board.partial, board.reported) = (report, now);
-            board.files.clone_from(&self.files);
-        }
-    }
-
-    fn level(&self) -> Level {
-        let is_between_days = self.voter.leads()
-            && self.voter.raft().apply_to_current_term()
-            && !self.log.place.is_open();
-        if self.draft.is_none() && !is_between_days {
-            return Level::NoLeader;
-        }
-        let voters = self.voter.file().applied.voters;
-        let followers = voters.iter().filter(|id| self.follower(*id).is_some()).count();
-        match self.day.as_ref().map(|day| (day.engine.mode(), day.engine.halted_before())) {
-            Some((Mode::Halt, _) | (_, Some(_))) => Level::Halted,
-            None if self.report.day_failed != 0 => Level::Halted,
-            Some((Mode::CancelOnly, _)) => Level::CancelsOnly,
-            _ if followers >= voters.majority() => Level::Full,
-            _ => Level::NoSpare,
-        }
-    }
-
-    /// Of a leader: the report of voter `id`, if it follows and receives entries as they are made.
-    fn follower(&self, id: u8) -> Option<&Report> {
-        let follows =
-            |other: &&Report| other.role == Role::Follower && other.leader == self.config.node;
-        self.others
-            .iter()
-            .filter(follows)
-            .find(|other| other.id == id && self.voter.replicates_to(id))
     }
 
     /// Notices a log that the cluster does not share, and the end of the day's log.
