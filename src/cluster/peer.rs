@@ -6,7 +6,7 @@ use super::fetch::{Ask, Server};
 use super::hashes::Hashes;
 use super::home::Identity;
 use super::link::{CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
-use super::report::{Instruction, Level, Report};
+use super::report::{Instruction, Level, Report, STALLED_MS_MAX};
 use super::shared::{Shared, Stop};
 use crate::agent::Agent;
 use crate::board::EngineStatus;
@@ -153,7 +153,7 @@ impl Peer {
         if now.since(board.reported) > fresh_ns {
             // The sequencer's thread stands still.
             (own.level, own.stalled_ms) =
-                (Level::NoLeader, millis(now.since(board.reported)).max(501));
+                (Level::NoLeader, millis(now.since(board.reported)).max(STALLED_MS_MAX + 1));
         }
         let files = board.files.clone();
         board.whole = own;

@@ -4,6 +4,9 @@ use super::group::Group;
 use super::place::Place;
 use crate::types::{Nanos, Seq};
 
+/// An engine that has work and stands still for longer than this is unfit to lead, ms.
+pub(super) const STALLED_MS_MAX: u32 = 500;
+
 /// What a node does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
@@ -191,7 +194,12 @@ impl Report {
                 50_000,
                 "it has not applied {} committed commands",
             ),
-            soft("stalled_ms", self.stalled_ms.into(), 500, "its engine has not moved for {} ms"),
+            soft(
+                "stalled_ms",
+                self.stalled_ms.into(),
+                STALLED_MS_MAX.into(),
+                "its engine has not moved for {} ms",
+            ),
             // Half of the backlog at which a leader accepts cancels only.
             soft(
                 "backlog_percent",
