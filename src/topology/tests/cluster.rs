@@ -1,10 +1,11 @@
 //! Three nodes on one thread, for what `sim --cluster` does not draw: a command that crashes the exchange, a node whose
-//! state differs, and a venue of one machine that becomes a cluster.
+//! state differs, a leader's crash that no operator answers, and a venue of one machine that becomes a cluster.
 
 use super::*;
 use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Verb};
 use crate::exchange::fixture::POISON;
 use crate::guard::{Place, Void, crash};
+use crate::net::memory::SenderCrashed;
 use crate::store::all_days;
 use crate::testing::MustReplace;
 use crate::topology::{Joined, Joining, close_day};
@@ -136,7 +137,11 @@ impl Cluster {
     }
 
     fn trading() -> Cluster {
-        let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+        Cluster::trading_with("")
+    }
+
+    fn trading_with(more: &str) -> Cluster {
+        let mut cluster = Cluster::new(World::new(node_config(1, more, false)), more);
         cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
         cluster
     }
@@ -151,10 +156,10 @@ impl Cluster {
                 let step =
                     AssertUnwindSafe(|| machine.step(&self.world.network, &self.world.clock));
                 if let Err(panic) = catch_unwind(step) {
+                    let text = panic.downcast_ref::<String>();
                     assert!(
-                        panic
-                            .downcast_ref::<String>()
-                            .is_some_and(|text| text.starts_with("poisoned"))
+                        panic.is::<SenderCrashed>()
+                            || text.is_some_and(|text| text.starts_with("poisoned"))
                     );
                     machine.kill();
                 }
@@ -200,6 +205,21 @@ fn a_void_on_one_node_reaches_the_others() {
         .run_until(|c| has_passed(&c.machines[1]) && c.machines[1].report().role == Role::Follower);
     assert_eq!(crash::read(&*cluster.machines[1].storage, Path::new(DAY)).unwrap(), None);
     assert!(cluster.machines.iter().all(|machine| machine.stopped.is_none()));
+}
+
+#[test]
+fn a_leader_returns_without_an_operator_after_a_crash_between_two_datagrams() {
+    let crashes = ["memory", "disk"].into_iter().flat_map(|level| (1..=6).map(move |n| (level, n)));
+    for (level, datagrams) in crashes {
+        let mut cluster = Cluster::trading_with(&format!("durability = \"{level}\""));
+        cluster.trade();
+        let term = cluster.machines[0].report().term;
+        cluster.world.network.crash_after(address(1, 9_150), datagrams);
+        cluster.world.firms[0].broker.enter(&order(Side::Sell, 11_0000)).unwrap();
+        cluster.run_until(|cluster| cluster.machines[0].shared().is_none());
+        let leads_anew = |m: &Machine| m.report().term > term && m.report().serves();
+        cluster.run_until(|cluster| cluster.machines.iter().any(leads_anew));
+    }
 }
 
 #[test]
