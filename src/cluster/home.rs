@@ -208,11 +208,16 @@ pub(super) fn note_diverged(storage: &dyn Storage, data: &Path, why: &str) -> st
     storage.write_durably(&data.join(DIVERGED), format!("{why}\n").as_bytes())
 }
 
-/// Err: [`note_diverged`] was called, and no operator has acted since.
+/// Err: [`note_diverged`] was called, and no operator has acted since; or the note cannot be read.
 pub(super) fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
     let path = data.join(DIVERGED);
-    let Ok(text) = storage.read(&path) else { return Ok(()) };
-    Err(StoreError::NotALog { path, why: String::from_utf8_lossy(&text).trim().into() })
+    match storage.read(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(StoreError::io("read", &path, error)),
+        Ok(text) => {
+            Err(StoreError::NotALog { path, why: String::from_utf8_lossy(&text).trim().into() })
+        }
+    }
 }
 
 /// The value of [`Identity::hot`] for the hot root `hot`.

@@ -220,3 +220,16 @@ fn a_batch_is_full_before_it_outgrows_a_datagram() {
     );
     assert_eq!((draft.end(), draft.take()), (place(14), None));
 }
+
+#[test]
+fn a_note_of_divergence_refuses_a_start_even_if_it_cannot_be_read() {
+    let (data, storage) = (tempfile::tempdir().unwrap(), crate::store::files());
+    let refusal = || home::refuse_diverged(&*storage, data.path()).err().map(|e| e.to_string());
+    assert_eq!(refusal(), None);
+    home::note_diverged(&*storage, data.path(), "its state differs").unwrap();
+    assert!(refusal().unwrap().contains("its state differs"));
+    let note = data.path().join("diverged");
+    std::fs::remove_file(&note).unwrap();
+    std::fs::create_dir(&note).unwrap();
+    assert!(refusal().unwrap().contains("diverged"));
+}
