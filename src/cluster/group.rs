@@ -120,8 +120,8 @@ pub(super) enum Change {
     Voters(Voters),
     /// The node drops its Raft log and continues with this state.
     Restart(State),
-    /// The cluster was forced to continue without the end of this node's log.
-    Foreign,
+    /// The cluster was forced to continue without the end of this node's log. The node stops, and keeps this state.
+    Foreign(State),
 }
 
 /// Applies the rules. `own` is the node's report, `others` are recent ones. `settled`: each node that runs was heard.
@@ -188,7 +188,10 @@ fn follow(state: &State, own: &Report, newer: Group, random: u64) -> Change {
         return Change::Voters(newer.voters);
     }
     if newer.after_loss != 0 && state.group.generation != 0 && !newer.start.reaches(&own.place) {
-        return Change::Foreign;
+        // Its entries would bring back a day that the operator has moved away. It stays in its generation, so that
+        // nobody fetches its log, but it never votes there again.
+        let voters = Voters { ids: newer.voters.ids, ..state.group.voters };
+        return Change::Foreign(state.emptied(Group { voters, ..state.group }, random));
     }
     let is_founder = newer.founders.chunks_exact(8).any(|id| id == state.id.to_le_bytes());
     if is_founder && newer.voters.index == 0 && newer.start.reaches(&own.place) {

@@ -122,9 +122,10 @@ impl Member {
         };
         match change {
             None => Ok(()),
-            Some(Change::Foreign) => {
+            Some(Change::Foreign(state)) => {
                 self.log.is_foreign = true;
-                Ok(())
+                self.silence();
+                self.voter.restart(state)
             }
             Some(Change::Voters(voters)) => {
                 self.voter.file_mut().state.group.voters = voters;

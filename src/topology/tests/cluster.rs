@@ -1,12 +1,14 @@
 //! Three nodes on one thread, for what `sim --cluster` does not draw: a command that crashes the exchange, a node whose
-//! state differs, a leader's crash that no operator answers, and a venue of one machine that becomes a cluster.
+//! state differs, a leader's crash that no operator answers, a day that an operator moves away, and a venue of one machine
+//! that becomes a cluster.
 
 use super::*;
+use crate::cluster::home::Force;
 use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Verb};
 use crate::exchange::fixture::POISON;
 use crate::guard::{Place, Void, crash};
 use crate::net::memory::SenderCrashed;
-use crate::store::all_days;
+use crate::store::{Storage, all_days};
 use crate::testing::MustReplace;
 use crate::topology::{Joined, Joining, close_day};
 
@@ -220,6 +222,46 @@ fn a_leader_returns_without_an_operator_after_a_crash_between_two_datagrams() {
         let leads_anew = |m: &Machine| m.report().term > term && m.report().serves();
         cluster.run_until(|cluster| cluster.machines.iter().any(leads_anew));
     }
+}
+
+#[test]
+fn an_old_voter_whose_lost_day_was_moved_away_returns_as_a_copy() {
+    let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+    cluster.machines.iter_mut().for_each(|m| m.config.cluster.as_mut().unwrap().voters = vec![1]);
+    cluster.run_until(|c| c.machines.iter().all(|machine| machine.venue.is_some()));
+    cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
+
+    // The only voter trades without its copies, and is lost.
+    let mut copies = cluster.machines.split_off(1);
+    cluster.trade();
+    let mut old = std::mem::take(&mut cluster.machines).remove(0);
+    let (group, time) = (old.report().group, cluster.world.clock.wall());
+    old.kill();
+    let force = Force { after: group.generation, cluster: group.cluster, with_loss: 1, time };
+    force.write(&*copies[0].storage, &copies[0].config.data).unwrap();
+    copies[0].kill();
+    cluster.machines = copies;
+    cluster.run_until(|c| c.machines[0].report().serves() && c.machines[0].venue.is_some());
+    cluster.machines.insert(0, old);
+    cluster.run_until(|cluster| cluster.machines[0].stopped.is_some());
+    assert!(matches!(cluster.machines[0].stopped.take(), Some(Stop::Foreign { .. })));
+
+    // Its Raft file had the whole day. It must not make that day again, also while it hears nobody.
+    let others = cluster.machines.split_off(1);
+    let storage = cluster.machines[0].storage.clone();
+    for name in storage.list(Path::new(DAY)).unwrap() {
+        storage.unlink(&Path::new(DAY).join(name)).unwrap();
+    }
+    storage.remove_dir(Path::new(DAY)).unwrap();
+    let until = cluster.world.clock.now().plus(2 * S);
+    cluster.run_until(|cluster| cluster.world.clock.now() >= until);
+    let report = cluster.machines[0].report();
+    assert_eq!((report.role, report.place.day), (Role::Copy, 0));
+
+    cluster.machines.extend(others);
+    let place = cluster.machines[1].report().place;
+    cluster.run_until(|cluster| cluster.machines[0].report().place.reaches(&place));
+    assert_eq!(cluster.machines[0].report().role, Role::Copy);
 }
 
 #[test]
