@@ -5,6 +5,7 @@ use super::text::{grouped, say};
 use anyhow::{Context, bail};
 use clap::Args;
 use rialto::cluster::home::Mark;
+use rialto::cluster::view::NoVoid;
 use rialto::config::Config;
 use rialto::guard::void::{found, good_name};
 use rialto::guard::{DEATHS_MAX, Operator, Place, Void, crash, parse_hex};
@@ -106,28 +107,20 @@ fn check_majority(path: &Path, place: &Place, command: Seq) -> anyhow::Result<()
     let mut cluster = Cluster::open(&config, path)?;
     let reports = cluster.look();
     let view = cluster.view(&reports);
-    let of_day = || view.members.iter().filter(|node| node.place.log == place.log_id as u32);
-    if let Some(node) = of_day().find(|node| node.applied >= command) {
-        bail!(
-            "node {} has applied command {}, so the command is not the cause. Stop this node, empty its \
-             data directory, and start it again: it fetches the day",
-            node.id,
-            grouped(command.0)
-        );
-    }
-    let voters = view.group.voters;
-    let halted =
-        of_day().filter(|node| voters.has(node.id) && node.halted_before == command).count();
-    if halted < voters.majority() {
-        bail!(
-            "{halted} of {} voters have halted before command {}, and a void needs {}. Start each voter \
+    let (voters, number) = (view.group.voters, grouped(command.0));
+    match view.void(place.log_id, command) {
+        Ok(()) => Ok(()),
+        Err(NoVoid::Applied(id)) => bail!(
+            "node {id} has applied command {number}, so the command is not the cause. Stop this node, empty \
+             its data directory, and start it again: it fetches the day"
+        ),
+        Err(NoVoid::Halted(halted)) => bail!(
+            "{halted} of {} voters have halted before command {number}, and a void needs {}. Start each voter \
              until it halts; `rialto cluster status` shows which ones have",
             voters.count(),
-            grouped(command.0),
             voters.majority()
-        );
+        ),
     }
-    Ok(())
 }
 
 fn read_key(path: &Path) -> anyhow::Result<[u8; 32]> {

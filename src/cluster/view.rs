@@ -7,7 +7,7 @@ use super::place::{Place, day_name};
 use super::report::{Level, Report, Role};
 use crate::config::ClusterConfig;
 use crate::status::cluster::{Cluster, Criterion, Member};
-use crate::types::Nanos;
+use crate::types::{Nanos, Seq};
 
 /// Why a node must not be forced to continue alone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,6 +18,15 @@ pub enum NoForce {
     Longer(u8, Place),
     /// This node can be elected.
     Electable(u8),
+}
+
+/// Why a command must not be declared void.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NoVoid {
+    /// This node has applied it, so the command is not the cause.
+    Applied(u8),
+    /// Only so many voters have halted before it, which is no majority.
+    Halted(usize),
 }
 
 /// The reports of one cluster's nodes, and what follows from them.
@@ -263,6 +272,18 @@ impl<'a> View<'a> {
         let earlier = if newest.start.day == place.day { newest.after_loss } else { 0 };
         let with_loss = if is_whole { 0 } else { earlier.saturating_add(1) };
         Ok(Force { after, cluster, with_loss, time: wall })
+    }
+
+    /// Checks that `command` of the command log `log_id` crashes a majority of the voters, and no node has passed it.
+    pub fn void(&self, log_id: u64, command: Seq) -> Result<(), NoVoid> {
+        let of_day = || self.members.iter().filter(|node| node.place.log == log_id as u32);
+        if let Some(node) = of_day().find(|node| node.applied >= command) {
+            return Err(NoVoid::Applied(node.id));
+        }
+        let voters = self.group.voters;
+        let halted =
+            of_day().filter(|node| voters.has(node.id) && node.halted_before == command).count();
+        if halted < voters.majority() { Err(NoVoid::Halted(halted)) } else { Ok(()) }
     }
 
     /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day.

@@ -4,6 +4,7 @@
 
 use super::*;
 use crate::cluster::home::Force;
+use crate::cluster::view::{NoVoid, View};
 use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Verb};
 use crate::exchange::fixture::POISON;
 use crate::guard::{Place, Void, crash};
@@ -187,9 +188,19 @@ fn a_void_on_one_node_reaches_the_others() {
     cluster.run_until(|c| c.machines.iter().all(is_halted) && c.machines[0].report().serves());
     assert_eq!(cluster.machines[0].report().level, cluster::Level::Halted);
 
+    let crash = crash::read(&*cluster.machines[2].storage, Path::new(DAY)).unwrap().unwrap();
+    let mut reports: Vec<_> = cluster.machines.iter().map(Machine::report).collect();
+    let config = cluster.machines[2].config.cluster.clone().unwrap();
+    let may_void = |reports: &[cluster::Report]| {
+        View::new(&config, &reports[0], reports).void(crash.log_id, crash.command)
+    };
+    assert_eq!(may_void(&reports[1..]), Ok(()));
+    assert_eq!(may_void(&reports[2..]), Err(NoVoid::Halted(1)));
+    reports[0].applied = crash.command;
+    assert_eq!(may_void(&reports), Err(NoVoid::Applied(1)));
+
     // On a follower.
     let machine = &mut cluster.machines[2];
-    let crash = crash::read(&*machine.storage, Path::new(DAY)).unwrap().unwrap();
     let place = Place { storage: machine.storage.clone(), dir: DAY.into(), log_id: crash.log_id };
     for operator in &machine.config.operators[..2] {
         assert!(Void::sign(&place, &crash, operator).store(&place).unwrap());
@@ -262,6 +273,17 @@ fn an_old_voter_whose_lost_day_was_moved_away_returns_as_a_copy() {
     let place = cluster.machines[1].report().place;
     cluster.run_until(|cluster| cluster.machines[0].report().place.reaches(&place));
     assert_eq!(cluster.machines[0].report().role, Role::Copy);
+}
+
+/// Nodes of two releases compare these during an upgrade. A node whose keys seem to differ cannot lead.
+#[test]
+fn the_digests_of_a_configuration_are_the_same_in_every_release() {
+    let config = node_config(1, "open = \"09:30\"\nclose = \"16:00\"", true);
+    let report = cluster::Report::of_config(&config, config.cluster.as_ref().unwrap());
+    assert_eq!(
+        [report.venue, report.keys, report.rules],
+        [14918086395545551866, 13786486957797386203, 7417434240487425281]
+    );
 }
 
 #[test]
