@@ -277,10 +277,11 @@ impl Shadow {
         Ok(true)
     }
 
-    /// Does what is committed; the commands done.
+    /// Does what is committed; the commands done. It stops at the command that ends the day: later ones change nothing,
+    /// and a start takes that command's number from the last snapshot for the closing balances.
     fn work(&mut self) -> Result<usize, ShadowError> {
         let mut done = 0;
-        while self.compare()? && done < BATCH {
+        while self.compare()? && done < BATCH && !self.exchange().day_over() {
             let Some(record) = self.commands.next()? else { break };
             let (seq, start, time) = (record.seq, record.position, record.time);
             if self.applier.apply(&record, &mut self.follow)? == Step::Stands {

@@ -82,8 +82,8 @@ pub(in crate::topology) fn of_day(
     Ok(closing)
 }
 
-/// The balances after the last command that `reader` gives, which reads `commands` from its beginning;
-/// what `loaded` covers is not done again.
+/// The balances after the command that ends the day, or else after the last one that `reader` gives. It reads
+/// `commands` from its beginning; what `loaded` covers is not done again.
 pub(in crate::topology) fn replayed(
     commands: &Log,
     mut reader: Reader,
@@ -103,7 +103,7 @@ pub(in crate::topology) fn replayed(
     };
     let mut applier = Applier::beside(exchange, commands).map_err(ReplayError::Voids)?;
     while let Some(record) = reader.next()? {
-        if applier.apply(&record, &mut Nobody)? == Step::Stands {
+        if applier.exchange().day_over() || applier.apply(&record, &mut Nobody)? == Step::Stands {
             break;
         }
         last = record.seq;

@@ -174,3 +174,31 @@ fn a_full_disk_at_the_end_of_the_day_is_asked_by_time_only() {
     assert_eq!(cycles(&mut shadow, now.plus(30 * S)), 2);
     assert!(shadow.is_done() && shadow.counters().snapshots.get() == 1);
 }
+
+/// The nodes of a cluster must write the same file, whenever each of them was started.
+#[test]
+fn the_closing_balances_name_the_command_that_ended_the_day() {
+    let mut world =
+        World::started(config("trial_day_seconds = 3\nlinger_seconds = 2", "/memory/hot"));
+    world.rest_orders(10);
+    world.run_until(4 * S, |w| w.venue().status.day_over().is_some());
+    let closing = world.venue().status.closing().cloned().unwrap();
+    world.run(S);
+    assert!(world.venue().status.applied() > closing.command);
+
+    let shadow = Shadow::open(Arc::new(world.storage.process()), Path::new(DAY), 15 * S);
+    let (mut shadow, _) = shadow.unwrap();
+    while !shadow.is_done() {
+        shadow.duty_cycle(world.clock.now());
+        world.run(MS);
+        assert!(world.venue().status.applied().0 < closing.command.0 + 100);
+    }
+    world.kill();
+    world.start().unwrap();
+    assert_eq!(world.venue().status.closing(), Some(&closing));
+
+    let commands = world.venue().day.log(LogIndex::Command);
+    let replayed =
+        crate::topology::day::closing::replayed(commands, commands.reader().unwrap(), None);
+    assert_eq!(replayed.unwrap(), closing);
+}
