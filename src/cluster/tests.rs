@@ -204,6 +204,14 @@ fn a_voter_without_its_file_waits_for_every_other_voter() {
 }
 
 #[test]
+fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
+    let ended = Place { state: DayState::Ended, ..place(32) };
+    let mut fetcher = fetch::Fetcher::default();
+    fetcher.take(fetch::Answer::End(ended, 7), 1, &mut log::DayLog::new(ended), Nanos(0));
+    assert_eq!(fetcher.end_hash, None);
+}
+
+#[test]
 fn a_batch_is_full_before_it_outgrows_a_datagram() {
     let (mut draft, size) =
         (Draft::new(place(0), Nanos(9)), crate::exchange::command::COMMAND_BYTES_MAX);

@@ -86,7 +86,8 @@ impl Fetcher {
                 self.new_day = Some(NewDay { head, records: Vec::new() });
                 self.timer = (now, 0);
             }
-            Answer::End(end, hash) => {
+            // A process without a day can get the answer to a request of the one before it.
+            Answer::End(end, hash) if log.open.is_some() => {
                 log.close(&end);
                 self.end_hash = (log.place == end && hash != 0).then_some((hash, from));
             }
