@@ -268,8 +268,13 @@ impl<'a> View<'a> {
             return Err(NoForce::Electable(best));
         }
         let (after, cluster) = (newest.generation, newest.cluster);
-        // An earlier force may have begun an incarnation that this node has not fetched.
-        let earlier = if newest.start.day == place.day { newest.after_loss } else { 0 };
+        // An earlier force may have begun incarnations that this node has not fetched.
+        let (start, letter) = (newest.start.day, |day: u32| day as u8);
+        let first = if start >> 8 == place.day >> 8 { letter(place.day) } else { b'A' };
+        let earlier = match start >= place.day {
+            true => letter(start).saturating_sub(first).saturating_add(newest.after_loss),
+            false => 0,
+        };
         let with_loss = if is_whole { 0 } else { earlier.saturating_add(1) };
         Ok(Force { after, cluster, with_loss, time: wall })
     }

@@ -69,6 +69,11 @@ impl Fetcher {
         place
     }
 
+    /// Drops what has come and is not in the log yet.
+    pub fn forget_stream(&mut self) {
+        *self = Fetcher { round: self.round, end_hash: self.end_hash, ..Fetcher::default() };
+    }
+
     /// Takes a datagram from node `from`. Void commands are for the caller.
     pub fn take(&mut self, answer: Answer<'_>, from: u8, log: &mut DayLog, now: Nanos) {
         let place = self.place(log);

@@ -114,7 +114,7 @@ impl Member {
             true => Some(Change::Voters(applied)),
             false => group::review(
                 &state,
-                &self.report,
+                &Report { place: self.log.place, ..self.report },
                 &self.others,
                 self.is_settled(),
                 self.ticks.random,
@@ -135,6 +135,8 @@ impl Member {
                 self.silence();
                 self.opening.clear();
                 (self.log.wanted, self.log.lacks_genesis) = (self.log.place, false);
+                // What is on its way may be of a generation that was given up.
+                self.fetcher.forget_stream();
                 self.ticks.begin_again();
                 self.voter.restart(state)
             }
