@@ -167,6 +167,15 @@ impl Voter {
         }
     }
 
+    /// Takes the entry as committed that left this node as the only voter, once a report says so. Nobody else is left
+    /// to tell it. It has that very entry, because both of two voters store what is committed.
+    pub fn commit_last_removal(&mut self) {
+        let voters = self.state().group.voters;
+        if voters.iter().eq([self.own]) && voters.index <= self.last().1 {
+            self.node_mut().raft.raft_log.commit_to(voters.index);
+        }
+    }
+
     /// True if the ring has room for the first entry of a new leader.
     pub fn fits_election(&self) -> bool {
         self.file().room_after(self.last().1) > 0

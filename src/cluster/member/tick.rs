@@ -84,6 +84,7 @@ impl Member {
             self.ticks.had_genesis = self.ticks.ms;
         }
         self.review_group()?;
+        self.voter.commit_last_removal();
         self.voter.make_room(&self.log)?;
         self.publish(now);
         self.review_log();

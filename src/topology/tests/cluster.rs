@@ -275,6 +275,33 @@ fn an_old_voter_whose_lost_day_was_moved_away_returns_as_a_copy() {
     assert_eq!(cluster.machines[0].report().role, Role::Copy);
 }
 
+#[test]
+fn the_last_voter_leads_after_a_crash_while_it_removed_the_other_one() {
+    // The leader takes the instruction at a tick, and stores that it is committed at the next one, 10 ms later.
+    for ms in (8..=24).step_by(4) {
+        let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+        cluster
+            .machines
+            .iter_mut()
+            .for_each(|m| m.config.cluster.as_mut().unwrap().voters = vec![1, 2]);
+        cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
+        let leader = &cluster.machines[0];
+        let (config, origin) =
+            (leader.config.cluster.clone().unwrap(), leader.report().group.origin);
+        let port = AnyPort::Memory(cluster.world.network.bind(address(9, 1)).unwrap());
+        let mut console = Console::new(&config, port, 1);
+        let until = cluster.world.clock.now().plus(ms * MS);
+        cluster.run_until(|cluster| {
+            console.poll();
+            console.instruct(Instruction { verb: Verb::RemoveVoter, id: 2 }, origin);
+            console.ask();
+            cluster.world.clock.now() >= until
+        });
+        cluster.machines[0].kill();
+        cluster.run_until(|cluster| cluster.machines[0].report().serves());
+    }
+}
+
 /// Nodes of two releases compare these during an upgrade. A node whose keys seem to differ cannot lead.
 #[test]
 fn the_digests_of_a_configuration_are_the_same_in_every_release() {
