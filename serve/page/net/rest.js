@@ -5,6 +5,9 @@ import { sign } from "./sign.js";
 
 const PATIENCE_MS = 8000; // the server answers within 1 s, or says that it does not know
 
+/** Where a route is for this page, which a proxy may serve under a path prefix. Signatures cover the route alone. */
+export const located = (target) => new URL(`.${target}`, location.href);
+
 /** A refused or lost request. `status` 0: no answer came, so nobody knows what happened. */
 export class Problem extends Error {
   constructor(status, code, detail) {
@@ -32,7 +35,7 @@ export async function request(method, target, content) {
   let answer, text;
   try {
     const signal = AbortSignal.timeout(PATIENCE_MS);
-    answer = await fetch(target, { method, headers, body: body || undefined, signal, cache: "no-store" });
+    answer = await fetch(located(target), { method, headers, body: body || undefined, signal, cache: "no-store" });
     text = await answer.text();
   } catch {
     throw new Problem(0, "no_answer", "The exchange's server does not answer.");

@@ -1,6 +1,8 @@
 // The WebSocket /v1/stream: stays connected, says again what is subscribed, notices silence. Knows nothing of what the
 // messages mean.
 
+import { located } from "./rest.js";
+
 const SILENCE_MS = 3000; // the status channel speaks each second
 const WAITS_MS = [500, 1000, 2000, 5000]; // before each new attempt; the last one repeats
 const REPEAT_MS = 1000; // before what was refused is asked for again
@@ -24,7 +26,7 @@ export class Stream {
 
   open() {
     clearTimeout(this.timer);
-    const address = new URL("/v1/stream", location.href);
+    const address = located("/v1/stream");
     address.protocol = address.protocol.replace("http", "ws");
     const socket = new WebSocket(address);
     this.socket = socket;
