@@ -17,6 +17,7 @@ mod document;
 mod follows;
 mod keys;
 mod lists;
+mod order_lists;
 mod orders;
 mod pace;
 mod place;

@@ -1,14 +1,13 @@
-//! The handlers of orders: place, look up, change, cancel.
+//! The handlers of orders: place, change, cancel.
 
 use super::Trading;
 use super::access::Input;
 use super::answers::*;
 use super::keys::Caller;
 use super::refusals::Refusal;
-use super::requests::{ChangeRequest, ListParams, NewOrderRequest, symbol};
+use super::requests::{ChangeRequest, NewOrderRequest, symbol};
 use crate::config::Role;
 use crate::http::{Params, Problem};
-use crate::records::accounts::{Page, Which};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
@@ -20,9 +19,9 @@ use utoipa_axum::routes;
 
 /// The routes of this file.
 pub fn order_routes() -> OpenApiRouter<Arc<Trading>> {
-    OpenApiRouter::new()
-        .routes(routes!(place, list, cancel_all))
-        .routes(routes!(look_up, change, cancel))
+    super::order_lists::order_list_routes()
+        .routes(routes!(place, cancel_all))
+        .routes(routes!(change, cancel))
 }
 
 /// Places an order
@@ -46,61 +45,6 @@ async fn place(
     let (new, order) = trading.place(&caller, &request.client_order_id, terms).await?;
     let status = if new { StatusCode::CREATED } else { StatusCode::OK };
     Ok((status, Json(trading.order_answer(&order)?)))
-}
-
-/// Which orders.
-#[derive(Clone, Debug, Default, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-struct StatusParam {
-    /// `open`, `done` or `all` (default).
-    #[param(pattern = "^(open|done|all)$")]
-    status: Option<String>,
-}
-
-/// Own orders of the day, newest first
-#[utoipa::path(get, path = "/v1/orders", tag = "trading", params(StatusParam, ListParams), responses(
-    (status = 200, body = Orders),
-    (status = "4XX", description = "Refused", body = Problem),
-    (status = 503, description = "No trading day has begun yet", body = Problem),
-))]
-async fn list(
-    State(trading): State<Arc<Trading>>,
-    Extension(caller): Extension<Caller>,
-    Params(StatusParam { status }): Params<StatusParam>,
-    Params(params): Params<ListParams>,
-) -> Result<Json<Orders>, Problem> {
-    let which = match status.as_deref() {
-        None | Some("all") => Which::All,
-        Some("open") => Which::Open,
-        Some("done") => Which::Done,
-        Some(_) => {
-            return Err(Problem::bad_request("status must be \"open\", \"done\" or \"all\""));
-        }
-    };
-    let (names, page) = trading.read_account(&caller, |records, account| {
-        let filter = params.filter(records)?;
-        let page = filter.map_or_else(Page::default, |filter| account.orders(which, &filter));
-        Ok::<_, Problem>((trading.names(records), page))
-    })??;
-    let orders = page.rows.iter().map(|order| OrderAnswer::new(&names, order)).collect();
-    Ok(Json(Orders { orders, next: page.next.map(|seq| names.cursor(seq)) }))
-}
-
-/// One order: by its id, or as `client:` and its client order id
-#[utoipa::path(get, path = "/v1/orders/{id}", tag = "trading",
-    params(("id" = String, Path, description = "Id, or `client:` and the client order id")), responses(
-    (status = 200, body = OrderAnswer),
-    (status = 404, description = "There is none, for certain", body = Problem),
-    (status = "4XX", description = "Refused", body = Problem),
-    (status = 503, description = "`outcome_unknown`: it cannot be said yet", body = Problem),
-))]
-async fn look_up(
-    State(trading): State<Arc<Trading>>,
-    Extension(caller): Extension<Caller>,
-    Path(id): Path<String>,
-) -> Result<Json<OrderAnswer>, Problem> {
-    let order = trading.find(&caller, &id)?;
-    trading.order_answer(&order).map(Json)
 }
 
 /// Changes an order

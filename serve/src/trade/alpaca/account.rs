@@ -4,7 +4,7 @@ use super::super::Trading;
 use super::super::keys::Caller;
 use super::super::lists::gather;
 use super::super::requests::ListParams;
-use super::orders::status_text;
+use super::lists::status_text;
 use super::pages::is_newest_first;
 use super::words::{Named, change, difference, is_asset, uuid};
 use crate::http::{Params, Problem};

@@ -6,7 +6,7 @@ use super::super::keys::Caller;
 use super::super::refusals::Refusal;
 use super::super::requests::NewOrderRequest;
 use super::account::{holdings, no_position};
-use super::orders::order_json;
+use super::lists::order_json;
 use super::words::is_asset;
 use crate::config::Role;
 use crate::http::{Params, Problem};

@@ -7,6 +7,7 @@
 mod account;
 mod close;
 mod hours;
+mod lists;
 mod market;
 mod orders;
 mod pages;
@@ -39,9 +40,9 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/v2/account", get(account::account))
         .route("/v2/account/activities", get(account::activities))
         .route("/v2/account/activities/{kind}", get(account::activities_of_kind))
-        .route("/v2/orders", get(orders::list).post(orders::place).delete(orders::cancel_all))
-        .route("/v2/orders:by_client_order_id", get(orders::by_client_order_id))
-        .route("/v2/orders/{id}", get(orders::look_up).patch(orders::change).delete(orders::cancel))
+        .route("/v2/orders", get(lists::list).post(orders::place).delete(orders::cancel_all))
+        .route("/v2/orders:by_client_order_id", get(lists::by_client_order_id))
+        .route("/v2/orders/{id}", get(lists::look_up).patch(orders::change).delete(orders::cancel))
         .route("/v2/positions", get(account::positions).delete(close::close_all))
         .route("/v2/positions/{symbol}", get(account::position).delete(close::close))
         .route_layer(from_fn_with_state(trading.clone(), authorise_secret));

@@ -5,7 +5,7 @@ use super::super::access::too_many;
 use super::super::answers::{Names, OrderAnswer};
 use super::super::follows::{Follows, open};
 use super::super::keys::Caller;
-use super::orders::order_json;
+use super::lists::order_json;
 use crate::config::Role;
 use crate::http::{Peer, Problem};
 use crate::market::stream::accept;

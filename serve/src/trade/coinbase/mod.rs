@@ -5,6 +5,7 @@
 //! headers.
 
 mod feed;
+mod lists;
 mod market;
 mod news;
 mod orders;
@@ -31,11 +32,11 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/products/{id}/ticker", get(market::ticker))
         .route("/time", get(market::time));
     let private = Router::new()
-        .route("/orders", get(orders::list).post(orders::place).delete(orders::cancel_all))
-        .route("/orders/{id}", get(orders::look_up).delete(orders::cancel))
-        .route("/fills", get(orders::fills))
-        .route("/accounts", get(orders::accounts))
-        .route("/fees", get(orders::fees))
+        .route("/orders", get(lists::list).post(orders::place).delete(orders::cancel_all))
+        .route("/orders/{id}", get(lists::look_up).delete(orders::cancel))
+        .route("/fills", get(lists::fills))
+        .route("/accounts", get(lists::accounts))
+        .route("/fees", get(lists::fees))
         .route_layer(from_fn_with_state(trading.clone(), authorise));
     public.merge(private).with_state(trading)
 }
