@@ -5,6 +5,7 @@
 //! client.
 
 mod closes;
+mod hours;
 mod live;
 mod standing;
 
@@ -174,8 +175,10 @@ impl Service for Following {
             self.looked = now;
             let (day, time) = (self.day.as_deref(), self.read(Records::time));
             let waiting = (self.queue.len() + progress.pending) as u64;
+            self.live.hours.iter().for_each(hours::Hours::look);
             let standing = Standing::look(progress.follower, &self.data, day, time, now);
             let standing = standing.with(waiting, progress.fault.map(String::from));
+            let standing = standing.by_the_hours(&self.live.hours(), self.clock.wall());
             *self.live.standing.write().unwrap_or_else(PoisonError::into_inner) = standing;
         }
         false

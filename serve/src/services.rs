@@ -78,14 +78,16 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
     let (stop, stopped) = watch::channel(false);
     let stop_follow = Arc::new(AtomicBool::new(false));
     let (node, watcher) = node::start(config, stop_follow.clone()).context("start a thread")?;
-    let live = Arc::new(Live::watching(trade::watch(config)).beside(node.clone()));
+    let live = Arc::new(
+        Live::watching(trade::watch(config)).beside(node.clone()).with_hours(&config.exchange),
+    );
     let data = config.exchange.data.clone();
     let trading = match trading {
         None => None,
         Some(listener) => Some((listener, trade::start(config, &live, &stop_follow)?)),
     };
     let entitlements = Arc::new(Entitlements::new(config));
-    let delayed = Arc::new(Live::default().beside(node.clone()));
+    let delayed = Arc::new(Live::default().beside(node.clone()).with_hours(&config.exchange));
     let past = Arc::new(PastDays::new(&config.data, live.clone(), delayed.clone()));
     let (mut health, mut store_threads) = (Vec::new(), Vec::new());
     let needs_days = |service| {

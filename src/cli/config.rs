@@ -2,10 +2,11 @@
 
 mod example;
 
+use super::practice;
 use super::text::{grouped, say, size, with_causes};
-use super::{hours, practice};
 use clap::{Args, Subcommand};
 use rialto::clock::{Clock, SystemClock};
+use rialto::config::spoken as hours;
 use rialto::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
 use rialto::retransmitter::RetransmitterConfig;
 use rialto::store::files;
@@ -114,7 +115,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         let most = capture.file_bytes_max * capture.files_max as u64;
         say!("    disk    {:>9}  files of the capture, at most", size(most));
     }
-    if let Some(note) = config.calendar_note(now) {
+    for note in config.calendar_warnings(now) {
         say!("  warning: {note}");
     }
     if let Some(note) = repair_note(&config) {

@@ -1,4 +1,4 @@
-//! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `hours`, `plan`,
+//! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `plan`,
 //! `practice`, `record`, `text` and `voice` are shared by several commands.
 
 #[cfg(feature = "planted-bugs")]
@@ -13,7 +13,6 @@ mod demo;
 mod doctor;
 mod feed;
 mod fill;
-mod hours;
 mod log;
 mod man;
 mod minutes;

@@ -10,7 +10,7 @@ use crate::types::Nanos;
 use std::path::Path;
 use std::sync::Arc;
 
-const DAY_S: u32 = 24 * 3_600;
+pub(super) const DAY_S: u32 = 24 * 3_600;
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: i64 = DAY_S as i64 * SECOND_NS as i64;
 /// A day ends so long after the close when nothing else is said, seconds.
@@ -57,6 +57,26 @@ impl Config {
     /// The same for a day that has begun: one that the calendar has no more has the usual hours.
     pub fn open_day_times(&self, days: u64) -> DayTimes {
         self.day_times(days).unwrap_or_else(|| self.usual_times(days))
+    }
+
+    /// The time that belongs to the trading date `days`: from its first moment to the first moment of the next date. That
+    /// is midnight, or the begin of the trading day if it is on the evening before.
+    pub fn dates(&self, days: u64) -> (Nanos, Nanos) {
+        let first = |days| self.open_day_times(days).begins.min(self.midnight(days));
+        (first(days), first(days + 1))
+    }
+
+    /// The trading date that `at` belongs to, days since 1970. See [`Config::dates`].
+    pub fn date_at(&self, at: Nanos) -> u64 {
+        let days = self.trading_day(at).0;
+        days + u64::from(at >= self.dates(days).1)
+    }
+
+    /// What is wrong with the calendar at `now`, a sentence each. Rows of past dates are not judged.
+    pub fn calendar_warnings(&self, now: Nanos) -> Vec<String> {
+        let today = self.trading_day(now).0;
+        let doubts = self.calendar.iter().flat_map(|calendar| calendar.doubts(today));
+        doubts.chain(self.calendar_note(now)).collect()
     }
 
     /// What is wrong with the calendar at `now`, as a sentence: it ends soon, or has ended.
@@ -106,22 +126,23 @@ impl Config {
     }
 
     fn ahead_ns(&self, now: Nanos) -> i64 {
-        match &self.zone {
-            Some(zone) => zone.ahead_ns(now),
-            None => i64::from(self.zone_offset_minutes) * 60 * SECOND_NS as i64,
-        }
+        ahead_ns(self.zone.as_ref(), self.zone_offset_minutes.into(), now)
     }
 
     fn instant(&self, days: u64, seconds: u32) -> Nanos {
         if let Some(zone) = &self.zone {
-            let (year, month, day, _) = civil_date(days);
-            return zone.instant((year, month, day), seconds);
+            let (year, month, day, _) = civil_date(days + u64::from(seconds / DAY_S));
+            return zone.instant((year, month, day), seconds % DAY_S);
         }
         let local =
             i128::from(days) * i128::from(DAY_NS) + i128::from(seconds) * i128::from(SECOND_NS);
         let ahead = i128::from(self.zone_offset_minutes) * 60 * i128::from(SECOND_NS);
         Nanos((local - ahead).clamp(0, u64::MAX.into()) as u64)
     }
+}
+
+fn ahead_ns(zone: Option<&Zone>, offset_minutes: i64, now: Nanos) -> i64 {
+    zone.map_or(offset_minutes * 60 * SECOND_NS as i64, |zone| zone.ahead_ns(now))
 }
 
 /// What `[venue]` says of times.
@@ -137,7 +158,8 @@ pub(super) struct Hours {
 pub(super) fn read_hours(s: &mut Section, base: &Path) -> Option<Hours> {
     let offset = s.signed("zone_offset_minutes", 0, -840..=840, "minutes ahead of UTC");
     let zone = read_zone(s, offset);
-    let calendar = read_calendar(s, base);
+    let ahead = |now| ahead_ns(zone.as_ref().and_then(Option::as_ref), offset.unwrap_or(0), now);
+    let calendar = read_calendar(s, base, &ahead);
     let schedule = read_schedule(s);
     let usual = match (&calendar, schedule) {
         (Some(Some(calendar)), Some(Schedule::Immediate)) => {
@@ -175,12 +197,16 @@ fn read_zone(s: &mut Section, offset: Option<i64>) -> Option<Option<Zone>> {
     }
 }
 
-fn read_calendar(s: &mut Section, base: &Path) -> Option<Option<Arc<Calendar>>> {
+fn read_calendar(
+    s: &mut Section,
+    base: &Path,
+    ahead_ns: &dyn Fn(Nanos) -> i64,
+) -> Option<Option<Arc<Calendar>>> {
     let path = s.text_with("calendar", Some(None), "must name a file", |text| {
         directory(base, text).map(Some)
     })?;
     let Some(path) = path else { return Some(None) };
-    match Calendar::read(&path) {
+    match Calendar::read(&path, ahead_ns) {
         Ok(calendar) => Some(Some(Arc::new(calendar))),
         Err(why) => {
             s.fault("calendar", None, why);
@@ -264,7 +290,7 @@ fn read_day(
             if end.is_some_and(|end| end < close) {
                 s.fault("end", None, "must not be earlier than venue.close");
             }
-            let late = (close + END_AFTER_CLOSE).min(DAY_S - 1);
+            let late = (close + END_AFTER_CLOSE).min(DAY_S - 1).max(close);
             whole(first, DayEnd::At(end.unwrap_or(late)))
         }
         // Over midnight: close, end, begin and the next opening follow each other on one date.

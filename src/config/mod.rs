@@ -23,8 +23,13 @@ mod read;
 pub mod serve;
 mod sizing;
 mod snapshots;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod spoken;
 mod symbols;
 mod table;
+#[cfg(feature = "cli")]
+mod timetable;
 mod value;
 mod zone;
 
@@ -43,6 +48,8 @@ pub use sizing::Sizing;
 pub use snapshots::{SnapshotUser, SnapshotsConfig};
 pub use symbols::BandConfig;
 pub use table::{Fault, parse_money};
+#[cfg(feature = "cli")]
+pub use timetable::HOURS_FILE;
 pub use value::{Table, Value};
 pub use zone::Zone;
 

@@ -13,6 +13,9 @@ use flate2::bufread::MultiGzDecoder;
 /// Longest line, bytes: a row takes about 60. Bounds what a file without line ends costs.
 const LINE_BYTES_MAX: usize = 1_024;
 
+/// Lines of titles that may stand above the header.
+const TITLE_LINES_MAX: usize = 20;
+
 /// A file of flow is not what it should be.
 #[derive(thiserror::Error, Debug)]
 pub enum FlowFileError {
@@ -88,7 +91,7 @@ impl<const N: usize> Table<N> {
         Table::new(open(path)?, path.display().to_string(), header)
     }
 
-    /// Finds the columns of `header`, names with commas between them, in the first line.
+    /// Finds the columns of `header`: names with commas between them, each perhaps with other names after `|`.
     pub(super) fn new(
         mut source: Source,
         file: String,
@@ -102,42 +105,54 @@ impl<const N: usize> Table<N> {
             let cause = io::Error::new(ErrorKind::InvalidData, format!("it is {what}: {help}"));
             return Err(FlowFileError::Read { file, cause });
         }
-        let first = start.split(|&byte| byte == b'\n').next().unwrap_or_default();
+        let mark = if start.starts_with("\u{feff}".as_bytes()) { 3 } else { 0 };
+        let is_mac =
+            !start.contains(&b'\n') && start.iter().filter(|byte| **byte == b'\r').count() > 1;
+        let line_end = if is_mac { b'\r' } else { b'\n' };
+        let lines = || start[mark..].split_inclusive(|&byte| byte == line_end);
+        let is_header = |line: &[u8]| {
+            let line = String::from_utf8_lossy(line).to_lowercase();
+            let names = line.split([',', ';', '\t']).map(|name| name.trim().trim_matches('"'));
+            places_of::<N>(header, &names.collect::<Vec<_>>()).is_some()
+        };
+        let titles = lines().take(TITLE_LINES_MAX + 1).position(is_header).unwrap_or(0);
+        let first = lines().nth(titles).unwrap_or_default();
         // Where a comma is the decimal sign, spreadsheets put semicolons between fields.
         let delimiter = [b';', b'\t'].into_iter().find(|sign| first.contains(sign)).unwrap_or(b',');
-        let mark = if start.starts_with("\u{feff}".as_bytes()) { 3 } else { 0 };
-        source.consume(mark);
+        let skipped = mark + lines().take(titles).map(<[u8]>::len).sum::<usize>();
+        source.consume(skipped);
         let reader = ReaderBuilder::new()
             .delimiter(delimiter)
             .has_headers(false)
             .flexible(true)
             .trim(Trim::All)
-            .from_reader(ShortLines { source, line: 0, line_bytes: 0 });
+            .from_reader(ShortLines { source, line_end, line: titles as u64, line_bytes: 0 });
         let (places, row) = ([0; N], ByteRecord::new());
         let mut table = Table { reader, file, places, header: Vec::new(), line: 0, row };
+        let usual: Vec<_> = header.split(',').filter_map(|names| names.split('|').next()).collect();
+        let usual = usual.join(",");
         if !table.read()? {
             table.line = 1;
-            return Err(table.fault(format!("file is empty, must start with {header:?}")));
+            return Err(table.fault(format!("file is empty, must start with {usual:?}")));
         }
         let found: Vec<String> =
             table.row.iter().map(|name| String::from_utf8_lossy(name).to_lowercase()).collect();
-        for (place, name) in table.places.iter_mut().zip(header.split(',')) {
-            match found.iter().position(|found| found == name) {
-                Some(at) => *place = at,
-                None => {
-                    let found = found.join(",");
-                    return Err(table.fault(format!("header is {found:?}, must be {header:?}")));
-                }
-            }
-        }
+        let wrong = || table.fault(format!("header is {:?}, must be {usual:?}", found.join(",")));
+        table.places = places_of(header, &found).ok_or_else(wrong)?;
         table.header = found;
         Ok(table)
     }
 
-    /// The next row's columns; `None` at the end of the file. Blank lines are passed over.
+    /// The next row's columns; `None` at the end of the file. Rows without any value are passed over.
     pub(crate) fn next_row(&mut self) -> Result<Option<[&str; N]>, FlowFileError> {
-        if !self.read()? {
-            return Ok(None);
+        loop {
+            if !self.read()? {
+                return Ok(None);
+            }
+            // A table that was copied from Markdown ends with a fence.
+            if !self.row.iter().all(|field| field.is_empty() || field == b"```") {
+                break;
+            }
         }
         let (has, width) = (self.row.len(), self.header.len());
         if has != width {
@@ -178,6 +193,14 @@ impl<const N: usize> Table<N> {
     }
 }
 
+/// Where each column of `header` stands among the names `found`.
+fn places_of<const N: usize>(header: &str, found: &[impl AsRef<str>]) -> Option<[usize; N]> {
+    let place = |names: &str| {
+        names.split('|').find_map(|name| found.iter().position(|found| found.as_ref() == name))
+    };
+    header.split(',').map(place).collect::<Option<Vec<_>>>()?.try_into().ok()
+}
+
 #[derive(thiserror::Error, Debug)]
 #[error("longer than {LINE_BYTES_MAX} bytes")]
 struct LineTooLong;
@@ -186,6 +209,8 @@ struct LineTooLong;
 /// a file that is no text may have none that ends.
 struct ShortLines {
     source: Source,
+    /// Old Macs end lines with a carriage return alone.
+    line_end: u8,
     /// Line given last, from 1.
     line: u64,
     /// What was given of it; 0 when it is complete.
@@ -199,8 +224,8 @@ impl Read for ShortLines {
         }
         let found = self.source.fill_buf()?;
         let most = &found[..found.len().min(into.len())];
-        let line = most.split_inclusive(|&byte| byte == b'\n').next().unwrap_or_default();
-        let (read, ends) = (line.len(), line.ends_with(b"\n"));
+        let line = most.split_inclusive(|&byte| byte == self.line_end).next().unwrap_or_default();
+        let (read, ends) = (line.len(), line.ends_with(&[self.line_end]));
         into[..read].copy_from_slice(line);
         self.source.consume(read);
         self.line += u64::from(self.line_bytes == 0 && read > 0);

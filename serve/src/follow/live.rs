@@ -1,10 +1,12 @@
 //! The newest records, for everybody who shows them.
 
 use super::Standing;
+use super::hours::Hours;
 use crate::events::Entry;
 use crate::node::Node;
 use crate::records::Records;
 use crate::records::accounts::Watch;
+use rialto::config::{self, Config, Table};
 use rialto::types::*;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use tokio::sync::watch;
@@ -14,6 +16,7 @@ pub struct Live {
     /// The node whose log the records come from.
     pub node: Arc<Node>,
     pub(super) watch: Watch,
+    pub(super) hours: Option<Hours>,
     records: RwLock<Option<Records>>,
     pub(super) standing: RwLock<Standing>,
     news: watch::Sender<Seq>,
@@ -31,6 +34,7 @@ impl Live {
         Live {
             node: Arc::default(),
             watch,
+            hours: None,
             records: RwLock::new(None),
             standing: RwLock::default(),
             news: watch::Sender::new(Seq(0)),
@@ -40,6 +44,19 @@ impl Live {
     /// The same beside this node, which may be one of a cluster.
     pub fn beside(self, node: Arc<Node>) -> Live {
         Live { node, ..self }
+    }
+
+    /// The same with the hours of the exchange that `exchange` names. Reads a file.
+    pub fn with_hours(self, exchange: &Config) -> Live {
+        Live { hours: Some(Hours::new(exchange)), ..self }
+    }
+
+    /// The exchange's hours and calendar, at most 200 ms after it has read them. Use the value for times only. Without
+    /// [`Live::with_hours`] every date is a trading day, in UTC.
+    pub fn hours(&self) -> Arc<Config> {
+        let plain =
+            || config::serve::exchange_part("".as_ref(), Table::new()).expect("no key is needed");
+        self.hours.as_ref().map_or_else(|| Arc::new(plain()), Hours::get)
     }
 
     /// Looks at the records: copy what you need and serialise it outside. `None` until a day has been read.

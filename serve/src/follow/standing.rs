@@ -1,5 +1,6 @@
 //! Where the exchange stands, seen from outside: its process, its status file, its marks.
 
+use rialto::config::{Config, spoken};
 use rialto::status::{Hours, State, Status};
 use rialto::store::{DayView, Follower};
 use rialto::types::Nanos;
@@ -71,6 +72,17 @@ impl Standing {
             hours: status.and_then(|status| status.hours),
             fault: None,
         }
+    }
+
+    /// An exchange that waits for its next day writes no status file. What comes next then follows from `hours`.
+    pub fn by_the_hours(mut self, hours: &Config, wall: Nanos) -> Standing {
+        if self.exchange != ExchangeState::Running {
+            match (&mut self.hours, spoken::coming(hours, wall)) {
+                (Some(last), coming) => last.next = coming.and_then(|coming| coming.next),
+                (none, coming) => *none = coming,
+            }
+        }
+        self
     }
 
     /// With what was read and not applied, and the fault of the last read.

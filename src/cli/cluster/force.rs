@@ -1,7 +1,6 @@
 //! `rialto cluster force`: checks that this node is the best one left, and leaves it the request to become the only voter.
 
 use super::{Cluster, INSTRUCTION_MS, REPEAT_MS};
-use crate::cli::hours;
 use crate::cli::text::{grouped, say};
 use anyhow::{Context, bail};
 use rialto::clock::Clock;
@@ -9,6 +8,7 @@ use rialto::cluster::home::{self, Force, Identity};
 use rialto::cluster::view::NoForce;
 use rialto::cluster::{Place, day_name};
 use rialto::config::Config;
+use rialto::config::spoken as hours;
 use rialto::store::{DayView, LogIndex, files};
 use rialto::topology::{Joining, hot_place};
 use rialto::types::Nanos;

@@ -1,8 +1,7 @@
 //! The supervisor's part of a cluster's node: joins the cluster, reports what changes, and ends the day with the others.
 
-use super::opening::{RETRY, not_as_it_is, not_now, time_left};
+use super::opening::{RETRY, not_as_it_is, not_now, publish_hours, time_left};
 use super::{Arguments, STATUS_INTERVAL, load};
-use crate::cli::hours;
 use crate::cli::text::say;
 use anyhow::Context;
 use rialto::clock::{Clock, SystemClock};
@@ -10,6 +9,7 @@ use rialto::cluster::home::Force;
 use rialto::cluster::view::View;
 use rialto::cluster::{Report, Role, Shared, Stop};
 use rialto::config::Config;
+use rialto::config::spoken as hours;
 use rialto::status::cluster;
 use rialto::store::{FileStorage, files};
 use rialto::topology::{Joined, Joining, Venue, rehearse};
@@ -80,6 +80,7 @@ pub(super) fn join(
                 Ok(read) => *config = read,
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
+            publish_hours(config, tell);
         }
         if is_due(&mut looked, STATUS_INTERVAL) {
             node.tell(config, "joining: ");

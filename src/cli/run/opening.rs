@@ -2,13 +2,13 @@
 
 use super::link::KeptLink;
 use super::{Arguments, STATUS_INTERVAL, load, node};
-use crate::cli::hours;
 use crate::cli::text::{say, with_causes};
 use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
+use rialto::config::spoken as hours;
+use rialto::config::{Config, HOURS_FILE};
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::Sandbox;
-use rialto::store::{FileStorage, files};
+use rialto::store::{FileStorage, Storage, files};
 use rialto::topology::{Joining, Next, StartError, Venue, missing_address, next_day, rehearse};
 use rialto::types::Nanos;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -73,6 +73,7 @@ pub(super) fn open(
                     tell(not_as_it_is(&error));
                 }
             }
+            publish_hours(config, &mut tell);
             std::thread::sleep(STATUS_INTERVAL);
             continue;
         }
@@ -109,7 +110,10 @@ pub(super) fn open(
         let started = Venue::start_joined(config, clock, sandbox, &mut link.link, joined);
         link.save();
         match started {
-            Ok(venue) => return Ok(Some(venue)),
+            Ok(venue) => {
+                publish_hours(config, &mut tell);
+                return Ok(Some(venue));
+            }
             // The hours were changed: look again.
             Err(StartError::BetweenDays { .. } | StartError::NotJoined) => {}
             // What somebody can mend before members notice.
@@ -126,6 +130,23 @@ pub(super) fn open(
         }
     }
     Ok(None)
+}
+
+/// Leaves the hours and the calendar for the services, if they have changed. A fault goes to `tell`, and stops nothing.
+pub(super) fn publish_hours(config: &Config, tell: &mut dyn FnMut(String)) {
+    let (path, bytes) = (config.data.join(HOURS_FILE), config.hours_file());
+    if FileStorage.read(&path).is_ok_and(|known| known == bytes) {
+        return;
+    }
+    let written = FileStorage
+        .create_dir_all(&config.data)
+        .and_then(|()| FileStorage.write_durably(&path, &bytes));
+    if let Err(error) = written {
+        tell(format!(
+            "{} cannot be written: {error}. The services may show old hours",
+            path.display()
+        ));
+    }
 }
 
 pub(super) fn not_now(error: &anyhow::Error) -> String {

@@ -5,9 +5,9 @@
 
 use super::alarms::disk::Disk;
 use super::keeper::Shadows;
-use crate::cli::hours;
 use anyhow::Context;
 use rialto::agent::{IdleStrategy, RunnerHandle};
+use rialto::config::spoken as hours;
 use rialto::config::{AgentName, Config, ThreadConfig};
 use rialto::counters::Distribution;
 use rialto::exchange::command::Mode;

@@ -1,9 +1,9 @@
 //! What an operator wants to know of a start: the day, what was carried, what is wrong, and the line `ready`.
 
 use super::{SECOND, day_name};
-use crate::cli::hours;
 use crate::cli::text::{grouped, say, size};
 use rialto::clock::Clock;
+use rialto::config::spoken as hours;
 use rialto::config::{Config, Durability};
 use rialto::host::sandbox::{Layer, Sandbox};
 use rialto::store::Medium;
@@ -86,7 +86,7 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
         tracing::warn!("{note}");
     }
     let now = venue.clock().wall();
-    if let Some(note) = config.calendar_note(now) {
+    for note in config.calendar_warnings(now) {
         tracing::warn!("{note}");
     }
     let next = hours::next_of(&facts.times, now);

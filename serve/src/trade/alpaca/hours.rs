@@ -44,7 +44,7 @@ pub async fn clock(State(trading): State<Arc<Trading>>) -> Result<Json<Value>, P
     let now = trading.clock.wall();
     let runs = trading.live.standing().exchange == ExchangeState::Running;
     let state = trading.live.read(|records| records.state());
-    let (open, close) = next(&trading.exchange, now).ok_or_else(|| {
+    let (open, close) = next(&trading.live.hours(), now).ok_or_else(|| {
         let detail = "the exchange's calendar has no further trading days";
         Problem::not_found("no_calendar", detail)
     })?;
@@ -73,7 +73,7 @@ pub async fn calendar(
     State(trading): State<Arc<Trading>>,
     Params(wanted): Params<Dates>,
 ) -> Result<Json<Value>, Problem> {
-    let exchange = &trading.exchange;
+    let exchange = &trading.live.hours();
     // Also from a time: its first ten characters are the date.
     let date = |text: &String| {
         let bad = || Problem::bad_request("start and end must be dates such as 2026-03-09");

@@ -1,8 +1,8 @@
 //! The venue's hours in words, with their zone: nobody should have to guess whose clock is meant.
 
-use rialto::config::{Config, DayEnd, DayTimes, Schedule, date_text};
-use rialto::status;
-use rialto::types::Nanos;
+use super::{Config, DayEnd, DayTimes, Schedule, date_text};
+use crate::status;
+use crate::types::Nanos;
 
 /// "open 09:30, close 16:00, the day ends 17:00, all America/New_York (UTC-05:00)".
 pub fn hours(config: &Config, now: Nanos) -> String {
@@ -114,6 +114,15 @@ pub fn status(config: &Config, times: &DayTimes, now: Nanos) -> status::Hours {
     }
 }
 
+/// The same for the trading day that runs at `now` or comes next, by the configuration alone; `None` if none comes.
+pub fn coming(config: &Config, now: Nanos) -> Option<status::Hours> {
+    let first = config.date_at(now);
+    let date = |from| config.calendar.as_ref().map_or(Some(from), |calendar| calendar.next(from));
+    let dates = std::iter::successors(date(first), |days| date(days + 1));
+    let mut days = dates.filter_map(|days| config.day_times(days));
+    Some(status(config, &days.find(|times| times.ends.is_none_or(|ends| ends > now))?, now))
+}
+
 const SECOND: u64 = 1_000_000_000;
 const DAY: u64 = 86_400;
 
@@ -153,7 +162,7 @@ fn offset(minutes: i32) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::testing::MustReplace;
+    use crate::testing::MustReplace;
     use std::path::Path;
 
     fn config(keys: &str) -> Config {
@@ -206,6 +215,6 @@ mod tests {
     }
 
     fn date_days(text: &str) -> u64 {
-        rialto::config::date_days(text).unwrap()
+        crate::config::date_days(text).unwrap()
     }
 }
