@@ -22,7 +22,7 @@ pub struct Room {
 pub struct ClockState {
     /// Something disciplines it.
     pub synchronised: bool,
-    /// Bound of its error, us.
+    /// Its error as the daemon that sets it has last told the kernel, us.
     pub error_us_max: i64,
     /// What is still to be slewed, ns.
     pub offset_ns: i64,
@@ -182,7 +182,9 @@ fn clock() -> io::Result<ClockState> {
     let nano = time.status & libc::STA_NANO != 0;
     Ok(ClockState {
         synchronised: state != libc::TIME_ERROR && time.status & libc::STA_UNSYNC == 0,
-        error_us_max: time.maxerror,
+        // The kernel adds 500 us to the maximum each second. chronyd also gives an estimate; phc2sys gives none, and
+        // resets the maximum each second.
+        error_us_max: time.esterror.min((time.maxerror - 500).max(0)),
         offset_ns: time.offset * if nano { 1 } else { 1_000 },
     })
 }
