@@ -27,8 +27,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 }
 
 /// What to do when the program is not there.
-pub(super) const MISSING: &str = "the program rialto-serve is not installed. Where you built rialto, run: \
-    cargo build --release -p rialto-serve";
+pub(super) const MISSING: &str = "the program rialto-serve is not installed. Get it in the way that you got rialto:\n  \
+    in a checkout    cargo build --release -p rialto-serve\n  \
+    cargo install    cargo install --locked --git URL rialto-serve   (or: --path serve)\n  \
+    Debian package   apt install ./rialto-serve_*.deb";
 
 /// The program beside this one, else the first one in PATH.
 pub(super) fn program() -> PathBuf {
