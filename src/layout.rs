@@ -106,6 +106,21 @@ impl<const N: usize> Field for Alpha<N> {
     }
 }
 
+impl Field for LongText {
+    const SIZE: usize = LongText::BYTES_MAX;
+    #[inline(always)]
+    fn put(self, out: &mut [u8]) {
+        self.0.put(out);
+    }
+    #[inline(always)]
+    fn get(bytes: &[u8]) -> Option<Self> {
+        Field::get(bytes).map(LongText)
+    }
+    fn value(self) -> Value {
+        Value::Text(self.as_str().into())
+    }
+}
+
 impl<const N: usize> Field for [u8; N] {
     const SIZE: usize = N;
     #[inline(always)]

@@ -14,8 +14,9 @@
 use crate::sync::{Arc, AtomicUsize, Ordering, UnsafeCell};
 use std::convert::Infallible;
 
-/// Bytes of one slot: two cache lines (adjacent-line prefetch fetches them as a pair).
-pub const SLOT_BYTES: usize = 128;
+/// Bytes of one slot: two pairs of cache lines (adjacent-line prefetch fetches a pair at once). Only an order with an
+/// origin touches the second pair.
+pub const SLOT_BYTES: usize = 256;
 /// Bytes of the slot's head: kind u16, length u16, padding u32.
 pub const SLOT_HEAD_BYTES: usize = 8;
 /// Longest payload of one record.
@@ -33,7 +34,7 @@ struct Slot {
     payload: [u8; PAYLOAD_BYTES_MAX],
 }
 
-const _: () = assert!(size_of::<Slot>() == SLOT_BYTES && align_of::<Slot>() == SLOT_BYTES);
+const _: () = assert!(size_of::<Slot>() == SLOT_BYTES && align_of::<Slot>() == 128);
 
 /// Alone on its pair of cache lines.
 #[repr(align(128))]

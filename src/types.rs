@@ -3,8 +3,10 @@
 //! Consumes nothing, names no other module. Everything here is `Copy`, has one unit, and is
 //! what wire, exchange and agents speak between themselves.
 
+mod origin;
 mod text;
 
+pub use origin::{LongText, Origin};
 pub(crate) use text::money_text;
 pub use text::{parse_decimal, parse_hex, parse_price};
 

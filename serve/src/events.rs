@@ -1,11 +1,12 @@
 //! The exchange's event log as owned values, for every service that reads it.
 //!
 //! Consumes a [`Follower`]; produces decoded events, and notices about days and lost events. This is the only module that
-//! matches on what a follower returns, so a new kind of notice is translated here. Must not know what an event means.
+//! matches on what a follower returns, so a new kind of notice is translated here. Must not know what an event means,
+//! except for the two that say where an order comes from ([`Origins`]).
 
-use rialto::exchange::event::Event;
+use rialto::exchange::event::{Event, EventBody};
 use rialto::store::{Followed, Follower, LogIndex, ReadError, Start, UpTo, files};
-use rialto::types::{Nanos, Seq};
+use rialto::types::{Nanos, Origin, Seq};
 use std::path::Path;
 
 /// One record of the event log.
@@ -56,4 +57,36 @@ pub fn next(follower: &mut Follower) -> Result<Option<Item>, ReadError> {
         Followed::Ends { .. } => Item::Ends,
         Followed::Gone { day } => Item::Gone(day.into()),
     }))
+}
+
+/// Joins the events that say where an order comes from with the later events of their command.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Origins {
+    /// Of the last event.
+    command: Seq,
+    origin: Origin,
+    is_waiting: bool,
+}
+
+impl Origins {
+    /// Takes each event of a day, in order. Returns the origin of its command: for Accepted, Replaced and Rejected that
+    /// of their order. Both texts are empty if it has none. O(1).
+    pub fn follow(&mut self, event: &Event) -> Origin {
+        if event.head.command != self.command {
+            *self = Origins { command: event.head.command, ..Origins::default() };
+        }
+        match &event.body {
+            EventBody::ClientId(id) => (self.origin.client_id, self.is_waiting) = (id.text, true),
+            EventBody::KeyName(key) => (self.origin.key, self.is_waiting) = (key.text, true),
+            // It may be about earlier messages: then the answer to this one still follows.
+            EventBody::NotApplied(_) => {}
+            _ => self.is_waiting = false,
+        }
+        self.origin
+    }
+
+    /// True between an origin and the answer to its message: a reader that continues here would not know the origin.
+    pub fn is_waiting(&self) -> bool {
+        self.is_waiting
+    }
 }

@@ -66,12 +66,32 @@ impl<P: Port> Broker<P> {
 
     /// Takes a new order; it leaves with the next `flush` or `poll`. O(1).
     pub fn enter(&mut self, order: &NewOrder) -> Result<Sent, SendError> {
-        self.core.take_with_urn(b'O', |urn| order.message(urn))
+        self.core.take_with_urn(b'O', |urn, out| order.message(urn).encode(out))
     }
 
     /// Takes a replace; it leaves with the next `flush` or `poll`. O(1).
     pub fn replace(&mut self, replace: &ReplaceOrder) -> Result<Sent, SendError> {
-        self.core.take_with_urn(b'U', |urn| replace.message(urn))
+        self.core.take_with_urn(b'U', |urn, out| replace.message(urn).encode(out))
+    }
+
+    /// As [`Broker::enter`], for a program that sends orders for others: the exchange's logs and reports keep `origin`
+    /// with the order. No report repeats it. A day that began before release 0.3 takes the order and drops its origin;
+    /// an exchange before 0.3 rejects the order with 0x000F.
+    pub fn enter_from(&mut self, order: &NewOrder, origin: &Origin) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'O', |urn, out| {
+            ouch::encode_with_origin(&order.message(urn), origin, out)
+        })
+    }
+
+    /// As [`Broker::replace`], with an origin as for [`Broker::enter_from`].
+    pub fn replace_from(
+        &mut self,
+        replace: &ReplaceOrder,
+        origin: &Origin,
+    ) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'U', |urn, out| {
+            ouch::encode_with_origin(&replace.message(urn), origin, out)
+        })
     }
 
     /// Takes a cancel: afterwards at most `total` shares, all executed ones of the replace chain

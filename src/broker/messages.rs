@@ -13,25 +13,34 @@ use crate::wire::ouch;
 impl Core {
     /// Takes a message that brings no URN, or the given one. O(1).
     pub fn take(&mut self, kind: u8, urn: Urn, message: &ouch::Inbound) -> Result<Sent, SendError> {
+        self.take_bytes(kind, urn, |out| message.encode(out))
+    }
+
+    /// The same for a message that `write` writes; it returns the length.
+    fn take_bytes(
+        &mut self,
+        kind: u8,
+        urn: Urn,
+        write: impl FnOnce(&mut [u8]) -> usize,
+    ) -> Result<Sent, SendError> {
         if !self.may_take() {
             return Err(SendError::NotLoggedIn);
         }
-        let sequence =
-            self.window.push(kind, urn, |out| message.encode(out)).ok_or(SendError::WindowFull)?;
+        let sequence = self.window.push(kind, urn, write).ok_or(SendError::WindowFull)?;
         Ok(Sent { sequence, urn })
     }
 
-    /// Takes a message under the next URN. O(1).
+    /// Takes a message under the next URN; `write` writes it and returns its length. O(1).
     pub fn take_with_urn(
         &mut self,
         kind: u8,
-        message: impl FnOnce(Urn) -> ouch::Inbound,
+        write: impl FnOnce(Urn, &mut [u8]) -> usize,
     ) -> Result<Sent, SendError> {
         if !self.may_take() {
             return Err(SendError::NotLoggedIn);
         }
         let urn = Urn(u32::try_from(self.next_urn).map_err(|_| SendError::UrnsUsedUp)?);
-        let sent = self.take(kind, urn, &message(urn))?;
+        let sent = self.take_bytes(kind, urn, |out| write(urn, out))?;
         self.next_urn += 1;
         Ok(sent)
     }

@@ -14,14 +14,16 @@
 
 use crate::types::*;
 use crate::wire::mold::LENGTH_BYTES;
+use crate::wire::ouch::WITH_ORIGIN_BYTES_MAX;
 
-/// Bytes of the longest message sent: Enter with both appendage tags is 47 + 6 + 6.
-pub(super) const MESSAGE_BYTES_MAX: usize = 64;
+/// Bytes of the longest message sent: an Enter with both tags and the longest origin.
+pub(super) const MESSAGE_BYTES_MAX: usize = WITH_ORIGIN_BYTES_MAX;
+const _: () = assert!(MESSAGE_BYTES_MAX <= u8::MAX as usize);
 
-/// One message.
+/// One message. Its bytes come last, so that a short one touches no more cache lines than it needs.
 #[derive(Clone, Copy, Debug)]
+#[repr(C)]
 pub(super) struct Slot {
-    bytes: [u8; MESSAGE_BYTES_MAX],
     len: u8,
     /// Type letter: O, U, X, Q.
     pub kind: u8,
@@ -37,6 +39,7 @@ pub(super) struct Slot {
     pub not_applied: bool,
     /// Transmitted again after a wait in vain.
     repeated: bool,
+    bytes: [u8; MESSAGE_BYTES_MAX],
 }
 
 impl Slot {
@@ -152,7 +155,10 @@ impl Window {
         let sequence = self.next;
         let index = self.index(sequence);
         let slot = &mut self.slots[index];
-        *slot = Slot { kind, urn, ..Slot::EMPTY };
+        // Field by field: the bytes need not be cleared.
+        (slot.kind, slot.urn, slot.transmissions) = (kind, urn, 0);
+        (slot.first_sent, slot.last_sent) = (Nanos(0), Nanos(0));
+        (slot.not_applied, slot.repeated) = (false, false);
         let len = fill(&mut slot.bytes);
         assert!(0 < len && len <= MESSAGE_BYTES_MAX, "message longer than a slot");
         slot.len = len as u8;

@@ -2,7 +2,7 @@
 
 use super::group::Voters;
 use super::place::{DayState, Place, day_name};
-use crate::exchange::command::COMMAND_BYTES_MAX;
+use crate::exchange::command::PLAIN_COMMAND_BYTES_MAX;
 use crate::layout::Field;
 use crate::store::{KIND_PAD, is_day};
 use crate::types::{Nanos, Seq};
@@ -208,9 +208,14 @@ impl Draft {
         Draft { head: BatchHead { after, time, count: 0 }, bytes }
     }
 
-    /// True if any command fits.
+    /// True if any command without an origin fits.
     pub fn has_room(&self) -> bool {
-        self.bytes.len() + COMMAND_HEAD_BYTES + COMMAND_BYTES_MAX <= ENTRY_BYTES_MAX
+        self.fits(PLAIN_COMMAND_BYTES_MAX)
+    }
+
+    /// True if a command of `len` bytes fits.
+    pub fn fits(&self, len: usize) -> bool {
+        self.bytes.len() + COMMAND_HEAD_BYTES + len <= ENTRY_BYTES_MAX
     }
 
     /// The end of the log with all commands so far.

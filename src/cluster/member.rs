@@ -242,6 +242,10 @@ impl Member {
         if !self.voter.has_room() {
             return false;
         }
+        // Only an order with an origin is so long. The voter has room for a few entries.
+        if !draft.fits(size.1) {
+            draft.take().into_iter().for_each(|entry| self.voter.propose(entry));
+        }
         let seq = draft.push(size, now, fill);
         if let Some(received) = received {
             day.receipts.note(seq, received);
@@ -400,10 +404,7 @@ impl Commands for Member {
 
     #[inline]
     fn put(&mut self, command: &Command<'_>, now: Nanos) -> bool {
-        let received = match command {
-            Command::Message(head, _) => Some(head.received),
-            _ => None,
-        };
+        let received = command.message().map(|(head, _)| head.received);
         self.own += 1;
         self.sequence(command.size(), received, now, |out| command.write(out))
     }

@@ -214,7 +214,7 @@ fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
 #[test]
 fn a_batch_is_full_before_it_outgrows_a_datagram() {
     let (mut draft, size) =
-        (Draft::new(place(0), Nanos(9)), crate::exchange::command::COMMAND_BYTES_MAX);
+        (Draft::new(place(0), Nanos(9)), crate::exchange::command::PLAIN_COMMAND_BYTES_MAX);
     while draft.has_room() {
         draft.push((1, size), Nanos(8), |out| out.fill(1));
     }

@@ -69,7 +69,7 @@ impl Ahead {
 /// Session, cells of the references, and level.
 #[inline(always)]
 fn first(exchange: &Exchange, command: &Command<'_>) -> Touched {
-    let Command::Message(head, body) = command else { return NOTHING };
+    let Some((head, body)) = command.message() else { return NOTHING };
     let Exchange { state, sessions, .. } = exchange;
     let session = head.session;
     sessions.soon(session);

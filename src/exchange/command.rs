@@ -5,6 +5,7 @@
 //! bytes or files: the gateway translates, the sequencer copies the payload without reading it.
 
 use crate::types::*;
+use zerocopy::{FromBytes, IntoBytes};
 
 /// Record kinds of the command log.
 pub mod kind {
@@ -74,6 +75,8 @@ pub mod body {
     pub const QUERY: u8 = b'Q';
     /// [`super::Unparsed`] follows.
     pub const UNPARSED: u8 = b'?';
+    /// Added to a letter: an [`Origin`](crate::types::Origin) follows the body, 128 bytes. From core version 3 on.
+    pub const WITH_ORIGIN: u8 = 0x80;
 }
 
 layout! {
@@ -358,6 +361,8 @@ pub enum Command<'a> {
     Genesis(&'a [u8]),
     /// [`kind::MESSAGE`].
     Message(MessageHead, MessageBody),
+    /// [`kind::MESSAGE`] with [`body::WITH_ORIGIN`].
+    MessageFrom(MessageHead, MessageBody, &'a Origin),
     /// [`kind::LOGIN`].
     Login(Login),
     /// [`kind::LOGOFF`].
@@ -378,8 +383,10 @@ pub enum Command<'a> {
     Mode(Mode),
 }
 
+/// Longest payload of a command without an origin, but Genesis.
+pub const PLAIN_COMMAND_BYTES_MAX: usize = 80;
 /// Longest payload of any command but Genesis: a ring slot holds it.
-pub const COMMAND_BYTES_MAX: usize = 80;
+pub const COMMAND_BYTES_MAX: usize = PLAIN_COMMAND_BYTES_MAX + size_of::<Origin>();
 
 impl<'a> Command<'a> {
     /// Reads a command from a record; `None` when kind or payload is none of ours.
@@ -390,15 +397,13 @@ impl<'a> Command<'a> {
             kind::MESSAGE => {
                 let head = MessageHead::get(payload)?;
                 let rest = payload.get(MessageHead::SIZE..)?;
-                let body = match head.body {
-                    body::ENTER => MessageBody::Enter(Enter::get(rest)?),
-                    body::REPLACE => MessageBody::Replace(Replace::get(rest)?),
-                    body::CANCEL => MessageBody::Cancel(Cancel::get(rest)?),
-                    body::QUERY => MessageBody::Query,
-                    body::UNPARSED => MessageBody::Unparsed(Unparsed::get(rest)?),
-                    _ => return None,
-                };
-                Command::Message(head, body)
+                let body = MessageBody::get(head.body & !body::WITH_ORIGIN, rest)?;
+                if head.body & body::WITH_ORIGIN == 0 {
+                    Command::Message(head, body)
+                } else {
+                    let (origin, _) = Origin::ref_from_prefix(rest.get(body.size()..)?).ok()?;
+                    Command::MessageFrom(head, body, origin)
+                }
             }
             kind::LOGIN => Command::Login(Login::get(payload)?),
             kind::LOGOFF => Command::Logoff(Logoff::get(payload)?),
@@ -418,12 +423,26 @@ impl<'a> Command<'a> {
         })
     }
 
+    /// Head and body of a block of a session, with or without an origin; `None` for every other command.
+    #[inline(always)]
+    pub fn message(&self) -> Option<(&MessageHead, &MessageBody)> {
+        match self {
+            Command::Message(head, body) | Command::MessageFrom(head, body, _) => {
+                Some((head, body))
+            }
+            _ => None,
+        }
+    }
+
     /// Record kind and length of the payload, bytes.
     #[inline]
     pub fn size(&self) -> (u16, usize) {
         match self {
             Command::Genesis(bytes) => (kind::GENESIS, bytes.len()),
             Command::Message(_, body) => (kind::MESSAGE, MessageHead::SIZE + body.size()),
+            Command::MessageFrom(_, body, _) => {
+                (kind::MESSAGE, MessageHead::SIZE + body.size() + size_of::<Origin>())
+            }
             Command::Login(_) => (kind::LOGIN, Login::SIZE),
             Command::Logoff(_) => (kind::LOGOFF, Logoff::SIZE),
             Command::SessionDown(_) => (kind::SESSION_DOWN, SessionDown::SIZE),
@@ -446,6 +465,7 @@ impl<'a> Command<'a> {
                 let letter = body.write(&mut out[MessageHead::SIZE..]);
                 MessageHead { body: letter, ..*head }.put(out);
             }
+            Command::MessageFrom(head, body, origin) => write_with_origin(head, body, origin, out),
             Command::Login(m) => m.put(out),
             Command::Logoff(m) => m.put(out),
             Command::SessionDown(m) => m.put(out),
@@ -465,7 +485,28 @@ impl<'a> Command<'a> {
     }
 }
 
+#[inline(never)]
+fn write_with_origin(head: &MessageHead, body: &MessageBody, origin: &Origin, out: &mut [u8]) {
+    let letter = body.write(&mut out[MessageHead::SIZE..]);
+    MessageHead { body: letter | body::WITH_ORIGIN, ..*head }.put(out);
+    out[MessageHead::SIZE + body.size()..][..size_of::<Origin>()]
+        .copy_from_slice(origin.as_bytes());
+}
+
 impl MessageBody {
+    /// Reads the body that `letter`, one of [`body`], names.
+    #[inline(always)]
+    fn get(letter: u8, bytes: &[u8]) -> Option<MessageBody> {
+        Some(match letter {
+            body::ENTER => MessageBody::Enter(Enter::get(bytes)?),
+            body::REPLACE => MessageBody::Replace(Replace::get(bytes)?),
+            body::CANCEL => MessageBody::Cancel(Cancel::get(bytes)?),
+            body::QUERY => MessageBody::Query,
+            body::UNPARSED => MessageBody::Unparsed(Unparsed::get(bytes)?),
+            _ => return None,
+        })
+    }
+
     /// Bytes behind the head.
     #[inline]
     fn size(&self) -> usize {
@@ -503,5 +544,5 @@ impl MessageBody {
     }
 }
 
-const _: () = assert!(MessageHead::SIZE + Enter::SIZE <= COMMAND_BYTES_MAX);
-const _: () = assert!(Login::SIZE <= COMMAND_BYTES_MAX);
+const _: () = assert!(MessageHead::SIZE + Enter::SIZE <= PLAIN_COMMAND_BYTES_MAX);
+const _: () = assert!(Login::SIZE <= PLAIN_COMMAND_BYTES_MAX);

@@ -21,7 +21,7 @@
 //! | NotApplied | N | - |
 //! | QueryResponse | Q | - |
 //! | CancelRefused | I | - |
-//! | Clock | - | - |
+//! | Clock, ClientId, KeyName | - | - |
 //!
 //! Records grow at their end. Days of core version 1 have the first layouts (`first`), and zeros where a
 //! field's text says "from core version 2 on"; a reader takes 0 as "not known".
@@ -430,6 +430,35 @@ layout! {
     }
 }
 
+layout! {
+    /// The client's whole id of the order or replace that this command is. The command's other events follow. From core
+    /// version 3 on, and only if the message carried one.
+    pub struct ClientId: 72 {
+        /// Client's reference that the message brings.
+        0 urn: Urn,
+        /// Session that sent it.
+        4 session: SessionSlot,
+        /// Zero.
+        6 zero: [u8; 2],
+        /// The id.
+        8 text: LongText,
+    }
+}
+
+layout! {
+    /// The API key that sent the order or replace that this command is. Like [`ClientId`], which comes first.
+    pub struct KeyName: 72 {
+        /// Client's reference that the message brings.
+        0 urn: Urn,
+        /// Session that sent it.
+        4 session: SessionSlot,
+        /// Zero.
+        6 zero: [u8; 2],
+        /// The key's name.
+        8 text: LongText,
+    }
+}
+
 macro_rules! events {
     ($($number:literal $name:ident),* $(,)?) => {
         /// What happened.
@@ -488,11 +517,14 @@ macro_rules! events {
 events! {
     1 System, 2 Directory, 3 TradingAction, 4 SessionMark, 5 LoggedIn, 6 SessionEnded, 7 Applied,
     8 Accepted, 9 Executed, 10 Rested, 11 Canceled, 12 Replaced, 13 Rejected, 14 NotApplied,
-    15 QueryResponse, 16 CancelRefused, 17 Clock,
+    15 QueryResponse, 16 CancelRefused, 17 Clock, 18 ClientId, 19 KeyName,
 }
 
 /// Longest event payload.
 pub const EVENT_BYTES_MAX: usize = EventHead::SIZE + LoggedIn::SIZE;
+
+// An origin is two events, so that it makes no other event larger.
+const _: () = assert!(ClientId::SIZE <= LoggedIn::SIZE && KeyName::SIZE <= LoggedIn::SIZE);
 
 /// One event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

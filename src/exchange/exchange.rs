@@ -96,7 +96,12 @@ impl Exchange {
         let mut out =
             Output { sessions, numbers, sink, rules, command: seq, time, received, index: 0 };
         match (state.market.day, command) {
-            (Day::Running, Command::Message(head, body)) => message(state, &mut out, head, body),
+            (Day::Running, Command::Message(head, body) | Command::MessageFrom(head, body, _)) => {
+                if let Command::MessageFrom(.., origin) = command {
+                    note_origin(&mut out, head, body, origin);
+                }
+                message(state, &mut out, head, body);
+            }
             (Day::Running, Command::Tick) => say_second(state, &mut out),
             (Day::Before, Command::Genesis(bytes)) => {
                 let rest = &genesis.bytes()[*genesis_read..];
@@ -132,7 +137,7 @@ impl Exchange {
         let (rules, received) = (*rules, Nanos(0));
         let mut out =
             Output { sessions, numbers, sink, rules, command: seq, time, received, index: 0 };
-        if let (Day::Running, Command::Message(head, _)) = (state.market.day, command) {
+        if let (Day::Running, Some((head, _))) = (state.market.day, command.message()) {
             void_message(&mut out, head);
         }
     }
@@ -276,6 +281,40 @@ fn message<S: EventSink>(
     }
 }
 
+/// Tells readers of the event log where a block comes from, before they read what becomes of it. Keeps nothing.
+#[inline(never)]
+fn note_origin<S: EventSink>(
+    out: &mut Output<'_, S>,
+    head: &MessageHead,
+    body: &MessageBody,
+    origin: &Origin,
+) {
+    let urn = match body {
+        MessageBody::Enter(m) => m.urn,
+        MessageBody::Replace(m) => m.urn,
+        MessageBody::Unparsed(m) => m.urn,
+        MessageBody::Cancel(_) | MessageBody::Query => return,
+    };
+    let session = head.session;
+    let row = out.sessions.bound(session, head.generation);
+    let is_taken = row.is_some_and(|row| is_in_reach(head.client_seq, row.next_client_seq));
+    if !is_taken || !out.rules.long_ids() {
+        return;
+    }
+    if !origin.client_id.is_empty() {
+        out.note(ClientId { urn, session, zero: [0; 2], text: origin.client_id });
+    }
+    if !origin.key.is_empty() {
+        out.note(KeyName { urn, session, zero: [0; 2], text: origin.key });
+    }
+}
+
+/// False for a duplicate, and for a block too far above the session's `next` one.
+#[inline(always)]
+fn is_in_reach(seq: u64, next: u64) -> bool {
+    seq >= next && seq - next <= JUMP_MAX
+}
+
 /// A void block: its number is taken as that of any other, and its sender learns that it was not applied.
 fn void_message<S: EventSink>(out: &mut Output<'_, S>, head: &MessageHead) {
     if take_number(out, head).is_some() {
@@ -290,7 +329,7 @@ fn take_number<S: EventSink>(out: &mut Output<'_, S>, head: &MessageHead) -> Opt
     let slot = head.session;
     let session = out.sessions.bound(slot, head.generation)?;
     let (next, seq) = (session.next_client_seq, head.client_seq);
-    if seq < next || seq - next > JUMP_MAX {
+    if !is_in_reach(seq, next) {
         return None;
     }
     if seq > next {

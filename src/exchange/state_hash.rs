@@ -118,6 +118,8 @@ fn fold_body(rules: Rules, body: &EventBody) -> u64 {
         EventBody::QueryResponse(b) => fold!(rules, b, QueryResponse),
         EventBody::CancelRefused(b) => fold!(rules, b, CancelRefused),
         EventBody::Clock(b) => fold!(rules, b, Clock),
+        EventBody::ClientId(b) => fold!(rules, b, ClientId),
+        EventBody::KeyName(b) => fold!(rules, b, KeyName),
     }
 }
 

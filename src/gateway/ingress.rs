@@ -101,6 +101,8 @@ struct IngressState<C> {
     auth: Authenticator,
     /// What puts tokens into the log; `None` = no log has any.
     logged_tokens: Option<Tokens>,
+    /// [`GatewayConfig::long_ids`].
+    long_ids: bool,
     credentials: Credentials,
     epoch: u32,
     sessions: Box<[Session]>,
@@ -166,6 +168,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             board,
             auth: Authenticator::new(config),
             logged_tokens: config.tokens_in_log.then(|| Tokens::new(config)),
+            long_ids: config.long_ids,
             credentials: Credentials::new(config),
             epoch: config.epoch,
             sessions: sessions.collect(),

@@ -61,6 +61,8 @@ pub struct GatewayConfig {
     pub gateway_key: [u8; 32],
     /// Tokens stand in the logs, as days of core version 1 have them.
     pub tokens_in_log: bool,
+    /// The day's logs keep the origins of orders: from core version 3 on.
+    pub long_ids: bool,
     /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
     pub epoch: u32,
     /// Midnight of the trading date in the venue's zone: base of OUCH timestamps.
@@ -84,6 +86,7 @@ impl GatewayConfig {
             public,
             gateway_key,
             tokens_in_log: false,
+            long_ids: true,
             epoch: 1,
             midnight,
             sessions: Vec::new(),

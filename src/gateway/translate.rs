@@ -5,6 +5,7 @@
 use crate::exchange::command::{self, MessageBody, Unparsed, Verdict};
 use crate::exchange::event::{Event, EventBody};
 use crate::types::*;
+use crate::wire::mold;
 use crate::wire::ouch::{self, Appendage, Inbound, Outbound};
 
 /// What a block says, and whether it is well-formed (session.md 8, 10). `version_1`: by the rules of a day of core
@@ -47,6 +48,19 @@ pub(super) fn body_of(block: &[u8], version_1: bool) -> (Verdict, MessageBody) {
             (Verdict::Malformed, MessageBody::Unparsed(unparsed))
         }
     }
+}
+
+/// The same for a block that [`body_of`] found malformed, if it has the tag of an origin: what it says without that
+/// tag, and the origin.
+#[cold]
+pub(super) fn body_and_origin_of(
+    block: &[u8],
+    version_1: bool,
+) -> Option<(Verdict, MessageBody, Origin)> {
+    let mut bytes = [0; mold::BLOCK_BYTES_MAX];
+    let (origin, plain) = ouch::split_origin(block, &mut bytes)?;
+    let (verdict, body) = body_of(plain, version_1);
+    Some((verdict, body, origin))
 }
 
 #[inline]
@@ -155,7 +169,9 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
         | EventBody::SessionEnded(_)
         | EventBody::Applied(_)
         | EventBody::Rested(_)
-        | EventBody::Clock(_) => return None,
+        | EventBody::Clock(_)
+        | EventBody::ClientId(_)
+        | EventBody::KeyName(_) => return None,
     })
 }
 

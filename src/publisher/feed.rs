@@ -91,7 +91,9 @@ pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
         | EventBody::NotApplied(_)
         | EventBody::QueryResponse(_)
         | EventBody::CancelRefused(_)
-        | EventBody::Clock(_) => return None,
+        | EventBody::Clock(_)
+        | EventBody::ClientId(_)
+        | EventBody::KeyName(_) => return None,
     })
 }
 

@@ -34,6 +34,8 @@ pub const BATCH: usize = 64;
 /// much under way after some cycles, and their datagrams would be dropped.
 pub const OWN_BATCH: usize = 128;
 
+const _: () = assert!(COMMAND_BYTES_MAX <= crate::ring::PAYLOAD_BYTES_MAX);
+
 /// Bytes of Genesis in one record at most: a reader checks a record as a whole.
 const GENESIS_BYTES: usize = 1 << 20;
 
@@ -274,10 +276,7 @@ impl Commands for Inbound {
 
     #[inline]
     fn put(&mut self, command: &Command<'_>, now: Nanos) -> bool {
-        let received = match command {
-            Command::Message(head, _) => Some(head.received),
-            _ => None,
-        };
+        let received = command.message().map(|(head, _)| head.received);
         let appended = self.log.append(command.size(), received, now, |out| command.write(out));
         if appended.is_err() {
             // A login or logoff: nobody asks for room before those.

@@ -39,6 +39,7 @@ mod model;
 mod mutants;
 mod mutate;
 mod nic;
+mod origins;
 mod pace;
 mod planted;
 mod program;

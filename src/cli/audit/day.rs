@@ -233,14 +233,15 @@ impl Auditor {
                 }
             };
             let mut may_act = true;
-            if let Some(Command::Message(head, body)) = Command::decode(record.kind, record.payload)
+            let command = Command::decode(record.kind, record.payload);
+            if let Some((head, body)) = command.as_ref().and_then(Command::message)
                 && let Some(session) = self.sessions.get_mut(head.session.0 as usize)
             {
-                may_act = session.binding.applies(&head);
+                may_act = session.binding.applies(head);
                 if may_act && let Some(file) = brokers.get_mut(&session.name) {
                     // Before this evidence begins, the session's messages are somebody else's.
                     if !self.partial || head.client_seq >= file.first_sequence {
-                        applied(file, &session.name, &head, &body, told, faults);
+                        applied(file, &session.name, head, body, told, faults);
                     }
                 }
             }

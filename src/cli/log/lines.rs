@@ -4,11 +4,11 @@
 
 use crate::cli::record::plain;
 use crate::cli::text::time_of_day;
-use rialto::exchange::command::{Command, MessageBody, Mode, Phase};
+use rialto::exchange::command::{Command, MessageBody, MessageHead, Mode, Phase};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::store::Record;
-use rialto::types::{Nanos, Seq};
+use rialto::types::{Nanos, Origin, Seq};
 use std::io::{self, Write};
 
 /// A command of `day`.
@@ -29,21 +29,10 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
             day.accounts.len(),
             day.sessions.len()
         )?,
-        Some(Command::Message(head, body)) => writeln!(
-            out,
-            "session {} generation {} client {} verdict {} {}",
-            head.session.0,
-            head.generation,
-            head.client_seq,
-            head.verdict,
-            match body {
-                MessageBody::Enter(m) => plain(m.fields()),
-                MessageBody::Replace(m) => plain(m.fields()),
-                MessageBody::Cancel(m) => plain(m.fields()),
-                MessageBody::Query => "Query".into(),
-                MessageBody::Unparsed(m) => plain(m.fields()),
-            }
-        )?,
+        Some(Command::Message(head, body)) => writeln!(out, "{}", message(&head, &body))?,
+        Some(Command::MessageFrom(head, body, Origin { client_id, key })) => {
+            writeln!(out, "{} client_id {client_id:?} key {key:?}", message(&head, &body))?
+        }
         // Token and nonces are secrets of a live session.
         Some(Command::Login(l)) => writeln!(
             out,
@@ -73,6 +62,21 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
         Some(Command::Mode(Mode::Halt)) => writeln!(out, "Mode(Halt)")?,
     }
     Ok(())
+}
+
+fn message(head: &MessageHead, body: &MessageBody) -> String {
+    let body = match body {
+        MessageBody::Enter(m) => plain(m.fields()),
+        MessageBody::Replace(m) => plain(m.fields()),
+        MessageBody::Cancel(m) => plain(m.fields()),
+        MessageBody::Query => "Query".into(),
+        MessageBody::Unparsed(m) => plain(m.fields()),
+    };
+    let MessageHead { session, generation, client_seq, verdict, .. } = head;
+    format!(
+        "session {} generation {generation} client {client_seq} verdict {verdict} {body}",
+        session.0
+    )
 }
 
 /// An event: its number in the log, its time, and what it says.

@@ -205,7 +205,11 @@ impl Naive {
             }
             (Day::Running, Command::Message(head, body)) => {
                 self.received = head.received;
-                self.on_message(head, body);
+                self.on_message(head, body, &Origin::default());
+            }
+            (Day::Running, Command::MessageFrom(head, body, origin)) => {
+                self.received = head.received;
+                self.on_message(head, body, origin);
             }
             (Day::Running, Command::Tick) => self.on_tick(time),
             (Day::Running, Command::Login(login)) => self.on_login(login),
@@ -231,7 +235,7 @@ impl Naive {
         sink: &mut impl EventSink,
     ) {
         self.seq = seq;
-        if let (Day::Running, Command::Message(head, _)) = (self.day, command) {
+        if let (Day::Running, Some((head, _))) = (self.day, command.message()) {
             self.on_void(head);
         }
         self.hand_out(time, sink);
@@ -368,7 +372,7 @@ impl Naive {
             | EventBody::NotApplied(_)
             | EventBody::QueryResponse(_)
             | EventBody::CancelRefused(_) => (true, false),
-            EventBody::Clock(_) => (false, false),
+            EventBody::Clock(_) | EventBody::ClientId(_) | EventBody::KeyName(_) => (false, false),
         };
         let mut head = EventHead {
             command: self.seq,

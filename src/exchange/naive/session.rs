@@ -12,7 +12,7 @@ const JUMP_MAX: u64 = 65_536;
 const CANCEL_ON_DISCONNECT: u8 = 1;
 
 impl Naive {
-    pub(super) fn on_message(&mut self, head: &MessageHead, body: &MessageBody) {
+    pub(super) fn on_message(&mut self, head: &MessageHead, body: &MessageBody, origin: &Origin) {
         let slot = head.session;
         if !self.is_current(slot, head.generation) {
             return;
@@ -21,6 +21,9 @@ impl Naive {
         let seq = head.client_seq;
         if seq < next || seq - next > JUMP_MAX {
             return;
+        }
+        if self.rules.long_ids() {
+            self.say_origin(slot, body, origin);
         }
         if seq > next {
             // Said before the block counts: this event's applied-through is seq - 1.
@@ -34,6 +37,21 @@ impl Naive {
         if self.out[said_before..].iter().all(|e| e.head.session != slot) {
             let next_report = self.state_of(slot).next_report;
             self.report(slot, event::Applied { next_report });
+        }
+    }
+
+    fn say_origin(&mut self, session: SessionSlot, body: &MessageBody, origin: &Origin) {
+        let (MessageBody::Enter(Enter { urn, .. })
+        | MessageBody::Replace(Replace { urn, .. })
+        | MessageBody::Unparsed(Unparsed { urn, .. })) = *body
+        else {
+            return;
+        };
+        if !origin.client_id.is_empty() {
+            self.say(event::ClientId { urn, session, zero: [0; 2], text: origin.client_id });
+        }
+        if !origin.key.is_empty() {
+            self.say(event::KeyName { urn, session, zero: [0; 2], text: origin.key });
         }
     }
 

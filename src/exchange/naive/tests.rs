@@ -227,6 +227,8 @@ fn brief(event: &Event) -> String {
         EventBody::NotApplied(e) => format!("NotApplied {} {}", e.from, e.count),
         EventBody::QueryResponse(e) => format!("Query {}", e.next_urn),
         EventBody::CancelRefused(e) => format!("CancelRefused {}", e.urn.0),
+        EventBody::ClientId(e) => format!("ClientId {:?}", e.text),
+        EventBody::KeyName(e) => format!("KeyName {:?}", e.text),
         EventBody::Clock(e) => format!("Clock {}", e.second.0),
     };
     out + " " + &what

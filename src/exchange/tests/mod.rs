@@ -2,6 +2,7 @@
 
 mod day;
 mod orders;
+mod origins;
 mod refusals;
 mod sessions;
 mod text;

@@ -247,6 +247,8 @@ fn show_body(body: &EventBody) -> String {
         EventBody::NotApplied(b) => format!("NotApplied {} {}", b.from, b.count),
         EventBody::QueryResponse(b) => format!("Query {}", b.next_urn),
         EventBody::CancelRefused(b) => format!("CancelRefused {}", b.urn.0),
+        EventBody::ClientId(b) => format!("ClientId {}/{} {:?}", b.session.0, b.urn.0, b.text),
+        EventBody::KeyName(b) => format!("KeyName {}/{} {:?}", b.session.0, b.urn.0, b.text),
         EventBody::Clock(b) => format!("Clock {}", b.second.0 / 1_000_000_000),
     }
 }

@@ -54,7 +54,7 @@ fn records_of_the_first_version_keep_their_length() {
 #[test]
 fn clocks_and_snapshots_are_those_of_the_days_version() {
     let mut saved = Vec::new();
-    for (version, seconds) in [(1, 0), (CORE_VERSION, 2)] {
+    for (version, seconds, layout) in [(1, 0, 1), (CORE_VERSION, 2, 2)] {
         let mut exchange = Exchange::new(&genesis(version)).unwrap();
         let bytes = genesis(version).encode();
         let mut events: Vec<Event> = Vec::new();
@@ -67,7 +67,7 @@ fn clocks_and_snapshots_are_those_of_the_days_version() {
         assert_eq!(said.count(), seconds, "version {version}");
         let mut bytes = Vec::new();
         exchange.save(&mut bytes);
-        assert_eq!(u32::from_le_bytes(*bytes.first_chunk().unwrap()), u32::from(version));
+        assert_eq!(u32::from_le_bytes(*bytes.first_chunk().unwrap()), layout);
         saved.push((exchange.stored_genesis().clone(), bytes));
     }
     let [(old, old_bytes), (new, new_bytes)] = &saved[..] else { panic!("two days") };

@@ -6,7 +6,7 @@
 use super::{FLIGHT_NS, IngressState};
 use crate::exchange::command::{Command, Logoff, MessageHead, Verdict};
 use crate::gateway::asks::Ask;
-use crate::gateway::translate::body_of;
+use crate::gateway::translate::{body_and_origin_of, body_of};
 use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
 use crate::sequencer::Commands;
 use crate::types::*;
@@ -112,7 +112,15 @@ impl<C: Commands> IngressState<C> {
             if !self.commands.has_room() {
                 return Turn::NoRoom(at);
             }
-            let (mut verdict, body) = body_of(block, self.logged_tokens.is_some());
+            let version_1 = self.logged_tokens.is_some();
+            let (mut verdict, mut body) = body_of(block, version_1);
+            let mut origin = None;
+            if verdict == Verdict::Malformed
+                && let Some(found) = body_and_origin_of(block, version_1)
+            {
+                // The logs of an older day have no place for it. The order is the same without it.
+                (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));
+            }
             if !session.throttle.admit_block() {
                 verdict = Verdict::Throttled;
             }
@@ -130,7 +138,10 @@ impl<C: Commands> IngressState<C> {
                 client_seq,
                 received,
             };
-            let put = self.commands.put(&Command::Message(head, body), now);
+            let put = match &origin {
+                None => self.commands.put(&Command::Message(head, body), now),
+                Some(origin) => self.commands.put(&Command::MessageFrom(head, body, origin), now),
+            };
             debug_assert!(put, "there was room");
             session.pending.push(client_seq);
             self.counters.messages.add(1);

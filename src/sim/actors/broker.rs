@@ -231,9 +231,18 @@ impl BrokerActor {
                 true => Wish::Enter(self.flow.far(&mut self.dice)),
                 false => self.flow.wish(&mut self.dice, &own),
             };
+            let origin = origin_of(desk.broker.next_sequence());
             let sent = match wish {
-                Wish::Enter(order) => desk.broker.enter(&order).map(|_| (1, 0)),
-                Wish::Replace(replace) => desk.broker.replace(&replace).map(|_| (0, 1)),
+                Wish::Enter(order) => match &origin {
+                    Some(origin) => desk.broker.enter_from(&order, origin),
+                    None => desk.broker.enter(&order),
+                }
+                .map(|_| (1, 0)),
+                Wish::Replace(replace) => match &origin {
+                    Some(origin) => desk.broker.replace_from(&replace, origin),
+                    None => desk.broker.replace(&replace),
+                }
+                .map(|_| (0, 1)),
                 Wish::Cancel(urn, total) => desk.broker.cancel(urn, total).map(|_| (0, 1)),
                 Wish::Query => desk.broker.query().map(|_| (0, 0)),
             };
@@ -368,4 +377,12 @@ impl Actor for BrokerActor {
         tally.rejects += self.tally.rejects;
         tally.logins += self.tally.logins;
     }
+}
+
+/// The origin of the message with this client sequence: every eleventh has one, with texts of all lengths.
+fn origin_of(sequence: u64) -> Option<Origin> {
+    let text = |bytes: u64| LongText::new(&"o".repeat((bytes % 65) as usize)).expect("64 at most");
+    sequence
+        .is_multiple_of(11)
+        .then(|| Origin { client_id: text(sequence), key: text(sequence / 7) })
 }

@@ -168,7 +168,12 @@ impl Trader {
         let quantity = Quantity(self.dice.between(1, 100) as u32);
         let id = ClOrdId::new(&format!("{}-{}", self.slot, self.entered + 1)).expect("a short id");
         let order = NewOrder::limit(side, symbol, quantity, Price(cents as u32 * 100));
-        if let Ok(sent) = self.broker.enter(&NewOrder { cl_ord_id: id, ..order }) {
+        let order = NewOrder { cl_ord_id: id, ..order };
+        let sent = match origin_of(&id) {
+            Some(origin) => self.broker.enter_from(&order, &origin),
+            None => self.broker.enter(&order),
+        };
+        if let Ok(sent) = sent {
             self.entered += 1;
             self.unsettled.insert(sent.sequence, id);
         }
@@ -269,4 +274,10 @@ impl Subscriber {
         (all != Some((session, last)))
             .then(|| format!("the subscriber has {session} {last} of {all:?}"))
     }
+}
+
+/// The origin of the order with this id: every fifth order has one, as long as one can be.
+pub(super) fn origin_of(id: &ClOrdId) -> Option<Origin> {
+    let text = LongText::new(&format!("{id:*>64}")).expect("64 characters");
+    id.text().ends_with(['0', '5']).then_some(Origin { client_id: text, key: text })
 }

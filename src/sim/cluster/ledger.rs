@@ -3,8 +3,9 @@
 //! Consumes the committed records of every node. The first node that has a record writes it into the ledger. Every
 //! other node, every later life of a node, and every report or feed message that is sent or received is compared with it.
 
+use super::clients::origin_of;
 use super::{Checked, SECOND, ensure};
-use crate::exchange::command::{Command, kind};
+use crate::exchange::command::{Command, MessageBody, kind};
 use crate::exchange::event::{Event, EventBody};
 use crate::exchange::genesis::{GenesisReader, StoredGenesis};
 use crate::sim::observe::bytes;
@@ -134,7 +135,16 @@ impl Ledger {
 
     fn on_command(&mut self, record: &Record) -> Checked {
         self.continues += u64::from(record.kind == kind::CONTINUE);
-        if let Some(Command::SessionDown(down)) = Command::decode(record.kind, record.payload) {
+        let command = Command::decode(record.kind, record.payload);
+        if let Some((_, MessageBody::Enter(order))) = command.as_ref().and_then(Command::message) {
+            let logged = match command {
+                Some(Command::MessageFrom(.., origin)) => Some(*origin),
+                _ => None,
+            };
+            let rule = "an order loses its origin";
+            ensure!(logged == origin_of(&order.cl_ord_id), rule, "{order:?} with {logged:?}");
+        }
+        if let Some(Command::SessionDown(down)) = command {
             let served_ns = self.serving.get(&record.term).map_or(0, |at| record.time.since(*at));
             let rule = "a session times out because of a failover";
             ensure!(served_ns >= TIMEOUT_MIN_NS, rule, "{down:?} after {served_ns} ns of service");

@@ -149,7 +149,9 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         | EventBody::SessionEnded(_)
         | EventBody::Applied(_)
         | EventBody::Rested(_)
-        | EventBody::Clock(_) => return None,
+        | EventBody::Clock(_)
+        | EventBody::ClientId(_)
+        | EventBody::KeyName(_) => return None,
     };
     Some(bytes.0)
 }

@@ -12,7 +12,8 @@ use crate::types::*;
 
 /// What the formula makes of `sample`, by core version from 1 on. A released one never changes: snapshots
 /// and event logs of its days would be none of this program's.
-const SAMPLES: [u64; CORE_VERSION as usize] = [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad];
+const SAMPLES: [u64; CORE_VERSION as usize] =
+    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x5097_120f_9bee_7548];
 
 /// The formula is the one that each core version has.
 pub fn judge(faults: &mut Faults) {
@@ -32,7 +33,11 @@ fn events(rules: Rules) -> impl Iterator<Item = Event> {
         |first| -> Vec<u8> { (0..EVENT_BYTES_MAX).map(|at| (at * 37 + first) as u8).collect() };
     let decode = move |kind, first| {
         let event = Event::decode(kind, &bytes(first));
-        event.filter(|event| rules.clock_events() || !matches!(event.body, EventBody::Clock(_)))
+        event.filter(|event| match event.body {
+            EventBody::Clock(_) => rules.clock_events(),
+            EventBody::ClientId(_) | EventBody::KeyName(_) => rules.long_ids(),
+            _ => true,
+        })
     };
     (0..=u8::MAX as u16).filter_map(move |kind| (0..256).find_map(|first| decode(kind, first)))
 }
@@ -70,5 +75,11 @@ mod tests {
         };
         assert_eq!(kinds(1), (1..=16).collect::<Vec<u16>>());
         assert_eq!(kinds(2), (1..=17).collect::<Vec<u16>>());
+        assert_eq!(kinds(3), (1..=19).collect::<Vec<u16>>());
+    }
+
+    #[test]
+    fn each_version_has_its_formula() {
+        assert_eq!([1, 2, 3].map(|version| sample(Rules::of(version).unwrap())), SAMPLES);
     }
 }

@@ -306,7 +306,7 @@ impl Ledger {
                 );
             }
         }
-        if let Command::Message(_, body) = command {
+        if let Some((_, body)) = command.message() {
             self.recent.truncate(RECENT - 1);
             self.recent.push_front(*body);
         }

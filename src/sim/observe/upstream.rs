@@ -262,14 +262,20 @@ impl Upstream {
     }
 
     /// Whether a client sent this message; Ok(true) when the block is well-formed.
-    pub fn check_message(&self, head: &MessageHead, body: &MessageBody) -> Result<bool, String> {
+    pub fn check_message(
+        &self,
+        head: &MessageHead,
+        body: &MessageBody,
+        origin: Option<Origin>,
+    ) -> Result<bool, String> {
         let Some(binding) = self.binding(head.session, head.generation) else {
             return Err(format!("no login has this generation: {head:?}"));
         };
         let sent = binding.blocks.get(&head.client_seq).map_or(&[][..], |came| &came.contents);
         for block in sent {
-            let (well_formed, read) = read(block);
-            if read == *body {
+            let (plain, said) = without_origin(block);
+            let (well_formed, read) = read(&plain);
+            if read == *body && said == origin {
                 return Ok(well_formed);
             }
         }
@@ -358,6 +364,15 @@ impl Fields<'_> {
     }
     fn text<const N: usize>(&self, at: usize) -> Alpha<N> {
         Alpha(self.0[at..at + N].try_into().expect("as many bytes"))
+    }
+}
+
+/// The block without the tag of an origin, and that origin; the block as it is if it has no valid one.
+fn without_origin(block: &[u8]) -> (Vec<u8>, Option<Origin>) {
+    let mut plain = vec![0; block.len()];
+    match crate::wire::ouch::split_origin(block, &mut plain) {
+        Some((origin, plain)) => (plain.into(), Some(origin)),
+        None => (block.into(), None),
     }
 }
 

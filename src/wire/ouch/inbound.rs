@@ -44,8 +44,17 @@ wire_bytes! {
     }
 }
 
-/// Longest inbound message: an Enter with both tags.
+/// Longest message that [`Inbound::encode`] writes: an Enter with both tags.
 pub const INBOUND_BYTES_MAX: usize = EnterBytes::SIZE + 2 + 12;
+
+/// Bytes of the fixed part of an order or a replace; `None` for every other type letter.
+pub(super) fn order_bytes(letter: u8) -> Option<usize> {
+    match letter {
+        b'O' => Some(EnterBytes::SIZE),
+        b'U' => Some(ReplaceBytes::SIZE),
+        _ => None,
+    }
+}
 
 /// New order (O).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

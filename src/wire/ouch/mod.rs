@@ -7,6 +7,7 @@
 
 mod appendage;
 mod inbound;
+mod origin;
 mod outbound;
 mod refused_replace;
 
@@ -16,6 +17,7 @@ pub use inbound::{
     Cancel, Enter, INBOUND_BYTES_MAX, Inbound, InboundError, Malformed, Replace, decode_inbound,
     malformed_fields,
 };
+pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, split_origin};
 pub use outbound::{
     Accepted, CancelRefused, Canceled, Executed, NotApplied, OUTBOUND_BYTES_MAX, Outbound,
     OutboundError, QueryResponse, Rejected, Replaced, SystemEvent,

@@ -121,7 +121,7 @@ pub fn draw(kind: Kind, source: &mut impl Source) -> Genesis {
         Kind::Wide => (300, source.pick(&[1, 5, 15, 16, 17, 18, 20, 24])),
         Kind::Crowded => (source.pick(&[600, 1_500]), 8),
     };
-    let core_version = source.pick(&[CORE_VERSION, CORE_VERSION, 1]);
+    let core_version = source.pick(&[CORE_VERSION, 2, 1]);
     let tick_ranges = (1..).map(Locate).zip(&symbols).filter(|_| core_version > 1);
     let tick_ranges = tick_ranges.flat_map(|(locate, spec)| ranges(locate, spec, source)).collect();
     let genesis = Genesis {

@@ -352,7 +352,14 @@ fn send(
     let session = maybe_unknown(source, session);
     let received = Nanos(pair.time);
     let head = MessageHead { session, verdict, body: 0, generation, client_seq, received };
-    let command = Command::Message(head, body);
+    // By the time, which takes nothing from the source: ids and keys come alone, together, and not at all.
+    let turn = pair.time / 1_000;
+    let text = |every| LongText::new(if turn.is_multiple_of(every) { "text" } else { "" }).unwrap();
+    let origin = Origin { client_id: text(2), key: text(3) };
+    let command = match turn % 5 {
+        0 => Command::MessageFrom(head, body, &origin),
+        _ => Command::Message(head, body),
+    };
     if source.once_in(200) {
         return pair.apply_void(&command);
     }

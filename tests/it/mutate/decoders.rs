@@ -398,7 +398,7 @@ fn command_payload(random: &mut Random) -> Vec<u8> {
     // Body letter of a message, phase of a phase change: mostly one that there is.
     for byte in &mut payload[..8] {
         if random.one_in(4) {
-            *byte = *random.pick(b"OUXQ?\x00\x01\x02");
+            *byte = *random.pick(b"OUXQ?\xCF\xD5\x00\x01\x02");
         }
     }
     payload

@@ -43,18 +43,19 @@ impl DayWatch {
         faults: &mut Faults,
     ) {
         self.hours.on_command(seq, time, command, faults);
-        self.causes.push(match command {
-            Command::Message(head, _) => Some((head.session, head.client_seq)),
-            _ => None,
-        });
+        self.causes.push(command.message().map(|(head, _)| (head.session, head.client_seq)));
         match command {
-            Command::Message(head, body) => {
+            Command::Message(head, body) | Command::MessageFrom(head, body, _) => {
+                let origin = match command {
+                    Command::MessageFrom(.., origin) => Some(**origin),
+                    _ => None,
+                };
                 self.arrived.push((seq, *head));
                 self.intake.sequenced(seq, head, faults);
                 self.judge_window((seq, time), head, faults);
                 self.judge_order(seq, head, made, faults);
                 self.judge_passed_over(seq, head, made, faults);
-                match self.upstream.check_message(head, body) {
+                match self.upstream.check_message(head, body, origin) {
                     Err(what) => faults.add(UNSENT, format!("command {seq}: {what}")),
                     Ok(well_formed) => self.judge_verdict(seq, head, well_formed, faults),
                 }

@@ -1,0 +1,105 @@
+//! The origin of an order: its tag on the wire, and its way through the gateway into the event log.
+
+use crate::venue::client::{buy, cancel, encode, replace};
+use crate::venue::{Options, Venue, genesis};
+use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::genesis::Genesis;
+use rialto::types::{LongText, Origin};
+use rialto::wire::ouch::{self, WITH_ORIGIN_BYTES_MAX};
+
+fn origin(client_id: &str, key: &str) -> Origin {
+    Origin { client_id: LongText::new(client_id).unwrap(), key: LongText::new(key).unwrap() }
+}
+
+fn with(block: &[u8], origin: &Origin) -> Vec<u8> {
+    let mut out = [0xEE; WITH_ORIGIN_BYTES_MAX];
+    let len = ouch::encode_with_origin(&ouch::decode_inbound(block).unwrap(), origin, &mut out);
+    out[..len].into()
+}
+
+/// An order with these tags.
+fn order(urn: u32, tags: &[u8]) -> Vec<u8> {
+    [&buy(urn, 1_000)[..45], &(tags.len() as u16).to_be_bytes(), tags].concat()
+}
+
+fn split(block: &[u8]) -> Option<(Origin, Vec<u8>)> {
+    ouch::split_origin(block, &mut [0; 512]).map(|(origin, plain)| (origin, plain.into()))
+}
+
+#[test]
+fn the_tag_has_the_bytes_of_the_page() {
+    let (said, tag) = (origin("é1", "k"), b"\x06\xC9\x03\xC3\xA91k".as_slice());
+    let firm = b"\x05\x02ACC1".as_slice();
+    assert_eq!(with(&order(1, firm), &said), order(1, &[firm, tag].concat()));
+    assert_eq!(with(&replace(1, 2, 9), &said)[38..], [b"\0\x07", tag].concat());
+    assert_eq!(with(&cancel(1), &said), cancel(1));
+    for tags in [[firm, tag], [tag, firm]] {
+        assert_eq!(split(&order(1, &tags.concat())), Some((said, order(1, firm))));
+    }
+}
+
+#[test]
+fn the_longest_message_fills_its_buffer() {
+    let longest = origin(&"i".repeat(64), &"k".repeat(64));
+    let plain = order(1, b"\x05\x02ACC1\x05\x03\0\0\0\x01");
+    let block = with(&plain, &longest);
+    assert_eq!(block.len(), WITH_ORIGIN_BYTES_MAX);
+    assert_eq!(split(&block), Some((longest, encode(&ouch::decode_inbound(&plain).unwrap()))));
+    (0..block.len()).for_each(|cut| assert_eq!(split(&block[..cut]), None, "{cut} bytes"));
+}
+
+#[test]
+fn a_tag_that_is_not_valid_is_no_origin() {
+    let long_id = [&[67, 201, 65][..], &[b'i'; 65]].concat();
+    let long_key = [&[67, 201, 0][..], &[b'k'; 65]].concat();
+    let cut_character = b"\x04\xC9\x01\xC3\xA9";
+    for tag in
+        [b"\x01\xC9", &b"\x03\xC9\x02a"[..], b"\x03\xC9\x01\n", cut_character, &long_id, &long_key]
+    {
+        assert_eq!(split(&order(1, tag)), None, "{tag:?}");
+    }
+}
+
+/// The events that these blocks make in a day of this Genesis.
+fn events_of(genesis: fn(usize) -> Genesis, blocks: &[Vec<u8>]) -> Vec<Event> {
+    let mut venue = Venue::with(Options { genesis, ..Options::default() });
+    let mut client = venue.client(0);
+    client.login(&mut venue);
+    let before = venue.events().len();
+    client.send(&blocks.iter().map(Vec::as_slice).collect::<Vec<_>>());
+    venue.settle();
+    venue.events()[before..].iter().map(|(_, event)| *event).collect()
+}
+
+#[test]
+fn the_event_log_has_the_origin_before_each_kind_of_answer() {
+    let tag = b"\x04\xC9\x01ck".as_slice();
+    let blocks = [
+        with(&buy(1, 1_000), &origin("a", "k")),
+        with(&replace(1, 2, 1_100), &origin("", "l")),
+        with(&buy(3, 0), &origin("b", "")),
+        order(4, &[tag, b"\x02\x0CP"].concat()),
+        order(5, &[tag, tag].concat()),
+        order(6, b"\x03\xC9\x01\n"),
+        buy(7, 1_000),
+    ];
+    let words = events_of(genesis, &blocks).into_iter().map(|event| match event.body {
+        EventBody::ClientId(e) => format!("id{}={}", e.urn.0, e.text.as_str()),
+        EventBody::KeyName(e) => format!("key{}={}", e.urn.0, e.text.as_str()),
+        other => other.fields().name.into(),
+    });
+    assert_eq!(
+        words.collect::<Vec<_>>().join(" "),
+        "id1=a key1=k Accepted key2=l Replaced id3=b Rejected id4=c key4=k Rejected \
+         id5=c key5=k Rejected Rejected Accepted"
+    );
+}
+
+#[test]
+fn an_older_day_takes_the_order_without_its_origin() {
+    let plain = [buy(1, 1_000), replace(1, 2, 1_100), buy(3, 0)];
+    let tagged = plain.each_ref().map(|block| with(block, &origin("a", "k")));
+    let second = |sessions| Genesis { core_version: 2, ..genesis(sessions) };
+    let events = events_of(second, &tagged);
+    assert_eq!((events.len(), &events), (3, &events_of(second, &plain)));
+}
