@@ -8,7 +8,7 @@
 mod access;
 mod entitlement;
 
-pub use access::{FirmConfig, KeyConfig, Role};
+pub use access::{Capacity, FirmConfig, KeyConfig, Role};
 pub use entitlement::{DataLevel, Entitlement};
 pub use rialto::config::SnapshotsConfig;
 pub use rialto::config::serve::Network;

@@ -170,6 +170,7 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
         let routes = move || {
             let orders = trade::router(state);
             let orders = orders.route_layer(from_fn_with_state(door.clone(), admit_stock));
+            let orders = orders.route_layer(axum::middleware::from_fn(trade::stock_errors));
             let api = market::router(data).merge(orders);
             app::router(api.merge(store::routes::router(past, door)), page)
         };

@@ -37,8 +37,46 @@ impl Role {
     }
 }
 
+/// For whom a firm trades with an order. The exchange only records it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[repr(u8)]
+pub enum Capacity {
+    /// For a customer.
+    Agency = b'A',
+    /// For itself.
+    #[default]
+    Principal = b'P',
+    /// For itself, to fill a customer's order at the same price.
+    Riskless = b'R',
+}
+
+impl Capacity {
+    const ALL: [Capacity; 3] = [Capacity::Agency, Capacity::Principal, Capacity::Riskless];
+    /// What is said of any other word.
+    pub const ALLOWED: &str = "must be \"agency\", \"principal\" or \"riskless\"";
+
+    /// Its word in the configuration, in requests and in answers.
+    pub fn text(self) -> &'static str {
+        match self {
+            Capacity::Agency => "agency",
+            Capacity::Principal => "principal",
+            Capacity::Riskless => "riskless",
+        }
+    }
+
+    /// The capacity of a word.
+    pub fn of(text: &str) -> Option<Capacity> {
+        Capacity::ALL.into_iter().find(|capacity| capacity.text() == text)
+    }
+
+    /// The capacity of a letter of OUCH 5.0.
+    pub fn of_letter(letter: u8) -> Option<Capacity> {
+        Capacity::ALL.into_iter().find(|capacity| *capacity as u8 == letter)
+    }
+}
+
 /// The order-entry session that the services use for a firm.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct FirmConfig {
     /// User name of the session.
     pub user: User,
@@ -59,6 +97,10 @@ pub struct KeyConfig {
     pub role: Role,
     /// What it may see of the market.
     pub entitled: Entitlement,
+    /// Of its orders that name none.
+    pub capacity: Capacity,
+    /// It may fetch the statements of its firm, with all accounts.
+    pub firm_statements: bool,
 }
 
 /// The tables `[[serve.firm]]`.
@@ -117,10 +159,15 @@ pub(super) fn read_keys(
         });
         let allowed = "must be \"market\", \"read\" or \"trade\"";
         let role = s.text_with("role", None, allowed, Role::of);
+        let capacity = s.optional("capacity", Capacity::ALLOWED, Capacity::of).unwrap_or_default();
+        let firm_statements = s.flag("firm_statements", false);
+        if firm_statements && role == Some(Role::Market) {
+            s.fault("firm_statements", Some("true".into()), "needs the role \"read\" or \"trade\"");
+        }
         let entitled = entitlement::read(&mut s, "level", "delayed", everybody);
         serve.end_inner(s);
         if let (Some(id), Some(secret), Some(account), Some(role)) = (id, secret, account, role) {
-            keys.push(KeyConfig { id, secret, account, role, entitled });
+            keys.push(KeyConfig { id, secret, account, role, entitled, capacity, firm_statements });
         }
     }
     keys

@@ -21,6 +21,15 @@ pub struct Problem {
     pub message: String,
     /// Id of the cluster's leader, when another host has to be asked.
     pub leader: Option<u8>,
+    /// For clients that expect a number in `code`: it is sent there, and the word as `reason`.
+    pub number: Option<u32>,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Code {
+    Word(&'static str),
+    Number(u32),
 }
 
 /// A problem as it is sent.
@@ -36,7 +45,11 @@ pub struct Body<'a> {
     /// What is wrong and what to do, for people.
     detail: &'a str,
     /// Which problem it is, for programs: a word that stays the same.
-    code: &'static str,
+    #[schema(value_type = String)]
+    code: Code,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    reason: Option<&'static str>,
     /// The same as `detail`, for clients that look for it here.
     message: &'a str,
     /// Name of the request, to ask about it; also in the header `X-Request-Id`.
@@ -62,7 +75,14 @@ impl Problem {
     /// A problem with a stable word and a sentence for people.
     pub fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Problem {
         let detail = detail.into();
-        Problem { status: status.as_u16(), code, message: detail.clone(), detail, leader: None }
+        Problem {
+            status: status.as_u16(),
+            code,
+            message: detail.clone(),
+            detail,
+            leader: None,
+            number: None,
+        }
     }
 
     /// 503: the records of a trading day are not there yet.
@@ -89,7 +109,8 @@ impl Problem {
             title: status.canonical_reason().unwrap_or("Error"),
             status: self.status,
             detail: &self.detail,
-            code: self.code,
+            code: self.number.map_or(Code::Word(self.code), Code::Number),
+            reason: self.number.map(|_| self.code),
             message: &self.message,
             request_id,
             leader: self.leader,

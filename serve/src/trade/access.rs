@@ -9,6 +9,7 @@ use axum::http::{StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use rialto::clock::Clock;
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
@@ -73,34 +74,61 @@ pub fn too_many(wait: u64) -> Problem {
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail)
 }
 
-/// A request's body, read from JSON whatever its content type says: the signature covers the bytes.
+/// A request's body, read from JSON whatever its content type says: the signature covers the bytes. Parameters
+/// behind the `?` are refused.
 #[derive(Clone, Debug)]
 pub struct Input<T>(pub T);
 
+/// No parameters or fields. A route that changes something refuses what it would not read: a cancel that ignored its
+/// `symbol` would cancel everything.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Nothing {}
+
+/// The fields of a body that may be left out.
+#[derive(Clone, Debug)]
+pub struct OptionalBody<T>(pub T);
+
 /// Errors begin with the field's name, where one is at fault.
-fn read_body<T: DeserializeOwned>(
-    bytes: &[u8],
-) -> Result<T, serde_path_to_error::Error<serde_json::Error>> {
+fn read_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
+    // A list would pass for the fields in their order.
+    if bytes.trim_ascii_start().first().is_some_and(|first| *first != b'{') {
+        return Err(Problem::bad_request("the body must be a JSON object"));
+    }
     let mut text = serde_json::Deserializer::from_slice(bytes);
     let mut track = serde_path_to_error::Track::new();
     let found = T::deserialize(serde_path_to_error::Deserializer::new(&mut text, &mut track));
-    let found = found.and_then(|found| text.end().map(|()| found));
-    found.map_err(|error| serde_path_to_error::Error::new(track.path(), error))
+    found.and_then(|found| text.end().map(|()| found)).map_err(|error| {
+        let error = serde_path_to_error::Error::new(track.path(), error);
+        Problem::bad_request(format!("the body of the request is not valid: {error}"))
+    })
+}
+
+async fn body_of(request: Request) -> Result<Bytes, Problem> {
+    let bytes = Bytes::from_request(request, &()).await;
+    bytes.map_err(|_| Problem::bad_request("the body cannot be read"))
 }
 
 impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Input<T> {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, state: &S) -> Result<Input<T>, Problem> {
-        let bytes = Bytes::from_request(request, state)
-            .await
-            .map_err(|_| Problem::bad_request("the body cannot be read"))?;
-        // A list would pass for the fields in their order.
-        if bytes.trim_ascii_start().first().is_some_and(|first| *first != b'{') {
-            return Err(Problem::bad_request("the body must be a JSON object"));
+    async fn from_request(request: Request, _: &S) -> Result<Input<T>, Problem> {
+        if let Some(query) = request.uri().query().filter(|query| !query.is_empty()) {
+            let detail =
+                format!("?{query}: this request takes no parameters. Its fields are in the body");
+            return Err(Problem::bad_request(detail));
         }
-        read_body(&bytes).map(Input).map_err(|error| {
-            Problem::bad_request(format!("the body of the request is not valid: {error}"))
-        })
+        read_body(&body_of(request).await?).map(Input)
+    }
+}
+
+impl<S: Send + Sync, T: DeserializeOwned + Default> FromRequest<S> for OptionalBody<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<OptionalBody<T>, Problem> {
+        match body_of(request).await?.trim_ascii() {
+            b"" | b"null" => Ok(OptionalBody(T::default())),
+            bytes => read_body(bytes).map(OptionalBody),
+        }
     }
 }

@@ -153,13 +153,6 @@ pub struct Orders {
     pub next: Option<String>,
 }
 
-/// What was canceled.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct CanceledOrders {
-    /// Ids of the orders that the cancel ended.
-    pub canceled: Vec<String>,
-}
-
 /// An execution.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, ToSchema)]
 pub struct ExecutionAnswer {

@@ -10,13 +10,17 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rialto::types::*;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::fs::{File, Permissions};
 use std::io::{self, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Characters of a client order id at most.
 pub const CLIENT_ID_MAX: usize = 64;
+
+/// The file has the ids of all firms.
+const MODE: u32 = 0o600;
 
 /// What the exchange calls the order that `account` calls `id`.
 pub fn inner_id(account: AccountName, id: &str) -> ClOrdId {
@@ -77,9 +81,15 @@ impl State {
 }
 
 impl ClientIds {
-    /// In the directory `data`, which exists.
+    /// In the directory `data`, which exists. A file that others can read is made private.
     pub fn new(data: &Path) -> ClientIds {
-        ClientIds { path: data.join("client-order-ids"), state: Mutex::default() }
+        let path = data.join("client-order-ids");
+        if let Err(error) = std::fs::set_permissions(&path, Permissions::from_mode(MODE))
+            && error.kind() != io::ErrorKind::NotFound
+        {
+            tracing::warn!("{}: cannot be made private: {error}", path.display());
+        }
+        ClientIds { path, state: Mutex::default() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -130,7 +140,7 @@ fn open(path: &Path, day: &str) -> io::Result<State> {
         }
     }
     let bytes = if lines.is_some() { whole as u64 } else { 0 };
-    let file = File::options().create(true).append(true).open(path)?;
+    let file = File::options().create(true).append(true).mode(MODE).open(path)?;
     file.set_len(bytes)?;
     let mut state = State { day: day.into(), texts, file: Some(file), bytes };
     if lines.is_none() {
@@ -175,6 +185,18 @@ mod tests {
         assert_eq!(ids.text("2026-12-24", two), None);
         ids.note("2026-12-24", two, "two 2").unwrap();
         assert_eq!(ClientIds::new(dir.path()).text("2026-12-23", one), None);
+    }
+
+    #[test]
+    fn the_file_is_private_also_one_that_was_not() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("client-order-ids");
+        let mode = || path.metadata().unwrap().permissions().mode() & 0o777;
+        ClientIds::new(dir.path()).note("2026-12-23", inner_id(A, "one"), "one").unwrap();
+        assert_eq!(mode(), 0o600);
+        std::fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
+        ClientIds::new(dir.path());
+        assert_eq!(mode(), 0o600);
     }
 
     #[test]

@@ -4,8 +4,9 @@
 //! it has taken that. Own orders are not left out: who comes too late for them is closed.
 
 use super::Trading;
+use super::keys::{Caller, revoked};
 use crate::http::{Peer, Problem};
-use crate::market::stream::Socket;
+use crate::market::stream::{KEY_REVOKED, Socket};
 use axum::Extension;
 use axum::extract::ws::{WebSocket, WebSocketUpgrade, close_code};
 use axum::response::Response;
@@ -19,6 +20,9 @@ const TICK: Duration = Duration::from_millis(100);
 
 /// What a client of one kind follows on its connection.
 pub trait Follows {
+    /// Who has logged in.
+    fn caller(&self) -> Option<&Caller>;
+
     /// Takes a message of the client; the answer.
     fn take(&mut self, trading: &Trading, text: &str) -> Result<Value, Problem>;
 
@@ -71,6 +75,9 @@ async fn serve(
                     return socket.close(close_code::POLICY, reason).await;
                 };
                 socket.send(new).await?;
+            }
+            () = revoked(client.caller()) => {
+                return socket.close(close_code::POLICY, KEY_REVOKED).await;
             }
             () = ended(peer) => {
                 return socket.close(close_code::AWAY, "the server ends").await;

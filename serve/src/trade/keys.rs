@@ -4,13 +4,15 @@
 //! stay here. Must not know orders.
 
 use super::pace::Pace;
-use super::signature::{Signed, WINDOW_SECONDS, is_secret};
-use crate::config::{KeyConfig, Role};
+use super::signature::{Signed, is_secret};
+use crate::config::{Capacity, KeyConfig, Role};
 use crate::http::{Allowance, Problem};
 use axum::http::{HeaderMap, StatusCode};
 use rialto::types::{AccountName, Nanos};
 use serde_json::Value;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::watch;
 
 /// Requests of a key a second.
 pub const REQUESTS_PER_SECOND: u64 = 100;
@@ -18,7 +20,7 @@ pub const REQUESTS_PER_SECOND: u64 = 100;
 pub const BURST: u64 = 500;
 
 /// Who asks: a key whose signature was right.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct Caller {
     /// The key's name.
     pub key: Arc<str>,
@@ -26,6 +28,12 @@ pub struct Caller {
     pub account: AccountName,
     /// What it may do.
     pub role: Role,
+    /// Of its orders that name none.
+    pub capacity: Capacity,
+    /// It may fetch the statements of its firm.
+    pub firm_statements: bool,
+    /// Nothing is sent: it is closed when the key is dropped.
+    valid: watch::Receiver<()>,
 }
 
 impl Caller {
@@ -43,14 +51,62 @@ impl Caller {
     }
 }
 
+/// Waits until the caller's key is removed, or gets another secret, account or role; for ever without a caller. What the
+/// key has opened must end then.
+pub fn revoked(caller: Option<&Caller>) -> impl Future<Output = ()> + use<> {
+    let valid = caller.map(|caller| caller.valid.clone());
+    async move {
+        let Some(mut valid) = valid else { return std::future::pending().await };
+        while valid.changed().await.is_ok() {}
+    }
+}
+
+#[cfg(test)]
+impl Caller {
+    /// Somebody with a key that is revoked already.
+    pub fn of(account: AccountName, role: Role) -> Caller {
+        let (capacity, valid) = (Capacity::default(), watch::channel(()).1);
+        Caller { key: "a".into(), account, role, capacity, firm_statements: false, valid }
+    }
+}
+
 struct Key {
     secret: Vec<u8>,
     caller: Caller,
-    pace: Mutex<Pace>,
+    pace: Pace,
+    /// See [`revoked`].
+    _valid: watch::Sender<()>,
 }
 
-/// All keys.
-pub struct Keys(Vec<Key>);
+impl Key {
+    fn new(key: &KeyConfig) -> Key {
+        let (sender, valid) = watch::channel(());
+        let KeyConfig { account, role, capacity, firm_statements, .. } = *key;
+        Key {
+            secret: key.secret.clone(),
+            caller: Caller {
+                key: key.id.as_str().into(),
+                account,
+                role,
+                capacity,
+                firm_statements,
+                valid,
+            },
+            pace: Pace::new(REQUESTS_PER_SECOND, BURST),
+            _valid: sender,
+        }
+    }
+
+    /// True when `key` gives the same access.
+    fn is(&self, key: &KeyConfig) -> bool {
+        self.secret == key.secret
+            && (self.caller.account, self.caller.role) == (key.account, key.role)
+    }
+}
+
+/// All keys, by name.
+#[derive(Default)]
+pub struct Keys(Mutex<BTreeMap<String, Key>>);
 
 /// The headers of a signed request; the second names are those of stock clients for Coinbase Exchange.
 const HEADERS: [[&str; 3]; 2] = [
@@ -102,12 +158,33 @@ fn unauthorised(code: &'static str, detail: &str) -> Problem {
 impl Keys {
     /// Takes the configuration's keys.
     pub fn new(keys: &[KeyConfig]) -> Keys {
-        let key = |key: &KeyConfig| Key {
-            secret: key.secret.clone(),
-            caller: Caller { key: key.id.as_str().into(), account: key.account, role: key.role },
-            pace: Mutex::new(Pace::new(REQUESTS_PER_SECOND, BURST)),
-        };
-        Keys(keys.iter().map(key).collect())
+        let new = Keys::default();
+        new.replace(keys);
+        new
+    }
+
+    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Key>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// From now on these are all keys. One that gives the same access as before keeps its streams and its count.
+    pub fn replace(&self, keys: &[KeyConfig]) {
+        let mut all = self.all();
+        let mut old = std::mem::take(&mut *all);
+        for key in keys {
+            let kept = old.remove(&key.id).filter(|old| old.is(key));
+            let mut new = kept.unwrap_or_else(|| Key::new(key));
+            (new.caller.capacity, new.caller.firm_statements) = (key.capacity, key.firm_statements);
+            all.insert(key.id.clone(), new);
+        }
+    }
+
+    /// The secret of a key and who has it. An unknown key has zeros, so that its check takes the same work.
+    fn find(&self, name: &str) -> (Vec<u8>, Option<Caller>) {
+        match self.all().get(name) {
+            Some(key) => (key.secret.clone(), Some(key.caller.clone())),
+            None => (vec![0; 32], None),
+        }
     }
 
     /// Who signed the request. An unknown key and a wrong signature get the same answer after the same work.
@@ -119,24 +196,17 @@ impl Keys {
     ) -> Result<Caller, Problem> {
         let Credentials { key, timestamp, signature } = credentials;
         let signed = Signed { timestamp, method, path, body };
-        let found = self.0.iter().find(|known| &*known.caller.key == key);
-        let secret = found.map_or(&[0; 32][..], |key| &key.secret);
-        let right = signed.is_signed(secret, signature);
-        let Some(found) = found.filter(|_| right) else {
+        let (secret, found) = self.find(key);
+        let right = signed.is_signed(&secret, signature);
+        let Some(caller) = found.filter(|_| right) else {
             return Err(unauthorised(
                 "bad_signature",
                 "the key is unknown, or the signature is not that of this request: sign timestamp + METHOD + path \
                  with query + body with the base64-decoded secret",
             ));
         };
-        if !signed.is_timely(now) {
-            let detail = format!(
-                "the timestamp must be within {WINDOW_SECONDS} s of {} (seconds since 1970); set your clock",
-                now.0 / 1_000_000_000
-            );
-            return Err(unauthorised("bad_timestamp", &detail));
-        }
-        Ok(found.caller.clone())
+        signed.check_time(now).map_err(|detail| unauthorised("bad_timestamp", &detail))?;
+        Ok(caller)
     }
 
     /// Who sent a key and its secret in the headers of stock clients for Alpaca. An unknown key and a wrong secret get
@@ -150,9 +220,9 @@ impl Keys {
 
     /// The same for a key and its secret in a message.
     pub fn check_secret_text(&self, key: &str, secret: &str) -> Result<Caller, Problem> {
-        let found = self.0.iter().find(|known| &*known.caller.key == key);
-        let right = is_secret(found.map_or(&[0; 32][..], |key| &key.secret), secret);
-        found.filter(|_| right).map(|found| found.caller.clone()).ok_or_else(|| {
+        let (known, found) = self.find(key);
+        let right = is_secret(&known, secret);
+        found.filter(|_| right).ok_or_else(|| {
             let detail = "the key is unknown, or the secret is not its own: send both in the headers APCA-API-KEY-ID and \
                           APCA-API-SECRET-KEY";
             unauthorised("bad_secret", detail)
@@ -161,11 +231,10 @@ impl Keys {
 
     /// Counts a request of `caller`. `wait` of the answer: it is one too many.
     pub fn count(&self, caller: &Caller, now: Nanos) -> Allowance {
-        let key = self.0.iter().find(|key| key.caller.key == caller.key);
-        let Some(key) = key else {
+        let mut keys = self.all();
+        let Some(Key { pace, .. }) = keys.get_mut(&*caller.key) else {
             return Allowance { limit: BURST, remaining: 0, reset: 0, wait: None };
         };
-        let mut pace = key.pace.lock().unwrap_or_else(PoisonError::into_inner);
         let wait = pace.wait_ns(now);
         if wait == 0 {
             pace.spend(now);
@@ -185,14 +254,19 @@ mod tests {
 
     const NOW: Nanos = Nanos(1_797_704_440_000_000_000);
 
-    fn keys() -> Keys {
-        let key = |id: &str, account, role| KeyConfig {
+    fn key(id: &str, account: &str, role: Role) -> KeyConfig {
+        KeyConfig {
             id: id.into(),
             secret: id.repeat(16).into_bytes(),
             account: AccountName::new(account).unwrap(),
             role,
             entitled: Default::default(),
-        };
+            capacity: Default::default(),
+            firm_statements: false,
+        }
+    }
+
+    fn keys() -> Keys {
         Keys::new(&[key("a", "A001", Role::Trade), key("b", "B001", Role::Read)])
     }
 
@@ -212,10 +286,10 @@ mod tests {
         assert_eq!((caller.account.text().as_str(), caller.role), ("B001", Role::Read));
         assert!(caller.needs(Role::Market).is_ok() && caller.needs(Role::Read).is_ok());
         assert_eq!(caller.needs(Role::Trade).unwrap_err().status, 403);
-        assert_eq!(ask(&keys, "a", "b", now), Err("bad_signature"));
-        assert_eq!(ask(&keys, "c", "a", now), Err("bad_signature"));
-        assert_eq!(ask(&keys, "c", "\0", now), Err("bad_signature"));
-        assert_eq!(ask(&keys, "a", "a", "1797704400"), Err("bad_timestamp"));
+        assert_eq!(ask(&keys, "a", "b", now).err(), Some("bad_signature"));
+        assert_eq!(ask(&keys, "c", "a", now).err(), Some("bad_signature"));
+        assert_eq!(ask(&keys, "c", "\0", now).err(), Some("bad_signature"));
+        assert_eq!(ask(&keys, "a", "a", "1797704400").err(), Some("bad_timestamp"));
     }
 
     #[test]
@@ -250,6 +324,27 @@ mod tests {
         assert_eq!((refused.remaining, refused.reset, refused.wait), (0, 5, Some(1)));
         assert_eq!(keys.count(&other, NOW).wait, None);
         assert_eq!(keys.count(&one, NOW.plus(1_000_000_000)).remaining, 99);
+    }
+
+    #[test]
+    fn a_replaced_key_is_revoked_and_the_others_stay() {
+        use futures_util::FutureExt;
+        let old = key("a", "A001", Role::Trade);
+        for (new, is_revoked) in [
+            (KeyConfig { capacity: Capacity::Agency, ..old.clone() }, false),
+            (KeyConfig { secret: vec![1; 16], ..old.clone() }, true),
+            (key("a", "A002", Role::Trade), true),
+            (key("a", "A001", Role::Read), true),
+            (key("c", "A001", Role::Trade), true),
+        ] {
+            let keys = keys();
+            let [a, b] = ["a", "b"].map(|id| ask(&keys, id, id, "1797704440").unwrap());
+            keys.count(&b, NOW);
+            keys.replace(&[new, key("b", "B001", Role::Read)]);
+            assert_eq!(revoked(Some(&a)).now_or_never().is_some(), is_revoked);
+            assert!(revoked(Some(&b)).now_or_never().is_none());
+            assert_eq!(keys.count(&b, NOW).remaining, BURST - 2);
+        }
     }
 
     #[test]

@@ -8,6 +8,8 @@ mod access;
 mod account;
 mod alpaca;
 mod answers;
+mod cancel;
+mod chains;
 mod change;
 mod client_ids;
 mod coinbase;
@@ -27,13 +29,15 @@ mod requests;
 mod session;
 mod signature;
 mod standby;
+mod stock_errors;
 mod stream;
 mod viewers;
 
 pub use signature::Signed;
+pub use stock_errors::stock_errors;
 pub use stream::Streams;
 
-use crate::config::Config;
+use crate::config::{Config, FirmConfig, Role};
 use crate::follow::Live;
 use crate::http::Problem;
 use crate::records::Records;
@@ -43,6 +47,7 @@ use answers::Names;
 use anyhow::{Context, bail};
 use axum::http::StatusCode;
 use axum::middleware::from_fn_with_state;
+use chains::Chains;
 use client_ids::ClientIds;
 use deadlines::Deadlines;
 use desk::Desk;
@@ -69,7 +74,11 @@ pub struct Trading {
     live: Arc<Live>,
     clock: SystemClock,
     keys: Keys,
+    /// Accounts that the records have, and the sessions: both as the configuration was at the start.
+    watched: Vec<AccountName>,
+    firms: Vec<FirmConfig>,
     ids: ClientIds,
+    chains: Chains,
     deadlines: Arc<Deadlines>,
     /// By account: the session of its firm.
     desks: BTreeMap<AccountName, Arc<Desk>>,
@@ -133,7 +142,10 @@ pub fn start(
         live: live.clone(),
         clock: SystemClock::new(),
         keys: Keys::new(&config.keys),
+        watched: watch(config).accounts,
+        firms: config.firms.clone(),
         ids: ClientIds::new(data),
+        chains: Chains::default(),
         deadlines,
         desks,
         services: watch(config).services,
@@ -179,7 +191,10 @@ impl Trading {
             live: Arc::default(),
             clock: SystemClock::new(),
             keys: Keys::new(keys),
+            watched: keys.iter().map(|key| key.account).collect(),
+            firms: Vec::new(),
             ids: ClientIds::new(dir),
+            chains: Chains::default(),
             deadlines: Arc::new(Deadlines::open(dir).unwrap()),
             desks: BTreeMap::new(),
             services: Vec::new(),
@@ -193,6 +208,28 @@ impl Trading {
     /// Looks at the day's records.
     fn read<T>(&self, look: impl FnOnce(&Records) -> T) -> Result<T, Problem> {
         self.live.read(look).ok_or_else(Problem::no_day)
+    }
+
+    /// Replaces all API keys by those of `config`, and ends the streams of those that are revoked. Returns a sentence for
+    /// each change that needs a restart.
+    pub fn reload_keys(&self, config: &Config) -> Vec<String> {
+        let (mut keys, mut notes) = (Vec::new(), Vec::new());
+        for (key, number) in config.keys.iter().zip(1..) {
+            match key.role == Role::Market || self.watched.contains(&key.account) {
+                true => keys.push(key.clone()),
+                // Logs name no key and no account.
+                false => notes.push(format!(
+                    "[[serve.key]] number {number} is refused until rialto serve is restarted: its account had no key \
+                     at the start"
+                )),
+            }
+        }
+        self.keys.replace(&keys);
+        if config.firms != self.firms {
+            let note = "[[serve.firm]] or the key of its session has changed: that applies when rialto serve is restarted";
+            notes.push(note.into());
+        }
+        notes
     }
 
     /// Firms whose session takes no orders now: it is not logged in, or what was sent before is still being read.
@@ -236,6 +273,31 @@ impl Trading {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn what_needs_a_restart_is_said_and_does_not_keep_an_old_key() {
+        let dir = tempfile::tempdir().unwrap();
+        let secret = "MDEyMzQ1Njc4OWFiY2RlZg==";
+        let config = |keys: &[(&str, &str)], more: &str| {
+            let key = |(id, account): &(&str, &str)| {
+                format!(
+                    "[[serve.key]]\nid = {id:?}\naccount = {account:?}\nrole = \"read\"\nsecret = {secret:?}\n"
+                )
+            };
+            let keys: String = keys.iter().map(key).collect();
+            let text = format!("{}\n{keys}{more}", include_str!("../../../rialto.toml"));
+            let path = dir.path().join("rialto.toml");
+            Config::parse(&path, ExchangeConfig::parse(&path, &text).unwrap(), &text).unwrap()
+        };
+        let trading = Trading::without_day(dir.path(), &config(&[("old", "A001")], "").keys);
+        assert_eq!(trading.reload_keys(&config(&[("old", "A001")], "")), [""; 0]);
+        let new =
+            config(&[("new", "A001"), ("later", "B001")], "[[serve.firm]]\nuser = \"ALFA02\"");
+        let notes = trading.reload_keys(&new);
+        assert!(notes[0].contains("number 2") && notes[1].contains("[[serve.firm]]"), "{notes:?}");
+        let is_known = |id| trading.keys.check_secret_text(id, secret).is_ok();
+        assert_eq!(["old", "new", "later"].map(is_known), [false, true, false]);
+    }
 
     #[test]
     fn an_automatic_cancel_outlives_the_key_that_set_it() {

@@ -1,19 +1,18 @@
 //! The handlers of orders: place, change, cancel.
 
 use super::Trading;
-use super::access::Input;
+use super::access::{Input, Nothing, OptionalBody};
 use super::answers::*;
 use super::keys::Caller;
 use super::refusals::Refusal;
 use super::requests::{ChangeRequest, NewOrderRequest, symbol};
-use crate::config::Role;
 use crate::http::{Params, Problem};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use utoipa::IntoParams;
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -40,11 +39,9 @@ async fn place(
     Extension(caller): Extension<Caller>,
     Input(request): Input<NewOrderRequest>,
 ) -> Result<(StatusCode, Json<OrderAnswer>), Refusal> {
-    caller.needs(Role::Trade)?;
-    let terms = request.terms()?;
-    let (new, order) = trading.place(&caller, &request.client_order_id, terms).await?;
-    let status = if new { StatusCode::CREATED } else { StatusCode::OK };
-    Ok((status, Json(trading.order_answer(&order)?)))
+    let placed = trading.place(&caller, &request).await?;
+    let status = if placed.is_new { StatusCode::CREATED } else { StatusCode::OK };
+    Ok((status, Json(placed.answer)))
 }
 
 /// Changes an order
@@ -71,6 +68,8 @@ async fn change(
 }
 
 /// Cancels what is open of an order
+///
+/// If a change has replaced the order, this cancels the newest one that took its place, and answers with that one.
 #[utoipa::path(delete, path = "/v1/orders/{id}", tag = "trading",
     params(("id" = String, Path, description = "Id, or `client:` and the client order id")), responses(
     (status = 200, description = "The order as it stands after it: `filled` = too late", body = OrderAnswer),
@@ -82,6 +81,8 @@ async fn cancel(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
+    _: Params<Nothing>,
+    _: OptionalBody<Nothing>,
 ) -> Result<Json<OrderAnswer>, Refusal> {
     let order = trading.find(&caller, &id)?;
     let order = trading.cancel_order(&caller, order).await?;
@@ -98,6 +99,15 @@ struct SymbolParam {
     symbol: Option<String>,
 }
 
+/// What was canceled.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+struct CanceledOrders {
+    /// Ids of the orders that the cancel ended.
+    canceled: Vec<String>,
+    /// Ids of open orders that other programs entered, in sessions of their own. Only those programs can cancel them.
+    still_open: Vec<String>,
+}
+
 /// Cancels all open orders that were placed here
 #[utoipa::path(delete, path = "/v1/orders", tag = "trading", params(SymbolParam), responses(
     (status = 200, body = CanceledOrders),
@@ -108,10 +118,9 @@ async fn cancel_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Params(params): Params<SymbolParam>,
+    _: OptionalBody<Nothing>,
 ) -> Result<Json<CanceledOrders>, Refusal> {
     let symbol = params.symbol.as_deref().map(symbol).transpose()?;
     let canceled = trading.cancel_orders(&caller, symbol).await?;
-    let names = trading.read(|records| trading.names(records))?;
-    let canceled = canceled.iter().map(|order| names.id(order.key)).collect();
-    Ok(Json(CanceledOrders { canceled }))
+    Ok(Json(CanceledOrders { canceled: canceled.ended, still_open: canceled.of_others }))
 }

@@ -6,8 +6,9 @@ use super::client_ids::inner_id;
 use super::desk::{Ask, Outcome};
 use super::keys::Caller;
 use super::reasons::{self, Wish};
-use super::refusals::{Refusal, conflict, never, unknown};
-use crate::config::Role;
+use super::refusals::{Refusal, conflict, do_not_repeat, never, past_day, unknown};
+use super::requests::NewOrderRequest;
+use crate::config::{Capacity, Role};
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::*;
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 pub const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The order as the exchange is sent it.
-fn new_order(caller: &Caller, id: ClOrdId, terms: &Terms) -> NewOrder {
+fn new_order(caller: &Caller, id: ClOrdId, terms: &Terms, capacity: Capacity) -> NewOrder {
     let (tif, min_quantity) = match terms.lives {
         Some(Lives::Immediate) => (TimeInForce::Immediate, None),
         Some(Lives::FillOrKill) => (TimeInForce::Immediate, Some(terms.shares)),
@@ -33,41 +34,59 @@ fn new_order(caller: &Caller, id: ClOrdId, terms: &Terms) -> NewOrder {
         min_quantity,
         account: Some(caller.account),
         cl_ord_id: id,
+        capacity: capacity as u8,
         ..NewOrder::limit(side, terms.symbol, terms.shares, terms.price)
     }
 }
 
+/// The answer to a request for a new order.
+pub struct Placed {
+    /// False = the same request had placed it before.
+    pub is_new: bool,
+    /// As it stands.
+    pub order: Order,
+    /// The same in words.
+    pub answer: OrderAnswer,
+}
+
 impl Trading {
-    /// Places an order, or finds the one that the same request placed before; true = it is new.
+    /// Places an order, or finds the one that the same request placed before.
     pub(super) async fn place(
         &self,
         caller: &Caller,
-        client_id: &str,
-        terms: Terms,
-    ) -> Result<(bool, Order), Refusal> {
+        request: &NewOrderRequest,
+    ) -> Result<Placed, Refusal> {
         caller.needs(Role::Trade)?;
+        let (terms, capacity) = (request.terms()?, request.capacity()?);
         let desk = self.desk(caller)?;
-        let account = caller.account;
+        let (account, client_id) = (caller.account, &request.client_order_id);
         let id = inner_id(account, client_id);
-        let ask = Ask::Enter(new_order(caller, id, &terms));
+        let ask = Ask::Enter(new_order(caller, id, &terms, capacity.unwrap_or(caller.capacity)));
         let known = desk.begin(account, id, terms, ask)?;
         // Also of a known order, which another host may have placed.
         self.note_id(id, client_id);
-        let (new, order) = match known {
-            Some(order) => (false, order),
-            None => match desk.outcome(account, id, Instant::now() + PATIENCE).await {
-                Outcome::Known(order) => (true, order),
-                Outcome::Never => return Err(never()),
-                Outcome::Unknown => {
-                    return Err(unknown("the exchange has not answered within a second").into());
-                }
-            },
+        let outcome = match known {
+            Some(order) => Outcome::Known(order),
+            None => desk.outcome(account, id, Instant::now() + PATIENCE).await,
         };
-        if !order.may_be_placed_with(&terms) {
-            return Err(conflict().into());
-        }
+        let placed = match outcome {
+            Outcome::Known(order) if order.may_be_placed_with(&terms) => {
+                self.placed(account, order, known.is_none())
+            }
+            Outcome::Known(_) => Err(conflict()),
+            Outcome::Never => return Err(never()),
+            Outcome::Unknown => Err(unknown("the exchange has not answered within a second")),
+        };
+        placed.map_err(|problem| match problem.status {
+            503 if request.is_id_made => do_not_repeat(client_id).into(),
+            _ => problem.into(),
+        })
+    }
+
+    fn placed(&self, account: AccountName, order: Order, is_new: bool) -> Result<Placed, Problem> {
         self.refuse_rejected(account, &order)?;
-        Ok((new, order))
+        let order = self.newest_of(account, order)?;
+        Ok(Placed { is_new, answer: self.order_answer(&order)?, order })
     }
 
     /// Keeps the text of an id for lists. Without the file they show null: no reason to refuse an order. Not under the
@@ -91,7 +110,8 @@ impl Trading {
         Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, reasons::code(reason), why))
     }
 
-    /// An order of the caller by its id, or as `client:` and its client order id.
+    /// An order of the caller by its id, or as `client:` and its client order id. That names the newest order that
+    /// changes have made of it.
     pub(super) fn find(&self, caller: &Caller, text: &str) -> Result<Order, Problem> {
         caller.needs(Role::Read)?;
         let account = caller.account;
@@ -114,7 +134,7 @@ impl Trading {
             return match found {
                 Outcome::Known(order) => {
                     self.note_id(id, client);
-                    Ok(order)
+                    self.newest_of(account, order)
                 }
                 Outcome::Never => knows_all.and(Err(not_found())),
                 Outcome::Unknown => {
@@ -123,12 +143,13 @@ impl Trading {
             };
         }
         let id: OrderId = text.parse().map_err(|NoOrderId| not_found())?;
-        self.read(|records| {
-            let accounts = &records.accounts;
-            let order = (accounts.day() == id.day).then(|| accounts.order(account, id.key));
-            order.flatten().copied()
-        })?
-        .ok_or_else(|| knows_all.err().unwrap_or_else(not_found))
+        let (today, order) = self.read(|records| {
+            (records.accounts.day(), records.accounts.order(account, id.key).copied())
+        })?;
+        if (id.day.date, id.day.incarnation) < (today.date, today.incarnation) {
+            return Err(past_day());
+        }
+        order.filter(|_| id.day == today).ok_or_else(|| knows_all.err().unwrap_or_else(not_found))
     }
 
     /// The order as it stands by now.

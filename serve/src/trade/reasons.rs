@@ -8,6 +8,9 @@ use rialto::broker::{Decimal, cancel_text, reject_text};
 use rialto::exchange::genesis::{SymbolSpec, ladders};
 use rialto::types::*;
 
+/// Shares of one order at most (ouch.md).
+pub const SHARES_MAX: u32 = 999_999;
+
 /// A stable word for a rejection: the standard's name of it.
 pub fn code(reason: u16) -> &'static str {
     const CODES: [(RejectReason, &str); 16] = [
@@ -133,7 +136,7 @@ pub fn of_change(
 ) -> Option<RejectReason> {
     let (spec, account) = (accounts.symbol(old.locate)?, accounts.account(name)?);
     let open = Quantity(total.0.saturating_sub(old.executed.0));
-    if open.0 == 0 || total.0 > 999_999 || !open.0.is_multiple_of(spec.lot.max(1)) {
+    if open.0 == 0 || total.0 > SHARES_MAX || !open.0.is_multiple_of(spec.lot.max(1)) {
         return Some(RejectReason::Quantity);
     }
     if !is_admitted(accounts, old.locate, price) {

@@ -70,6 +70,19 @@ impl From<NotSent> for Refusal {
 
 /// Word of [`conflict`].
 pub const CLIENT_ID_USED: &str = "client_order_id_used";
+/// Word for an order that cannot be changed or canceled any more.
+pub const ORDER_DONE: &str = "order_done";
+/// Word of [`unknown`] and [`do_not_repeat`].
+pub const OUTCOME_UNKNOWN: &str = "outcome_unknown";
+/// Word of [`past_day`].
+pub const PAST_DAY: &str = "order_of_past_day";
+
+/// The id is not one of today's.
+pub fn past_day() -> Problem {
+    let detail = "this id is of an earlier trading day. Every order ends with its day, and the records of that day say \
+                  whether it traded";
+    Problem::not_found(PAST_DAY, detail)
+}
 
 pub fn conflict() -> Problem {
     let detail = "this client_order_id belongs to another order of today, which stays as it is. Give each new order an id \
@@ -88,7 +101,17 @@ pub fn unknown(why: &str) -> Problem {
         "outcome unknown: {why}. The order may be in the market. Ask for it by its client_order_id, or send the same \
          request again: that never makes a second order"
     );
-    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "outcome_unknown", detail)
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, OUTCOME_UNKNOWN, detail)
+}
+
+/// The order may be in the market, and its client gave it no id: `id` was made here, so the same request would be a
+/// second order. Of the statuses whose body `ccxt` and `alpaca-py` show, they repeat neither 422 nor 400.
+pub fn do_not_repeat(id: &str) -> Problem {
+    let detail = format!(
+        "outcome unknown: the order may be in the market. Do not repeat the request: it has no client order id, so it \
+         would make a second order. Look up the order by the client order id {id}"
+    );
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, OUTCOME_UNKNOWN, detail)
 }
 
 pub fn never() -> Refusal {

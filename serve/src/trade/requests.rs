@@ -1,6 +1,7 @@
 //! What clients may ask about orders, and how their words are read. What the exchange checks is left to it.
 
 use super::client_ids::is_client_id;
+use crate::config::Capacity;
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::{Filter, Lives, Terms};
@@ -8,6 +9,7 @@ use crate::values::Time;
 use rialto::types::*;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
 /// A new order.
@@ -46,9 +48,22 @@ pub struct NewOrderRequest {
     #[serde(default)]
     #[schema(example = "day", pattern = "^(day|ioc|fok)$")]
     pub time_in_force: Option<String>,
+    /// For whom your firm trades: `agency`, `principal` or `riskless`. The default is that of the API key.
+    #[serde(default)]
+    #[schema(example = "agency", pattern = "^(agency|principal|riskless)$")]
+    pub capacity: Option<String>,
+    /// The client gave no id, and the service made one.
+    #[serde(skip)]
+    pub is_id_made: bool,
 }
 
 impl NewOrderRequest {
+    /// The capacity, if the order names one.
+    pub fn capacity(&self) -> Result<Option<Capacity>, Problem> {
+        let fault = || Problem::bad_request(format!("capacity {}", Capacity::ALLOWED));
+        self.capacity.as_deref().map(|text| Capacity::of(text).ok_or_else(fault)).transpose()
+    }
+
     /// Reads the words; what the exchange checks is left to it.
     pub fn terms(&self) -> Result<Terms, Problem> {
         if !is_client_id(&self.client_order_id) {
@@ -90,6 +105,25 @@ impl NewOrderRequest {
         };
         let shares = Quantity(self.shares);
         Ok(Terms { symbol, side: Some(side), price, shares, lives: Some(lives) })
+    }
+}
+
+/// The fields of a stock client's request that the route does not read.
+#[derive(Debug, Default, Deserialize)]
+pub struct OtherFields(Map<String, Value>);
+
+impl OtherFields {
+    /// Refuses all of them by name, except those that are null, or ask for what `holds` without them.
+    pub fn refuse(&self, holds: impl Fn(&str, &Value) -> bool) -> Result<(), Problem> {
+        let asked = self.0.iter().filter(|(name, value)| !value.is_null() && !holds(name, value));
+        let names: Vec<&str> = asked.map(|(name, _)| name.as_str()).collect();
+        if names.is_empty() {
+            return Ok(());
+        }
+        let names = names.join(", ");
+        Err(Problem::bad_request(format!(
+            "{names}: not offered here. Nothing was sent to the exchange"
+        )))
     }
 }
 
@@ -142,7 +176,7 @@ pub struct ChangeRequest {
     #[serde(default, deserialize_with = "whole_or_none")]
     #[schema(example = 80)]
     pub shares: Option<u32>,
-    /// Your name for the new order.
+    /// Another name for the order. With it the change always makes a new order; the names before it name that one too.
     #[serde(default)]
     pub client_order_id: Option<String>,
 }

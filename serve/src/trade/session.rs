@@ -13,9 +13,11 @@ use super::desk::{Ask, Desk, Login, Way};
 use super::pace::Pace;
 use crate::follow::Live;
 use crate::node::{self, Turn};
+use crate::records::Records;
 use cancels::{Done, Sweep};
 use rialto::broker::{
-    Broker, BrokerConfig, BrokerEvent, Gone, Settled, SettledBy, StartAt, WINDOW, refusal_text,
+    Broker, BrokerConfig, BrokerEvent, Gone, Settled, SettledBy, StartAt, State, WINDOW,
+    refusal_text,
 };
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::SessionConfig;
@@ -30,8 +32,12 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-/// Pause between two looks at the network: the longest that the broker allows.
-const IDLE: Duration = Duration::from_millis(1);
+/// Pause between two looks at the network while an answer is due: the longest that the broker allows for its repeats.
+const POLL: Duration = Duration::from_millis(1);
+/// The same while only heartbeats are due, one a second. A request ends the pause.
+const IDLE: Duration = Duration::from_millis(20);
+/// How long the records may need to show the end of the day that the broker has told.
+const END_READ_NS: u64 = 5_000_000_000;
 /// Before a session that another program took over is tried again.
 const TAKEN_OVER_NS: u64 = 10_000_000_000;
 /// How long the host that was active before may still log in.
@@ -91,6 +97,8 @@ pub struct Session<P> {
     unknown: Vec<Message>,
     /// The day has changed and the next login is not there yet.
     new_day: bool,
+    /// When the broker told the end of the day of `name`.
+    ended: Option<Nanos>,
     sweeps: BTreeMap<u64, Sweep>,
     sweeps_begun: u64,
     /// Mass cancels of accounts that have one running.
@@ -132,6 +140,7 @@ impl<P: Port> Session<P> {
             sent: BTreeMap::new(),
             unknown: Vec::new(),
             new_day: false,
+            ended: None,
             sweeps: BTreeMap::new(),
             sweeps_begun: 0,
             later: Vec::new(),
@@ -149,7 +158,7 @@ impl<P: Port> Session<P> {
         let mut idle = false;
         while !stop.load(Ordering::Acquire) {
             if self.may_take() {
-                match self.asks.recv_timeout(if idle { IDLE } else { Duration::ZERO }) {
+                match self.asks.recv_timeout(if idle { self.pause() } else { Duration::ZERO }) {
                     Ok((id, ask)) => self.take(id, ask),
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => break,
@@ -160,7 +169,7 @@ impl<P: Port> Session<P> {
                     self.take(id, ask);
                 }
             } else if idle {
-                std::thread::sleep(IDLE);
+                std::thread::sleep(POLL);
             }
             idle = !self.turn();
         }
@@ -168,6 +177,27 @@ impl<P: Port> Session<P> {
             // A panic was told when it happened.
             let _ = thread.join();
         }
+    }
+
+    /// How long to wait for a request when there was nothing to do.
+    fn pause(&self) -> Duration {
+        let is_opening = self.active.is_some()
+            && self.broker.state() != State::Stopped
+            && !self.desk.state().open
+            && !self.is_between_days(self.clock.now());
+        if is_opening || !self.sent.is_empty() || !self.sweeps.is_empty() { POLL } else { IDLE }
+    }
+
+    /// True from the end of a day until the records show the next one. The exchange would refuse a login, and warn its
+    /// operator.
+    fn is_between_days(&self, now: Nanos) -> bool {
+        let has_just_ended = self.ended.is_some_and(|ended| now.since(ended) < END_READ_NS);
+        let is_over = |records: &Records| {
+            let slot = || records.accounts.session_slot(self.desk.user);
+            let name = || records.genesis().downstream_name(slot()?);
+            records.is_over() || has_just_ended && name() == self.name
+        };
+        self.broker.state() != State::Bound && self.live.read(is_over) == Some(true)
     }
 
     /// Whether the next request has its turn. While not logged in each is refused at once: none may wait for the next
@@ -193,7 +223,10 @@ impl<P: Port> Session<P> {
             return false;
         }
         let mut events = Vec::new();
-        let work = self.broker.poll(now, |event| events.push(event));
+        let work = match self.is_between_days(now) {
+            true => 0,
+            false => self.broker.poll(now, |event| events.push(event)),
+        };
         for event in events {
             self.on_event(event, now);
         }
@@ -248,6 +281,7 @@ impl<P: Port> Session<P> {
             BrokerEvent::LoggedIn(login) => {
                 tracing::info!("session {}: logged in", self.desk.user);
                 (self.told, self.new_day, self.name) = (None, false, Some(login.name));
+                self.ended = None;
                 let mut state = self.desk.state();
                 let (name, generation) = (login.name, login.generation);
                 state.login = Some(Login { name, generation });
@@ -288,6 +322,7 @@ impl<P: Port> Session<P> {
                 }
             }
             BrokerEvent::EndOfDay | BrokerEvent::LoggedOff => {
+                self.ended = (event == BrokerEvent::EndOfDay).then_some(now);
                 self.close();
                 self.broker.login();
             }

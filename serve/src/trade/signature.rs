@@ -47,11 +47,25 @@ impl Signed<'_> {
         self.mac(secret).verify_slice(&bytes).is_ok()
     }
 
-    /// True when the timestamp is one, and within 30 s of `now`.
-    pub fn is_timely(&self, now: Nanos) -> bool {
-        let plain = self.timestamp.bytes().all(|b| b.is_ascii_digit());
-        let seconds = self.timestamp.parse::<u64>().ok().filter(|_| plain);
-        seconds.is_some_and(|seconds| seconds.abs_diff(now.0 / 1_000_000_000) <= WINDOW_SECONDS)
+    /// Passes a timestamp within 30 s of `now`; it may have decimals. The error says what is wrong with any other.
+    pub fn check_time(&self, now: Nanos) -> Result<(), String> {
+        let now = now.0 / 1_000_000_000;
+        let (whole, fraction) = self.timestamp.split_once('.').unwrap_or((self.timestamp, "0"));
+        let is_plain = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
+        let number = whole.parse::<u64>().ok().filter(|_| is_plain(whole) && is_plain(fraction));
+        let form = format!("the timestamp must be seconds since 1970, such as {now} or {now}.25");
+        let Some(number) = number else { return Err(form) };
+        if number.abs_diff(now) <= WINDOW_SECONDS {
+            return Ok(());
+        }
+        Err(match whole.len() {
+            13 => format!("{form}, not milliseconds"),
+            16 => format!("{form}, not microseconds"),
+            19 => format!("{form}, not nanoseconds"),
+            _ => format!(
+                "the timestamp must be within {WINDOW_SECONDS} s of {now} (seconds since 1970); set your clock"
+            ),
+        })
     }
 }
 
@@ -102,11 +116,22 @@ mod tests {
 
     #[test]
     fn only_requests_of_now_are_taken() {
-        let at = |seconds: u64| Nanos(seconds * 1_000_000_000);
-        assert!(REQUEST.is_timely(at(1_797_704_410)) && REQUEST.is_timely(at(1_797_704_470)));
-        assert!(!REQUEST.is_timely(at(1_797_704_409)) && !REQUEST.is_timely(at(1_797_704_471)));
-        for timestamp in ["", "+1797704440", "1797704440.0", "99999999999999999999999"] {
-            assert!(!Signed { timestamp, ..REQUEST }.is_timely(at(1_797_704_440)), "{timestamp}");
+        let check = |timestamp, now: u64| {
+            Signed { timestamp, ..REQUEST }.check_time(Nanos(now * 1_000_000_000))
+        };
+        for timestamp in ["1797704440", "1797704440.0", "1797704440.123456789012"] {
+            assert!(
+                check(timestamp, 1_797_704_410).is_ok() && check(timestamp, 1_797_704_470).is_ok()
+            );
+            for now in [1_797_704_409, 1_797_704_471] {
+                assert!(check(timestamp, now).unwrap_err().ends_with("set your clock"));
+            }
         }
+        for timestamp in
+            ["", "+1797704440", "1797704440.", "1797704440.5e3", "99999999999999999999999"]
+        {
+            assert!(check(timestamp, 1_797_704_440).unwrap_err().ends_with(".25"), "{timestamp}");
+        }
+        assert!(check("1797704440123", 1_797_704_440).unwrap_err().ends_with("not milliseconds"));
     }
 }

@@ -6,13 +6,14 @@
 use super::Trading;
 use super::access::too_many;
 use super::answers::{ExecutionAnswer, OrderAnswer};
-use super::keys::{Caller, Credentials, timestamp_text};
+use super::keys::{Caller, Credentials, revoked, timestamp_text};
 use crate::config::Role;
 use crate::http::Problem;
 use crate::market::stream::{Outbox, PrivateStream, PrivateStreams};
 use crate::records::Records;
 use crate::records::accounts::{Account, Execution, Filter, Order};
 use axum::http::StatusCode;
+use futures_util::future::BoxFuture;
 use rialto::clock::Clock;
 use rialto::types::*;
 use serde::Serialize;
@@ -69,6 +70,10 @@ impl PrivateStream for Client {
 
     fn key(&self) -> Option<Arc<str>> {
         self.caller.as_ref().map(|caller| caller.key.clone())
+    }
+
+    fn revoked(&self) -> BoxFuture<'static, ()> {
+        Box::pin(revoked(self.caller.as_ref()))
     }
 }
 
@@ -250,6 +255,8 @@ mod tests {
             account: AccountName::new("A001").unwrap(),
             role: Role::Read,
             entitled: Default::default(),
+            capacity: Default::default(),
+            firm_statements: false,
         };
         let dir = tempfile::tempdir().unwrap();
         let streams = Streams(Arc::new(Trading::without_day(dir.path(), &[key])));

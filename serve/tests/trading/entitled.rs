@@ -47,7 +47,7 @@ fn each_firm_sees_its_level_and_its_use_is_written_down() {
     let beyond = (403, "entitlement".to_string());
     assert_eq!(ask(&host, "b", book), beyond);
     assert_eq!(ask(&host, "b", "/v1/symbols/ALPH/book?depth=5").0, 200);
-    assert_eq!(ask(&host, "b", "/products/ALPH-USD/book"), beyond);
+    assert_eq!(ask(&host, "b", "/products/ALPH-USD/book"), (401, beyond.1), "ccxt repeats a 403");
     assert_eq!(ask(&host, "a", "/products/ALPH-USD/book").0, 200);
     assert_eq!(ask(&host, "b", "/v2/stocks/quotes/latest?symbols=ALPH").0, 200);
     assert_eq!(ask(&host, "nobody", book), (401, "bad_signature".to_string()));

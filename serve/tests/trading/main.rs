@@ -1,6 +1,8 @@
 //! The trading API against a real exchange: real logs, UDP and HTTP on loopback.
 
 mod entitled;
+mod changes;
+mod fields;
 mod host;
 mod isolation;
 mod late;
@@ -66,7 +68,7 @@ fn an_order_from_its_request_to_its_money() {
     assert_eq!((refused.0, text(&refused.1, "code")), (422, "aggregate_exposure"));
     let reason = "not enough cash: the order needs 79920.00, 9199.20 are available";
     assert_eq!(text(&refused.1, "message"), reason);
-    assert_eq!(host.ask("a", "GET /v1/orders/client:one", "").1["replaced_by"], two["id"]);
+    assert_eq!(host.ask("a", "GET /v1/orders/client:one", "").1, two);
 
     // Another account trades with it.
     let (status, sold) = host.insist("b", "POST /v1/orders", &order("one", "sell", 30, "10.00"));

@@ -34,12 +34,12 @@ from harness.config import SECRET
 from websockets.sync.client import connect
 
 
-def refused(status, code, call, *arguments):
-    """The call fails with this HTTP status and this code."""
+def refused(status, code, reason, call, *arguments):
+    """The call fails with this HTTP status, this number of Alpaca's, and this word of ours."""
     with pytest.raises(APIError) as raised:
         call(*arguments)
     assert (raised.value.status_code, raised.value.code) == (status, code)
-    assert raised.value.message
+    assert raised.value.message and raised.value.response.json()["reason"] == reason
 
 
 def test_alpaca(url):
@@ -71,13 +71,12 @@ def test_alpaca(url):
     new = client.replace_order_by_id(first.id, ReplaceOrderRequest(limit_price=10.06))
     assert (new.replaces, new.limit_price) == (first.id, "10.06")
     assert client.get_order_by_id(first.id).replaced_by == new.id
-    # A client id stays with the order that had it first.
-    assert client.get_order_by_client_id("alpaca-1").replaced_by == new.id
-    assert client.get_order_by_client_id(new.client_order_id) == new
+    assert new.client_order_id == "alpaca-1"
+    assert client.get_order_by_client_id("alpaca-1") == new
     other = LimitOrderRequest(
         symbol="ALPH", qty=7, side="sell", time_in_force="day", limit_price=10.09, client_order_id="alpaca-1"
     )
-    refused(422, "client_order_id_used", client.submit_order, other)
+    refused(422, 40010001, "client_order_id_used", client.submit_order, other)
     quote = data.get_stock_latest_quote(StockLatestQuoteRequest(symbol_or_symbols="ALPH"))["ALPH"]
     assert (quote.ask_price, quote.ask_size, quote.bid_price, quote.bid_size) == (10.06, 100, 0, 0)
     taken = order(MarketOrderRequest, "buy", 40)
@@ -130,8 +129,8 @@ def test_alpaca(url):
     change = ReplaceOrderRequest(qty=50)
     client.cancel_order_by_id(new.id)
     assert client.get_order_by_id(new.id).status == "canceled"
-    refused(422, "order_done", client.cancel_order_by_id, taken.id)
-    refused(422, "order_done", client.replace_order_by_id, taken.id, change)
+    refused(422, 42210000, "order_done", client.cancel_order_by_id, taken.id)
+    refused(422, 42210000, "order_done", client.replace_order_by_id, taken.id, change)
     order(LimitOrderRequest, "buy", 1, limit_price=1)
     assert [answer.status for answer in client.cancel_orders()] == [200]
 
@@ -139,16 +138,17 @@ def test_alpaca(url):
     order(LimitOrderRequest, "buy", 30, limit_price=10)
     sold = client.close_position("ALPH", ClosePositionRequest(qty="20"))
     assert (sold.side, sold.type, sold.status, sold.filled_qty) == ("sell", "market", "filled", "20")
-    sold = client.close_position("ALPH", ClosePositionRequest(percentage="0.01"))
+    sold = client.close_position("ALPH", ClosePositionRequest(percentage="0.010000333"))
     assert (sold.qty, sold.filled_qty) == ("100", "10")
-    refused(404, "no_position", client.close_position, "NONE")
+    refused(404, 40410000, "no_position", client.close_position, "NONE")
     (answer,) = client.close_all_positions(cancel_orders=True)
     assert (answer.symbol, answer.status, answer.body.existing_qty) == ("ALPH", 422, 1000000)
+    assert answer.body.code == 42210000
 
     dear = LimitOrderRequest(symbol="ALPH", qty=900000, side="buy", time_in_force="gtc", limit_price=1999.99)
-    refused(422, "aggregate_exposure", client.submit_order, dear)
+    refused(422, 40310000, "aggregate_exposure", client.submit_order, dear)
     part = MarketOrderRequest(symbol="ALPH", qty=0.5, side="buy", time_in_force="day")
-    refused(400, "bad_request", client.submit_order, part)
+    refused(400, 40010001, "bad_request", client.submit_order, part)
 
     # Own orders by WebSocket.
     updates = []
@@ -177,5 +177,5 @@ def test_alpaca(url):
         socket.send('{"action":"authenticate","data":{"key_id":"alpaca-key","secret_key":"bm90IGl0"}}')
         assert json.loads(socket.recv())["data"]["status"] == "unauthorized"
 
-    refused(404, "order_not_found", client.get_order_by_client_id, "nobody")
-    refused(401, "bad_secret", TradingClient("alpaca-key", SECRET[::-1], url_override=url).get_account)
+    refused(404, 40410000, "order_not_found", client.get_order_by_client_id, "nobody")
+    refused(401, 40110000, "bad_secret", TradingClient("alpaca-key", SECRET[::-1], url_override=url).get_account)

@@ -23,12 +23,16 @@ use axum::extract::ws::{WebSocket, WebSocketUpgrade, close_code};
 use axum::extract::{Extension, State};
 use axum::http::HeaderMap;
 use axum::response::Response;
+use futures_util::future::{BoxFuture, FutureExt, pending};
 use seat::Seat;
 use std::sync::Arc;
 use tokio::sync::watch;
 
 /// Bytes of a client's message at most.
 const REQUEST_BYTES_MAX: usize = 4 << 10;
+
+/// Why the streams of a key are closed when the operator removes it.
+pub const KEY_REVOKED: &str = "your API key was removed or changed";
 
 /// What a listener that takes orders adds to streams: logins, and channels of accounts.
 pub trait PrivateStreams: Send + Sync {
@@ -44,6 +48,9 @@ pub trait PrivateStream: Send {
 
     /// Name of the key that is logged in.
     fn key(&self) -> Option<Arc<str>>;
+
+    /// Waits until that key is revoked; for ever without a login.
+    fn revoked(&self) -> BoxFuture<'static, ()>;
 }
 
 /// Changes of books, trades, candles, statistics and status, as they happen
@@ -80,6 +87,8 @@ async fn serve(
     let mut private = data.private.as_ref().map(|private| private.connect(seat.outbox().clone()));
     let mut stop = data.stop.clone();
     loop {
+        let revoked =
+            private.as_ref().map_or_else(|| pending().boxed(), |private| private.revoked());
         tokio::select! {
             request = socket.receive() => {
                 let taken = match request {
@@ -99,6 +108,7 @@ async fn serve(
                 socket.send(seat.outbox().take()).await?;
                 seat.outbox().taken();
             }
+            () = revoked => return socket.close(close_code::POLICY, KEY_REVOKED).await,
             () = ended(&mut stop) => {
                 return socket.close(close_code::AWAY, "the server ends").await;
             }

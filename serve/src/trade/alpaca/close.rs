@@ -1,10 +1,12 @@
 //! Closing positions: market orders that sell what the account has.
 
 use super::super::Trading;
+use super::super::access::{Nothing, OptionalBody};
 use super::super::client_ids::random_id;
 use super::super::keys::Caller;
 use super::super::refusals::Refusal;
 use super::super::requests::NewOrderRequest;
+use super::super::stock_errors::for_alpaca;
 use super::account::{holdings, no_position};
 use super::lists::order_json;
 use super::words::is_asset;
@@ -55,9 +57,11 @@ impl Trading {
             // The exchange refuses what is above its limit, and names it.
             shares: u32::try_from(shares).unwrap_or(u32::MAX),
             time_in_force: None,
+            capacity: None,
+            is_id_made: true,
         };
-        let (_, order) = self.place(caller, &request.client_order_id, request.terms()?).await?;
-        Ok(order_json(&order, self.order_answer(&order)?))
+        let placed = self.place(caller, &request).await?;
+        Ok(order_json(&placed.order, placed.answer))
     }
 }
 
@@ -75,18 +79,27 @@ impl Part {
         let shares = match (&self.qty, &self.percentage) {
             (None, None) => return Ok(all),
             (Some(qty), None) => parse_decimal(qty, 0),
-            // In 1/10,000 of a percent.
-            (None, Some(percentage)) => parse_decimal(percentage, 4)
-                .filter(|part| *part <= 1_000_000)
-                .map(|part| (u128::from(all) * u128::from(part) / 1_000_000) as u64),
+            (None, Some(percentage)) => percent_of(all, percentage),
             (Some(_), Some(_)) => None,
         };
         shares.filter(|shares| *shares > 0).ok_or_else(|| {
-            let detail = "give either qty, in whole shares, or percentage, up to 100 with 4 decimals at most; it must \
-                          come to one share at least";
+            let detail = "give either qty, in whole shares, or percentage, up to 100; it must come to one share at least";
             Problem::bad_request(detail)
         })
     }
+}
+
+/// Rounded down. `None` = no number from 0 to 100.
+fn percent_of(all: u64, percentage: &str) -> Option<u64> {
+    /// As many as 100 has room for in a `u64`. Digits behind them are worth less than a share.
+    const DECIMALS: u8 = 17;
+    const WHOLE: u64 = 100 * 10u64.pow(DECIMALS as u32);
+    let end =
+        percentage.find('.').map_or(percentage.len(), |point| point + 1 + usize::from(DECIMALS));
+    let parts = percentage.split_at_checked(end);
+    let cut = parts.filter(|(_, rest)| rest.bytes().all(|b| b.is_ascii_digit()));
+    let part = parse_decimal(cut.map_or(percentage, |(head, _)| head), DECIMALS)?;
+    (part <= WHOLE).then(|| (u128::from(all) * u128::from(part) / u128::from(WHOLE)) as u64)
 }
 
 pub async fn close(
@@ -94,6 +107,7 @@ pub async fn close(
     Extension(caller): Extension<Caller>,
     Path(wanted): Path<String>,
     Params(part): Params<Part>,
+    _: OptionalBody<Nothing>,
 ) -> Result<Json<Value>, Refusal> {
     let found = trading.held(&caller, |name| is_asset(name, &wanted))?;
     let held = found.first().ok_or_else(|| no_position(&wanted))?;
@@ -112,6 +126,7 @@ pub async fn close_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Params(CloseAll { cancel_orders }): Params<CloseAll>,
+    _: OptionalBody<Nothing>,
 ) -> Result<(StatusCode, Json<Value>), Refusal> {
     caller.needs(Role::Trade)?;
     match cancel_orders.as_deref() {
@@ -128,18 +143,22 @@ pub async fn close_all(
             Ok(order) => {
                 json!({ "symbol": symbol, "status": 200, "order_id": order["id"], "body": order })
             }
-            Err(Refusal(problem, _)) => json!({
-                "symbol": symbol,
-                "status": problem.status,
-                "body": {
-                    "code": problem.status,
-                    "message": problem.message,
+            Err(Refusal(mut problem, _)) => {
+                for_alpaca(&mut problem);
+                json!({
                     "symbol": symbol,
-                    "available": free,
-                    "existing_qty": shares,
-                    "held_for_orders": shares - free,
-                },
-            }),
+                    "status": problem.status,
+                    "body": {
+                        "code": problem.number,
+                        "reason": problem.code,
+                        "message": problem.message,
+                        "symbol": symbol,
+                        "available": free,
+                        "existing_qty": shares,
+                        "held_for_orders": shares - free,
+                    },
+                })
+            }
         }
     });
     Ok((StatusCode::MULTI_STATUS, Json(join_all(rows).await.into())))
@@ -164,9 +183,11 @@ mod tests {
         let watch = Watch { accounts: vec![account], services: Vec::new() };
         let records = Records::new("2026-03-06", genesis, &BTreeMap::new()).watching(&watch);
         trading.live.set(records);
-        let caller = Caller { key: "a".into(), account, role: Role::Read };
+        let caller = Caller::of(account, Role::Read);
         let all = Params(CloseAll { cancel_orders: None });
-        let answer = close_all(State(Arc::new(trading)), Extension(caller), all).await;
+        let answer =
+            close_all(State(Arc::new(trading)), Extension(caller), all, OptionalBody(Nothing {}))
+                .await;
         assert_eq!(answer.unwrap_err().0.status, 403);
     }
 
@@ -180,6 +201,9 @@ mod tests {
         assert_eq!(part(Some("10.0"), None), Some(10));
         assert_eq!(part(None, Some("50")), Some(500));
         assert_eq!(part(None, Some("100")), Some(1_001));
+        for third in ["33.333333", "33.333333333333336", "33.33333333333333333333333333"] {
+            assert_eq!(part(None, Some(third)), Some(333), "{third}");
+        }
         for (qty, percentage) in [
             (Some("0"), None),
             (Some("0.5"), None),

@@ -1,15 +1,15 @@
 //! Orders: place, change and cancel.
 
 use super::super::Trading;
-use super::super::access::Input;
+use super::super::access::{Input, Nothing, OptionalBody};
 use super::super::client_ids::random_id;
 use super::super::keys::Caller;
-use super::super::refusals::{CLIENT_ID_USED, Refusal};
-use super::super::requests::{ChangeRequest, NewOrderRequest};
+use super::super::refusals::Refusal;
+use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields};
 use super::lists::order_json;
 use super::words::Digits;
-use crate::http::Problem;
-use crate::records::accounts::{Order, Status};
+use crate::http::{Params, Problem};
+use crate::records::accounts::Status;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
@@ -19,10 +19,9 @@ use std::sync::Arc;
 
 /// What is not in it is not offered: stops, brackets, amounts of money, parts of shares.
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct NewOrder {
     symbol: String,
-    qty: Digits,
+    qty: Option<Digits>,
     side: String,
     #[serde(rename = "type")]
     kind: String,
@@ -32,6 +31,9 @@ pub struct NewOrder {
     order_class: Option<String>,
     extended_hours: Option<bool>,
     position_intent: Option<String>,
+    capacity: Option<String>,
+    #[serde(flatten)]
+    others: OtherFields,
 }
 
 fn shares(qty: &Digits) -> Result<u32, Problem> {
@@ -40,6 +42,8 @@ fn shares(qty: &Digits) -> Result<u32, Problem> {
 
 impl NewOrder {
     fn request(self) -> Result<NewOrderRequest, Problem> {
+        self.others.refuse(|_, _| false)?;
+        let qty = self.qty.ok_or_else(|| Problem::bad_request("qty is missing"))?;
         if !matches!(self.order_class.as_deref(), None | Some("" | "simple")) {
             return Err(Problem::bad_request("order_class must be \"simple\""));
         }
@@ -63,28 +67,17 @@ impl NewOrder {
             _ => return Err(Problem::bad_request("time_in_force must be day, gtc, ioc or fok")),
         };
         Ok(NewOrderRequest {
+            is_id_made: self.client_order_id.is_none(),
             client_order_id: self.client_order_id.map_or_else(random_id, Ok)?,
             symbol: self.symbol,
             side: self.side,
             kind: Some(self.kind),
             price: self.limit_price.map(|price| price.0),
-            shares: shares(&self.qty)?,
+            shares: shares(&qty)?,
             time_in_force: Some(time_in_force.into()),
+            capacity: self.capacity,
         })
     }
-}
-
-/// Clients know a used id and an order that is done by this status, and a used id by these words.
-fn known(refusal: Refusal) -> Refusal {
-    let Refusal(problem, after) = refusal;
-    if problem.code == "order_done" {
-        return Refusal(Problem { status: 422, ..problem }, after);
-    }
-    if problem.code != CLIENT_ID_USED {
-        return Refusal(problem, after);
-    }
-    let detail = format!("client_order_id must be unique: {}", problem.detail);
-    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, CLIENT_ID_USED, detail).into()
 }
 
 pub async fn place(
@@ -92,20 +85,18 @@ pub async fn place(
     Extension(caller): Extension<Caller>,
     Input(new): Input<NewOrder>,
 ) -> Result<Json<Value>, Refusal> {
-    let request = new.request()?;
-    let terms = request.terms()?;
-    let (_, order) =
-        trading.place(&caller, &request.client_order_id, terms).await.map_err(known)?;
-    Ok(Json(order_json(&order, trading.order_answer(&order)?)))
+    let placed = trading.place(&caller, &new.request()?).await?;
+    Ok(Json(order_json(&placed.order, placed.answer)))
 }
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct Change {
     qty: Option<Digits>,
     limit_price: Option<Digits>,
     time_in_force: Option<String>,
     client_order_id: Option<String>,
+    #[serde(flatten)]
+    others: OtherFields,
 }
 
 pub async fn change(
@@ -114,6 +105,7 @@ pub async fn change(
     Path(id): Path<String>,
     Input(change): Input<Change>,
 ) -> Result<Json<Value>, Refusal> {
+    change.others.refuse(|_, _| false)?;
     if !matches!(change.time_in_force.as_deref(), None | Some("day" | "gtc")) {
         return Err(Problem::bad_request("time_in_force of an open order stays \"day\"").into());
     }
@@ -123,7 +115,7 @@ pub async fn change(
         client_order_id: change.client_order_id,
     };
     let old = trading.find(&caller, &id)?;
-    let order = trading.change_order(&caller, old, &request).await.map_err(known)?;
+    let order = trading.change_order(&caller, old, &request).await?;
     Ok(Json(order_json(&order, trading.order_answer(&order)?)))
 }
 
@@ -131,11 +123,13 @@ pub async fn cancel(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
+    _: Params<Nothing>,
+    _: OptionalBody<Nothing>,
 ) -> Result<StatusCode, Refusal> {
     let order = trading.find(&caller, &id)?;
     let order = trading.cancel_order(&caller, order).await?;
     if order.status != Status::Canceled {
-        return Err(Problem { status: 422, ..trading.done(&order) }.into());
+        return Err(trading.done(&order).into());
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -143,9 +137,12 @@ pub async fn cancel(
 pub async fn cancel_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
+    _: Params<Nothing>,
+    _: OptionalBody<Nothing>,
 ) -> Result<(StatusCode, Json<Value>), Refusal> {
     let canceled = trading.cancel_orders(&caller, None).await?;
-    let names = trading.read(|records| trading.names(records))?;
-    let row = |order: &Order| json!({ "id": names.id(order.key), "status": 200 });
-    Ok((StatusCode::MULTI_STATUS, Json(canceled.iter().map(row).collect())))
+    let ended = canceled.ended.iter().map(|id| json!({ "id": id, "status": 200 }));
+    let body = json!({ "message": "another program entered this order: cancel it there" });
+    let open = canceled.of_others.iter().map(|id| json!({ "id": id, "status": 409, "body": body }));
+    Ok((StatusCode::MULTI_STATUS, Json(ended.chain(open).collect())))
 }

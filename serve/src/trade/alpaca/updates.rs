@@ -63,6 +63,10 @@ struct Client {
 }
 
 impl Follows for Client {
+    fn caller(&self) -> Option<&Caller> {
+        self.caller.as_ref()
+    }
+
     fn take(&mut self, trading: &Trading, text: &str) -> Result<Value, Problem> {
         // The text may have a secret: it is not repeated.
         let request: Request = serde_json::from_str(text).map_err(|_| {

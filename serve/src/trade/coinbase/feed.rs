@@ -60,6 +60,10 @@ struct Client {
 }
 
 impl Follows for Client {
+    fn caller(&self) -> Option<&Caller> {
+        self.caller.as_ref()
+    }
+
     fn take(&mut self, trading: &Trading, text: &str) -> Result<Value, Problem> {
         let request: Request = serde_json::from_str(text).map_err(|error| {
             Problem::bad_request(format!("a request has type, product_ids and channels: {error}"))

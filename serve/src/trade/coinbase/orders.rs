@@ -1,22 +1,24 @@
 //! Orders: place and cancel.
 
 use super::super::Trading;
-use super::super::access::Input;
+use super::super::access::{Input, OptionalBody};
 use super::super::client_ids::random_id;
 use super::super::keys::Caller;
-use super::super::requests::NewOrderRequest;
+use super::super::reasons::SHARES_MAX;
+use super::super::refusals::Refusal;
+use super::super::requests::{NewOrderRequest, OtherFields};
 use super::lists::order_json;
-use super::words::Fault;
 use crate::http::{Params, Problem};
-use crate::records::accounts::Status;
+use crate::records::accounts::{Status, Terms};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
+use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;
 use serde::Deserialize;
 use serde_json::Value;
 use std::sync::Arc;
 
-type Answer = Result<Json<Value>, Fault>;
+type Answer = Result<Json<Value>, Refusal>;
 
 /// A new order.
 #[derive(Debug, Deserialize)]
@@ -29,12 +31,71 @@ pub struct NewOrder {
     size: Option<String>,
     client_oid: Option<String>,
     time_in_force: Option<String>,
-    #[serde(default)]
-    post_only: bool,
-    stop_price: Option<Value>,
-    /// Shares that others may see.
-    max_floor: Option<Value>,
+    capacity: Option<String>,
     funds: Option<Value>,
+    #[serde(flatten)]
+    others: OtherFields,
+}
+
+/// True for a field that says what is so for every order of `size` shares.
+fn holds(name: &str, value: &Value, size: Option<u64>) -> bool {
+    match name {
+        "post_only" | "postOnly" | "reduce_only" | "reduceOnly" | "overdraft_enabled" => {
+            *value == false
+        }
+        // Shares that others may see.
+        "max_floor" | "display_amount" => {
+            let shown = parse_decimal(value.to_string().trim_matches('"'), 0);
+            shown.zip(size).is_some_and(|(shown, size)| shown >= size)
+        }
+        _ => false,
+    }
+}
+
+impl NewOrder {
+    fn request(self, symbol: Symbol) -> Result<NewOrderRequest, Problem> {
+        if self.funds.is_some() {
+            let detail =
+                "funds is not offered: give a market order its size in shares, and no price";
+            return Err(Problem::bad_request(detail));
+        }
+        let size = self.size.as_deref().and_then(|size| parse_decimal(size, 0));
+        self.others.refuse(|name, value| holds(name, value, size))?;
+        let size = size.ok_or_else(|| {
+            Problem::bad_request("size must be whole shares as text, such as \"100\"")
+        })?;
+        let time_in_force = match self.time_in_force.as_deref() {
+            None | Some("GTC") => None,
+            Some("IOC") => Some("ioc".into()),
+            Some("FOK") => Some("fok".into()),
+            Some(_) => return Err(Problem::bad_request("time_in_force must be GTC, IOC or FOK")),
+        };
+        Ok(NewOrderRequest {
+            is_id_made: self.client_oid.is_none(),
+            client_order_id: self.client_oid.map_or_else(random_id, Ok)?,
+            symbol: symbol.text(),
+            side: self.side,
+            kind: self.kind,
+            price: self.price,
+            // The exchange refuses what is above its limit, and names it.
+            shares: u32::try_from(size).unwrap_or(u32::MAX),
+            time_in_force,
+            capacity: self.capacity,
+        })
+    }
+}
+
+/// What is wrong with size or price, in Coinbase's words where it has some.
+fn cause(code: &str, terms: &Terms, spec: &SymbolSpec) -> Option<&'static str> {
+    Some(match code {
+        "price" => "price too precise",
+        "fat_finger" if terms.price < spec.price_min => "price too small",
+        "fat_finger" => "price too large",
+        "quantity" if terms.shares.0 < spec.lot.max(1) => "size is too small",
+        "quantity" if terms.shares.0 <= SHARES_MAX => "size is too precise",
+        "quantity" | "shares_threshold" | "max_notional" => "size is too large",
+        _ => return None,
+    })
 }
 
 pub async fn place(
@@ -42,45 +103,60 @@ pub async fn place(
     Extension(caller): Extension<Caller>,
     Input(new): Input<NewOrder>,
 ) -> Answer {
-    if new.funds.is_some() {
-        let detail = "funds is not offered: give a market order its size in shares, and no price";
-        return Err(Problem::bad_request(detail).into());
+    let spec = trading.product(&new.product_id, |_, symbol| symbol.spec)?;
+    let request = new.request(spec.symbol)?;
+    match trading.place(&caller, &request).await {
+        Ok(placed) => Ok(Json(order_json(&placed.order, &placed.answer))),
+        Err(Refusal(mut problem, after)) => {
+            let cause = request.terms().ok().and_then(|terms| cause(problem.code, &terms, &spec));
+            if let Some(cause) = cause {
+                problem.message = format!("{cause}: {}", problem.message);
+            }
+            Err(Refusal(problem, after))
+        }
     }
-    if new.post_only || new.stop_price.is_some() || new.max_floor.is_some() {
-        let detail = "post_only, stop_price and max_floor are not offered";
-        return Err(Problem::bad_request(detail).into());
+}
+
+/// Of which product a cancel is: behind the `?`, or in the body.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OfProduct {
+    product_id: Option<String>,
+}
+
+impl OfProduct {
+    /// The symbol that this part of the request or the `other` names.
+    fn symbol(&self, other: &OfProduct, trading: &Trading) -> Result<Option<Symbol>, Problem> {
+        let symbol = |of: &OfProduct| {
+            of.product_id
+                .as_ref()
+                .map(|id| trading.product(id, |_, symbol| symbol.spec.symbol))
+                .transpose()
+        };
+        match (symbol(self)?, symbol(other)?) {
+            (Some(one), Some(two)) if one != two => {
+                Err(Problem::bad_request("product_id behind the ? is not that of the body"))
+            }
+            (one, two) => Ok(one.or(two)),
+        }
     }
-    let symbol = trading.product(&new.product_id, |_, symbol| symbol.spec.symbol)?;
-    let size = new.size.as_deref().and_then(|size| parse_decimal(size, 0));
-    let shares = size.and_then(|size| u32::try_from(size).ok()).ok_or_else(|| {
-        Problem::bad_request("size must be whole shares as text, such as \"100\"")
-    })?;
-    let time_in_force = match new.time_in_force.as_deref() {
-        None | Some("GTC") => None,
-        Some("IOC") => Some("ioc".into()),
-        Some("FOK") => Some("fok".into()),
-        Some(_) => return Err(Problem::bad_request("time_in_force must be GTC, IOC or FOK").into()),
-    };
-    let request = NewOrderRequest {
-        client_order_id: new.client_oid.map_or_else(random_id, Ok)?,
-        symbol: symbol.text(),
-        side: new.side,
-        kind: new.kind,
-        price: new.price,
-        shares,
-        time_in_force,
-    };
-    let terms = request.terms()?;
-    let (_, order) = trading.place(&caller, &request.client_order_id, terms).await?;
-    Ok(Json(order_json(&order, &trading.order_answer(&order)?)))
 }
 
 pub async fn cancel(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
+    Params(params): Params<OfProduct>,
+    OptionalBody(body): OptionalBody<OfProduct>,
 ) -> Answer {
     let order = trading.find(&caller, &id)?;
+    let symbol = order.terms.symbol;
+    if params.symbol(&body, &trading)?.is_some_and(|named| named != symbol) {
+        let detail = format!(
+            "product_id is not that of the order, which is in {symbol}. Nothing was canceled"
+        );
+        return Err(Problem::bad_request(detail).into());
+    }
     let order = trading.cancel_order(&caller, order).await?;
     if order.status != Status::Canceled {
         return Err(trading.done(&order).into());
@@ -88,35 +164,12 @@ pub async fn cancel(
     Ok(Json(trading.order_answer(&order)?.id.into()))
 }
 
-/// Of which product: behind the `?`, or in the body.
-#[derive(Debug, Default, Deserialize)]
-pub struct CancelParams {
-    product_id: Option<String>,
-}
-
-impl CancelParams {
-    /// Some clients name the product behind the `?` and send a body all the same, such as `{}`: taken alone, that would
-    /// be a cancel of all orders.
-    fn with_body(self, body: &[u8]) -> Result<CancelParams, Problem> {
-        if body.is_empty() {
-            return Ok(self);
-        }
-        let in_body: CancelParams = serde_json::from_slice(body)
-            .map_err(|error| Problem::bad_request(format!("the body is not right: {error}")))?;
-        Ok(CancelParams { product_id: in_body.product_id.or(self.product_id) })
-    }
-}
-
 pub async fn cancel_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(params): Params<CancelParams>,
-    body: axum::body::Bytes,
+    Params(params): Params<OfProduct>,
+    OptionalBody(body): OptionalBody<OfProduct>,
 ) -> Answer {
-    let params = params.with_body(&body)?;
-    let symbol = |id| trading.product(id, |_, symbol| symbol.spec.symbol);
-    let symbol = params.product_id.as_deref().map(symbol).transpose()?;
-    let canceled = trading.cancel_orders(&caller, symbol).await?;
-    let names = trading.read(|records| trading.names(records))?;
-    Ok(Json(canceled.iter().map(|order| names.id(order.key)).collect()))
+    let symbol = params.symbol(&body, &trading)?;
+    Ok(Json(trading.cancel_orders(&caller, symbol).await?.ended.into()))
 }

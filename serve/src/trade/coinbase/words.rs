@@ -1,9 +1,7 @@
-//! Names, numbers and errors as these clients know them.
+//! Names and numbers as these clients know them.
 
-use crate::http::Problem;
+pub use super::super::refusals::Refusal as Fault;
 use crate::records::Records;
-use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
 use rialto::types::*;
 
 /// The currency of all prices.
@@ -36,53 +34,6 @@ fn symbol_bytes(product: &str) -> Option<[u8; 8]> {
 pub fn number(units: u64) -> String {
     let text = format!("{}.{:04}", units / 10_000, units % 10_000);
     text.trim_end_matches('0').trim_end_matches('.').into()
-}
-
-/// A problem in the words from which clients make their exceptions.
-#[derive(Debug)]
-pub struct Fault(pub Problem);
-
-impl From<Problem> for Fault {
-    fn from(problem: Problem) -> Fault {
-        Fault(problem)
-    }
-}
-
-impl From<super::super::refusals::Refusal> for Fault {
-    fn from(refusal: super::super::refusals::Refusal) -> Fault {
-        Fault(refusal.0)
-    }
-}
-
-impl IntoResponse for Fault {
-    fn into_response(self) -> Response {
-        let Fault(mut problem) = self;
-        let words = match problem.code {
-            "aggregate_exposure" => Some("Insufficient funds"),
-            "order_not_found" => Some("NotFound"),
-            _ => None,
-        };
-        let begin = match problem.code {
-            "order_done" => "Order already done",
-            "price" => "price too precise",
-            "fat_finger" => "price too small",
-            "quantity" | "shares_threshold" => "size is too small",
-            "unknown_symbol" | "symbol" => "Product not found",
-            "cancels_only" => "Cancel only mode",
-            _ => "",
-        };
-        problem.message = match (words, begin) {
-            (Some(words), _) => words.into(),
-            (None, "") => problem.message,
-            (None, begin) => format!("{begin}: {}", problem.message),
-        };
-        if matches!(problem.status, 409 | 422) {
-            let message = std::mem::take(&mut problem.message);
-            problem = Problem::new(StatusCode::BAD_REQUEST, problem.code, problem.detail);
-            problem.message = message;
-        }
-        problem.into_response()
-    }
 }
 
 #[cfg(test)]

@@ -1,0 +1,76 @@
+//! No field or parameter of an order, a change or a cancel is ignored.
+
+use super::host::{Host, order};
+use super::text;
+use serde_json::{Value, json};
+
+/// A new order for each API, with `more` fields.
+fn new_order(route: &str, more: &Value) -> String {
+    let mut order = match route {
+        "/v1/orders" => {
+            json!({ "client_order_id": more.to_string(), "symbol": "ALPH", "shares": 10, "price": "9" })
+        }
+        "/orders" => json!({ "product_id": "ALPH-USD", "size": "10", "price": "9" }),
+        _ => json!({ "symbol": "ALPH", "qty": 10, "limit_price": 9, "time_in_force": "day" }),
+    };
+    (order["side"], order["type"]) = ("buy".into(), "limit".into());
+    order.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    order.to_string()
+}
+
+/// Places an order of the stock clients' routes. With an id of its own, because it may have to be repeated.
+fn place(host: &Host, key: &str, route: &str, mut more: Value) -> (u16, Value) {
+    let name = if route == "/orders" { "client_oid" } else { "client_order_id" };
+    more[name] = format!("{route}{more}").into();
+    host.insist(key, &format!("POST {route}"), &new_order(route, &more))
+}
+
+#[test]
+fn what_is_not_offered_is_refused_by_name_and_changes_nothing() {
+    let host = Host::new();
+    let (_, one) = host.insist("a", "POST /v1/orders", &order("one", "buy", 10, "9.00"));
+    let id = text(&one, "id");
+    let refused = |request: &str, body: &str, name: &str| {
+        let (status, answer) = host.ask("a", request, body);
+        assert!(
+            status == 400 && text(&answer, "message").contains(name),
+            "{request} {body}: {answer}"
+        );
+    };
+    for route in ["/v1/orders", "/orders", "/v2/orders"] {
+        let fields = json!({
+            "stp": "dc", "cancel_after": "min", "display_amount": "9", "max_floor": 1, "stop": "loss", "stop_price": "8",
+            "stopLossPrice": 8, "post_only": true, "reduceOnly": true, "notional": 90, "capacity": "mine", "any": false,
+        });
+        for (name, value) in fields.as_object().unwrap() {
+            refused(&format!("POST {route}"), &new_order(route, &json!({ name: value })), name);
+        }
+        refused(&format!("POST {route}?stop_price=8"), &new_order(route, &json!({})), "stop_price");
+        for path in [route, &format!("{route}/{id}")] {
+            refused(&format!("DELETE {path}?side=sell"), "", "side");
+            refused(&format!("DELETE {path}"), r#"{"side":"sell"}"#, "side");
+        }
+    }
+    refused(&format!("PATCH /v1/orders/{id}?price=9.01"), r#"{"shares":5}"#, "price");
+    refused(&format!("PATCH /v2/orders/{id}"), r#"{"qty":5,"stop_price":8}"#, "stop_price");
+    refused(&format!("DELETE /orders/{id}"), r#"{"product_id":"BETA-USD"}"#, "product_id");
+    refused("DELETE /orders?product_id=BETA-USD", r#"{"product_id":"ALPH-USD"}"#, "product_id");
+    refused("DELETE /v2/positions/ALPH", r#"{"qty":1}"#, "qty");
+    refused("DELETE /v2/positions", r#"{"symbol":"BETA"}"#, "symbol");
+    assert_eq!(host.ask("a", "GET /v1/orders", "").1["orders"], json!([one]));
+}
+
+#[test]
+fn what_holds_anyway_may_be_said() {
+    let host = Host::new();
+    for (route, more) in [
+        ("/orders", json!({ "post_only": false, "reduceOnly": false })),
+        ("/orders", json!({ "stp": null, "display_amount": "10" })),
+        ("/v2/orders", json!({ "stop_price": null, "extended_hours": false })),
+    ] {
+        let (status, answer) = place(&host, "a", route, more);
+        assert_eq!(status, 200, "{answer}");
+    }
+    let (status, canceled) = host.insist("a", "DELETE /orders?product_id=ALPH-USD", "{}");
+    assert_eq!((status, canceled.as_array().unwrap().len()), (200, 3));
+}
