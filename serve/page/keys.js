@@ -1,9 +1,10 @@
 // Keys of the whole page. Single letters act outside of text fields only, and can be switched off.
 
-import { showCandles } from "./market/feed.js";
+import { showCandles } from "./market/candles.js";
 import { decimal } from "./state/numbers.js";
 import { setting } from "./state/settings.js";
 import { get, say, set, setTicket } from "./state/store.js";
+import { span } from "./state/times.js";
 import { cancelAll } from "./trade/send.js";
 import { focusDrawn } from "./views/parts.js";
 
@@ -16,10 +17,10 @@ function order(side) {
 
 /** The text changes each time, so that a screen reader says it again. */
 function readOut() {
-  const { symbol, symbols, statistics, book } = get();
+  const { symbol, symbols, statistics, book, delay } = get();
   const price = (value) => (value == null ? "none" : decimal(value, symbols.get(symbol)?.places));
   say("");
-  setTimeout(() => say(`${symbol}: last ${price(statistics.get(symbol)?.last)}, best seller ${price(book?.asks[0]?.price)}, best buyer ${price(book?.bids[0]?.price)}.`), 50);
+  setTimeout(() => say(`${symbol}${delay ? `, delayed ${span(delay)}` : ""}: last ${price(statistics.get(symbol)?.last)}, best seller ${price(book?.asks[0]?.price)}, best buyer ${price(book?.bids[0]?.price)}.`), 50);
 }
 
 const acts = {

@@ -10,18 +10,17 @@ import { placesOf, units } from "../state/numbers.js";
 import { get, say, set } from "../state/store.js";
 import { serverNow, setZone } from "../state/times.js";
 import { afterChanges, fromSnapshot } from "./book.js";
+import { onCandle, reloadCandles, subscribeWith } from "./candles.js";
 
 const TRADES_KEPT = 100;
-const CANDLES_ASKED = 500;
-const FEW = 12; // with fewer candles a shorter length says more, until somebody chooses one
-const SHORTER = { "5m": "1m", "1m": "1s" };
+const DEPTHS = { L1: 1, "L2-5": 5, "L2-10": 10 }; // the other levels show all prices
 const GAP_MS = 1000; // a gap that is repaired within this time is not worth a word
 
 let stream;
 let missing = new Set(); // what must arrive before the link is live
 let gapTimer;
-let chosen = false; // somebody chose the length of candles
 let traded = { day: "", seq: 0 }; // through which event of which day the trades are known
+const viewers = { asked: 0, taken: 0 }; // numbers of the requests of loadViewer
 const others = new Map(); // channel -> handler of another module
 let refused = () => {}; // called when the stream does not take the login
 
@@ -30,6 +29,7 @@ export function start() {
   stream = new Stream({ onMessage, onOpen, onLost });
   stream.subscribe("status", { channel: "status" });
   stream.subscribe("statistics", { channel: "statistics" });
+  subscribeWith((channel) => stream.subscribe("candles", channel));
   setInterval(() => set({ now: serverNow() }), 1000);
   addEventListener("hashchange", () => show(named()));
 }
@@ -89,11 +89,30 @@ export function arrived(part) {
   if (missing.size || link.state === "live") return;
   const back = link.state === "lost";
   set({ link: { state: "live", since: 0, retryAt: 0, backAt: back ? serverNow() : 0 } });
-  if (back) say("Connected again. Prices and orders are up to date.");
+  if (back) say(`Connected again. ${get().delay ? "Orders" : "Prices and orders"} are up to date.`);
+}
+
+/** Asks what this viewer may see, which a login can change. Data that was seen otherwise is dropped. True if it was. */
+export async function loadViewer() {
+  const turn = ++viewers.asked;
+  const { venue, level, delay_seconds: delay = 0 } = await read("/v1/status");
+  if (turn < viewers.taken) return false; // asked before a login, and answered after it
+  viewers.taken = turn;
+  const viewer = { venue: venue ?? get().venue, delay, depth: DEPTHS[level] ?? Infinity };
+  const differs = get().symbol != null && (delay !== get().delay || viewer.depth !== get().depth);
+  set({ ...viewer, ...(differs && { book: null, trades: [], statistics: new Map(), candles: { key: "", list: [] } }) });
+  return differs;
+}
+
+/** Loads symbols and their figures, and subscribes the shown one. Repeats until it has them. */
+export function reload() {
+  missing.add("symbols");
+  loadSymbols();
 }
 
 async function loadSymbols() {
   try {
+    await loadViewer(); // first: no price appears without its delay
     const [hours, { symbols }, { statistics }] = await Promise.all(
       ["/v1/hours", "/v1/symbols", "/v1/statistics"].map((target) => read(target)),
     );
@@ -126,6 +145,7 @@ function takeStatistics(rows, states) {
     const base = previous ?? opened; // on a venue's first day the change counts from the first trade
     statistics.set(row.symbol, {
       symbol: row.symbol, last, opened, previous,
+      price: last ?? previous, // before the day's first trade the previous close stands for it
       change: last == null || base == null ? null : last - base,
       percent: last == null || !base ? null : Math.round(((last - base) * 10_000) / base), // hundredths of a per cent
       high: units(row.high), low: units(row.low), volume: row.volume,
@@ -143,52 +163,17 @@ export function show(symbol, again = false) {
     const ticket = { ...state.ticket, price: "", shares: "", changing: null, result: null };
     set({ symbol, book: null, trades: [], ticket, confirm: null });
     history.replaceState(null, "", `#${encodeURIComponent(symbol)}`);
-    document.title = `${symbol} · rialto`;
+    document.title = `${symbol} · ${state.venue}`;
   }
   stream.subscribe("book", { channel: "book", symbol });
   stream.subscribe("trades", { channel: "trades", symbol });
-  loadCandles(chosen ? state.resolution : "5m");
-}
-
-/** Shows candles of a length, as somebody chose: 1s, 1m, 5m, 15m, 1h, 1d. */
-export function showCandles(resolution) {
-  chosen = true;
-  loadCandles(resolution);
-}
-
-async function loadCandles(resolution) {
-  const { symbol, candles } = get();
-  const key = `${symbol} ${resolution}`;
-  set({ resolution, candles: candles.key === key ? candles : { key, list: [], known: false } });
-  stream.subscribe("candles", { channel: "candles", symbol, resolution });
-  const target = `/v1/symbols/${encodeURIComponent(symbol)}/candles?resolution=${resolution}&limit=${CANDLES_ASKED}`;
-  try {
-    const answer = await read(target);
-    const now = get().candles;
-    if (now.key !== key) return;
-    if (!chosen && answer.candles.length < FEW && SHORTER[resolution]) return loadCandles(SHORTER[resolution]);
-    const list = answer.candles.map(candle);
-    const end = list.at(-1)?.start ?? 0;
-    const newer = now.day === answer.day ? now.list.filter((entry) => entry.start > end) : [];
-    set({ candles: { key, day: answer.day, list: [...list, ...newer], known: true } });
-  } catch {
-    // The newest candle still comes by the stream; a new connection asks again.
-  }
-}
-
-function candle(entry) {
-  const { open, high, low, close } = entry;
-  return {
-    start: Date.parse(entry.start), volume: entry.volume,
-    open: units(open), high: units(high), low: units(low), close: units(close),
-  };
+  reloadCandles();
 }
 
 function onMessage(message) {
   if (message.type === "day") {
     set({ trades: [], candles: { key: "", list: [] } });
-    missing.add("symbols"); // asked for until they come
-    return loadSymbols();
+    return reload();
   }
   if (message.code === "failed") return stream.lost(); // a channel has ended: all of them begin again
   if (message.code === "too_many_requests") return stream.repeat();
@@ -198,7 +183,7 @@ function onMessage(message) {
 }
 
 const handlers = {
-  status({ type, channel, ...status }) {
+  status(status) {
     const before = get().status;
     const since = status.since ?? (before?.market === status.market ? before.since : before && status.time);
     set({ status: { ...status, since } });
@@ -231,13 +216,7 @@ const handlers = {
     const added = fresh.filter((entry) => !known.has(entry.match)).reverse();
     set({ trades: [...added, ...before].sort((a, b) => b.match - a.match).slice(0, TRADES_KEPT) });
   },
-  candles(message) {
-    const { candles } = get();
-    if (candles.key !== `${message.symbol} ${message.resolution}`) return;
-    const newest = candle(message.candle);
-    const before = candles.day === message.day ? candles.list.filter((entry) => entry.start < newest.start) : [];
-    set({ candles: { ...candles, day: message.day, list: [...before, newest] } });
-  },
+  candles: onCandle,
 };
 
 /** A message of the book is missing: asks for a new one, and calls the data old if that takes too long. */

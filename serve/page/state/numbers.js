@@ -20,15 +20,24 @@ export function money(text) {
   return found[1] ? -size : size;
 }
 
-/** What somebody typed as a number: thousands separators and spaces do not count. */
-export const typed = (text) => text.replace(/[,\s]/g, "");
-
-/** A price that somebody typed, or null. Many people write decimals with a comma, and 9,80 must never be 980: commas count
- *  only between thousands with decimals after them, as the page writes them itself. */
-export function typedPrice(text) {
-  const plain = text.replace(/\s/g, "");
-  return !plain.includes(",") || /^\d{1,3}(,\d{3})+\.\d*$/.test(plain) ? units(typed(plain)) : null;
+/**
+ * What somebody typed, without its separators of thousands; null if a comma or a space stands anywhere else. Many people
+ * write decimals with a comma, and 1,5 must never be 15.
+ */
+export function typed(text) {
+  const number = text.trim().replace(/\s/g, " ");
+  const isGrouped = /^[1-9]\d{0,2}([, ])\d{3}(\1\d{3})*(\.\d*)?$/.test(number);
+  return isGrouped ? number.replace(/[, ]/g, "") : /[, ]/.test(number) ? null : number;
 }
+
+/** A price that somebody typed, or null. 9,800 may mean 9.80: commas count only with decimals after them. */
+export const typedPrice = (text) => (text.includes(",") && !text.includes(".") ? null : units(typed(text)));
+
+/** Shares that somebody typed, or null. */
+export const typedShares = (text) => (/^\d{1,9}$/.test(typed(text) ?? "") ? Number(typed(text)) : null);
+
+/** An amount of money that somebody typed, or null. */
+export const typedMoney = (text) => (/^\d+(\.\d{0,2})?$/.test(typed(text) ?? "") ? money(typed(text)) : null);
 
 const group = (digits) => digits.replace(/\B(?=(\d{3})+$)/g, ",");
 

@@ -3,10 +3,16 @@
 
 import { useEffect, useState } from "../vendor/htm-preact.js";
 
+/** A list of trade/lists.js before its first page. */
+export const NO_ROWS = { rows: [], next: "", past: false, state: "", most: 0 };
+
 let state = {
   now: Date.now(), // the server's time in ms, moved on once a second
   link: { state: "connecting", since: 0, retryAt: 0, backAt: 0 }, // connecting, live, lost; see market/feed.js
   status: null, // /v1/status
+  venue: "rialto", // its name
+  delay: 0, // seconds by which this viewer's market data is late
+  depth: Infinity, // price levels of each side that this viewer sees
   hours: null, // /v1/hours
   symbols: new Map(), // name -> {symbol, lot, ticks, places, priceMin, priceMax, protection}
   statistics: new Map(), // name -> {last, change, percent, ..., state}
@@ -14,11 +20,12 @@ let state = {
   resolution: "5m",
   book: null, // {symbol, seq, bids, asks}: levels {price, shares, orders}, best first
   trades: [], // newest first
-  candles: { key: "", list: [] }, // oldest first; key names symbol and resolution
+  candles: { key: "", list: [] }, // oldest first; key names symbol and resolution; `earlier`: some, loading, failed, none
   session: null, // {key, account, firm, role}: the secret is not part of the state
   loginError: "",
   orders: new Map(), // id -> order
-  executions: [], // newest first
+  executions: NO_ROWS,
+  done: NO_ROWS, // orders that are not open any more
   positions: new Map(),
   balances: null, // {cash, available, held}
   limits: null,

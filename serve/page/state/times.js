@@ -1,11 +1,12 @@
 // Times of the venue's wall clock, 24 hours. The server sends UTC; the venue's zone comes from /v1/hours.
 
 let zone = "UTC";
+let shift = 0; // ms that a zone such as "UTC+05:30" is ahead: browsers know zones by their names only
 let formats = make();
 const offsets = new Map();
 
 function make() {
-  const format = (options) => new Intl.DateTimeFormat("en-GB", { timeZone: zone, hourCycle: "h23", ...options });
+  const format = (options) => new Intl.DateTimeFormat("en-GB", { timeZone: shift ? "UTC" : zone, hourCycle: "h23", ...options });
   const clock = { hour: "2-digit", minute: "2-digit", second: "2-digit" };
   return {
     clock: format(clock),
@@ -18,20 +19,21 @@ function make() {
 /** Takes the venue's zone; one that this browser does not know leaves UTC. */
 export function setZone(name) {
   if (!name || name === zone) return;
-  const before = zone;
-  zone = name;
+  const before = [zone, shift];
+  const [, sign, hours, minutes] = /^UTC([+-])(\d\d):(\d\d)$/.exec(name) ?? [];
+  [zone, shift] = [name, sign ? Number(`${sign}60000`) * (hours * 60 + Number(minutes)) : 0];
   try {
     formats = make();
     offsets.clear();
   } catch {
-    zone = before;
+    [zone, shift] = before;
   }
 }
 
 /** "America/New_York" -> "New York" */
 export const city = () => zone.split("/").pop().replaceAll("_", " ");
 
-const date = (at) => new Date(at);
+const date = (at) => new Date(new Date(at).getTime() + shift);
 /** 14:31:52 */
 export const clock = (at) => (at ? formats.clock.format(date(at)) : "");
 /** 14:31:51.9 */
@@ -40,6 +42,12 @@ export const tenths = (at) => (at ? `${clock(at)}.${Math.floor(date(at).getUTCMi
 export const hour = (text) => (text.includes("T") ? formats.minutes.format(date(text)) : text.slice(0, 5));
 /** Fri 18 Dec */
 export const day = (at) => formats.day.format(date(at)).replace(",", "");
+
+/** 14:31:52, and on another date than today's "Fri 18 Dec 14:31:52". */
+export const dated = (at) => (day(at) === day(serverNow()) ? clock(at) : `${day(at)} ${clock(at)}`);
+
+/** A delay of so many seconds: "15 min", "90 s". */
+export const span = (seconds) => (seconds % 60 ? `${seconds} s` : `${seconds / 60} min`);
 
 /** A text that sorts like the time: fractions have 0 to 9 digits, and "Z" would stand above them. */
 export const sortable = (at) => at.replace(/Z$/, "");

@@ -2,9 +2,9 @@
 // exchange decides, this only saves a refused order.
 
 import { walk } from "../market/book.js";
-import { decimal, money, shares, step, tickAt, typed, typedPrice, units, value } from "../state/numbers.js";
-import { hour } from "../state/times.js";
-import { elsewhere } from "./words.js";
+import { decimal, money, shares, step, tickAt, typedPrice, typedShares, units, value } from "../state/numbers.js";
+import { hour, span } from "../state/times.js";
+import { elsewhere, levelWords, opening } from "./words.js";
 
 const SHARES_MAX = 999_999; // the exchange's largest order
 const strong = (text) => ({ strong: true, text });
@@ -16,13 +16,14 @@ export function closedBecause(state) {
   const desk = state.hours?.desk ? ` To cancel at once, call the exchange's desk: ${state.hours.desk}.` : "";
   const no = (button, text) => ({ button, title: "Orders cannot be sent now.", text: `${stay}${text}` });
   if (link.state !== "live") return no("Waiting for the connection", desk);
+  if (status?.exchange === "ended") return no("Market closed", " The trading day has ended.");
   if (status?.exchange !== "running") return no("Exchange not running", " Nothing is sent until you press the button again.");
   const away = elsewhere(status.cluster);
   if (away) return no(status.cluster.level === "no-leader" ? "No leader" : "Not on this host", ` ${away.text}`);
   if (session && session.role !== "trade") return { button: "This key cannot trade", title: "This key can only read.", text: "" };
   if (status.market === "halted") return no("Market halted", " When trading resumes, nothing is sent until you press the button.");
   if (status.market === "cancels only") return no("Cancels only", " You can cancel open orders.");
-  if (status.market === "closed") return no("Market closed", state.hours?.opens ? ` It opens at ${hour(state.hours.opens)}.` : "");
+  if (status.market === "closed") return no("Market closed", opening(state) && ` It opens at ${opening(state)}.`);
   if (state.statistics.get(symbol)?.state === "halted") {
     return no(`${symbol} is halted`, " You can cancel orders, not place or change them.");
   }
@@ -39,8 +40,8 @@ export function judge(state) {
   const facts = resources(state, buying, old);
   const opposite = (buying ? state.book?.asks : state.book?.bids) ?? [];
   const best = opposite[0]?.price ?? null;
-  const count = wholeNumber(ticket.shares);
-  const limit = market ? protectionPrice(spec, best, buying) : typedPrice(ticket.price);
+  const count = typedShares(ticket.shares);
+  const limit = market ? protectionPrice(spec, state.delay ? null : best, buying) : typedPrice(ticket.price);
   const priceWrong = market ? "" : wrongPrice(ticket.price, limit, spec);
   const cost = limit != null && count > 0 ? value(limit, count) : null;
   const judged = {
@@ -50,7 +51,8 @@ export function judge(state) {
   };
   judged.warning = judged.wrong.shares || priceWrong ? "" : warning(state, judged, buying);
   judged.ready = judged.complete && !judged.wrong.shares && !priceWrong;
-  judged.sentence = judged.ready ? sentence(state, judged, opposite, buying) : [];
+  judged.sentence = judged.ready && state.book ? sentence(state, judged, opposite, buying) : [];
+  if (state.delay) judged.sentence.unshift({ mark: true, text: `These prices are delayed ${span(state.delay)}.` });
   return judged;
 }
 
@@ -69,11 +71,6 @@ function resources(state, buying, old) {
   return { limits, left, available: buying ? (cash == null ? null : cash + freed) : owned };
 }
 
-function wholeNumber(text) {
-  const digits = typed(text);
-  return /^\d{1,9}$/.test(digits) ? Number(digits) : null;
-}
-
 /** Market orders trade up to this price: the best one moved by the symbol's protection. */
 function protectionPrice(spec, best, buying) {
   if (best == null || spec.protection == null) return null;
@@ -82,7 +79,7 @@ function protectionPrice(spec, best, buying) {
 
 function wrongShares(text, count, spec, buying, cost, { available }) {
   if (!text.trim()) return "";
-  if (count == null) return "Whole shares only.";
+  if (count == null) return text.includes(",") ? "Whole shares only: a comma separates thousands." : "Whole shares only.";
   if (count === 0) return "Enter the number of shares.";
   if (count > SHARES_MAX) return `At most ${shares(SHARES_MAX)} shares an order.`;
   if (count % spec.lot) return `Multiples of ${shares(spec.lot)} only.`;
@@ -128,7 +125,7 @@ function most({ available, limits, left }, limit, buying, spec) {
   return count - (count % spec.lot);
 }
 
-/** What will happen, as parts of text. */
+/** What will happen, as parts of text. It says only what the visible levels of the book prove. */
 function sentence(state, { count, limit, spec }, opposite, buying) {
   const { ticket, hours } = state;
   const show = (price) => decimal(price, spec.places);
@@ -136,19 +133,34 @@ function sentence(state, { count, limit, spec }, opposite, buying) {
     const keeps = limit === units(ticket.changing.price) && count < ticket.changing.open;
     if (keeps) return [strong("Keeps its place in the queue.")];
   }
+  const until = hours?.closes ? ` until ${hour(hours.closes)}` : "";
+  const otherwise = {
+    day: `What does not trade waits in the book${until}.`,
+    ioc: "What does not trade is canceled.",
+    fok: "If not all shares can trade, the whole order is canceled.",
+  }[ticket.type === "market" ? "ioc" : ticket.force];
+  if (state.delay) {
+    const bound = limit == null ? "at prices that you do not see" : `at ${show(limit)} or better`;
+    return [strong("The order may trade at once"), { text: ` ${bound}. ${otherwise}` }];
+  }
   if (ticket.type === "market") {
     if (!opposite.length) return [strong("Nobody is there to trade with."), { text: " The order would be canceled." }];
     const bound = limit == null ? "at the best prices" : `at ${show(limit)} or better`;
-    return [strong("Trades at once"), { text: ` ${bound}. What does not trade is canceled.` }];
+    return [strong("Trades at once"), { text: ` ${bound}. ${otherwise}` }];
   }
   const found = walk(opposite, buying, limit, count);
   const range = found.first === found.last ? show(found.first) : `${show(found.first)} to ${show(found.last)}`;
   const rest = count - found.shares;
-  const until = hours?.closes ? ` until ${hour(hours.closes)}` : "";
   const start = { text: "As the book stands, " };
   if (!rest) {
     const never = buying ? "you never pay more than" : "they never sell below";
     return [start, strong(`all ${shares(count)} shares trade at once`), { text: ` at ${range}. If the price moves, ${never} ${show(limit)}.` }];
+  }
+  // Behind the last visible level there may be more, unless the limit ends there.
+  if (opposite.length >= state.depth && (buying ? limit > opposite.at(-1).price : limit < opposite.at(-1).price)) {
+    const seen = ticket.force === "fok" ? "are there" : "trade at once";
+    const unseen = `You see ${levelWords(state.depth)} only: the other ${shares(rest)} may trade too.`;
+    return [start, strong(`at least ${shares(found.shares)} shares ${seen}`), { text: ` at ${range}. ${unseen} ${otherwise}` }];
   }
   if (ticket.force === "fok") {
     return [start, strong("the whole order is canceled"), { text: `: ${shares(found.shares)} shares are there at ${show(limit)} or better.` }];
@@ -179,5 +191,5 @@ export function movedPrice(judged, text, count) {
 
 /** The shares field moved by lots. */
 export function movedShares(judged, text, count) {
-  return shares(Math.max((wholeNumber(text) ?? 0) + count * judged.spec.lot, 0));
+  return shares(Math.max((typedShares(text) ?? 0) + count * judged.spec.lot, 0));
 }

@@ -1,6 +1,6 @@
-// Own open orders of a symbol, as chart and book mark them.
+// Figures of own orders and positions. Pure functions.
 
-import { units } from "../state/numbers.js";
+import { money, units, value } from "../state/numbers.js";
 
 /** Open shares of the person's orders in a symbol, by side and price. */
 export function ownLevels(orders, symbol) {
@@ -13,4 +13,10 @@ export function ownLevels(orders, symbol) {
     levels.set(key, level);
   }
   return [...levels.values()];
+}
+
+/** What a position is worth at `price` above what it cost, as money; null if either is not known. */
+export function openProfit(position, price) {
+  const cost = money(position.cost);
+  return cost == null || price == null || !position.shares ? null : value(price, position.shares) - cost;
 }

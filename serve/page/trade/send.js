@@ -4,7 +4,7 @@
 import { Problem, read, request } from "../net/rest.js";
 import { setting } from "../state/settings.js";
 import { get, say, set, setTicket } from "../state/store.js";
-import { decimal, money, shares, typed, units } from "../state/numbers.js";
+import { decimal, shares, typedMoney, units } from "../state/numbers.js";
 import { serverNow } from "../state/times.js";
 import { buttonWords, closedBecause, judge } from "./check.js";
 import { answer, refresh, takeOrders } from "./session.js";
@@ -37,9 +37,11 @@ export function submit() {
   if (state.ticket.sending || closedBecause(state)) return;
   const judged = judge(state);
   if (!judged.ready) return;
-  const above = money(typed(setting("askAbove")));
+  const above = setting("askAbove").trim();
+  // A value that cannot be read, or a cost that is not known, asks too.
+  const asks = above && (judged.cost == null || judged.cost > (typedMoney(above) ?? 0n));
   const send = () => (state.ticket.changing ? change(judged) : place(judged));
-  if (above && judged.cost > above) twice(buttonWords(state.ticket, state.symbol, judged), send);
+  if (asks) twice(buttonWords(state.ticket, state.symbol, judged), send);
   else send();
 }
 
@@ -176,10 +178,6 @@ export async function cancel(order) {
       tell(`Too late to cancel: all ${shares(now.shares)} shares were ${did} at ${decimal(units(now.price))}.`);
       return act(order.id, null);
     }
-    if (now.status === "replaced") {
-      tell("Not canceled: the order was changed just before. The new one is among your open orders.");
-      return act(order.id, null);
-    }
     act(order.id, { state: "canceled", order });
     say(`${orderWords(order, order.open)} canceled.`);
     setTimeout(() => { act(order.id, null); takeOrders([]); }, CANCELED_SHOWN_MS);
@@ -195,8 +193,9 @@ export async function cancel(order) {
 /** Cancels all open orders, at the second press. */
 export const cancelAll = () => twice("cancel all", async () => {
   try {
-    const { canceled } = await request("DELETE", "/v1/orders");
-    say(`${canceled.length} orders canceled.`);
+    const { canceled, still_open: left = [] } = await request("DELETE", "/v1/orders");
+    if (left.length) tell(`Canceled: ${canceled.length}. Still open: ${left.length}. Only the program that placed them can cancel them.`);
+    else say(`${canceled.length} orders canceled.`);
     refresh();
   } catch (problem) {
     tell(problem.unknown

@@ -1,16 +1,16 @@
 // The login and what follows from it: own orders, executions, positions, balances, limits, automatic cancel.
 
-import { addChannel, arrived, logIn, onRefused, removeChannel } from "../market/feed.js";
+import { addChannel, arrived, loadViewer, logIn, onRefused, reload, removeChannel } from "../market/feed.js";
 import { read, request } from "../net/rest.js";
 import { dropKey, useKey } from "../net/sign.js";
 import { setting } from "../state/settings.js";
 import { get, say, set, setTicket } from "../state/store.js";
 import { sortable } from "../state/times.js";
+import { addRows, loadOlder, restart } from "./lists.js";
 import { executionWords, orderWords, takenWords } from "./words.js";
 
 const KEPT = "rialto-key"; // in sessionStorage, only if the person asked for it
 const ANSWERS_MAX = 50;
-const EXECUTIONS_MAX = 500;
 const CHECK_MS = 1000; // before a refused login is tried again
 
 /** Logs in; `keep` until the tab is closed. */
@@ -19,9 +19,11 @@ export async function login(id, secret, keep) {
   try {
     await useKey(id.trim(), secret.trim());
     const session = await read("/v1/account");
-    set({ session, answers: [], orders: new Map(), executions: [], screen: "trade" });
+    const seesOther = await loadViewer();
+    set({ session, answers: [], orders: new Map(), screen: "trade" });
     if (keep) sessionStorage.setItem(KEPT, JSON.stringify({ id: id.trim(), secret: secret.trim() }));
     await follow();
+    if (seesOther) reload();
   } catch (problem) {
     dropKey();
     sessionStorage.removeItem(KEPT);
@@ -78,7 +80,9 @@ function forget() {
   removeChannel("executions");
   arrived("account"); // nobody waits for it now
   dropKey();
-  set({ session: null, orders: new Map(), executions: [], positions: new Map(), balances: null, limits: null,
+  restart("executions");
+  restart("done");
+  set({ session: null, orders: new Map(), positions: new Map(), balances: null, limits: null,
         answers: [], cancelAt: null, panel: null, acts: new Map() });
   setTicket({ shares: "", changing: null });
 }
@@ -107,12 +111,14 @@ export function takeOrders(list) {
   }
   for (const [id, order] of orders) if (!order.open && !get().acts.has(id)) orders.delete(id);
   set({ orders });
+  addRows("done", list.filter((order) => !order.open));
 }
 
 function onOrders(message) {
   if (message.type === "snapshot") {
     const open = new Set(message.orders.map((order) => order.id));
     set({ orders: new Map([...get().orders].filter(([id]) => open.has(id))) });
+    restart("done"); // the stream does not tell what ended without a connection
     remindCancel();
   }
   takeOrders(message.orders);
@@ -120,26 +126,33 @@ function onOrders(message) {
   arrived("orders");
 }
 
-let executedOn = ""; // day of the executions
-
 function onExecutions(message) {
-  const key = (entry) => `${entry.match} ${entry.order_id}`;
-  const before = message.day === executedOn ? get().executions : []; // matches count from 1 each day
-  executedOn = message.day;
-  const known = new Set(before.map(key));
-  const added = message.executions.filter((entry) => !known.has(key(entry)));
-  const executions = [...added.reverse(), ...before].sort((a, b) => b.match - a.match);
-  set({ executions: executions.slice(0, EXECUTIONS_MAX) });
-  // Executions of one order at one price are one answer, with their sum.
-  for (const one of new Map(added.map((entry) => [`${entry.order_id} ${entry.price}`, entry])).values()) {
-    const all = get().executions.filter((entry) => entry.order_id === one.order_id && entry.price === one.price);
-    const sum = all.reduce((total, entry) => total + entry.shares, 0);
-    const text = executionWords(one, sum);
-    answer(`${one.order_id} ${one.price}`, all[0].time, text);
-    if (message.type !== "snapshot") say(text);
-  }
+  const first = message.type === "snapshot";
+  if (first) restart("executions"); // it has only the newest ones
+  const added = addRows("executions", message.executions);
+  const texts = answerExecutions(added);
+  if (first) loadOlder("executions").then(() => answerExecutions(added));
+  else texts.forEach((text) => say(text));
   if (added.length) refresh();
   arrived("executions");
+}
+
+/** Executions of one order at one price are one answer, with their sum. Returns the texts. */
+function answerExecutions(added) {
+  const id = (entry) => `${entry.order_id} ${entry.price}`;
+  const groups = new Map(added.map((entry) => [id(entry), []]));
+  const { executions: { rows, next, past }, orders, done } = get();
+  // Pages that are not loaded may have more of an order, unless it is younger than they are.
+  const atLeast = (orderId) => {
+    const order = orders.get(orderId) ?? done.rows.find((row) => row.id === orderId);
+    return Boolean(next) && !past && !(order && sortable(order.created) > rows.at(-1).order);
+  };
+  for (const entry of rows) groups.get(id(entry))?.push(entry);
+  return [...groups.values()].filter((all) => all.length).map((all) => {
+    const text = executionWords(all[0], all.reduce((total, entry) => total + entry.shares, 0), atLeast(all[0].order_id));
+    answer(id(all[0]), all[0].time, text);
+    return text;
+  });
 }
 
 let asking = false;

@@ -1,6 +1,7 @@
 // What the page says about orders, in the exchange's words. Pure functions.
 
 import { average, decimal, shares, units } from "../state/numbers.js";
+import { hour } from "../state/times.js";
 
 const did = { buy: "Bought", sell: "Sold" };
 
@@ -14,8 +15,8 @@ export function orderWords(order, count = order.shares) {
 }
 
 /** "Sold 500 ALPH at 48.08" */
-export const executionWords = (execution, count = execution.shares) =>
-  `${did[execution.side]} ${shares(count)} ${execution.symbol} at ${decimal(units(execution.price))}`;
+export const executionWords = (execution, count, atLeast) =>
+  `${did[execution.side]} ${atLeast ? "at least " : ""}${shares(count)} ${execution.symbol} at ${decimal(units(execution.price))}`;
 
 /** "48.02" when everything traded at one price, else "48.0245 on average". */
 function paid(order) {
@@ -45,6 +46,12 @@ export function outcomeWords(order) {
   const rest = shares(order.shares - order.executed);
   return order.open ? `${part} ${shares(order.open)} wait at ${decimal(units(order.price))}.` : `${part} ${rest} were canceled.`;
 }
+
+/** "the best prices", "5 levels": what somebody sees of a book. */
+export const levelWords = (depth) => (depth === 1 ? "the best prices" : `${depth} levels`);
+
+/** When the market opens today, such as "09:30"; empty if that has passed or is not known. */
+export const opening = ({ hours, now }) => (Date.parse(hours?.opens) > now ? hour(hours.opens) : "");
 
 /** Why this host of a cluster takes no orders now: {title, text}, or null. `cluster`: that of /v1/status, if any. */
 export function elsewhere(cluster) {

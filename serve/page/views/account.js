@@ -1,6 +1,7 @@
 // The account's panel: automatic cancel, log out.
 
 import { choose, setting } from "../state/settings.js";
+import { set } from "../state/store.js";
 import { logout, remindCancel } from "../trade/session.js";
 import { html, useState } from "../vendor/htm-preact.js";
 import { Panel } from "./panel.js";
@@ -19,6 +20,14 @@ export function CancelAfter() {
   return html`<label>Cancel my open orders when this page is closed or loses its connection
     <select value=${seconds} onChange=${onChange}>${TIMES.map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></label>`;
 }
+
+/** On a phone, whose status line has no room for them. */
+export const AccountActs = ({ venue }) => html`<div class="acts">
+  <b>${venue}</b>
+  <button class="small" onClick=${() => set({ panel: "account" })}>Automatic cancel</button>
+  <button class="small" onClick=${() => set({ panel: "help" })}>Settings</button>
+  <button class="small" onClick=${logout}>Log out</button>
+</div>`;
 
 export function Account({ session }) {
   if (!session) return null;

@@ -1,16 +1,17 @@
 // Below the ticket: what the exchange answered, and what the account holds.
 
-import { decimal, money, shares } from "../state/numbers.js";
+import { average, decimal, money, shares } from "../state/numbers.js";
 import { clock } from "../state/times.js";
+import { openProfit } from "../trade/own.js";
 import { html } from "../vendor/htm-preact.js";
-import { memo } from "./parts.js";
+import { memo, Profit } from "./parts.js";
 
 export const Answers = memo(({ answers }) => html`<section class="answers" aria-label="Answers of the exchange">
   <h2>Answers of the exchange</h2>
   <ol>${answers.map((entry) => html`<li key=${entry.id}><time>${clock(entry.at)}</time> ${entry.text}</li>`)}</ol>
 </section>`);
 
-export const Holdings = memo(({ account, balances, position, symbol }) => {
+export const Holdings = memo(({ account, balances, position, symbol, price, delay }) => {
   const cash = (name) => decimal(money(balances?.[name]));
   const own = balances ? position ?? { shares: 0, available: 0 } : {};
   const held = own.shares == null ? null : own.shares - own.available;
@@ -20,6 +21,8 @@ export const Holdings = memo(({ account, balances, position, symbol }) => {
       <tr><th>Total</th><td>${cash("cash")}</td><td>${shares(own.shares)}</td></tr>
       <tr><th>In open orders</th><td>${cash("held")}</td><td>${shares(held)}</td></tr>
       <tr class="strong"><th>Available</th><td>${cash("available")}</td><td>${shares(own.available)}</td></tr>
+      <tr><th colspan="2">${delay ? "Delayed" : "Open"} profit${own.average_price && `, bought at ${average(own.average_price)}`}</th>
+        <td><${Profit} amount=${openProfit(own, price)} /></td></tr>
     </tbody>
   </table>`;
 });

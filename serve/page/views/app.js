@@ -25,12 +25,14 @@ export function App() {
   const old = state.link.state !== "live" || state.status?.exchange !== "running" || state.status.cluster?.node === null;
   return html`<div class="page is-${kind} ${old ? "old" : ""}" data-screen=${state.screen}>
     <${Status} state=${state} />
-    <${Symbols} symbols=${state.symbols} statistics=${state.statistics} symbol=${state.symbol} open=${state.panel === "symbols"} />
+    <${Symbols} symbols=${state.symbols} statistics=${state.statistics} symbol=${state.symbol} delay=${state.delay}
+      open=${state.panel === "symbols"} />
     <${Head} spec=${state.symbols.get(state.symbol)} statistics=${state.statistics.get(state.symbol)}
-      old=${old && state.link.state !== "connecting"} market=${state.status?.market} />
+      old=${old && state.link.state !== "connecting"} market=${state.status?.market} delay=${state.delay} />
     <${Chart} candles=${state.candles} resolution=${state.resolution} spec=${state.symbols.get(state.symbol)} orders=${state.orders}
-      last=${state.statistics.get(state.symbol)?.last} old=${old} screen=${state.screen} book=${state.book} />
-    <${Book} book=${state.book} trades=${state.trades} spec=${state.symbols.get(state.symbol)} orders=${state.orders} />
+      last=${state.statistics.get(state.symbol)?.last} old=${old} screen=${state.screen} book=${state.book} delay=${state.delay} />
+    <${Book} book=${state.book} trades=${state.trades} spec=${state.symbols.get(state.symbol)} orders=${state.orders}
+      delay=${state.delay} depth=${state.depth} />
     ${kind === "trading" && html`<${Ticket} state=${state} /><${Tables} state=${state} />`}
     ${kind === "login" && html`<${Login} error=${state.loginError} />`}
     <${Screens} kind=${kind} screen=${state.screen} orders=${state.orders} />

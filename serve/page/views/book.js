@@ -6,8 +6,9 @@ import { set } from "../state/store.js";
 import { tenths } from "../state/times.js";
 import { ownLevels } from "../trade/own.js";
 import { takePrice } from "../trade/send.js";
+import { levelWords } from "../trade/words.js";
 import { html, useEffect, useRef, useState } from "../vendor/htm-preact.js";
-import { memo, moveFocus, Price } from "./parts.js";
+import { Delay, memo, moveFocus, Price } from "./parts.js";
 
 const LEVELS = 13; // a side, in a column of 820 px
 const COLUMN = 820;
@@ -49,14 +50,14 @@ function note(book, pointed, spec) {
   const side = pointed && (pointed.sellers ? book.asks : book.bids);
   if (side?.[pointed.index]) {
     const { shares: sum, average } = upTo(side, pointed.index);
-const to = decimal(side[pointed.index].price, spec.places);
+    const to = decimal(side[pointed.index].price, spec.places);
     return `To ${to}: ${shares(sum)} shares at ${rounded(average, spec.places)}`;
   }
   const [ask, bid] = [book.asks[0], book.bids[0]];
   return ask && bid ? `Spread ${decimal(ask.price - bid.price, spec.places)}` : "";
 }
 
-export const Book = memo(({ book, trades, spec, orders }) => {
+export const Book = memo(({ book, trades, spec, orders, delay, depth }) => {
   const element = useRef();
   const [levels, setLevels] = useState(levelsIn(COLUMN));
   const [pointed, setPointed] = useState(null);
@@ -78,17 +79,18 @@ export const Book = memo(({ book, trades, spec, orders }) => {
     sellers=${sellers} spec=${spec} most=${most} mine=${mine} onPoint=${setPointed} />`;
   return html`<section class="book" aria-label="Order book of ${name}" ref=${element}>
     <div class="ladder" onKeyDown=${moveFocus} onPointerLeave=${() => setPointed(null)}>
-      <div class="columns"><b>Sellers</b><span>Shares</span><span>Mine</span></div>
+      <div class="columns"><b>Sellers</b><span>Shares</span><span>${delay ? html`<${Delay} delay=${delay} />` : "Mine"}</span></div>
       <ol class="sellers" aria-label="Sellers">${[...places].reverse().map(row(asks, true, mineOf("sell")))}</ol>
       <ol class="buyers" aria-label="Buyers">${places.map(row(bids, false, mineOf("buy")))}</ol>
+      ${depth < levels && html`<p class="hint unseen-levels">You see ${levelWords(depth)} only.</p>`}
       <div class="columns"><b>Buyers</b><span class="note">${known && note(book, pointed, spec)}</span></div>
     </div>
-    <${Trades} trades=${trades} spec=${spec} />
+    <${Trades} trades=${trades} spec=${spec} delay=${delay} />
   </section>`;
 });
 
-const Trades = memo(({ trades, spec }) => html`<table class="trades" aria-label="Last trades">
-  <thead><tr><th>Trades</th><th>Price</th><th>Shares</th><th>Taker</th></tr></thead>
+const Trades = memo(({ trades, spec, delay }) => html`<table class="trades" aria-label="Last trades">
+  <thead><tr><th>${delay ? html`<${Delay} delay=${delay} />` : "Trades"}</th><th>Price</th><th>Shares</th><th>Taker</th></tr></thead>
   <tbody>${spec && trades.slice(0, 40).map((trade) => html`<tr key=${trade.match}>
     <td>${tenths(trade.at)}</td><td class=${trade.buy ? "up" : "down"}>${decimal(trade.price, spec.places)}</td>
     <td>${shares(trade.shares)}</td><td>${trade.buy ? "Buy" : "Sell"}</td></tr>`)}</tbody>

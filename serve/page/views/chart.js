@@ -1,16 +1,17 @@
 // Candles with volume, own open orders as lines. The library draws on a canvas; a text says the same for screen readers.
 
-import { showCandles } from "../market/feed.js";
+import { loadEarlier, showCandles } from "../market/candles.js";
 import { decimal, shares, UNIT } from "../state/numbers.js";
 import { onTheme } from "../state/settings.js";
-import { wallSeconds } from "../state/times.js";
+import { day, wallSeconds } from "../state/times.js";
 import { ownLevels } from "../trade/own.js";
 import { takeBest } from "../trade/send.js";
 import { html, useEffect, useRef, useState } from "../vendor/htm-preact.js";
-import { Choice, memo } from "./parts.js";
+import { Choice, Delay, memo } from "./parts.js";
 
 const LENGTHS = ["1s", "1m", "5m", "15m", "1h", "1d"].map((length) => [length, length]);
 const FREE_ON_THE_RIGHT = 0.15;
+const EARLY = 30; // earlier candles are loaded when the view is this near to the oldest one
 const BAR_PX = 7.5; // 64 candles beside the free space at 1440 px
 
 /** The page's colours as the browser resolves them, for the canvas. */
@@ -71,22 +72,27 @@ async function create(element) {
       const minMove = Math.min(...ticks.map((range) => range.tick)) / UNIT;
       candles.applyOptions({ priceFormat: { type: "price", precision: places, minMove } });
     },
-    /** All candles, or only the newest when nothing else changed. */
-    setCandles(list, whole) {
+    /** All candles, or only the newest when nothing else changed. `stays`: the view keeps its candles. */
+    setCandles(all, whole, stays) {
+      // When clocks are set back, an hour comes twice. The library takes rising times only.
+      let latest = 0;
+      const list = all.filter(({ start }) => wallSeconds(start) > latest && (latest = wallSeconds(start)));
       const bar = ({ start, open, high, low, close }) =>
         ({ time: wallSeconds(start), open: open / UNIT, high: high / UNIT, low: low / UNIT, close: close / UNIT });
       const pillar = ({ start, volume: value }) => ({ time: wallSeconds(start), value });
       if (whole) {
         candles.setData(list.map(bar));
         volume.setData(list.map(pillar));
-        this.fit(list.length);
+        if (!stays) this.fit(list.length);
       } else if (list.length) {
         candles.update(bar(list.at(-1)));
         volume.update(pillar(list.at(-1)));
         // The library moves on with each candle; while there is room for all of them, they stay.
-        if (list.length < (chart.timeScale().width() / BAR_PX) * (1 - FREE_ON_THE_RIGHT)) this.fit(list.length);
+        if (!this.fills(list.length)) this.fit(list.length);
       }
     },
+    /** True if so many candles leave no room for more. */
+    fills: (count) => count >= (chart.timeScale().width() / BAR_PX) * (1 - FREE_ON_THE_RIGHT),
     /** The newest candles as wide as the design has them; a few begin on the left. */
     fit(count) {
       const room = chart.timeScale().width() / BAR_PX;
@@ -115,18 +121,20 @@ async function create(element) {
 
 const Value = ({ name, text }) => html`<span>${name} <b>${text}</b></span>`;
 
-export const Chart = memo(({ candles, resolution, spec, orders, last, old, book, screen }) => {
+export const Chart = memo(({ candles, resolution, spec, orders, last, old, book, screen, delay }) => {
   const element = useRef();
   const made = useRef();
   const drawn = useRef({});
   const [ready, setReady] = useState(false);
   const [painted, setPainted] = useState(0);
+  const [nearOldest, setNearOldest] = useState(false);
   const [pointed, setPointed] = useState(null);
 
   useEffect(() => {
     create(element.current).then((chart) => {
       made.current = chart;
       chart.chart.subscribeCrosshairMove(({ time }) => setPointed(time ?? null));
+      chart.chart.timeScale().subscribeVisibleLogicalRangeChange((range) => setNearOldest(range?.from < EARLY));
       setReady(true);
     });
     return onTheme(() => setPainted((count) => count + 1));
@@ -152,26 +160,38 @@ export const Chart = memo(({ candles, resolution, spec, orders, last, old, book,
     const before = drawn.current;
     const grown = list.length - (before.list?.length ?? 0);
     const whole = before.key !== key || grown < 0 || grown > 1 || list[0] !== before.list[0];
-    made.current.setCandles(list, whole);
+    const stays = before.key === key && before.known && made.current.fills(before.list.length);
+    if (list !== before.list) made.current.setCandles(list, whole, stays);
     drawn.current = candles;
   }, [ready, candles]);
+  useEffect(() => {
+    if (!ready || candles.earlier !== "some") return;
+    // The library knows its new range in the next frame.
+    const frame = requestAnimationFrame(() => {
+      const range = made.current.chart.timeScale().getVisibleLogicalRange();
+      if (!candles.list.length || range?.from < EARLY) loadEarlier();
+    });
+    return () => cancelAnimationFrame(frame);
+  }, [ready, nearOldest, candles.earlier, candles.list[0]]);
 
   const { list } = candles;
   const shown = (pointed && list.find((candle) => wallSeconds(candle.start) === pointed)) || list.at(-1);
   const show = (price) => decimal(price, spec?.places);
   const text = spec && list.length
-    ? `${spec.symbol}: last ${show(last)}, high ${show(Math.max(...list.map((c) => c.high)))}, low ${show(Math.min(...list.map((c) => c.low)))}, change ${show(list.at(-1).close - list[0].open)} in the chart.`
+    ? `${spec.symbol}: last ${show(last ?? list.at(-1).close)}, high ${show(Math.max(...list.map((c) => c.high)))}, low ${show(Math.min(...list.map((c) => c.low)))}, change ${show(list.at(-1).close - list[0].open)} in the chart, which begins on ${day(list[0].start)}.`
     : "";
-  return html`<section class="chart" aria-label="Chart of ${spec?.symbol ?? ""}">
+  return html`<section class="chart" aria-busy=${String(!candles.known)} aria-label="Chart of ${spec?.symbol ?? ""}">
     <div class="bar">
       <${Choice} label="Length of a candle" kind="quiet" value=${resolution} options=${LENGTHS} onChoose=${showCandles} />
       <a class="credit narrow" href="https://www.tradingview.com/" target="_blank" rel="noopener noreferrer">Chart by TradingView</a>
       ${shown && html`<p class="values"><${Value} name="Open" text=${show(shown.open)} /><${Value} name="High" text=${show(shown.high)} />
         <${Value} name="Low" text=${show(shown.low)} /><${Value} name="Close" text=${show(shown.close)} /><${Value} name="Volume" text=${shares(shown.volume)} /></p>`}
     </div>
+    <p class="notes"><${Delay} delay=${delay} /> ${candles.earlier === "failed" && "Earlier candles cannot be loaded now."}</p>
     <div class="canvas" role="img" aria-label=${text} ref=${element}></div>
     ${spec && candles.known && !list.length && html`<p class="nothing">No trades of ${spec.symbol} yet today.</p>`}
     <div class="quick narrow">
+      <${Delay} delay=${delay} />
       <button class="buy" onClick=${() => takeBest(true)}><b>Buy</b><span>best seller ${show(book?.asks[0]?.price)}</span></button>
       <button class="sell" onClick=${() => takeBest(false)}><b>Sell</b><span>best buyer ${show(book?.bids[0]?.price)}</span></button>
     </div>

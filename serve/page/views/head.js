@@ -3,20 +3,21 @@
 import { decimal, shares, signed } from "../state/numbers.js";
 import { get, set } from "../state/store.js";
 import { html } from "../vendor/htm-preact.js";
-import { direction, memo, percent } from "./parts.js";
+import { Delay, direction, memo, percent } from "./parts.js";
 
 const Figure = ({ name, text }) => html`<div class="figure"><dt>${name}</dt><dd>${text}</dd></div>`;
 
-export const Head = memo(({ spec, statistics: s = {}, old, market }) => {
+export const Head = memo(({ spec, statistics: s = {}, old, market, delay }) => {
   if (!spec) return html`<section class="head" aria-label="Last price"></section>`;
   const show = (price) => decimal(price, spec.places);
   const mark = old ? "Old price" : market === "halted" || s.state === "halted" ? "Halted" : "";
-  const arrow = { up: "▲", down: "▼" }[direction(s.change)] ?? "";
+  const arrow = { up: "▲", down: "▼" }[direction(s.percent)] ?? "";
   return html`<section class="head" aria-label="Last price of ${spec.symbol}">
     <h1><button class="plain" onClick=${() => set({ panel: get().panel === "symbols" ? null : "symbols" })}>${spec.symbol}<span class="more"> ▾</span></button></h1>
-    <span class="big">${show(s.last)}</span>
+    <span class="quote"><span class="big">${show(s.price)}</span><${Delay} delay=${delay} /></span>
     ${mark ? html`<span class="mark">${mark}</span>`
-      : html`<span class="moved ${direction(s.change)}"><span class="arrow">${arrow}</span> <span class="by">${signed(s.change, spec.places)}</span> <span>${percent(s.percent)}</span></span>`}
+      : s.last == null ? html`<span class="moved before">${s.previous != null && "Previous close"}</span>`
+      : html`<span class="moved ${direction(s.percent)}"><span class="arrow">${arrow}</span> <span class="by">${signed(s.change, spec.places)}</span> <span>${percent(s.percent)}</span></span>`}
     <dl>
       <${Figure} name="High" text=${show(s.high)} />
       <${Figure} name="Low" text=${show(s.low)} />

@@ -2,6 +2,7 @@
 
 import { signed } from "../state/numbers.js";
 import { draw } from "../state/store.js";
+import { span } from "../state/times.js";
 import { Component, html } from "../vendor/htm-preact.js";
 
 /** A view that is drawn again only when one of its properties is another one. */
@@ -51,8 +52,17 @@ export function Price({ text }) {
   return html`<span class="price"><span class="whole">${text.slice(0, point)}</span><span class="rest">${text.slice(point)}</span></span>`;
 }
 
+/** Stands beside prices that are `delay` seconds old; nothing for live ones. */
+export const Delay = ({ delay }) => (delay ? html`<span class="mark delay">Delayed ${span(delay)}</span>` : null);
+
 /** "up", "down" or nothing: the class of a change. */
 export const direction = (change) => (change > 0 ? "up" : change < 0 ? "down" : "");
+
+/** A profit or a loss, to the cent; unknown is empty. */
+export function Profit({ amount }) {
+  const cents = amount == null ? null : ((amount + (amount < 0 ? -50n : 50n)) / 100n) * 100n;
+  return html`<span class=${direction(cents)}>${signed(cents)}</span>`;
+}
 
 /** "+1.31%" from 131. */
 export const percent = (hundredths) => (hundredths == null ? "" : `${signed(hundredths * 100)}%`);

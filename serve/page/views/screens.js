@@ -12,5 +12,6 @@ export const Screens = memo(({ kind, screen, orders }) => {
   return html`<nav class="screens" aria-label="Parts of the page">
     ${names.map(([name, text]) => html`<button aria-current=${name === screen ? "page" : undefined}
       onClick=${() => set({ screen: name })}>${text}</button>`)}
+    ${kind !== "trading" && html`<button onClick=${() => set({ panel: "help" })}>Settings</button>`}
   </nav>`;
 });

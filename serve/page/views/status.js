@@ -2,20 +2,20 @@
 
 import { setting } from "../state/settings.js";
 import { set } from "../state/store.js";
-import { city, clock, day, hour } from "../state/times.js";
-import { elsewhere } from "../trade/words.js";
+import { city, clock, day, hour, span } from "../state/times.js";
+import { elsewhere, opening } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 
 const BACK_SHOWN_MS = 5000;
 const HALT = "Nothing trades. The exchange refuses new orders, changes and cancels until trading resumes.";
 
 /** What is wrong: {title, text}, or null. The first trouble hides the others. */
-function trouble({ link, status, symbol, statistics, orders, session, cancelAt }) {
+function trouble({ link, status, symbol, statistics, orders, session, cancelAt, delay }) {
   const open = [...orders.values()].filter((order) => order.open).length;
   const mine = (text) => (open ? ` Your ${open} open order${open > 1 ? "s" : ""} ${text}` : "");
   if (link.state === "lost") {
     const cancel = session && cancelAt && open ? ` Automatic cancel is set for ${clock(cancelAt)} unless this page reconnects.` : "";
-    return { title: "Connection lost.", text: `These prices are from ${clock(link.since)}.${mine("can still trade.")}${cancel}` };
+    return { title: "Connection lost.", text: `These prices are from ${clock(link.since - delay * 1000)}.${mine("can still trade.")}${cancel}` };
   }
   if (!status) return null;
   if (status.exchange === "starting") return { title: "The exchange is starting.", text: "Prices follow when it runs." };
@@ -37,19 +37,20 @@ function trouble({ link, status, symbol, statistics, orders, session, cancelAt }
   return null;
 }
 
-function marketWords({ status, hours }) {
+function marketWords(state) {
+  const { status, hours } = state;
   if (!status) return ["Connecting", ""];
   if (status.market === "open") return ["Market open", hours?.closes ? ` until ${hour(hours.closes)}` : ""];
-  return [`Market ${status.market}`, hours?.opens ? `, opens ${hour(hours.opens)}` : ""];
+  return [`Market ${status.market}`, opening(state) && `, opens ${opening(state)}`];
 }
 
 export function Status({ state }) {
-  const { link, now, session, hours } = state;
+  const { link, now, session, hours, venue, delay } = state;
   const time = hours && html`<span class="clock"><span class="wide">${day(now)} </span>${clock(now)} ${city()}</span>`;
   const wrong = trouble(state);
   if (wrong) {
     const wait = Math.max(Math.ceil((link.retryAt - now) / 1000), 0);
-    return html`<header class="status trouble"><b class="wide">rialto</b>
+    return html`<header class="status trouble"><b class="wide">${venue}</b>
       <span class="what"><b>${wrong.title}</b> ${wrong.text}</span>
       <span class="end">${link.state === "lost" ? (wait ? `Trying again in ${wait} s` : "Trying again") : time}</span></header>`;
   }
@@ -58,11 +59,12 @@ export function Status({ state }) {
   const cluster = state.status?.cluster;
   const seconds = setting("cancelAfter");
   return html`<header class="status">
-    <b class="wide">rialto</b>
+    <b class="wide">${venue}</b>
     ${back
-      ? html`<span class="what"><b>Connected again.</b> Prices and orders are up to date.</span>`
+      ? html`<span class="what"><b>Connected again.</b> ${delay ? "Orders are up to date. Prices are delayed." : "Prices and orders are up to date."}</span>`
       : html`<span><b>${market}</b>${until}</span>
-        <span class="connection"><span class="wide">Connection </span><b>${link.state === "live" ? "live" : "…"}</b></span>
+        <span class="connection"><span class="wide">${delay ? "Prices" : "Connection"} </span>
+          <b>${link.state !== "live" ? "…" : delay ? `delayed ${span(delay)}` : "live"}</b></span>
         ${cluster && html`<span class="wide">Cluster <b>${cluster.level}</b>, leader <b>node ${cluster.leader}</b></span>`}
         ${session?.role === "trade" && html`<span class="wide">Automatic cancel ${seconds
           ? html`<b>${seconds} s</b> after a lost connection` : html`<b>off</b>`}</span>`}`}

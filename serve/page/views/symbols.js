@@ -4,20 +4,21 @@ import { show } from "../market/feed.js";
 import { decimal } from "../state/numbers.js";
 import { set } from "../state/store.js";
 import { html, useState } from "../vendor/htm-preact.js";
-import { direction, memo, moveFocus, percent } from "./parts.js";
+import { Delay, direction, memo, moveFocus, percent } from "./parts.js";
 
 const SHOWN_MAX = 300; // rows that are drawn; the others are found by typing
 
 const Row = memo(({ symbol, places, statistics: s = {}, chosen, stop }) => {
   const halted = s.state === "halted";
+  const change = halted ? "Halted" : s.last == null && s.previous != null ? "Close" : percent(s.percent);
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
-    <span>${symbol}</span><span class="last">${decimal(s.last, places)}</span>
-    <span class="change ${halted ? "halted" : direction(s.change)}">${halted ? "Halted" : percent(s.percent)}</span>
+    <span>${symbol}</span><span class="last">${decimal(s.price, places)}</span>
+    <span class="change ${halted ? "halted" : direction(s.percent)}">${change}</span>
   </button>`;
 });
 
-export const Symbols = memo(({ symbols, statistics, symbol, open }) => {
+export const Symbols = memo(({ symbols, statistics, symbol, delay, open }) => {
   const [wanted, setWanted] = useState("");
   const text = wanted.trim().toUpperCase();
   const found = [...symbols.values()].filter((spec) => spec.symbol.includes(text));
@@ -41,6 +42,7 @@ export const Symbols = memo(({ symbols, statistics, symbol, open }) => {
   return html`<nav class="symbols ${open ? "open" : ""}" aria-label="Symbols">
     <label class="find"><input id="find" type="text" placeholder="Find symbol" aria-label="Find symbol" autocomplete="off" spellcheck=${false}
       value=${wanted} onInput=${(event) => setWanted(event.target.value)} onKeyDown=${onKeyDown} /><kbd>/</kbd></label>
+    <${Delay} delay=${delay} />
     <div class="columns" aria-hidden="true"><span>Symbol</span><span>Last</span><span>Change</span></div>
     <div class="list" role="listbox" aria-label="Symbols" onKeyDown=${moveFocus}>
       ${shown.map((spec) => html`<${Row} key=${spec.symbol} symbol=${spec.symbol} places=${spec.places}

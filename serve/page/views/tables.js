@@ -1,13 +1,15 @@
-// "My orders": open orders, executions, positions, balances.
+// "My orders": open and done orders, executions, positions, balances.
 
 import { show } from "../market/feed.js";
-import { decimal, money, shares, units, value } from "../state/numbers.js";
+import { average, decimal, money, shares, units, value } from "../state/numbers.js";
 import { set } from "../state/store.js";
-import { clock, sortable } from "../state/times.js";
+import { clock, dated, sortable } from "../state/times.js";
+import { loadOlder } from "../trade/lists.js";
+import { openProfit } from "../trade/own.js";
 import { cancel, cancelAll, openChange, placeAgain } from "../trade/send.js";
 import { orderWords, sideWord } from "../trade/words.js";
-import { html } from "../vendor/htm-preact.js";
-import { focusDrawn, moveFocus } from "./parts.js";
+import { html, useEffect } from "../vendor/htm-preact.js";
+import { Delay, focusDrawn, memo, moveFocus, Profit } from "./parts.js";
 import { Table } from "./table.js";
 
 const side = (row) => html`<b class=${row.side === "buy" ? "up" : "down"}>${sideWord(row.side)}</b>`;
@@ -16,10 +18,12 @@ const number = (id, name, sort, view) => ({ id, name, sort, view, number: true }
 const symbolColumn = { id: "symbol", name: "Symbol", sort: (row) => row.symbol, view: symbol };
 const sideColumn = { id: "side", name: "Side", sort: (row) => row.side, view: side };
 
+const lastName = (delay) => (delay ? html`<${Delay} delay=${delay} />` : "Last");
+
 function OpenOrders({ state }) {
   const { orders, acts, statistics, symbols, chosen, link, status } = state;
   const rows = [...orders.values()].filter((order) => order.open || acts.has(order.id));
-  const last = (row) => statistics.get(row.symbol)?.last;
+  const last = (row) => statistics.get(row.symbol)?.price;
   const away = (row) => (last(row) == null ? null : Math.abs(last(row) - units(row.price)));
   const priced = (row, price) => decimal(price, symbols.get(row.symbol)?.places);
   const noCancel = link.state !== "live" || status?.exchange !== "running" || status?.market === "halted";
@@ -30,7 +34,7 @@ function OpenOrders({ state }) {
     number("open", "Open", (row) => row.open, (row) => shares(row.open || acts.get(row.id)?.order.open)),
     number("done", "Done", (row) => row.executed, (row) => shares(row.executed)),
     number("price", "Price", (row) => units(row.price), (row) => html`<b>${priced(row, units(row.price))}</b>`),
-    number("last", "Last", last, (row) => priced(row, last(row))),
+    number("last", lastName(state.delay), last, (row) => priced(row, last(row))),
     number("away", "Away", away, (row) => priced(row, away(row))),
     { id: "valid", name: "Valid", sort: (row) => row.time_in_force, view: (row) => (row.time_in_force === "day" ? "Day" : row.time_in_force?.toUpperCase()) },
   ];
@@ -47,7 +51,7 @@ function OpenOrders({ state }) {
     if (event.key === "Delete" && !noCancel) cancel(row);
     if (event.key === "Enter" && !noChange) change(row);
   };
-  return html`<${Table} label="Open orders" columns=${columns} rows=${rows} first="time" end=${end} onKey=${onKey}
+  return html`<${Table} label="Open orders" columns=${columns} rows=${rows} first="time" end=${end} onKey=${onKey} onHold=${(row) => noCancel || cancel(row)}
     chosen=${(row) => chosen && row.symbol === state.symbol && row.side === chosen.side && units(row.price) === chosen.price}
     rowLabel=${(row) => `${orderWords(row, row.open)}, ${shares(row.executed)} done`}
     empty="No open orders. Click a price in the book to begin." />`;
@@ -59,32 +63,66 @@ function change(order) {
   focusDrawn("#shares"); // its text is selected, and what is typed takes its place
 }
 
-function Executions({ state }) {
-  const rows = state.executions.map((entry) => ({ ...entry, id: `${entry.match} ${entry.order_id}` }));
+/** The button for the next page of a list, or why it has not come; nothing behind the last page. */
+function older(name, { next, past, state, incomplete }) {
+  const missing = incomplete ? `Today's rows before ${clock(incomplete)} are incomplete until the day has ended. ` : "";
+  if (next == null && past) return missing;
+  if (state === "loading") return "Loading…";
+  return html`${missing}${state === "failed" && "The list could not be loaded. "}
+    <button class="small" onClick=${() => loadOlder(name)}>${next == null ? "Show earlier days" : "Show older"}</button>`;
+}
+
+const none = (list, text) => (list.next == null ? `${text}${list.past ? "" : " today"}.` : "");
+const timeColumn = (field) => ({ id: "when", name: "Time", sort: (row) => -row.place, view: (row) => dated(row[field]) });
+const placed = (list) => list.rows.map((row, place) => ({ ...row, id: row.key, place }));
+
+const DoneOrders = memo(({ list, symbols }) => {
+  useEffect(() => {
+    if (list.next === "" && !list.state) loadOlder("done");
+  }, [list.next, list.state]);
+  const price = (row) => (row.price == null ? "Market" : decimal(units(row.price), symbols.get(row.symbol)?.places));
+  const status = (row) => html`<span title=${row.reason}>${row.status[0].toUpperCase()}${row.status.slice(1)}</span>`;
+  const columns = [
+    timeColumn("created"), symbolColumn, sideColumn,
+    number("asked", "Shares", (row) => row.shares, (row) => shares(row.shares)),
+    number("open", "Done", (row) => row.executed, (row) => shares(row.executed)),
+    number("price", "Price", (row) => units(row.price), (row) => html`<b>${price(row)}</b>`),
+    number("done", "Average", (row) => units(row.average_price), (row) => average(row.average_price)),
+    { id: "result", name: "Result", sort: (row) => row.status, view: status },
+    { id: "valid", name: "Reason", sort: (row) => row.reason, view: (row) => row.reason },
+  ];
+  return html`<${Table} label="Done orders" columns=${columns} rows=${placed(list)} first="when" more=${older("done", list)}
+    empty=${none(list, "No order has ended")} />`;
+});
+
+const Executions = memo(({ list, symbols }) => {
   const total = (row) => value(units(row.price), row.shares);
   const columns = [
-    { id: "time", name: "Time", sort: (row) => row.match, view: (row) => clock(row.time) },
-    symbolColumn, sideColumn,
+    timeColumn("time"), symbolColumn, sideColumn,
     number("open", "Shares", (row) => row.shares, (row) => shares(row.shares)),
-    number("price", "Price", (row) => units(row.price), (row) => html`<b>${decimal(units(row.price), state.symbols.get(row.symbol)?.places)}</b>`),
-    number("value", "Value", total, (row) => decimal(total(row))),
+    number("price", "Price", (row) => units(row.price), (row) => html`<b>${decimal(units(row.price), symbols.get(row.symbol)?.places)}</b>`),
+    number("done", "Value", total, (row) => decimal(total(row))),
     { id: "valid", name: "My order", sort: (row) => row.liquidity, view: (row) => (row.liquidity === "added" ? "Was in the book" : "Traded at once") },
   ];
-  return html`<${Table} label="Executions" columns=${columns} rows=${rows} first="time" empty="Nothing has traded yet today." />`;
-}
+  return html`<${Table} label="Executions" columns=${columns} rows=${placed(list)} first="when" more=${older("executions", list)}
+    empty=${none(list, "Nothing has traded")} />`;
+});
 
 function Positions({ state }) {
   const rows = [...state.positions.values()].map((entry) => ({ ...entry, id: entry.symbol }));
-  const last = (row) => state.statistics.get(row.symbol)?.last ?? null;
+  const last = (row) => state.statistics.get(row.symbol)?.price ?? null;
   const worth = (row) => (last(row) == null ? null : value(last(row), row.shares));
+  const profit = (row) => openProfit(row, last(row));
   const columns = [
     symbolColumn,
     number("open", "Shares", (row) => row.shares, (row) => shares(row.shares)),
     number("done", "Available", (row) => row.available, (row) => shares(row.available)),
     number("bought", "Bought today", (row) => row.bought, (row) => shares(row.bought)),
     number("sold", "Sold today", (row) => row.sold, (row) => shares(row.sold)),
-    number("last", "Last", last, (row) => decimal(last(row), state.symbols.get(row.symbol)?.places)),
+    number("average", "Average", (row) => units(row.average_price), (row) => average(row.average_price)),
+    number("last", lastName(state.delay), last, (row) => decimal(last(row), state.symbols.get(row.symbol)?.places)),
     number("value", "Value", worth, (row) => decimal(worth(row))),
+    number("profit", state.delay ? "Delayed profit" : "Open profit", profit, (row) => html`<${Profit} amount=${profit(row)} />`),
   ];
   return html`<${Table} label="Positions" columns=${columns} rows=${rows} first="value" empty="This account holds no shares." />`;
 }
@@ -99,9 +137,16 @@ export function Tables({ state }) {
   const { tab, orders, executions, positions, confirm, link, status } = state;
   const open = [...orders.values()].filter((order) => order.open).length;
   const count = (number) => (number ? ` ${shares(number)}` : "");
-  const tabs = [["orders", `Open orders${count(open)}`, OpenOrders], ["executions", `Executions${count(executions.length)}`, Executions],
-    ["positions", `Positions${count(positions.size)}`, Positions], ["balances", "Balances", Balances]];
-  const View = tabs.find(([name]) => name === tab)[2];
+  const orderTab = (text, end = "") => html`${text}<span class="wide"> orders</span>${end}`;
+  const executed = `${count(executions.rows.length)}${executions.rows.length && (executions.next != null || executions.incomplete) ? "+" : ""}`;
+  const tabs = [
+    ["orders", orderTab("Open", count(open)), html`<${OpenOrders} state=${state} />`],
+    ["done", orderTab("Done"), html`<${DoneOrders} list=${state.done} symbols=${state.symbols} />`],
+    ["executions", `Executions${executed}`, html`<${Executions} list=${executions} symbols=${state.symbols} />`],
+    ["positions", `Positions${count(positions.size)}`, html`<${Positions} state=${state} />`],
+    ["balances", "Balances", html`<${Balances} state=${state} />`],
+  ];
+  const view = tabs.find(([name]) => name === tab)[2];
   const closed = !open || link.state !== "live" || status?.exchange !== "running" || status?.market === "halted";
   return html`<section class="tables" aria-label="My orders">
     <div class="tabs"><div role="tablist" onKeyDown=${moveFocus}>
@@ -109,6 +154,6 @@ export function Tables({ state }) {
         tabindex=${name === tab ? 0 : -1} onClick=${() => set({ tab: name })}>${text}</button>`)}</div>
       <button class="small all" disabled=${closed} onClick=${cancelAll}>${confirm?.what === "cancel all" ? `Press again: cancel all ${open}` : `Cancel all${count(open)}`}</button>
     </div>
-    <div id="rows" class="panel" role="tabpanel" aria-labelledby="tab-${tab}"><${View} state=${state} /></div>
+    <div id="rows" class="panel" role="tabpanel" aria-labelledby="tab-${tab}">${view}</div>
   </section>`;
 }

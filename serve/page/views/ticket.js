@@ -1,11 +1,12 @@
 // The order ticket. Each part has its place, whatever it says: nothing moves when something happens.
 
-import { decimal, shares } from "../state/numbers.js";
+import { decimal, shares, typedShares } from "../state/numbers.js";
 import { get, setTicket } from "../state/store.js";
 import { buttonWords, closedBecause, judge, movedPrice, movedShares } from "../trade/check.js";
 import { submit } from "../trade/send.js";
 import { orderWords } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
+import { AccountActs } from "./account.js";
 import { Answers, Holdings } from "./answers.js";
 import { Choice } from "./parts.js";
 
@@ -34,28 +35,27 @@ function Field({ id, label, link, text, wrong, warning, move, onText, next, clos
     <div class="box">${step(-1, "−", "one step less")}
       <input id=${id} type="text" inputmode=${id === "shares" ? "numeric" : "decimal"} autocomplete="off" value=${text} disabled=${closed}
         aria-invalid=${String(Boolean(wrong))} aria-describedby="${id}-note" onKeyDown=${onKeyDown}
-        onInput=${(event) => onText(tidy ? tidied(event.target, tidy) : event.target.value)} onFocus=${(event) => event.target.select()} />
+        onInput=${(event) => onText(tidy ? tidy(event) : event.target.value)} onFocus=${(event) => event.target.select()} />
       ${step(1, "+", "one step more")}</div>
     <p id="${id}-note" class="note">${(wrong || warning) && html`<span class=${wrong ? "mark" : ""}>${wrong || warning}</span>`}</p>
   </div>`;
 }
 
-/** Writes a field's text anew while somebody types; the cursor keeps its distance from the end. */
-function tidied(input, tidy) {
+/**
+ * Writes the shares with separators of thousands while somebody types; the cursor keeps its distance from the end. Only
+ * the page's own commas are moved: one that somebody has entered stays, so that the ticket can refuse 1,5.
+ */
+function grouped({ target: input, data, inputType }, before) {
+  const isOwn = (!before || typedShares(before) != null) && (/^\d+$/.test(data) || inputType?.startsWith("delete"));
+  const count = typedShares(isOwn ? input.value.replaceAll(",", "") : input.value);
   const after = input.value.length - input.selectionStart;
-  const text = tidy(input.value);
+  const text = count == null ? input.value : shares(count);
   if (text !== input.value) {
     input.value = text;
     const cursor = Math.max(text.length - after, 0);
     input.setSelectionRange(cursor, cursor);
   }
   return text;
-}
-
-/** Thousands separators for digits. */
-function grouped(text) {
-  const digits = text.replace(/[,\s]/g, "");
-  return /^\d{1,9}$/.test(digits) ? shares(Number(digits)) : text;
 }
 
 function Costs({ judged, ticket, symbol }) {
@@ -78,7 +78,7 @@ function Message({ state, judged, closed }) {
       ${result.fix && html`<button type="button" onClick=${() => setTicket(result.fix.ticket)}>${result.fix.label}</button>`}</div></div>`;
   }
   if (closed) return html`<div class="message"><p><b>${closed.title}</b> ${closed.text}</p></div>`;
-  return html`<div class="message"><p>${judged.sentence.map((part) => (part.strong ? html`<b>${part.text}</b>` : part.text))}</p></div>`;
+  return html`<div class="message"><p>${judged.sentence.map((part) => (part.mark ? html`<b class="mark">${part.text}</b>` : part.strong ? html`<b>${part.text}</b>` : part.text))}</p></div>`;
 }
 
 function Submit({ state, judged, closed }) {
@@ -101,7 +101,7 @@ export function Ticket({ state }) {
   const best = (buying ? book?.asks : book?.bids)?.[0];
   const show = (price) => decimal(price, judged.spec.places);
   const bestLink = best && !market && html`<button type="button" class="link" onClick=${() => setTicket({ price: show(best.price) })}>
-    Best ${buying ? "seller" : "buyer"} ${show(best.price)}</button>`;
+    Best ${buying ? "seller" : "buyer"} ${show(best.price)}${state.delay ? ", delayed" : ""}</button>`;
   const maxLink = judged.max != null && html`<button type="button" class="link" onClick=${() => setTicket({ shares: shares(judged.max) })}>Max ${shares(judged.max)}</button>`;
   const onSubmit = (event) => {
     event.preventDefault();
@@ -120,7 +120,8 @@ export function Ticket({ state }) {
             onChange=${(event) => { const [type, force] = event.target.value.split(" "); setTicket({ type, ...(type === "limit" && { force }) }); }}>
             ${KINDS.map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select>`}
       <${Field} id="shares" label="Shares" text=${ticket.shares} link=${maxLink} wrong=${judged.wrong.shares} warning=${judged.warning}
-        move=${(count) => movedShares(judged, get().ticket.shares, count)} tidy=${grouped} onText=${(text) => setTicket({ shares: text })} next=${market ? "send" : "price"} />
+        move=${(count) => movedShares(judged, get().ticket.shares, count)} tidy=${(event) => grouped(event, get().ticket.shares)}
+        onText=${(text) => setTicket({ shares: text })} next=${market ? "send" : "price"} />
       <${Field} id="price" label=${market ? "Price: the market's" : "Limit price"} text=${market ? "" : ticket.price} link=${bestLink} wrong=${judged.wrong.price} closed=${market}
         move=${(count) => movedPrice(judged, get().ticket.price, count)} onText=${(price) => setTicket({ price })} next="send" />
       <${Costs} judged=${judged} ticket=${ticket} symbol=${symbol} />
@@ -128,6 +129,8 @@ export function Ticket({ state }) {
       <${Submit} state=${state} judged=${judged} closed=${closed} />
     </form>
     <${Answers} answers=${state.answers} />
-    <${Holdings} account=${state.session.account} balances=${state.balances} position=${state.positions.get(symbol)} symbol=${symbol} />
+    <${Holdings} account=${state.session.account} balances=${state.balances} position=${state.positions.get(symbol)} symbol=${symbol}
+      price=${state.statistics.get(symbol)?.price} delay=${state.delay} />
+    <${AccountActs} venue=${state.venue} />
   </section>`;
 }
