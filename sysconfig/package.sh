@@ -23,7 +23,7 @@ gzip -9n "$made"/man/*.1
 "$rialto" completions zsh >"$made/completions/_rialto"
 "$rialto" completions fish >"$made/completions/rialto.fish"
 sysconfig/pages.sh "$made/doc/rialto" README.md docs/*.md sysconfig/README.md
-sysconfig/pages.sh "$made/doc/rialto-serve" docs/{api,levels,trading-api,reports,monitor,history}.md
+sysconfig/pages.sh "$made/doc/rialto-serve" docs/{api,serve,levels,trading-api,reports,monitor,history}.md
 sysconfig/pages.sh "$made/doc/rialto-engines" docs/connect.md
 sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the logs|' \
     -e 's|^# Start it with:.*|# Start it with:  systemctl enable --now rialto-configure rialto|' \

@@ -3,7 +3,7 @@
 //! The values are read with the exchange's reader, so they have the forms of all other tables. Secrets are never printed.
 //!
 //! A file without `[feed]` is for the services only, on hosts where they must not read the keys of all brokers. It
-//! repeats what they need of the exchange's tables: data directory, hours, gateway, and who trades through them.
+//! repeats what they need of the exchange's tables: data directory, gateway, and who trades through them.
 
 mod access;
 mod entitlement;
@@ -115,6 +115,12 @@ pub struct Config {
     pub allow: Vec<Network>,
     /// Networks that may not.
     pub block: Vec<Network>,
+    /// Networks of proxies, whose header `X-Forwarded-For` names the client.
+    pub proxies: Vec<Network>,
+    /// Other sites whose pages may read market data, such as `https://news.example`; `*` = all.
+    pub origins: Vec<String>,
+    /// What paths may begin with, such as `/rialto`.
+    pub prefix: Option<String>,
     /// Limits of each listener.
     pub limits: Limits,
     /// What everybody may see of the market, without a key.
@@ -190,6 +196,34 @@ fn address(s: &mut Section, key: &'static str) -> Option<SocketAddr> {
     s.optional(key, allowed, |text| text.parse().ok())
 }
 
+/// A site as browsers write it into the header `Origin`: without a `/` at its end, and without its scheme's usual port.
+fn origin(text: &str) -> Option<String> {
+    if text == "*" {
+        return Some(text.into());
+    }
+    let text = text.to_ascii_lowercase();
+    let (scheme, site) = text.strip_suffix('/').unwrap_or(&text).split_once("://")?;
+    let usual_port = match scheme {
+        "http" => ":80",
+        "https" => ":443",
+        _ => return None,
+    };
+    let site = site.strip_suffix(usual_port).unwrap_or(site);
+    let plain = |b: u8| b.is_ascii_alphanumeric() || b"-._:[]".contains(&b);
+    (!site.is_empty() && site.bytes().all(plain)).then(|| format!("{scheme}://{site}"))
+}
+
+/// Without a `/` at its end; empty = none. Requests without the prefix are answered too, so it must differ from the API's.
+fn prefix(text: &str) -> Option<String> {
+    let plain = |b: u8| b.is_ascii_alphanumeric() || b"-._~".contains(&b);
+    let is_name = |part: &str| !part.trim_matches('.').is_empty() && part.bytes().all(plain);
+    match text.trim_matches('/') {
+        "" => Some(String::new()),
+        path if matches!(path.split('/').next(), Some("v1" | "v2")) => None,
+        path => path.split('/').all(is_name).then(|| format!("/{path}")),
+    }
+}
+
 fn read(
     path: &Path,
     exchange: ExchangeConfig,
@@ -240,7 +274,13 @@ fn read(
     }
     let store = s.flag("store", true);
     let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
-    let [allow, block] = ["allow", "block"].map(|key| s.list(key, allowed, Network::of));
+    let [allow, block, proxies] =
+        ["allow", "block", "proxies"].map(|key| s.list(key, allowed, Network::of));
+    let allowed =
+        "must be a list of sites without a path such as [\"https://news.example\"], or [\"*\"]";
+    let origins = s.list("origins", allowed, origin);
+    let allowed = "must be a path such as \"/rialto\", of letters, digits and `-._~`, that does not begin with /v1 or /v2";
+    let prefix = s.optional("prefix", allowed, prefix).filter(|prefix| !prefix.is_empty());
     let mut limit = |key, default, unit| s.number_or(key, default, 1..=1_000_000, unit);
     let limits = Limits {
         requests_per_second: limit("requests_per_second", 100, "requests"),
@@ -277,6 +317,9 @@ fn read(
         store,
         allow,
         block,
+        proxies,
+        origins,
+        prefix,
         limits,
         everybody,
         delay_seconds,
@@ -366,6 +409,7 @@ mod tests {
     fn the_manual_has_all_keys() {
         let pages = [
             include_str!("../../docs/api.md"),
+            include_str!("../../docs/serve.md"),
             include_str!("../../docs/trading-api.md"),
             include_str!("../../docs/feed.md"),
             include_str!("../../docs/history.md"),
@@ -496,6 +540,21 @@ mod tests {
         }
         std::fs::create_dir_all(dir.path().join("~/own")).unwrap();
         is_read_as("~/own", dir.path().join("~/own"));
+    }
+
+    #[test]
+    fn sites_and_prefixes_are_read_as_browsers_send_them() {
+        let text = "[serve]\nprefix = 'a/b/'\norigins = ['HTTPS://News.example:443/', 'http://[::1]:81', '*']";
+        let config = parse(text).unwrap();
+        assert_eq!(config.origins, ["https://news.example", "http://[::1]:81", "*"]);
+        assert_eq!(config.prefix.as_deref(), Some("/a/b"));
+        assert_eq!(parse("[serve]\nprefix = '/'").unwrap().prefix, None);
+        for bad in ["news.example", "https://news.example/a", "https://*.example", "null"] {
+            assert!(parse(&format!("[serve]\norigins = ['{bad}']")).is_err(), "{bad}");
+        }
+        for bad in ["/v1", "/a//b", "/a/../b", "/a b", "https://a.example/b"] {
+            assert!(parse(&format!("[serve]\nprefix = '{bad}'")).is_err(), "{bad}");
+        }
     }
 
     #[test]

@@ -5,8 +5,11 @@
 //! end, and continues after that state at the next start. Retries after errors of the log and after panics. Must not know
 //! what an event or a state means.
 
+mod pause;
+
 use crate::events::{self, Entry, Item};
 use crate::saved::{Found, Saver};
+use pause::Pause;
 use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::genesis::Genesis;
 use rialto::replay::{ReplayError, genesis};
@@ -41,7 +44,7 @@ pub enum Leave {
 
 /// What a [`Driver`] calls.
 pub trait Service {
-    /// How long the thread sleeps when there is nothing to do.
+    /// How long the thread sleeps when there is nothing to do, in a busy market.
     const IDLE: Duration = Duration::from_millis(1);
 
     /// A day begins at `place`: at its start, or after the `saved` state. False when that state does not fit; the day is
@@ -179,10 +182,16 @@ impl<S: Service> Driver<S> {
     }
 
     fn run(&mut self, stop: &AtomicBool) {
-        let clock = SystemClock::new();
+        let (clock, mut pause) = (SystemClock::new(), Pause::default());
+        let seq = |place: &Option<Bookmark>| place.as_ref().map(|place| place.seq);
         while !stop.load(Ordering::Acquire) {
-            if !self.poll(clock.now()) {
-                std::thread::sleep(S::IDLE);
+            let (now, before) = (clock.now(), seq(&self.place));
+            let has_more = self.poll(now);
+            if has_more || seq(&self.place) != before {
+                pause.worked(now);
+            }
+            if !has_more {
+                std::thread::sleep(pause.length(S::IDLE, now));
             }
         }
         self.service.stop();

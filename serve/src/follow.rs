@@ -30,31 +30,22 @@ const BATCH: usize = 128;
 /// After so many errors in a row, some 5 s, there may never be more: then a part of a day is shown.
 const ERRORS_MAX: u32 = 25;
 
-/// Starts the thread for the exchange whose data directory is `data`; `own`: that of the services. The thread ends soon
-/// after `stop` is set, when the records are saved.
+/// Starts the thread `name`, which is also the name of its saved state. `data`: the exchange's directory; `own`: that of the
+/// services. Each event is applied `delay_ns` after it happened. The thread ends soon after `stop` is set, when the records
+/// are saved.
 pub fn start(
+    name: &'static str,
     live: Arc<Live>,
-    data: PathBuf,
-    own: PathBuf,
-    stop: Arc<AtomicBool>,
-) -> std::io::Result<JoinHandle<()>> {
-    start_delayed(live, data, own, 0, stop)
-}
-
-/// The same for delayed data: each event is applied `delay_ns` after it happened.
-pub fn start_delayed(
-    live: Arc<Live>,
-    data: PathBuf,
-    own: PathBuf,
+    (data, own): (PathBuf, PathBuf),
     delay_ns: u64,
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<JoinHandle<()>> {
-    driver::spawn(name(delay_ns), data.clone(), own.clone(), stop, move || {
+    driver::spawn(name, data.clone(), own.clone(), stop, move || {
         Some(Following { delay_ns, ..Following::new(live.clone(), &data, &own) })
     })
 }
 
-/// Name of the thread and of its saved state.
+/// Name of the saved state in a process that runs all services.
 fn name(delay_ns: u64) -> &'static str {
     if delay_ns == 0 { "records" } else { "delayed" }
 }

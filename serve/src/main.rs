@@ -4,15 +4,18 @@ use anyhow::Context;
 use clap::Parser;
 use rialto::host::aside::step_back;
 use rialto_serve::config::{Config, DEFAULT_PATH};
+use rialto_serve::host;
 use rialto_serve::page::Page;
-use rialto_serve::{host, services};
+use rialto_serve::services::{self, Selection, Service};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use tokio::signal::unix::{SignalKind, signal};
 
 /// Shows the market over HTTP and WebSocket, and accepts orders
 ///
 /// Reads the table [serve] of the configuration. It can start before, after or without the exchange.
+/// SIGHUP reads API keys and the certificate again.
 #[derive(Parser, Debug)]
 #[command(
     name = "rialto-serve",
@@ -21,7 +24,8 @@ use std::process::ExitCode;
     after_help = "Examples:
   rialto serve
   rialto serve --config /etc/rialto/rialto.toml
-  rialto serve --check                       reports every error in [serve]"
+  rialto serve --check                       reports every error in [serve]
+  rialto serve --only public                 the public address in a process of its own"
 )]
 struct Arguments {
     /// Configuration file of the exchange; the package's service uses /etc/rialto/serve.toml
@@ -30,6 +34,9 @@ struct Arguments {
     /// Check the configuration, and exit
     #[arg(long)]
     check: bool,
+    /// Run only these services: public, trade, feeds, store, report, metrics; api = public,trade
+    #[arg(long, value_name = "NAME,...")]
+    only: Option<Selection>,
     /// Serve the page from this directory instead of the program's own files
     #[arg(long, value_name = "DIR", hide = true)]
     page: Option<PathBuf>,
@@ -47,7 +54,9 @@ fn main() -> ExitCode {
 
 fn run(a: Arguments) -> anyhow::Result<()> {
     let config = Config::load(&a.config)?;
+    let selection = a.only.unwrap_or_default();
     if a.check {
+        selection.check(&config)?;
         services::check(&config)?;
         println!("{}: [serve] is good", a.config.display());
         return Ok(());
@@ -62,7 +71,13 @@ fn run(a: Arguments) -> anyhow::Result<()> {
     step_back(&config.exchange);
     host::allow_files();
     let page = a.page.map_or(Page::Embedded, Page::Directory);
-    let running = services::start(&config, page)?;
+    // Before the start: a signal that comes early must not end the process without a word.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let catch = |kind| runtime.block_on(async { signal(kind) }).context("signals cannot be caught");
+    let mut terminate = catch(SignalKind::terminate())?;
+    let mut interrupt = catch(SignalKind::interrupt())?;
+    let mut hang_up = catch(SignalKind::hangup())?;
+    let running = services::start_only(&config, page, &selection)?;
     if a.config == Path::new(DEFAULT_PATH) && !a.config.exists() {
         println!("practice: no {DEFAULT_PATH}, so rialto-serve uses the built-in example");
     }
@@ -71,7 +86,9 @@ fn run(a: Arguments) -> anyhow::Result<()> {
     if !days.exists() {
         println!("waiting for an exchange with its days in {} (venue.data)", days.display());
     }
-    println!("market data: http://{}", running.public);
+    if selection.has(Service::Public) {
+        println!("market data: http://{}", running.public);
+    }
     if let Some(trade) = running.trade {
         let scheme = if config.tls.is_some() { "https" } else { "http" };
         println!("trading: {scheme}://{trade}");
@@ -83,21 +100,18 @@ fn run(a: Arguments) -> anyhow::Result<()> {
         println!("snapshots for late joiners: {snapshots}");
     }
     println!("ready");
-    wait_for_signal().context("signals cannot be caught")?;
+    runtime.block_on(async {
+        loop {
+            tokio::select! {
+                _ = terminate.recv() => break,
+                _ = interrupt.recv() => break,
+                _ = hang_up.recv() => match Config::load(&a.config) {
+                    Ok(config) => running.reload(&config),
+                    Err(error) => tracing::warn!("reload: the old API keys and certificate stay: {error}"),
+                },
+            }
+        }
+    });
     running.stop();
     Ok(())
-}
-
-fn wait_for_signal() -> std::io::Result<()> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async {
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-        Ok(())
-    })
 }

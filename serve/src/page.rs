@@ -44,7 +44,7 @@ impl Page {
             Page::Directory(root) => (read_below(root, path)?.into(), None),
         };
         if let Some(etag) = etag
-            && known.is_some_and(|known| known.as_bytes() == etag.as_bytes())
+            && known.is_some_and(|known| is_known(known, etag))
         {
             return Some((StatusCode::NOT_MODIFIED, [(header::ETAG, etag)]).into_response());
         }
@@ -57,6 +57,12 @@ impl Page {
         let etag = etag.map(|etag| [(header::ETAG, etag)]);
         Some((headers, etag, bytes).into_response())
     }
+}
+
+/// True when a header `If-None-Match` has the tag. Proxies that compress make tags weak (RFC 9110, 13.1.2).
+fn is_known(known: &HeaderValue, etag: &str) -> bool {
+    let mut tags = known.to_str().unwrap_or_default().split(',').map(str::trim);
+    tags.any(|tag| tag == "*" || tag.strip_prefix("W/").unwrap_or(tag) == etag)
 }
 
 /// Only plain names: nothing outside of `root` can be named.

@@ -1,23 +1,31 @@
-//! All services of the process: started together, ended together.
+//! The services of the process: started together, ended together.
+
+mod listeners;
+mod selection;
+
+pub use selection::{Selection, Service};
 
 use crate::app;
-use crate::config::{Config, Reports};
+use crate::config::Config;
 use crate::entitlements::{Door, Entitlements, admit_stock, usage};
 use crate::feeds;
 use crate::finished;
 use crate::follow::{self, Live};
 use crate::home::{self, HomeError};
-use crate::http::{Access, Listener, acceptor};
+use crate::http::{Listener, Tls};
 use crate::market::{self, MarketData};
-use crate::metrics::{self, Sources};
-use crate::node;
+use crate::metrics::{self, Part, Sources};
+use crate::node::{self, Node};
 use crate::page::Page;
 use crate::report;
 use crate::snapshots;
 use crate::store::{self, routes::PastDays};
-use crate::trade;
+use crate::trade::{self, Trading};
 use anyhow::Context;
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
+use rialto::clock::{Clock, SystemClock};
+use std::fs::File;
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,48 +34,50 @@ use tokio::sync::watch;
 
 /// What was started.
 pub struct Running {
-    /// Where market data is.
+    /// Where market data is, also when another process has that address.
     pub public: SocketAddr,
-    /// Where orders are taken too; `None` without API keys.
+    /// Where orders are taken too; `None` without API keys, or in another process.
     pub trade: Option<SocketAddr>,
-    /// Where metrics are; `None` when nobody asked for them.
+    /// Where metrics are; `None` when nobody asked for them, or in another process.
     pub metrics: Option<SocketAddr>,
-    /// Where subscribers who join late get the books; `None` when nobody does.
+    /// Where subscribers who join late get the books; `None` when nobody does here.
     pub snapshots: Option<SocketAddr>,
     /// The records, for whoever runs the services in its own process.
     pub live: Arc<Live>,
+    trading: Option<Arc<Trading>>,
+    entitlements: Arc<Entitlements>,
+    tls: Option<watch::Sender<Tls>>,
+    /// What each service tells the metrics.
+    parts: Vec<Part>,
+    /// Ends the listeners.
     stop: watch::Sender<bool>,
+    /// Ends all other threads.
     stop_follow: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
+    _locks: Vec<File>,
 }
 
-/// Reads the files that a start would read, so that an error in them is known before.
+/// Reads the files that a start would read, so that an error in them is known before. An expired certificate is an error
+/// here; a start only warns of it.
 pub fn check(config: &Config) -> anyhow::Result<()> {
-    match &config.tls {
-        Some(tls) if !config.keys.is_empty() => acceptor(tls).map(drop),
-        _ => Ok(()),
-    }
+    let tls = config.tls.as_ref().filter(|_| !config.keys.is_empty());
+    tls.map_or(Ok(()), |tls| Tls::read(tls)?.check_date(SystemClock::new().wall()))
 }
 
-/// Starts everything. An error leaves nothing running.
+/// Starts everything. Errors as of [`start_only`].
 pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
-    let access =
-        Access { allow: config.allow.clone(), block: config.block.clone(), limits: config.limits };
-    let public = Listener::bind("public", config.public, access)
-        .with_context(|| format!("serve.public = {}: cannot listen there", config.public))?;
-    let address = public.address()?;
-    let trading = match config.keys.is_empty() {
-        true => None,
-        false => Some(bind_trading(config)?),
-    };
-    let trade = trading.as_ref().map(Listener::address).transpose()?;
-    let numbers = config.metrics.map(|address| bind_metrics(config, address)).transpose()?;
-    let metrics = numbers.as_ref().map(Listener::address).transpose()?;
-    let books = bind_snapshots(config)?;
-    let snapshots = books.as_ref().map(snapshots::Listener::address).transpose()?;
-    let listeners = [("public", Some(&public)), ("trade", trading.as_ref())];
-    let listeners = listeners.into_iter().filter_map(|(name, l)| Some((name, l?.traffic())));
-    let listeners = listeners.collect();
+    start_only(config, page, &Selection::default())
+}
+
+/// Starts the selected services. An error leaves nothing running.
+pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow::Result<Running> {
+    selection.check(config)?;
+    let trades = selection.runs(Service::Trade, config);
+    let tls = config.tls.as_ref().filter(|_| trades).map(Tls::read).transpose()?;
+    if let Some(Err(error)) = tls.as_ref().map(|tls| tls.check_date(SystemClock::new().wall())) {
+        tracing::warn!("{error}. Clients refuse it: renew it, and send SIGHUP");
+    }
+    let tls = tls.map(watch::Sender::new);
     match home::make(&config.data) {
         // Market data needs nothing of it.
         Err(error @ HomeError::Io(..)) if config.keys.is_empty() => {
@@ -75,168 +85,240 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
         }
         made => made?,
     }
-    let (stop, stopped) = watch::channel(false);
+    let locks = selection.lock(&config.data)?;
+    let bound = listeners::bind(config, selection, tls.as_ref().map(watch::Sender::subscribe))?;
+    let address =
+        |listener: &Option<Listener>| listener.as_ref().map(Listener::address).transpose();
     let stop_follow = Arc::new(AtomicBool::new(false));
-    let (node, watcher) = node::start(config, stop_follow.clone()).context("start a thread")?;
-    let live = Arc::new(
-        Live::watching(trade::watch(config)).beside(node.clone()).with_hours(&config.exchange),
-    );
-    let data = config.exchange.data.clone();
-    let trading = match trading {
-        None => None,
-        Some(listener) => Some((listener, trade::start(config, &live, &stop_follow)?)),
+    let (node, watcher) = node::start(config, stop_follow.clone()).context(THREAD)?;
+    // Only trading needs the records of accounts.
+    let watch =
+        if selection.has(Service::Trade) { trade::watch(config) } else { Default::default() };
+    let mut running = Running {
+        public: address(&bound.public)?.unwrap_or(config.public),
+        trade: address(&bound.trade)?,
+        metrics: address(&bound.metrics)?,
+        snapshots: bound.snapshots.as_ref().map(snapshots::Listener::address).transpose()?,
+        live: Arc::new(Live::watching(watch).beside(node.clone()).with_hours(&config.exchange)),
+        trading: None,
+        entitlements: Arc::new(Entitlements::new(config)),
+        tls,
+        parts: Vec::new(),
+        stop: watch::Sender::new(false),
+        stop_follow,
+        threads: vec![watcher],
+        _locks: locks,
     };
-    let entitlements = Arc::new(Entitlements::new(config));
-    let delayed = Arc::new(Live::default().beside(node.clone()).with_hours(&config.exchange));
-    let past = Arc::new(PastDays::new(&config.data, live.clone(), delayed.clone()));
-    let (mut health, mut store_threads) = (Vec::new(), Vec::new());
-    let needs_days = |service| {
-        if let Err(error) = finished::begin(&config.data, service) {
-            tracing::warn!(
-                "{}: {error}: `rialto days remove` does not know yet which days {service} needs",
-                config.data.display()
-            );
-        }
-    };
-    if config.store {
-        needs_days("store");
-        let started = store::start(&data, &config.data, &stop_follow).context("start a thread")?;
-        health.extend(started.health);
-        store_threads.extend(started.threads);
-    } else {
-        finished::forget(&config.data, "store");
+    // From here on an error drops `running`, which ends its threads.
+    if trades {
+        let (trading, sessions) = trade::start(config, &running.live, &running.stop_follow)?;
+        running.trading = Some(trading);
+        running.threads.extend(sessions);
     }
-    let desks = snapshots::LevelDesk::of(&config.feeds);
-    let directories = (data.clone(), config.data.clone());
-    let mut threads = vec![
-        watcher,
-        follow::start(live.clone(), data, config.data.clone(), stop_follow.clone())
-            .context("start a thread")?,
-        feeds::start(&config.feeds, directories, node, desks.clone(), stop_follow.clone())
-            .context("start a thread")?,
-        public
-            .start(stopped.clone(), {
-                let (page, stopped, past) = (page.clone(), stopped.clone(), past.clone());
-                let door = Door::new(entitlements.clone(), None);
-                let data = MarketData {
-                    live: live.clone(),
-                    delayed: delayed.clone(),
-                    door: door.clone(),
-                    trading: false,
-                    desk: config.desk.clone(),
-                    private: None,
-                    stop: stopped,
-                };
-                move || {
-                    app::router(market::router(data).merge(store::routes::router(past, door)), page)
-                }
-            })
-            .context("start a thread")?,
-    ];
-    if entitlements.has_delay() {
-        let (exchange, own) = (config.exchange.data.clone(), config.data.clone());
-        let (delay_ns, stop) = (entitlements.delay_ns(), stop_follow.clone());
-        let started = follow::start_delayed(delayed.clone(), exchange, own, delay_ns, stop);
-        threads.push(started.context("start a thread")?);
+    running.start_writers(config, selection).context(THREAD)?;
+    running.start_api(config, selection, page, [bound.public, bound.trade]).context(THREAD)?;
+    if selection.has(Service::Feeds) {
+        running.start_feeds(config, node, bound.snapshots).context(THREAD)?;
     }
-    let mut reports = None;
-    if config.reports != Reports::Off {
-        needs_days("report");
-        let (exchange, own) = (config.exchange.data.clone(), config.data.clone());
-        let started = report::start(config.reports, exchange, own, stop_follow.clone());
-        let (standing, both) = started.context("start a thread")?;
-        threads.extend(both);
-        reports = Some(standing);
-    } else {
-        finished::forget(&config.data, "report");
-    }
-    threads.extend(store_threads);
-    let orders = trading.as_ref().map(|(_, (state, _))| state.clone());
-    if let Some((listener, (state, sessions))) = trading {
-        threads.extend(sessions);
-        let own = config.data.clone();
-        let started = usage::start(entitlements.clone(), live.clone(), own, stop_follow.clone());
-        threads.push(started.context("start a thread")?);
-        let door = Door::new(entitlements, Some(state.clone()));
-        let data = MarketData {
-            live: live.clone(),
-            delayed,
-            door: door.clone(),
-            trading: true,
-            desk: config.desk.clone(),
-            private: Some(Arc::new(trade::Streams(state.clone()))),
-            stop: stopped.clone(),
-        };
-        let routes = move || {
-            let orders = trade::router(state);
-            let orders = orders.route_layer(from_fn_with_state(door.clone(), admit_stock));
-            let orders = orders.route_layer(axum::middleware::from_fn(trade::stock_errors));
-            let api = market::router(data).merge(orders);
-            app::router(api.merge(store::routes::router(past, door)), page)
-        };
-        threads.push(listener.start(stopped, routes).context("start a thread")?);
-    }
-    if let Some(listener) = numbers {
-        let certificate = config.tls.as_ref().filter(|_| trade.is_some());
-        let sources = Sources {
-            exchange: config.exchange.clone(),
-            live: live.clone(),
-            firms_closed: Box::new(move || orders.as_ref().map_or(0, |o| o.firms_closed())),
-            listeners,
-            reports,
-            health,
-            certificate_ends: certificate
-                .and_then(|tls| metrics::certificate_ends(&tls.certificate)),
-        };
-        let routes = move || metrics::router(sources);
-        threads.push(listener.start(stop.subscribe(), routes).context("start a thread")?);
-    }
-    if let Some(listener) = books {
-        let data = (config.exchange.data.clone(), config.data.clone());
-        let started = listener.start(data, desks, stop.subscribe(), stop_follow.clone());
-        threads.extend(started.context("start a thread")?);
-    }
-    Ok(Running { public: address, trade, metrics, snapshots, live, stop, stop_follow, threads })
+    running.start_metrics(config, selection, bound.metrics).context(THREAD)?;
+    Ok(running)
 }
 
-fn bind_metrics(config: &Config, address: SocketAddr) -> anyhow::Result<Listener> {
-    let access = Access { allow: Vec::new(), block: Vec::new(), limits: config.limits };
-    Listener::bind("metrics", address, access)
-        .with_context(|| format!("serve.metrics = {address}: cannot listen there"))
-}
-
-/// A server at an address that nobody named may be missing: another program may have the port.
-fn bind_snapshots(config: &Config) -> anyhow::Result<Option<snapshots::Listener>> {
-    let config = &config.snapshots;
-    if config.joiners_max == 0 {
-        return Ok(None);
-    }
-    let place = format!("serve.snapshots.listen = {}: cannot listen there", config.listen);
-    match snapshots::Listener::bind(config) {
-        Ok(listener) => Ok(Some(listener)),
-        Err(error) if config.is_named => Err(error).context(place),
-        Err(error) => {
-            tracing::warn!("{place}: {error}. Subscribers who join late get no snapshot");
-            Ok(None)
-        }
-    }
-}
-
-fn bind_trading(config: &Config) -> anyhow::Result<Listener> {
-    let tls = config.tls.as_ref().map(acceptor).transpose()?;
-    // Who has a key may come from anywhere; the limits by address hold here too.
-    let access = Access { allow: Vec::new(), block: Vec::new(), limits: config.limits };
-    let listener = Listener::bind("trade", config.trade, access)
-        .with_context(|| format!("serve.trade = {}: cannot listen there", config.trade))?;
-    Ok(listener.with_tls(tls))
-}
+const THREAD: &str = "start a thread";
 
 impl Running {
+    /// Store and reports. Only the process that has one of them changes its note of finished days.
+    fn start_writers(&mut self, config: &Config, selection: &Selection) -> io::Result<()> {
+        let (exchange, own) = (&config.exchange.data, &config.data);
+        for service in [Service::Store, Service::Report].into_iter().filter(|s| selection.has(*s)) {
+            let name = service.name();
+            if service.why_off(config).is_some() {
+                finished::forget(own, name);
+            } else if let Err(error) = finished::begin(own, name) {
+                tracing::warn!(
+                    "{}: {error}: `rialto days remove` does not know yet which days {name} needs",
+                    own.display()
+                );
+            }
+        }
+        if selection.runs(Service::Store, config) {
+            let started = store::start(exchange, own, &self.stop_follow)?;
+            self.parts.push(Part::store(started.health.into()));
+            self.threads.extend(started.threads);
+        }
+        if selection.runs(Service::Report, config) {
+            let stop = self.stop_follow.clone();
+            let (standing, threads) =
+                report::start(config.reports, exchange.clone(), own.clone(), stop)?;
+            self.parts.push(Part::report(standing));
+            self.threads.extend(threads);
+        }
+        Ok(())
+    }
+
+    /// The records, and the listeners that answer from them.
+    fn start_api(
+        &mut self,
+        config: &Config,
+        selection: &Selection,
+        page: Page,
+        [public, trade]: [Option<Listener>; 2],
+    ) -> io::Result<()> {
+        let Some([records, delayed_records]) = selection.states() else { return Ok(()) };
+        let (live, entitlements) = (self.live.clone(), self.entitlements.clone());
+        let follow = |name, live: &Arc<Live>, delay_ns| {
+            let directories = (config.exchange.data.clone(), config.data.clone());
+            follow::start(name, live.clone(), directories, delay_ns, self.stop_follow.clone())
+        };
+        self.threads.push(follow(records, &live, 0)?);
+        if public.is_none() && trade.is_none() {
+            return Ok(());
+        }
+        let delayed =
+            Arc::new(Live::default().beside(live.node.clone()).with_hours(&config.exchange));
+        if entitlements.has_delay() {
+            self.threads.push(follow(delayed_records, &delayed, entitlements.delay_ns())?);
+        }
+        if !config.keys.is_empty() {
+            let name = if trade.is_some() { "market-data" } else { "market-data-public" };
+            let (own, stop) = (config.data.clone(), self.stop_follow.clone());
+            self.threads.push(usage::start(name, entitlements.clone(), live.clone(), own, stop)?);
+        }
+        let past = Arc::new(PastDays::new(&config.data, live.clone(), delayed.clone()));
+        let data = MarketData {
+            live,
+            delayed,
+            door: Door::new(entitlements.clone(), None),
+            trading: false,
+            desk: config.desk.clone(),
+            private: None,
+            stop: self.stop.subscribe(),
+        };
+        if let Some(listener) = public {
+            self.parts.push(Part::public(listener.traffic()));
+            let (data, past, page) = (data.clone(), past.clone(), page.clone());
+            let routes = move || {
+                let past = store::routes::router(past, data.door.clone());
+                app::router(market::router(data).merge(past), page)
+            };
+            self.threads.push(listener.start(self.stop.subscribe(), routes)?);
+        }
+        if let Some((listener, trading)) = trade.zip(self.trading.clone()) {
+            let (counted, tls) = (trading.clone(), self.tls.as_ref().map(watch::Sender::subscribe));
+            self.parts.push(Part::trade(listener.traffic(), move || counted.firms_closed(), tls));
+            let door = Door::new(entitlements, Some(trading.clone()));
+            let data = MarketData {
+                door: door.clone(),
+                trading: true,
+                private: Some(Arc::new(trade::Streams(trading.clone()))),
+                ..data
+            };
+            let routes = move || {
+                let orders = trade::router(trading);
+                let orders = orders.route_layer(from_fn_with_state(door.clone(), admit_stock));
+                let orders = orders.route_layer(from_fn(trade::stock_errors));
+                let api = market::router(data).merge(orders);
+                app::router(api.merge(store::routes::router(past, door)), page)
+            };
+            self.threads.push(listener.start(self.stop.subscribe(), routes)?);
+        }
+        Ok(())
+    }
+
+    fn start_feeds(
+        &mut self,
+        config: &Config,
+        node: Arc<Node>,
+        listener: Option<snapshots::Listener>,
+    ) -> io::Result<()> {
+        let data = (config.exchange.data.clone(), config.data.clone());
+        let (desks, stop) = (snapshots::LevelDesk::of(&config.feeds), &self.stop_follow);
+        let (counts, thread) =
+            feeds::start(&config.feeds, data.clone(), node, desks.clone(), stop.clone())?;
+        self.parts.push(Part::feeds(counts));
+        self.threads.push(thread);
+        if let Some(listener) = listener {
+            self.threads.extend(listener.start(
+                data,
+                desks,
+                self.stop.subscribe(),
+                stop.clone(),
+            )?);
+        }
+        Ok(())
+    }
+
+    /// The listener for metrics; or, if another process has it, the thread that tells that process our numbers.
+    fn start_metrics(
+        &mut self,
+        config: &Config,
+        selection: &Selection,
+        listener: Option<Listener>,
+    ) -> io::Result<()> {
+        let mut parts = std::mem::take(&mut self.parts);
+        if let Some(listener) = listener {
+            let others = Service::ALL.into_iter().filter(|service| !selection.has(*service));
+            let others = others.filter(|service| service.why_off(config).is_none());
+            parts.extend(others.map(|service| Part::elsewhere(service.name(), &config.data)));
+            let sources =
+                Sources { exchange: config.exchange.clone(), live: self.live.clone(), parts };
+            self.threads.push(listener.start(self.stop.subscribe(), || metrics::router(sources))?);
+        } else if config.metrics.is_some() {
+            self.threads.push(metrics::publish(
+                parts,
+                config.data.clone(),
+                self.stop_follow.clone(),
+            )?);
+        }
+        Ok(())
+    }
+
+    /// Takes the API keys and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
+    /// the one before. Open connections stay.
+    pub fn reload(&self, config: &Config) {
+        let Some(trading) = &self.trading else {
+            return tracing::info!(
+                "reload: this process has no API keys and no certificate; other changes need a restart"
+            );
+        };
+        for line in self.entitlements.reload(config).into_iter().chain(trading.reload_keys(config))
+        {
+            tracing::warn!("reload: {line}");
+        }
+        match (&self.tls, &config.tls) {
+            (Some(current), Some(files)) => {
+                let now = SystemClock::new().wall();
+                match Tls::read(files).and_then(|tls| tls.check_date(now).map(|()| tls)) {
+                    Ok(tls) => {
+                        current.send_replace(tls);
+                        tracing::info!(
+                            "reload: new connections get the certificate in {}",
+                            files.certificate.display()
+                        );
+                    }
+                    Err(error) => tracing::warn!("reload: the old certificate stays: {error:#}"),
+                }
+            }
+            (None, None) => {}
+            _ => tracing::warn!("reload: switching TLS on or off needs a restart"),
+        }
+        tracing::info!(
+            "reload: {} API keys were read; other changes need a restart",
+            config.keys.len()
+        );
+    }
+
     /// Ends everything: no new connections, those that are open within a second.
     pub fn stop(self) {
+        drop(self);
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
         self.stop.send_replace(true);
         self.stop_follow.store(true, Ordering::Release);
-        for thread in self.threads {
+        for thread in self.threads.drain(..) {
             // A panic was told when it happened.
             let _ = thread.join();
         }

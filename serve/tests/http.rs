@@ -227,6 +227,28 @@ fn bad_requests_are_told_what_is_wrong() {
 }
 
 #[test]
+fn a_body_that_is_too_large_is_refused_before_it_comes() {
+    let server = Server::start("");
+    let answer =
+        server.ask("POST /v1/orders HTTP/1.1\r\nHost: test\r\nContent-Length: 65537\r\n\r\n");
+    assert_eq!((answer.status, &answer.json()["code"]), (413, &json!("too_large")));
+    server.running.stop();
+}
+
+#[test]
+fn the_page_is_found_under_a_prefix_and_is_not_sent_twice() {
+    let server = Server::start("prefix = \"/a/b\"");
+    let moved = server.get("/a/b?symbol=ALPH");
+    assert_eq!((moved.status, &*moved.headers["location"]), (307, "/a/b/?symbol=ALPH"));
+    let etag = &server.get("/a/b/").headers["etag"];
+    let again = format!(
+        "GET / HTTP/1.1\r\nHost: test\r\nIf-None-Match: \"x\", W/{etag}\r\nConnection: close\r\n\r\n"
+    );
+    assert_eq!(server.ask(&again).status, 304);
+    server.running.stop();
+}
+
+#[test]
 fn what_a_client_has_is_not_sent_again() {
     let server = Server::start("");
     server.begin();

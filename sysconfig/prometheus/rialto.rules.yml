@@ -108,6 +108,14 @@ groups:
           description: >-
             Trading is not affected. Look at `journalctl -u rialto-serve`. If nothing is wrong there, the host needs more CPU
             for the services ([host] housekeeping).
+      - alert: RialtoServiceDown
+        expr: rialto_service_up == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A service that has a process of its own does not run
+          description: >-
+            The label `service` names it. Look at `journalctl -u 'rialto-serve@*'`, and whether the disk of serve.data is full.
       - alert: RialtoServiceFailed
         expr: rialto_service_failed == 1
         for: 30s

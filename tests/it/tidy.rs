@@ -238,7 +238,7 @@ const SERVE: &[(&str, &[&str])] = &[
     ("driver", &["events", "saved"]),
     ("node", &["config"]),
     ("follow", &["driver", "events", "node", "records", "saved"]),
-    ("http", &["config"]),
+    ("http", &["config", "values"]),
     ("entitlements", &["config", "follow", "http", "usage"]),
     ("app", &["http", "page"]),
     // The services.
@@ -299,7 +299,8 @@ const SERVE: &[(&str, &[&str])] = &[
             "http",
             "records",
             "values",
-            // The counters that `report` keeps for this purpose.
+            // The counters that `feeds` and `report` keep for this purpose.
+            "feeds::Counts",
             "report::Standing",
         ],
     ),

@@ -36,6 +36,8 @@ def queries() -> dict[str, str]:
     for panel in board["panels"]:
         assert panel["description"], panel["title"]
         for target in panel["targets"]:
+            # A query over a range would show the last value of an exchange that has been down for an hour.
+            assert panel["type"] != "stat" or target["instant"], panel["title"]
             query = target["expr"].replace("$__rate_interval", "5s").replace("$instance", ".+")
             query = query.replace('instance="', 'instance=~"')
             found[f"panel {panel['title']} {target['refId']}"] = query

@@ -8,12 +8,16 @@ BENCH = "rialto rialto-bench"
 LOOM = "RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom"
 # Not optimised: the bugs show within a few seeds, and a release build takes minutes.
 PLANTED_DEV = "--features planted-bugs --target-dir target/planted"
-# Prometheus is unpacked, because installing its package would start a service.
-UNPACK_PROMETHEUS = """place=${CARGO_TARGET_DIR:-target}/suites/prometheus
-[ ! -x "$place/usr/bin/promtool" ] || exit 0
+
+
+def unpack(package: str, program: str) -> str:
+    """Commands that unpack a Debian package below target/suites, because installing it would start a service."""
+    return f"""place=${{CARGO_TARGET_DIR:-target}}/suites/{package}
+[ ! -x "$place/{program}" ] || exit 0
 mkdir -p "$place" && cd "$place"
-apt-get -qq download prometheus || { apt-get -qq update && apt-get -qq download prometheus; }
-dpkg -x prometheus_*.deb ."""
+apt-get -qq download {package} || {{ apt-get -qq update && apt-get -qq download {package}; }}
+dpkg -x {package}_*.deb ."""
+
 
 # fmt: off
 GROUPS = {
@@ -114,6 +118,11 @@ GROUPS = {
               programs=SERVICES, pypi="ccxt alpaca-py schemathesis"),
         Suite("serve_kill", "kill -9 of the services between orders and answers: each order is placed exactly once",
               "pytest tests/suites/test_serve_kill.py", seconds=20, programs=SERVICES),
+        Suite("serve_ops", "services in processes of their own; 12,000 unfinished requests in limited memory; SIGHUP",
+              "pytest tests/suites/test_serve_operation.py", seconds=25, programs=SERVICES, debian="faketime openssl"),
+        Suite("proxy", "page, API and streams behind nginx with the block of the docs, also under a path prefix",
+              "pytest tests/suites/test_proxy.py", seconds=20, programs=SERVICES,
+              build=unpack("nginx", "usr/sbin/nginx"), debian="chromium openssl", pypi="playwright"),
         Suite("late", "subscribers join late, 20 at once; their books equal those of the whole feed",
               "tests/late.sh", programs=f"{SERVICES} rialto-bench", pypi="nasdaq-protocols"),
         Suite("store", "kill -9 of the services while they write trades; analysts' tools read the day's files",
@@ -121,7 +130,7 @@ GROUPS = {
         Suite("report", "reports of the recorded hour, also after kill -9, a full disk and a damaged database",
               "tests/report.sh", seconds=60, programs=SERVICES, debian="faketime", root=True, recording=True),
         Suite("metrics", "metrics, alerts and dashboard with a real Prometheus, while programs are killed",
-              "tests/metrics.sh", programs=SERVICES, build=UNPACK_PROMETHEUS, debian="curl"),
+              "tests/metrics.sh", programs=SERVICES, build=unpack("prometheus", "usr/bin/promtool"), debian="curl"),
         Suite("page", "the page in a browser: a trader's day on a real exchange, rare states on a mock server",
               'python3 tests/page/suite.py --real --picture "$TMPDIR/page.png"', seconds=100,
               programs=SERVICES, debian="chromium fonts-inter", pypi="playwright"),

@@ -14,7 +14,7 @@ use axum::http::StatusCode;
 use rialto::clock::{Clock, SystemClock};
 use rialto::types::Nanos;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 /// Firm, empty without a key; level of the answer; whether it was delayed.
 pub type Use = (Arc<str>, DataLevel, bool);
@@ -27,7 +27,7 @@ pub type Counts = BTreeMap<Use, u64>;
 pub struct Entitlements {
     everybody: Entitlement,
     /// By name of the key: its firm, and what that may see.
-    keys: BTreeMap<String, (Arc<str>, Entitlement)>,
+    keys: RwLock<BTreeMap<String, (Arc<str>, Entitlement)>>,
     delay_seconds: u32,
     counts: Mutex<Counts>,
 }
@@ -44,25 +44,37 @@ impl Entitlements {
         });
         Entitlements {
             everybody: config.everybody,
-            keys: keys.collect(),
+            keys: RwLock::new(keys.collect()),
             delay_seconds: config.delay_seconds,
             counts: Mutex::default(),
         }
     }
 
-    fn all(&self) -> impl Iterator<Item = Entitlement> + '_ {
-        let keys = self.keys.values().map(|(_, entitled)| *entitled);
-        keys.chain([self.everybody])
+    /// Takes the levels of the keys of `config`. Returns what needs a restart.
+    pub fn reload(&self, config: &Config) -> Option<String> {
+        let had_delay = self.has_delay();
+        let keys =
+            Entitlements::new(config).keys.into_inner().unwrap_or_else(PoisonError::into_inner);
+        *self.keys.write().unwrap_or_else(PoisonError::into_inner) = keys;
+        let lacks =
+            "keys with `delayed` get market data after a restart: nobody had delayed data before";
+        (self.has_delay() && !had_delay).then(|| lacks.into())
+    }
+
+    /// True when what everybody or some key may see is so.
+    fn any(&self, is: impl Fn(Entitlement) -> bool) -> bool {
+        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        is(self.everybody) || keys.values().any(|(_, entitled)| is(*entitled))
     }
 
     /// True when everybody sees everything.
     pub fn is_open(&self) -> bool {
-        self.all().all(|entitled| entitled == Entitlement::default())
+        !self.any(|entitled| entitled != Entitlement::default())
     }
 
     /// True when somebody sees delayed data.
     pub fn has_delay(&self) -> bool {
-        self.all().any(|entitled| entitled.delayed)
+        self.any(|entitled| entitled.delayed)
     }
 
     /// Age of delayed data, ns.
@@ -72,7 +84,8 @@ impl Entitlements {
 
     /// Somebody with the key of this name, or without one.
     pub fn viewer(self: &Arc<Entitlements>, key: Option<&str>) -> Viewer {
-        let known = key.and_then(|key| self.keys.get(key)).cloned();
+        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        let known = key.and_then(|key| keys.get(key)).cloned();
         let has_key = known.is_some();
         let (firm, entitled) = known.unwrap_or_else(|| ("".into(), self.everybody));
         Viewer { all: self.clone(), has_key, firm, entitled }
@@ -151,7 +164,8 @@ mod tests {
         let entitled = |level, delayed| Entitlement { level, delayed };
         Arc::new(Entitlements {
             everybody: entitled(DataLevel::Best, true),
-            keys: BTreeMap::from([("a".into(), ("ALFA".into(), entitled(DataLevel::Ten, false)))]),
+            keys: BTreeMap::from([("a".into(), ("ALFA".into(), entitled(DataLevel::Ten, false)))])
+                .into(),
             delay_seconds: 900,
             counts: Mutex::default(),
         })

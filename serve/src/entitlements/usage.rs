@@ -19,8 +19,8 @@ const PAUSES: u32 = 1_200;
 /// The sums of one day.
 type Usage = DaySums<1>;
 
-fn open(directory: &Path, day: &str) -> Usage {
-    Usage::open(directory, "market-data", HEAD, day)
+fn open(directory: &Path, name: &str, day: &str) -> Usage {
+    Usage::open(directory, name, HEAD, day)
 }
 
 fn add(usage: &mut Usage, counts: Counts) {
@@ -29,9 +29,10 @@ fn add(usage: &mut Usage, counts: Counts) {
     }
 }
 
-/// Starts the thread that writes the files into `data`, the services' own directory. `live` tells the day. It ends soon
+/// Starts the thread that writes the files `NAME-DAY.csv` into `data`, the services' own directory. `live` tells the day. It ends soon
 /// after `stop` is set, with a last file.
 pub fn start(
+    name: &'static str,
     entitlements: Arc<Entitlements>,
     live: Arc<Live>,
     data: PathBuf,
@@ -46,7 +47,7 @@ pub fn start(
                 }
             }
             let ends = stop.load(Ordering::Acquire);
-            if let Err(error) = save(&entitlements, &live, &data, &mut usage) {
+            if let Err(error) = save(&entitlements, &live, (&data, name), &mut usage) {
                 let place = data.display();
                 tracing::warn!("the use of market data cannot be written to {place}: {error}");
             }
@@ -61,24 +62,28 @@ pub fn start(
 fn save(
     entitlements: &Entitlements,
     live: &Live,
-    data: &Path,
+    files: (&Path, &str),
     usage: &mut Option<Usage>,
 ) -> io::Result<()> {
     let Some(day) = live.read(|records| records.day().to_string()) else { return Ok(()) };
-    let usage = sums_of(&day, data, usage)?;
+    let usage = sums_of(&day, files, usage)?;
     add(usage, entitlements.take_counts());
     usage.save()
 }
 
 /// The sums of `day`. Those of the day before may wait for a full disk: they are written first.
-fn sums_of<'a>(day: &str, data: &Path, usage: &'a mut Option<Usage>) -> io::Result<&'a mut Usage> {
+fn sums_of<'a>(
+    day: &str,
+    (data, name): (&Path, &str),
+    usage: &'a mut Option<Usage>,
+) -> io::Result<&'a mut Usage> {
     if let Some(before) = usage
         && before.day() != day
     {
         before.save()?;
         *usage = None;
     }
-    Ok(usage.get_or_insert_with(|| open(data, day)))
+    Ok(usage.get_or_insert_with(|| open(data, name, day)))
 }
 
 #[cfg(test)]
@@ -90,7 +95,7 @@ mod tests {
     fn sums_go_on_after_a_restart() {
         let dir = tempfile::tempdir().unwrap();
         for _ in 0..2 {
-            let mut usage = open(dir.path(), "2026-03-06");
+            let mut usage = open(dir.path(), "market-data", "2026-03-06");
             let firm = (Arc::<str>::from("ALFA"), DataLevel::Ten, false);
             let nobody = (Arc::<str>::from(""), DataLevel::Best, true);
             add(&mut usage, Counts::from([(firm, 3), (nobody, 1)]));
@@ -108,11 +113,11 @@ mod tests {
         // Nobody can write it, whoever runs the test.
         std::fs::create_dir(&path).unwrap();
         let mut usage = None;
-        let today = sums_of("2026-03-06", dir.path(), &mut usage).unwrap();
+        let today = sums_of("2026-03-06", (dir.path(), "market-data"), &mut usage).unwrap();
         add(today, Counts::from([((Arc::<str>::from("ALFA"), DataLevel::Ten, false), 3)]));
-        assert!(sums_of("2026-03-07", dir.path(), &mut usage).is_err());
+        assert!(sums_of("2026-03-07", (dir.path(), "market-data"), &mut usage).is_err());
         std::fs::remove_dir(&path).unwrap();
-        let next = sums_of("2026-03-07", dir.path(), &mut usage).unwrap();
+        let next = sums_of("2026-03-07", (dir.path(), "market-data"), &mut usage).unwrap();
         assert_eq!((next.day(), next.is_empty()), ("2026-03-07", true));
         let text = std::fs::read_to_string(&path).unwrap();
         assert_eq!(text, format!("{HEAD}\n2026-03-06,ALFA,L2-10,false,3\n"));

@@ -14,6 +14,7 @@
 //! | [`history`] | the newest messages of a feed |
 //! | [`repair`] | answers to requests for them |
 //! | [`usage`] | how much repair each source had |
+//! | [`counts`] | what each feed has done, for metrics |
 //! | [`joining`] | snapshots of a feed for those who join late |
 //! | [`marks`] | what earlier runs have sent, for the next one |
 //!
@@ -23,6 +24,7 @@
 pub mod bars;
 pub mod channel;
 pub mod content;
+pub mod counts;
 pub mod history;
 pub mod joining;
 pub mod marks;
@@ -32,4 +34,5 @@ pub mod usage;
 #[cfg(test)]
 mod tests;
 
+pub use counts::Counts;
 pub use service::start;

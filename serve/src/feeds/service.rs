@@ -9,6 +9,7 @@ mod restart;
 
 use super::channel::Channel;
 use super::content::{Content, ends_day};
+use super::counts::Counts;
 use super::joining::Joining;
 use super::marks::Marks;
 use super::usage::Usage;
@@ -41,12 +42,16 @@ pub fn start(
     node: Arc<Node>,
     desks: Vec<LevelDesk>,
     stop: Arc<AtomicBool>,
-) -> io::Result<JoinHandle<()>> {
+) -> io::Result<(Arc<Counts>, JoinHandle<()>)> {
     let levels: Vec<LevelConfig> = levels.iter().filter(|level| level.on).cloned().collect();
-    driver::spawn("feeds", data.clone(), own.clone(), stop.clone(), move || {
+    let counts = Arc::new(Counts::default());
+    let written = counts.clone();
+    let thread = driver::spawn("feeds", data.clone(), own.clone(), stop.clone(), move || {
         let channels = ports::open(&levels, &stop).filter(|channels| !channels.is_empty())?;
-        Some(Feeds { node: node.clone(), ..Feeds::new(channels, &data, &own, &desks) })
-    })
+        let (node, counts) = (node.clone(), written.clone());
+        Some(Feeds { node, counts, ..Feeds::new(channels, &data, &own, &desks) })
+    });
+    Ok((counts, thread?))
 }
 
 /// Session of a feed: that of the exchange's own feed with another sixth character.
@@ -73,6 +78,7 @@ pub(super) struct Feeds<P: Port> {
     /// Event after which this run began to read its day; 0 = at the start.
     pub(super) resumed: Seq,
     usage: Option<Usage>,
+    counts: Arc<Counts>,
     /// Everything in the log was read: nobody has sent anything of the day that begins next.
     awaits_day: bool,
     clock: SystemClock,
@@ -98,6 +104,7 @@ impl<P: Port> Feeds<P> {
             marks: Marks::new(own),
             resumed: Seq(0),
             usage: None,
+            counts: Arc::default(),
             awaits_day: false,
             saved: clock.now(),
             clock,
@@ -112,11 +119,23 @@ impl<P: Port> Feeds<P> {
         }
     }
 
-    fn save_usage(&mut self) {
+    /// Takes the numbers of each feed, for the metrics and for the day's file.
+    fn count(&mut self) {
         let Some(usage) = &mut self.usage else { return };
+        let mut counts = self.counts.lock();
         for channel in &mut self.channels {
-            usage.add(channel.config().level, channel.take_uses());
+            let (level, uses) = (channel.config().level, channel.take_uses());
+            let counts = counts.entry(level.key()).or_default();
+            counts.sent = channel.sent().map_or(counts.sent, |(_, sent)| sent);
+            counts.waiting = channel.waiting();
+            uses.values().for_each(|used| counts.add(used));
+            usage.add(level, uses);
         }
+    }
+
+    fn save_usage(&mut self) {
+        self.count();
+        let Some(usage) = &mut self.usage else { return };
         if let Err(error) = usage.save() {
             tracing::warn!(
                 "the use of repair cannot be written to {}: {error}",
@@ -137,13 +156,14 @@ impl<P: Port> Feeds<P> {
         if now.since(self.renewed) >= SECOND {
             self.renewed = now;
             self.channels.iter_mut().for_each(Channel::renew);
+            self.count();
         }
         worked
     }
 }
 
 impl<P: Port> Service for Feeds<P> {
-    /// A message may come this much later than on the exchange's own feed.
+    /// In a busy market a message may come this much later than on the exchange's own feed.
     const IDLE: Duration = Duration::from_micros(250);
 
     fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {

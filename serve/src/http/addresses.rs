@@ -42,7 +42,7 @@ pub struct Addresses {
 }
 
 /// Whoever has one IPv6 address has a network of 2^64.
-fn key(address: IpAddr) -> IpAddr {
+pub fn key(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(v6) => IpAddr::V6((v6.to_bits() >> 64 << 64).into()),
         v4 => v4,
@@ -54,30 +54,35 @@ impl Addresses {
         Addresses { limits, rows: BTreeMap::new(), connections: 0, swept: Nanos(0) }
     }
 
-    /// A connection of `address` begins; false when it has too many, or all have.
-    pub fn open(&mut self, address: IpAddr, now: Nanos) -> bool {
-        let limits = self.limits;
-        let row = self.row(address, now);
-        if row.connections >= limits.connections_per_address {
-            return false;
-        }
-        if self.connections >= limits.connections_max {
-            return false;
-        }
-        self.row(address, now).connections += 1;
-        self.connections += 1;
-        true
+    /// A connection begins; false when there are too many.
+    pub fn open(&mut self) -> bool {
+        let has_room = self.connections < self.limits.connections_max;
+        self.connections += u32::from(has_room);
+        has_room
     }
 
     /// A connection that was opened has ended.
-    pub fn close(&mut self, address: IpAddr) {
+    pub fn close(&mut self) {
+        self.connections -= 1;
+    }
+
+    /// `address` begins to use a connection, its own or a proxy's; false when it has too many.
+    pub fn enter(&mut self, address: IpAddr, now: Nanos) -> bool {
+        let most = self.limits.connections_per_address;
+        let row = self.row(address, now);
+        let has_room = row.connections < most;
+        row.connections += u32::from(has_room);
+        has_room
+    }
+
+    /// It no longer uses a connection that it has entered.
+    pub fn leave(&mut self, address: IpAddr) {
         // It may have got a row of its own after the connection was counted in that of the others.
         let has_own = self.rows.get(&key(address)).is_some_and(|row| row.connections > 0);
         let address = if has_own { key(address) } else { OTHERS };
         if let Some(row) = self.rows.get_mut(&address) {
             row.connections = row.connections.saturating_sub(1);
         }
-        self.connections -= 1;
     }
 
     /// Open connections.
@@ -152,11 +157,13 @@ mod tests {
     fn connections_are_counted_by_address_and_together() {
         let mut addresses = Addresses::new(LIMITS);
         let now = Nanos(0);
-        assert!(addresses.open(address(1), now) && addresses.open(address(1), now));
-        assert!(!addresses.open(address(1), now));
-        assert!(addresses.open(address(2), now) && !addresses.open(address(3), now));
-        addresses.close(address(1));
-        assert!(addresses.open(address(3), now));
+        assert!(addresses.enter(address(1), now) && addresses.enter(address(1), now));
+        assert!(!addresses.enter(address(1), now) && addresses.enter(address(2), now));
+        addresses.leave(address(1));
+        assert!(addresses.enter(address(1), now));
+        assert_eq!([(); 4].map(|()| addresses.open()), [true, true, true, false]);
+        addresses.close();
+        assert!(addresses.open());
         assert_eq!(addresses.connections(), 3);
     }
 
@@ -181,11 +188,11 @@ mod tests {
             addresses.ask(address(n), now);
         }
         let late = address(1 << 20);
-        assert!(addresses.open(late, now));
+        assert!(addresses.enter(late, now));
         assert_eq!(addresses.rows[&OTHERS].connections, 1);
         addresses.ask(late, now.plus(20 * SECOND));
         assert!(addresses.rows.contains_key(&late));
-        addresses.close(late);
+        addresses.leave(late);
         assert_eq!(addresses.rows[&OTHERS].connections, 0);
     }
 }

@@ -1,18 +1,18 @@
 //! One connection: its requests in order, each within the limits of its address.
 
 use super::addresses::{Addresses, Allowance};
+use super::memory::Budget;
+use super::refusals::Refusals;
 use super::stalled::Stalled;
-use super::traffic::Traffic;
-use super::upload::Upload;
-use super::{BODY_BYTES_MAX, Problem};
+use super::{Access, BODY_BYTES_MAX, Listener, Problem, Tls, Traffic, request};
+use crate::config::Limits;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::DefaultBodyLimit;
-use axum::http::{HeaderName, HeaderValue, Request, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{Request, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
-use hyper::service::{Service, service_fn};
+use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use rialto::clock::{Clock, SystemClock};
@@ -25,17 +25,16 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
-use tokio_rustls::TlsAcceptor;
 
 /// A connection with TLS has to be agreed within this time.
 const TLS_TIME: Duration = Duration::from_secs(10);
-/// A request's head has to come within this time; a connection without requests is closed after it.
+/// The head of a connection's first request has to come within this time.
 const HEAD_TIME: Duration = Duration::from_secs(20);
-/// Its body.
-const BODY_TIME: Duration = Duration::from_secs(20);
-/// Its body and its answer. An order may leave as soon as the body is there, and no request waits for the exchange as
-/// long as the difference: this time is never over for an order that has left.
-const ANSWER_TIME: Duration = Duration::from_secs(30);
+/// That of each later one. A request that crosses with the close fails, and clients do not repeat a POST. So this is
+/// longer than the usual pauses of programs, and than the 60 s for which nginx keeps a connection.
+const IDLE_TIME: Duration = Duration::from_secs(120);
+/// Bytes that wait to be encrypted or sent at most: one record of TLS.
+const TLS_BUFFER_BYTES: usize = 16 << 10;
 /// Bytes of a request's head at most.
 const HEAD_BYTES_MAX: usize = 16 << 10;
 /// Lines of it.
@@ -44,59 +43,93 @@ const HEADERS_MAX: usize = 64;
 /// Where a request came from; an extension of each request. Its connection counts as open until the last copy is
 /// gone: a WebSocket keeps one.
 #[derive(Clone)]
-pub struct Peer(Arc<Open>);
+pub struct Peer {
+    open: Arc<Open>,
+    /// `None` for the connection of a proxy, which has many clients.
+    client: Option<Arc<Client>>,
+}
 
 impl Peer {
     /// Counts a request against the limit of its address: one over HTTP, or a message on a WebSocket.
     pub fn ask(&self) -> Allowance {
-        let Open(shared, address) = &*self.0;
-        shared.addresses().ask(*address, shared.clock.now())
+        let shared = &self.open.0;
+        shared.addresses().ask(self.address(), shared.clock.now())
     }
 
     /// Returns when the listener ends.
     pub async fn ended(&self) {
-        let Open(shared, _) = &*self.0;
-        let mut stop = shared.stop.clone();
+        let mut stop = self.open.0.stop.clone();
         // Without a sender it has ended too.
         let _ = stop.wait_for(|stop| *stop).await;
+    }
+
+    pub(super) fn address(&self) -> IpAddr {
+        self.client.as_ref().map_or(self.open.1, |client| client.1)
+    }
+
+    /// The same connection while it carries a request of `address`. Behind a proxy, `allow`, `block` and the limit of
+    /// connections can only be applied now.
+    pub(super) fn for_client(&self, address: IpAddr) -> Result<Peer, Problem> {
+        let shared = &self.open.0;
+        if self.client.is_some() {
+            return Ok(self.clone());
+        }
+        if !shared.access.admits(address) {
+            let detail = format!("{} may not use this address", address.to_canonical());
+            return Err(Problem::new(StatusCode::FORBIDDEN, "blocked", detail));
+        }
+        let client = Client::enter(shared, address).ok_or_else(|| {
+            let detail = "your address has too many streams and unanswered requests";
+            Problem::new(StatusCode::TOO_MANY_REQUESTS, "too_many_connections", detail)
+        })?;
+        Ok(Peer { open: self.open.clone(), client: Some(client) })
     }
 }
 
 /// What the connections of a listener have in common.
 pub struct Shared {
-    router: TowerToHyperService<Router>,
+    pub name: &'static str,
+    pub access: Access,
+    pub router: TowerToHyperService<Router>,
+    pub budget: Arc<Budget>,
+    pub traffic: Arc<Traffic>,
+    /// The first part of each request's id: different for each listener and each start.
+    pub started: u64,
+    pub clock: SystemClock,
     addresses: Mutex<Addresses>,
-    traffic: Arc<Traffic>,
-    started: u64,
-    clock: SystemClock,
+    refusals: Mutex<Refusals>,
     stop: watch::Receiver<bool>,
-    tls: Option<TlsAcceptor>,
+    tls: Option<watch::Receiver<Tls>>,
     ended: Notify,
 }
 
 impl Shared {
-    pub fn new(
-        router: Router,
-        addresses: Addresses,
-        traffic: Arc<Traffic>,
-        stop: watch::Receiver<bool>,
-        tls: Option<TlsAcceptor>,
-    ) -> Shared {
+    pub fn new(listener: &Listener, router: Router, stop: watch::Receiver<bool>) -> Shared {
         let clock = SystemClock::new();
+        let limits =
+            Limits { connections_max: listener.capacity.connections, ..listener.access.limits };
         Shared {
+            name: listener.name,
+            access: listener.access.clone(),
             router: TowerToHyperService::new(router.layer(DefaultBodyLimit::max(BODY_BYTES_MAX))),
-            addresses: Mutex::new(addresses),
-            traffic,
-            started: clock.now().0 / 1_000_000,
+            budget: Budget::new(listener.capacity),
+            traffic: listener.traffic.clone(),
+            started: clock.wall().0 / 1_000,
             clock,
+            addresses: Mutex::new(Addresses::new(limits)),
+            refusals: Mutex::default(),
             stop,
-            tls,
+            tls: listener.tls.clone(),
             ended: Notify::new(),
         }
     }
 
-    fn addresses(&self) -> MutexGuard<'_, Addresses> {
+    pub fn addresses(&self) -> MutexGuard<'_, Addresses> {
         self.addresses.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn refusals(&self) -> MutexGuard<'_, Refusals> {
+        self.refusals.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until no connection is open.
@@ -116,27 +149,53 @@ struct Open(Arc<Shared>, IpAddr);
 
 impl Drop for Open {
     fn drop(&mut self) {
-        self.0.addresses().close(self.1);
+        self.0.addresses().close();
         self.0.traffic.close();
         self.0.ended.notify_waiters();
     }
 }
 
-/// Serves a new connection on a task of its own, or drops it when there are too many.
-pub fn start(shared: &Arc<Shared>, stream: TcpStream, peer: IpAddr) {
-    if !shared.addresses().open(peer, shared.clock.now()) {
-        return shared.traffic.refuse();
+/// The same for the count of its client's address.
+struct Client(Arc<Shared>, IpAddr);
+
+impl Client {
+    fn enter(shared: &Arc<Shared>, address: IpAddr) -> Option<Arc<Client>> {
+        let has_room = shared.addresses().enter(address, shared.clock.now());
+        has_room.then(|| Arc::new(Client(shared.clone(), address)))
     }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        self.0.addresses().leave(self.1);
+    }
+}
+
+/// `None` when the address may not use the listener, or there are too many connections.
+fn admit(shared: &Arc<Shared>, address: IpAddr) -> Option<Peer> {
+    let client = match shared.access.proxies.iter().any(|proxy| proxy.has(address)) {
+        true => None,
+        false if shared.access.admits(address) => Some(Client::enter(shared, address)?),
+        false => return None,
+    };
+    let has_room = shared.addresses().open();
+    has_room.then(|| Peer { open: Arc::new(Open(shared.clone(), address)), client })
+}
+
+/// Serves a new connection on a task of its own, or drops it without a word.
+pub fn start(shared: &Arc<Shared>, stream: TcpStream, address: IpAddr) {
+    let Some(peer) = admit(shared, address) else { return shared.traffic.refuse() };
     shared.traffic.open();
-    let peer = Peer(Arc::new(Open(shared.clone(), peer)));
     keep_little(&stream);
     // Updates are small and must not wait for the next one.
     let _ = stream.set_nodelay(true);
-    match shared.tls.clone() {
+    match shared.tls.as_ref().map(|tls| tls.borrow().acceptor.clone()) {
         None => drop(tokio::spawn(serve(peer, stream))),
         Some(tls) => drop(tokio::spawn(async move {
             // Who does not manage it has gone, or speaks no TLS.
-            let agreed = tokio::time::timeout(TLS_TIME, tls.accept(stream)).await;
+            let accept =
+                tls.accept_with(stream, |tls| tls.set_buffer_limit(Some(TLS_BUFFER_BYTES)));
+            let agreed = tokio::time::timeout(TLS_TIME, accept).await;
             if let Ok(Ok(stream)) = agreed {
                 serve(peer, stream).await;
             }
@@ -148,14 +207,24 @@ async fn serve<S>(peer: Peer, stream: S)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let (shared, peer) = (&peer.0.0, &peer);
-    let service =
-        service_fn(
-            |request| async move { Ok::<_, Infallible>(answer(shared, peer, request).await) },
-        );
+    let (shared, peer) = (&peer.open.0, &peer);
+    let has_asked = &AtomicBool::new(false);
+    let service = service_fn(|request: Request<Incoming>| {
+        has_asked.store(true, Ordering::Relaxed);
+        // Boxed: a connection without a request needs no room for one.
+        Box::pin(async move {
+            Ok::<_, Infallible>(request::answer(shared, peer, request.map(Body::new)).await)
+        })
+    });
+    let silent = async {
+        tokio::time::sleep(HEAD_TIME).await;
+        if has_asked.load(Ordering::Relaxed) {
+            std::future::pending().await
+        }
+    };
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIME)
+        .header_read_timeout(IDLE_TIME)
         .max_buf_size(HEAD_BYTES_MAX)
         .max_headers(HEADERS_MAX)
         .serve_connection(TokioIo::new(Stalled::new(stream)), service)
@@ -165,87 +234,10 @@ where
     // An error is the other end's: it has gone, or sent no HTTP.
     tokio::select! {
         _ = &mut connection => return,
+        () = silent => return,
         _ = stop.wait_for(|stop| *stop) => connection.as_mut().graceful_shutdown(),
     }
     let _ = connection.await;
-}
-
-async fn answer(shared: &Shared, peer: &Peer, mut request: Request<Incoming>) -> Response {
-    let number = shared.traffic.ask();
-    let id = format!("{:x}-{number:x}", shared.started);
-    let allowance = peer.ask();
-    let response = match allowance.wait {
-        Some(wait) => too_many(&allowance, wait),
-        None => {
-            request.extensions_mut().insert(peer.clone());
-            let late = Arc::new(AtomicBool::new(false));
-            let request = request.map(|body| Upload::new(Body::new(body), BODY_TIME, late.clone()));
-            match tokio::time::timeout(ANSWER_TIME, shared.router.call(request)).await {
-                Ok(Ok(response)) if !late.load(Ordering::Acquire) => response,
-                Ok(Err(never)) => match never {},
-                _ => Problem::new(
-                    StatusCode::REQUEST_TIMEOUT,
-                    "too_slow",
-                    "the request's body did not come in time",
-                )
-                .into_response(),
-            }
-        }
-    };
-    let response = complete(response, &id, &allowance);
-    shared.traffic.answer(response.status());
-    response
-}
-
-fn too_many(allowance: &Allowance, wait: u64) -> Response {
-    let detail = format!(
-        "more than {} requests at once from your address; wait {wait} s, or use the stream for updates",
-        allowance.limit
-    );
-    let problem = Problem::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail);
-    ([(header::RETRY_AFTER, wait)], problem).into_response()
-}
-
-/// Gives a problem its body, and every answer the headers that all have.
-fn complete(mut response: Response, id: &str, allowance: &Allowance) -> Response {
-    let problem = response.extensions_mut().remove::<Problem>();
-    // Who has an API key sees its limit.
-    let allowance = response.extensions_mut().remove().unwrap_or(*allowance);
-    let problem = problem.or_else(|| unsaid(response.status()));
-    if let Some(problem) = problem {
-        let headers = std::mem::take(response.headers_mut());
-        response = problem.response(id);
-        for name in [header::RETRY_AFTER, header::ALLOW, header::WWW_AUTHENTICATE] {
-            if let Some(value) = headers.get(&name) {
-                response.headers_mut().insert(name, value.clone());
-            }
-        }
-    }
-    let headers = response.headers_mut();
-    let mut put = |name, value: HeaderValue| headers.insert(HeaderName::from_static(name), value);
-    if let Ok(id) = HeaderValue::from_str(id) {
-        put("x-request-id", id);
-    }
-    put("x-ratelimit-limit", allowance.limit.into());
-    put("x-ratelimit-remaining", allowance.remaining.into());
-    put("x-ratelimit-reset", allowance.reset.into());
-    put("x-content-type-options", HeaderValue::from_static("nosniff"));
-    response.map(Body::new)
-}
-
-/// What the libraries refuse by themselves, in our words.
-fn unsaid(status: StatusCode) -> Option<Problem> {
-    let (code, detail) = match status {
-        StatusCode::NOT_FOUND => ("not_found", "there is nothing at this path"),
-        StatusCode::METHOD_NOT_ALLOWED => {
-            ("method_not_allowed", "this path has other methods: see the header Allow")
-        }
-        StatusCode::PAYLOAD_TOO_LARGE => ("too_large", "a request has at most 65,536 bytes"),
-        status if status.is_client_error() => ("bad_request", "the request is not understood"),
-        status if status.is_server_error() => ("failed", "the request failed here"),
-        _ => return None,
-    };
-    Some(Problem::new(status, code, detail))
 }
 
 /// Who reads slowly shall not have megabytes of old updates before him: the kernel takes no more while so much was not

@@ -5,9 +5,15 @@
 //! is a [`Problem`]. Must not know what the routes answer.
 
 mod addresses;
+mod certificate;
 mod connection;
+mod memory;
+mod origin;
 mod params;
 mod problem;
+mod proxy;
+mod refusals;
+mod request;
 mod stalled;
 mod tls;
 mod traffic;
@@ -15,13 +21,13 @@ mod upload;
 
 pub use addresses::Allowance;
 pub use connection::Peer;
+pub use memory::Capacity;
 pub use params::Params;
 pub use problem::Problem;
-pub use tls::acceptor;
+pub use tls::Tls;
 pub use traffic::Traffic;
 
 use crate::config::{Limits, Network};
-use addresses::Addresses;
 use axum::Router;
 use connection::Shared;
 use std::io;
@@ -31,12 +37,13 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio_rustls::TlsAcceptor;
 
 /// Bytes of a request's body at most.
 pub const BODY_BYTES_MAX: usize = 64 << 10;
 /// Connections that wait to be accepted: thousands may come at once after a restart.
 const QUEUE: libc::c_int = 4_096;
+/// Threads of a listener that read files. Each has a stack of 2 MiB, and tokio's default is 512 threads.
+const READERS_MAX: usize = 8;
 /// Open connections get so long to end when the program does.
 const GRACE: Duration = Duration::from_secs(1);
 
@@ -47,6 +54,12 @@ pub struct Access {
     pub allow: Vec<Network>,
     /// Networks that may not.
     pub block: Vec<Network>,
+    /// Networks of proxies, whose header `X-Forwarded-For` names the client.
+    pub proxies: Vec<Network>,
+    /// Other sites whose pages may read market data.
+    pub origins: Vec<String>,
+    /// What paths may begin with, without a `/` at its end.
+    pub prefix: Option<String>,
     /// Limits.
     pub limits: Limits,
 }
@@ -63,7 +76,8 @@ pub struct Listener {
     name: &'static str,
     socket: TcpListener,
     access: Access,
-    tls: Option<TlsAcceptor>,
+    capacity: Capacity,
+    tls: Option<watch::Receiver<Tls>>,
     traffic: Arc<Traffic>,
 }
 
@@ -75,12 +89,30 @@ impl Listener {
         // queue alone. The kernel cuts it to what the host allows.
         unsafe { libc::listen(socket.as_raw_fd(), QUEUE) };
         socket.set_nonblocking(true)?;
-        Ok(Listener { name, socket, access, tls: None, traffic: Arc::default() })
+        let capacity = Capacity::new(access.limits.connections_max, false);
+        Ok(Listener { name, socket, access, capacity, tls: None, traffic: Arc::default() })
     }
 
-    /// Takes connections with TLS only.
-    pub fn with_tls(self, tls: Option<TlsAcceptor>) -> Listener {
-        Listener { tls, ..self }
+    /// Takes connections with TLS only. Each new connection gets the certificate that `tls` has then.
+    pub fn with_tls(self, tls: Option<watch::Receiver<Tls>>) -> Listener {
+        let capacity = Capacity::new(self.capacity.connections, tls.is_some());
+        Listener { tls, capacity, ..self }
+    }
+
+    /// Keeps it within so much memory and so many open files, with a warning if `connections_max` does not fit.
+    pub fn within(self, bytes: u64, files: u64) -> Listener {
+        let (wanted, capacity) = (self.capacity, self.capacity.within(bytes, files));
+        if capacity.connections < wanted.connections {
+            tracing::warn!(
+                "{}: takes {} connections, not {} (serve.connections_max). These need {} MiB and a file each, which \
+                 the limits of this process do not leave (ulimit -d and -n)",
+                self.name,
+                capacity.connections,
+                wanted.connections,
+                wanted.bytes() >> 20
+            );
+        }
+        Listener { capacity, ..self }
     }
 
     /// What it will have done.
@@ -100,7 +132,10 @@ impl Listener {
         stop: watch::Receiver<bool>,
         routes: impl FnOnce() -> Router + Send + 'static,
     ) -> io::Result<JoinHandle<()>> {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .max_blocking_threads(READERS_MAX)
+            .enable_all()
+            .build()?;
         std::thread::Builder::new().name(self.name.into()).spawn(move || {
             runtime.block_on(self.serve(stop, routes));
             runtime.shutdown_timeout(Duration::ZERO);
@@ -108,25 +143,18 @@ impl Listener {
     }
 
     async fn serve(self, mut stop: watch::Receiver<bool>, routes: impl FnOnce() -> Router) {
+        let shared = Arc::new(Shared::new(&self, routes(), stop.clone()));
         let listener = match tokio::net::TcpListener::from_std(self.socket) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!("listener {}: {error}", self.name),
         };
-        let addresses = Addresses::new(self.access.limits);
-        let traffic = self.traffic.clone();
-        let shared = Shared::new(routes(), addresses, traffic, stop.clone(), self.tls);
-        let shared = Arc::new(shared);
         loop {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
                 _ = stop.wait_for(|stop| *stop) => break,
             };
             match accepted {
-                Ok((stream, peer)) if self.access.admits(peer.ip()) => {
-                    connection::start(&shared, stream, peer.ip());
-                }
-                // No word to those who may not use it.
-                Ok(_) => self.traffic.refuse(),
+                Ok((stream, peer)) => connection::start(&shared, stream, peer.ip()),
                 // Such as too many open files: connections that end make room.
                 Err(error) => {
                     tracing::warn!("listener {}: {error}", self.name);

@@ -1,77 +1,66 @@
-//! A request's body that has to come in time. Whoever reads a late one gets an error, so that no order leaves of a
-//! request that is answered as too slow.
+//! A request's body, read whole before any route sees it. So no order leaves of a request that is answered as too slow.
 
-use axum::Error;
-use axum::body::{Body, Bytes};
-use hyper::body::{Body as HttpBody, Frame, SizeHint};
-use std::future::Future;
-use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll};
+use super::{BODY_BYTES_MAX, Problem};
+use axum::body::Body;
+use axum::http::StatusCode;
+use futures_util::StreamExt;
+use hyper::body::Body as _;
 use std::time::Duration;
-use tokio::time::{Sleep, sleep};
 
-/// See the module's head.
-pub struct Upload {
-    body: Body,
-    end: Pin<Box<Sleep>>,
-    late: Arc<AtomicBool>,
-}
+/// The body has to come within this time.
+const BODY_TIME: Duration = Duration::from_secs(20);
 
-impl Upload {
-    /// `body`, of which all has to come within `time` from now; else `late` becomes true.
-    pub fn new(body: Body, time: Duration, late: Arc<AtomicBool>) -> Upload {
-        Upload { body, end: Box::pin(sleep(time)), late }
+/// Bytes that [`read`] allocates for this body. 413 if it announces more than a request may have.
+pub fn size(body: &Body) -> Result<usize, Problem> {
+    match body.size_hint().exact() {
+        Some(size) if size > BODY_BYTES_MAX as u64 => Err(too_large()),
+        Some(size) => Ok(size as usize),
+        None => Ok(BODY_BYTES_MAX),
     }
 }
 
-impl HttpBody for Upload {
-    type Data = Bytes;
-    type Error = Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
-        let frame = Pin::new(&mut self.body).poll_frame(cx);
-        if frame.is_pending() && self.end.as_mut().poll(cx).is_ready() {
-            self.late.store(true, Ordering::Release);
-            return Poll::Ready(Some(Err(Error::new("the body did not come in time"))));
+/// All of the body. Its parts are copied, because each one would keep a whole read buffer, however short it is.
+pub async fn read(body: Body) -> Result<Vec<u8>, Problem> {
+    let mut bytes = Vec::with_capacity(size(&body)?);
+    let mut parts = body.into_data_stream();
+    let all = async {
+        while let Some(part) = parts.next().await {
+            let part = part.map_err(|_| Problem::bad_request("the body cannot be read"))?;
+            if bytes.len() + part.len() > BODY_BYTES_MAX {
+                return Err(too_large());
+            }
+            bytes.extend_from_slice(&part);
         }
-        frame
-    }
+        Ok(bytes)
+    };
+    tokio::time::timeout(BODY_TIME, all).await.unwrap_or_else(|_| {
+        let detail = "the request's body did not come in time";
+        Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "too_slow", detail))
+    })
+}
 
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
-    }
+fn too_large() -> Problem {
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", "a request has at most 65,536 bytes")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use axum::body::to_bytes;
     use futures_util::stream::once;
     use std::io;
 
     /// Time is the runtime's: nobody waits.
     #[tokio::test(start_paused = true)]
-    async fn a_late_body_is_not_read() {
-        for (seconds, is_late) in [(19, false), (21, true)] {
+    async fn a_late_or_long_body_is_refused() {
+        for (seconds, size, expected) in
+            [(19, 65_536, Ok(65_536)), (21, 2, Err(408)), (0, 65_537, Err(413))]
+        {
             let part = async move {
-                sleep(Duration::from_secs(seconds)).await;
-                Ok::<_, io::Error>("{}")
+                tokio::time::sleep(Duration::from_secs(seconds)).await;
+                Ok::<_, io::Error>(vec![b' '; size])
             };
-            let late = Arc::new(AtomicBool::new(false));
-            let body = Body::from_stream(once(part));
-            let upload = Upload::new(body, Duration::from_secs(20), late.clone());
-            let read = to_bytes(Body::new(upload), 100).await;
-            let found = (read.is_err(), late.load(Ordering::Acquire));
-            assert_eq!(found, (is_late, is_late), "after {seconds} s");
+            let read = read(Body::from_stream(once(part))).await;
+            assert_eq!(read.map(|bytes| bytes.len()).map_err(|problem| problem.status), expected);
         }
     }
 }

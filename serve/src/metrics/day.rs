@@ -1,7 +1,9 @@
-//! The day and its availability, how far the services are behind, and what their listeners did.
+//! The day and its availability, how far the services are behind, and what their listeners and feeds did.
 
 use super::family::Family;
+use super::sessions;
 use crate::database::Health;
+use crate::feeds::Counts;
 use crate::follow::{ExchangeState, Live, Standing};
 use crate::http::Traffic;
 use crate::records::Records;
@@ -30,7 +32,7 @@ pub fn should_serve(config: &Config, day: Option<(&str, bool)>, now: Nanos) -> b
 }
 
 /// What the records and the follower know.
-pub fn families(config: &Config, live: &Live, now: Nanos) -> Vec<Family> {
+pub fn families(live: &Live, now: Nanos) -> Vec<Family> {
     let standing = live.standing();
     let day = live.read(|records| (records.day().clone(), records.is_over()));
     let day = day.as_ref().map(|(name, over)| (&**name, *over));
@@ -44,7 +46,7 @@ pub fn families(config: &Config, live: &Live, now: Nanos) -> Vec<Family> {
         gauge(
             "rialto_should_serve",
             "1 from the hour at which a trading day begins until it is over",
-            truth(should_serve(config, day, now)),
+            truth(should_serve(&live.hours(), day, now)),
         ),
         gauge(
             "rialto_services_behind_records",
@@ -70,13 +72,7 @@ fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 3]
     let (tally, totals) = (&records.tally, records.tally.totals());
     let mut orders =
         Family::counter("rialto_orders", "What happened to orders today, by the event log");
-    for (what, count) in [
-        ("accepted", totals.accepted),
-        ("replaced", totals.replaced),
-        ("canceled", totals.canceled),
-        ("rejected", totals.rejected),
-        ("traded", totals.trades),
-    ] {
+    for (what, count) in sessions::outcomes(totals) {
         orders.put(&[("what", what)], Some(count as f64));
     }
     // Who is behind does not know what has happened since. A dead exchange owes nothing once its day would be over.
@@ -108,20 +104,40 @@ pub fn writing(services: &[Arc<Health>]) -> Family {
     failed
 }
 
-/// What the listeners of this program did.
-pub fn traffic(listeners: &[(&'static str, Arc<Traffic>)]) -> [Family; 3] {
+/// What the listener of this name did.
+pub fn traffic(listener: &str, traffic: &Traffic) -> [Family; 4] {
     let mut connections = Family::gauge("rialto_http_connections", "Open connections of the API");
     let mut refused =
         Family::counter("rialto_http_connections_refused", "Connections that were closed at once");
     let mut requests =
         Family::counter("rialto_http_requests", "Requests answered, by status; 1xx are streams");
-    for (listener, traffic) in listeners {
-        let listener = ("listener", *listener);
-        connections.put(&[listener], Some(traffic.connections() as f64));
-        refused.put(&[listener], Some(traffic.refused() as f64));
-        for (status, count) in traffic.answers() {
-            requests.put(&[listener, ("status", status)], Some(count as f64));
+    let listener = ("listener", listener);
+    connections.put(&[listener], Some(traffic.connections() as f64));
+    refused.put(&[listener], Some(traffic.refused() as f64));
+    for (status, count) in traffic.answers() {
+        requests.put(&[listener, ("status", status)], Some(count as f64));
+    }
+    let help = "Time from the head of a request until its answer is ready";
+    let times = Family::histogram("rialto_http_answer_seconds", help, &[listener], traffic.times());
+    [connections, refused, requests, times]
+}
+
+/// What each feed of best prices, price levels and candles did.
+pub fn feeds(counts: &Counts) -> [Family; 3] {
+    let mut sent = Family::counter("rialto_level_feed_messages", "Messages of each feed today");
+    let mut waiting = Family::gauge("rialto_level_feed_waiting", "Messages that wait to be sent");
+    let mut repair =
+        Family::counter("rialto_level_feed_repair", "Repair of each feed, since the start");
+    let counts = counts.lock().clone();
+    for (feed, counts) in counts {
+        let (feed, used) = (("feed", feed), counts.repair);
+        sent.put(&[feed], Some(counts.sent as f64));
+        waiting.put(&[feed], Some(counts.waiting as f64));
+        for (what, count) in
+            [("requests", used.requests), ("messages", used.messages), ("refused", used.refused)]
+        {
+            repair.put(&[feed, ("what", what)], Some(count as f64));
         }
     }
-    [connections, refused, requests]
+    [sent, waiting, repair]
 }

@@ -1,23 +1,21 @@
 //! `GET /metrics`: the exchange and its services in numbers, for Prometheus.
 //!
 //! Everything is read when it is asked for: the exchange's status file, the records, the listeners' counters. There is
-//! nothing in it about accounts, keys or users.
+//! no name of an account, a key or a user in it.
 
-mod certificate;
 mod cluster;
 mod day;
 mod exchange;
 mod family;
+mod parts;
 mod reports;
+mod sessions;
 #[cfg(test)]
 mod tests;
 
-pub use certificate::certificate_ends;
+pub use parts::{Part, publish};
 
-use crate::database::Health;
 use crate::follow::{ExchangeState, Live};
-use crate::http::Traffic;
-use crate::report::Standing;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -35,20 +33,12 @@ use std::sync::Arc;
 
 /// Where the numbers come from.
 pub struct Sources {
-    /// The exchange's configuration: data directory and hours.
+    /// The exchange's configuration: its data directory.
     pub exchange: Config,
     /// The records.
     pub live: Arc<Live>,
-    /// Counts the firms whose orders over HTTP are refused now.
-    pub firms_closed: Box<dyn Fn() -> usize + Send + Sync>,
-    /// Listeners by name.
-    pub listeners: Vec<(&'static str, Arc<Traffic>)>,
-    /// The reports for settlement; `None` = none are made.
-    pub reports: Option<Arc<Standing>>,
-    /// Services that write databases and files.
-    pub health: Vec<Arc<Health>>,
-    /// When the certificate of the trading listener ends; `None` = it has none, or one that is not understood.
-    pub certificate_ends: Option<Nanos>,
+    /// What each service adds.
+    pub parts: Vec<Part>,
 }
 
 /// The listener's only route.
@@ -81,21 +71,15 @@ async fn metrics(State(sources): State<Arc<Sources>>, headers: HeaderMap) -> Res
 
 impl Sources {
     fn families(&self, now: Nanos) -> Vec<Family> {
-        let mut all = day::families(&self.exchange, &self.live, now);
-        all.extend(day::traffic(&self.listeners));
-        let closed = (self.firms_closed)();
-        let help =
-            "Firms whose orders over HTTP are refused, because their session is not logged in";
-        all.push(Family::gauge("rialto_trade_firms_closed", help).value(Some(closed as f64)));
+        let mut all = day::families(&self.live, now);
+        all.extend(parts::families(&self.parts, now));
+        all.extend(
+            self.live.read(|records| records.tally.clone()).iter().flat_map(sessions::families),
+        );
         let active = u8::from(self.live.node.turn().is_some());
         let help = "1 while this host takes orders over HTTP and sends the feeds of levels";
         all.push(Family::gauge("rialto_services_active", help).value(Some(active.into())));
         all.extend(self.live.node.cluster().iter().flat_map(cluster::families));
-        all.extend(self.reports.iter().flat_map(|standing| reports::families(standing)));
-        all.push(day::writing(&self.health));
-        let left = self.certificate_ends.map(|end| (end.0 as f64 - now.0 as f64) / 1e9);
-        let help = "Time until the certificate of the trading listener ends";
-        all.push(Family::gauge("rialto_certificate_left_seconds", help).value(left));
         all.extend(disk(&self.exchange.data));
         // A file that a dead exchange left says nothing about now.
         if self.live.standing().exchange == ExchangeState::Running

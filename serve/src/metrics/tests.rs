@@ -18,7 +18,7 @@ fn config(hours: &str) -> Config {
     Config::parse(Path::new("rialto.toml"), &text).unwrap()
 }
 
-fn written(families: Vec<Family>) -> String {
+pub(super) fn written(families: Vec<Family>) -> String {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Families(families)));
     let mut text = String::new();
@@ -27,7 +27,7 @@ fn written(families: Vec<Family>) -> String {
 }
 
 #[track_caller]
-fn has(text: &str, line: &str) {
+pub(super) fn has(text: &str, line: &str) {
     assert!(text.lines().any(|found| found == line), "no line {line} in\n{text}");
 }
 
@@ -116,13 +116,13 @@ fn a_day_has_to_be_served_from_its_hour_until_it_is_over() {
 #[test]
 fn a_day_without_an_exchange() {
     let config = config("open = \"immediate\"");
-    let live = Arc::new(Live::default());
-    let text = written(day::families(&config, &live, FRIDAY));
+    let live = Arc::new(Live::default().with_hours(&config));
+    let text = written(day::families(&live, FRIDAY));
     has(&text, "rialto_serving 0.0");
     has(&text, "rialto_should_serve 1.0");
     assert!(!text.contains("rialto_day_unserved_seconds"), "{text}");
     live.set(Records::new("2026-03-06", config.genesis(FRIDAY, b'A', 1), &BTreeMap::new()));
-    let text = written(day::families(&config, &live, FRIDAY));
+    let text = written(day::families(&live, FRIDAY));
     has(&text, "rialto_day_unserved_seconds 0.0");
     has(&text, "rialto_orders_total{what=\"traded\"} 0.0");
 }

@@ -6,6 +6,7 @@ use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Longest time between two events of an exchange that serves. It writes the time into its log once a second, and looks
 /// at the clock ten times a second.
@@ -28,6 +29,28 @@ pub struct Totals {
     pub trades: u64,
 }
 
+impl Totals {
+    fn count(&mut self, event: &EventBody) {
+        match event {
+            EventBody::Accepted(_) => self.accepted += 1,
+            EventBody::Replaced(_) => self.replaced += 1,
+            EventBody::Rejected(_) | EventBody::CancelRefused(_) => self.rejected += 1,
+            EventBody::Canceled(_) => self.canceled += 1,
+            EventBody::Executed(e) if e.liquidity == b'R' => self.trades += 1,
+            _ => {}
+        }
+    }
+}
+
+/// Sums of the events that this run has read. They are not saved: their use is to show rates.
+#[derive(Clone, Debug, Default)]
+pub struct Details {
+    /// By slot, up to the last session that had an event. A trade counts for the order that came second.
+    pub sessions: Vec<Totals>,
+    /// Rejections by their reason.
+    pub rejections: BTreeMap<u16, u64>,
+}
+
 /// See the module's head.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tally {
@@ -40,6 +63,9 @@ pub struct Tally {
     halted: bool,
     over: bool,
     unserved_ns: u64,
+    /// By session and by reason.
+    #[serde(skip)]
+    pub details: Details,
 }
 
 impl Tally {
@@ -53,19 +79,21 @@ impl Tally {
             halted: false,
             over: false,
             unserved_ns: 0,
+            details: Details::default(),
         }
     }
 
     /// Counts the next event. O(1).
     pub fn apply(&mut self, time: Nanos, event: &Event) {
         self.pass(time);
-        let totals = &mut self.totals;
+        self.totals.count(&event.body);
+        let (slot, sessions) = (usize::from(event.head.session.0), &mut self.details.sessions);
+        if slot < self.logged_in.len() {
+            sessions.resize(sessions.len().max(slot + 1), Totals::default());
+            sessions[slot].count(&event.body);
+        }
         match &event.body {
-            EventBody::Accepted(_) => totals.accepted += 1,
-            EventBody::Replaced(_) => totals.replaced += 1,
-            EventBody::Rejected(_) | EventBody::CancelRefused(_) => totals.rejected += 1,
-            EventBody::Canceled(_) => totals.canceled += 1,
-            EventBody::Executed(e) if e.liquidity == b'R' => totals.trades += 1,
+            EventBody::Rejected(e) => *self.details.rejections.entry(e.reason).or_default() += 1,
             EventBody::LoggedIn(_) => self.log_in(event, true),
             EventBody::SessionEnded(_) => self.log_in(event, false),
             EventBody::TradingAction(e) if e.state != b'H' => self.halted = false,
@@ -95,6 +123,11 @@ impl Tally {
     /// Sessions that are logged in. O(sessions).
     pub fn sessions(&self) -> usize {
         self.logged_in.iter().filter(|is| **is).count()
+    }
+
+    /// For each session, by slot, whether it is logged in.
+    pub fn logged_in(&self) -> &[bool] {
+        &self.logged_in
     }
 
     /// False when the log of such a day cannot say when the exchange did not serve.

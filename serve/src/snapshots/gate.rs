@@ -1,12 +1,15 @@
 //! How many joiners are served at once, of each address and together.
 //!
-//! A connection takes a joiner's place when its client has logged in. As many again may be about to, half of them from
-//! one address, so that connections which say nothing keep no joiner out. As many again are told that there is no
-//! place; of more than these the connection is closed without a word, so that memory stays bounded.
+//! A connection takes a joiner's place when its client has logged in. Until then it waits. If too many wait, the address
+//! with the most loses its oldest connection. So memory stays bounded, and connections that say nothing keep nobody out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::Notify;
+
+/// Connections that may wait for each joiner's place.
+const WAITING_PER_PLACE: usize = 4;
 
 /// Counts connections.
 pub struct Gate {
@@ -15,34 +18,19 @@ pub struct Gate {
     counts: Mutex<Counts>,
 }
 
-/// How far a connection is.
-#[derive(Clone, Copy)]
-enum Stage {
-    /// Its client has not logged in.
-    Silent,
-    Served,
-    Refused,
-}
-
-/// Connections by their stage.
 #[derive(Default)]
 struct Counts {
-    all: [u32; 3],
-    by_address: BTreeMap<IpAddr, [u32; 3]>,
+    /// Oldest first: how each connection is told to end.
+    waiting: BTreeMap<IpAddr, VecDeque<Arc<Notify>>>,
+    served: BTreeMap<IpAddr, u32>,
 }
 
 impl Counts {
-    fn add(&mut self, address: IpAddr, stage: Stage) {
-        self.all[stage as usize] += 1;
-        self.by_address.entry(address).or_default()[stage as usize] += 1;
-    }
-
-    fn remove(&mut self, address: IpAddr, stage: Stage) {
-        self.all[stage as usize] -= 1;
-        if let Some(of_address) = self.by_address.get_mut(&address) {
-            of_address[stage as usize] -= 1;
-            if *of_address == [0; 3] {
-                self.by_address.remove(&address);
+    fn stop_waiting(&mut self, address: IpAddr, end: &Arc<Notify>) {
+        if let Some(waiting) = self.waiting.get_mut(&address) {
+            waiting.retain(|other| !Arc::ptr_eq(other, end));
+            if waiting.is_empty() {
+                self.waiting.remove(&address);
             }
         }
     }
@@ -53,9 +41,9 @@ pub struct Place {
     gate: Arc<Gate>,
     /// Of its client.
     pub address: IpAddr,
-    stage: Stage,
-    /// Why it is not served.
-    pub refusal: Option<String>,
+    /// Tells that the connection has to end, to make room for a newer one.
+    pub end: Arc<Notify>,
+    is_served: bool,
 }
 
 impl Gate {
@@ -67,99 +55,82 @@ impl Gate {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A connection from `address`; `None` when it is not even told why.
-    pub fn enter(self: &Arc<Gate>, address: IpAddr) -> Option<Place> {
-        let address = address.to_canonical();
+    /// A connection from `address` begins to wait. O(addresses that wait).
+    pub fn enter(self: &Arc<Gate>, address: IpAddr) -> Place {
+        let (address, end) = (address.to_canonical(), Arc::new(Notify::new()));
         let mut counts = self.counts();
-        let [silent, _, refused] = counts.all;
-        let of_address = counts.by_address.get(&address).copied().unwrap_or_default();
-        let [silent_of_address, served_of_address, _] = of_address;
-        let refusal = if let Some(full) = self.full(&counts) {
-            Some(full)
-        } else if silent_of_address + served_of_address >= self.per_address_max {
-            let most = self.per_address_max;
-            Some(format!("{most} joiners of this address are served now: try again in a second"))
-        } else if silent >= self.joiners_max || silent_of_address >= self.joiners_max.div_ceil(2) {
-            Some("too many connections have not logged in: try again in a second".into())
-        } else {
-            None
-        };
-        let stage = if refusal.is_some() { Stage::Refused } else { Stage::Silent };
-        if refusal.is_some() && refused >= self.joiners_max {
-            return None;
+        let waiting: usize = counts.waiting.values().map(VecDeque::len).sum();
+        if waiting >= WAITING_PER_PLACE * self.joiners_max as usize
+            && let Some((most, ends)) = counts.waiting.iter().max_by_key(|(_, ends)| ends.len())
+        {
+            let (most, oldest) = (*most, ends[0].clone());
+            counts.stop_waiting(most, &oldest);
+            oldest.notify_one();
         }
-        counts.add(address, stage);
-        drop(counts);
-        Some(Place { gate: self.clone(), address, stage, refusal })
-    }
-
-    fn full(&self, counts: &Counts) -> Option<String> {
-        let is_full = counts.all[Stage::Served as usize] >= self.joiners_max;
-        is_full
-            .then(|| format!("{} joiners are served now: try again in a second", self.joiners_max))
+        counts.waiting.entry(address).or_default().push_back(end.clone());
+        Place { gate: self.clone(), address, end, is_served: false }
     }
 }
 
 impl Place {
     /// Its client has logged in, and becomes a joiner. Returns why it cannot.
     pub fn join(&mut self) -> Option<String> {
+        let Gate { joiners_max, per_address_max, .. } = *self.gate;
         let mut counts = self.gate.counts();
-        let full = self.gate.full(&counts);
-        if full.is_none() {
-            counts.remove(self.address, self.stage);
-            self.stage = Stage::Served;
-            counts.add(self.address, self.stage);
+        if counts.served.values().sum::<u32>() >= joiners_max {
+            return Some(format!("{joiners_max} joiners are served now: try again in a second"));
         }
-        full
+        if counts.served.get(&self.address).is_some_and(|served| *served >= per_address_max) {
+            return Some(format!(
+                "{per_address_max} joiners of this address are served now: try again in a second"
+            ));
+        }
+        counts.stop_waiting(self.address, &self.end);
+        *counts.served.entry(self.address).or_default() += 1;
+        self.is_served = true;
+        None
     }
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.gate.counts().remove(self.address, self.stage);
+        let mut counts = self.gate.counts();
+        if !self.is_served {
+            counts.stop_waiting(self.address, &self.end);
+        } else if let Some(served @ 2..) = counts.served.remove(&self.address) {
+            counts.served.insert(self.address, served - 1);
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures_util::FutureExt;
+
+    fn enter(gate: &Arc<Gate>, n: u8) -> Place {
+        gate.enter(IpAddr::from([10, 0, 0, n]))
+    }
 
     #[test]
     fn places_are_counted_by_address_and_together() {
         let gate = Arc::new(Gate::new(3, 2));
-        let enter = |n: u32| gate.enter(IpAddr::V4((0x0A00_0000 + n).into()));
-        let is_served = |place: &Option<Place>| place.as_ref().map(|place| place.refusal.is_none());
-        let mut places = vec![enter(1), enter(1)];
-        assert!(places.iter().all(|place| is_served(place) == Some(true)));
-        assert_eq!(is_served(&enter(1)), Some(false), "two of one address");
-        places.push(enter(2));
-        places.extend([enter(3), enter(3), enter(3)]);
-        let served: Vec<_> = places.iter().map(is_served).collect();
-        let (yes, no) = (Some(true), Some(false));
-        assert_eq!(served, [yes, yes, yes, no, no, no]);
-        assert!(enter(4).is_none(), "no word to any more");
-        places.clear();
-        assert_eq!(is_served(&enter(1)), Some(true));
-        assert!(gate.counts.lock().unwrap().by_address.is_empty());
+        let mut places = [1, 1, 1, 2, 3].map(|n| enter(&gate, n));
+        let served = places.each_mut().map(|place| place.join().is_none());
+        assert_eq!(served, [true, true, false, true, false]);
+        drop(places);
+        assert!(gate.counts().waiting.is_empty() && gate.counts().served.is_empty());
     }
 
-    /// Else a few connections that say nothing would keep all joiners out.
     #[test]
-    fn who_has_not_logged_in_has_no_joiners_place() {
-        let gate = Arc::new(Gate::new(4, 4));
-        let enter = |n: u32| gate.enter(IpAddr::V4((0x0A00_0000 + n).into())).unwrap();
-        let [mut one, other] = [enter(1), enter(1)];
-        assert!(one.refusal.is_none() && other.refusal.is_none());
-        assert!(enter(1).refusal.is_some(), "two of four are of one address");
-        let mut joiners = Vec::new();
-        for n in 2..6 {
-            let mut place = enter(n);
-            assert_eq!((place.refusal.clone(), place.join()), (None, None));
-            joiners.push(place);
-        }
-        assert!(enter(6).refusal.is_some(), "four are served");
-        assert!(one.join().is_some(), "four are served");
-        joiners.pop();
-        assert!(one.join().is_none());
+    fn connections_that_say_nothing_make_room() {
+        let gate = Arc::new(Gate::new(1, 1));
+        let mut slow = enter(&gate, 1);
+        let silent = [2; 5].map(|n| enter(&gate, n));
+        let ends = |place: &Place| place.end.notified().now_or_never().is_some();
+        assert_eq!(silent.each_ref().map(ends), [true, true, false, false, false]);
+        assert!(!ends(&slow) && slow.join().is_none());
+        drop(slow);
+        assert_eq!(enter(&gate, 2).join(), None);
     }
 }

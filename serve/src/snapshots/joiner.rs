@@ -16,7 +16,10 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 /// A client has to log in within this time.
-const LOGIN: Duration = Duration::from_secs(2);
+const LOGIN: Duration = Duration::from_secs(30);
+/// The length field of a login request in SoupBinTCP 4.0. Version 4.1 adds the client's heartbeat timeout, 5 bytes.
+const LOGIN_LENGTH: u8 = 47;
+const LOGIN_LENGTH_4_1: u8 = 52;
 /// The server sends something at least so often.
 const HEARTBEAT: Duration = Duration::from_secs(1);
 /// A client that is silent for so long is gone.
@@ -24,14 +27,14 @@ const SILENCE: Duration = Duration::from_secs(15);
 /// Heartbeats behind the snapshot, until its client has logged out. Some clients drop what they have not handled yet when
 /// the end of session comes.
 const FAREWELL: u32 = 5;
-/// Longest packet of a client: none that this service reads has more than 49 bytes.
+/// Longest packet of a client: none that this service reads has more than 54 bytes.
 const PACKET_BYTES_MAX: usize = 1_024;
 /// Bytes that a joiner is given before it is the next one's turn.
 const PART_BYTES: usize = 64 << 10;
 
 /// Told to a client whose login request nobody can read.
-const BAD_LOGIN: &str = "this login request cannot be read: its length field must be 47, and its last 20 bytes a \
-                         number in digits, with blanks on the left";
+const BAD_LOGIN: &str = "this login request cannot be read: its length field must be 47 (52 in SoupBinTCP 4.1), and \
+                         its 20 bytes after the session a number in digits, with blanks on the left";
 
 /// Serves a connection to its end.
 pub async fn serve(
@@ -42,20 +45,22 @@ pub async fn serve(
 ) {
     let _ = stream.set_nodelay(true);
     let mut client = Client { stream: &stream, buffer: [0; PACKET_BYTES_MAX], filled: 0, taken: 0 };
-    let found = match place.refusal.clone() {
-        Some(refusal) => Err((SESSION_NOT_AVAILABLE, refusal)),
-        None => match timeout(LOGIN, client.login()).await {
-            Ok(Ok(login)) => match desks.find(&login, place.address, &config) {
-                Ok(desk) => match place.join() {
-                    None => Ok(desk),
-                    Some(full) => Err((SESSION_NOT_AVAILABLE, full)),
-                },
-                refused => refused,
-            },
-            _ if client.drop_login() => Err((NOT_AUTHORIZED, BAD_LOGIN.into())),
-            // Silent, or no client of this protocol: nobody would understand a word.
-            _ => return,
-        },
+    let end = place.end.clone();
+    let login = tokio::select! {
+        biased;
+        login = timeout(LOGIN, client.login()) => login,
+        () = end.notified() => return,
+    };
+    let found = match login {
+        Ok(Ok(login)) => {
+            desks.find(&login, place.address, &config).and_then(|desk| match place.join() {
+                None => Ok(desk),
+                Some(full) => Err((SESSION_NOT_AVAILABLE, full)),
+            })
+        }
+        _ if client.drop_login() => Err((NOT_AUTHORIZED, BAD_LOGIN.into())),
+        // Silent, or no client of this protocol: nobody would understand a word.
+        _ => return,
     };
     let desk = match found {
         Ok(desk) => desk,
@@ -65,7 +70,10 @@ pub async fn serve(
                 && send(&stream, &packet(&Packet::LoginRejected(reason))).await.is_ok()
             {
                 // What it sends is read, or the kernel would throw away what it was sent.
-                let _ = timeout(HEARTBEAT, client.until_it_leaves()).await;
+                tokio::select! {
+                    _ = timeout(HEARTBEAT, client.until_it_leaves()) => {}
+                    () = end.notified() => {}
+                }
             }
             return;
         }
@@ -167,7 +175,22 @@ impl Client<'_> {
         }
     }
 
-    fn has_packet(&self) -> io::Result<bool> {
+    /// Cuts a whole login request of version 4.1 to one of 4.0: the server sends a heartbeat each second anyway.
+    fn has_packet(&mut self) -> io::Result<bool> {
+        match self.buffer[..self.filled] {
+            [0, LOGIN_LENGTH_4_1, b'L', ..] => {
+                let [end, end_4_1] = [LOGIN_LENGTH, LOGIN_LENGTH_4_1].map(|n| usize::from(n) + 2);
+                if self.filled >= end_4_1 {
+                    self.buffer[1] = LOGIN_LENGTH;
+                    self.buffer.copy_within(end_4_1..self.filled, end);
+                    self.filled -= end_4_1 - end;
+                }
+            }
+            [0, LOGIN_LENGTH, b'L', ..] => {}
+            // Its client would wait for the whole time of a login.
+            [_, _, b'L', ..] => return Err(ErrorKind::InvalidData.into()),
+            _ => {}
+        }
         let length = self.buffer.first_chunk().map_or(0, |length| u16::from_be_bytes(*length));
         if self.filled >= 2 && usize::from(length) > PACKET_BYTES_MAX - 2 {
             return Err(ErrorKind::InvalidData.into());

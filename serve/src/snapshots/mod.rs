@@ -86,10 +86,10 @@ async fn accept(listener: Listener, desks: Arc<Desks>, mut stop: watch::Receiver
         };
         match accepted {
             Ok((stream, peer)) if desks.admit(peer.ip(), &config) => {
-                // Those for whom the gate has no room get no word either.
-                if let Some(place) = gate.enter(peer.ip()) {
-                    tokio::spawn(joiner::serve(stream, place, desks.clone(), config.clone()));
-                }
+                let place = gate.enter(peer.ip());
+                tokio::spawn(joiner::serve(stream, place, desks.clone(), config.clone()));
+                // A login that is there already is read before newer connections can take its place.
+                tokio::task::yield_now().await;
             }
             // No word to those who may not use it.
             Ok(_) => {}

@@ -120,7 +120,7 @@ fn log_in(config: SnapshotsConfig, session: Option<&str>, login: &[u8]) -> (Stri
             let (stream, peer) = listener.accept().unwrap();
             stream.set_nonblocking(true).unwrap();
             let stream = tokio::net::TcpStream::from_std(stream).unwrap();
-            let place = gate.enter(peer.ip()).unwrap();
+            let place = gate.enter(peer.ip());
             let desks = Arc::new(Desks { orders: desk, levels: Vec::new() });
             joiner::serve(stream, place, desks, Arc::new(config)).await;
         });
@@ -181,6 +181,7 @@ fn a_refused_login_is_told_why() {
     for (config, session, login, letters, why) in [
         (config(&user("right")), now, login("RIALTOA326"), "A", ""),
         (config(&user("RIGHT")), now, login(""), "A", ""),
+        (config(""), now, [changed(1, 52), b"15000".to_vec()].concat(), "A", ""),
         (config(&user("wrong")), now, login(""), "+J", "password"),
         (config(""), now, login("RIALTOA325"), "+J", "that have them: RIALTOA326"),
         (config(""), None, login(""), "+J", "try again soon"),

@@ -2,9 +2,6 @@
 
 use crate::values::Time;
 use rialto::types::Nanos;
-use std::path::Path;
-use tokio_rustls::rustls::pki_types::CertificateDer;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
 
 const SEQUENCE: u8 = 0x30;
 const UTC_TIME: u8 = 0x17;
@@ -12,13 +9,10 @@ const GENERALIZED_TIME: u8 = 0x18;
 /// Version of the certificate, which the first version has not.
 const VERSION: u8 = 0xA0;
 
-/// End of the first certificate in a PEM file; `None` when it is not understood. Reads the file.
-pub fn certificate_ends(pem: &Path) -> Option<Nanos> {
-    ends(&CertificateDer::from_pem_file(pem).ok()?)
-}
-
+/// When a certificate ends; `None` when it is not understood.
+///
 /// Source: RFC 5280, 4.1: Certificate { TBSCertificate { version?, serial, signature, issuer, validity, ... } }.
-fn ends(der: &[u8]) -> Option<Nanos> {
+pub fn ends(der: &[u8]) -> Option<Nanos> {
     let (certificate, _) = inside(der, SEQUENCE)?;
     let (mut fields, _) = inside(certificate, SEQUENCE)?;
     let skipped = if fields.first() == Some(&VERSION) { 4 } else { 3 };
@@ -67,6 +61,8 @@ fn element(der: &[u8]) -> Option<(u8, &[u8], &[u8])> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio_rustls::rustls::pki_types::CertificateDer;
+    use tokio_rustls::rustls::pki_types::pem::PemObject;
 
     /// Made by `openssl req -x509 -days`: the dates of years up to 2049 and of later ones have different forms.
     const TEN_YEARS: &str = "-----BEGIN CERTIFICATE-----
