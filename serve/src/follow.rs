@@ -112,9 +112,7 @@ impl Service for Following {
     fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
         let closes = match saved {
             Some(_) => closes::Closes::new(),
-            None => closes::shown(&self.live, &place.day).unwrap_or_else(|| {
-                closes::stored(&self.data, &self.own, name(self.delay_ns), place)
-            }),
+            None => closes::before(&self.data, &self.own, &place.day, &genesis),
         };
         let new = Records::new(&place.day, genesis, &closes).watching(&self.live.watch);
         self.unseen = match saved {

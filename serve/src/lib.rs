@@ -5,7 +5,7 @@
 //! service that keeps a day in memory; [`follow`] keeps [`records`] up to date;
 //! [`market`] answers from them, to each client what the [`entitlements`]
 //! allow; [`feeds`] sends multicast feeds of best prices, price levels and candles; [`snapshots`] gives the books to
-//! subscribers who join late; [`store`] keeps trades for SQL, and past days as files; [`report`] makes the reports of
+//! subscribers who join late; [`store`] keeps trades for SQL, and past days as files, which [`history`] reads; [`report`] makes the reports of
 //! ended days; [`saved`] states spare them the whole day after a restart; [`node`] says whether this host of a cluster trades and sends;
 //! [`metrics`] tells operators; [`http`] has the listeners; [`app`] puts the routes of a listener together,
 //! [`services`] all of it.
@@ -22,8 +22,9 @@ pub mod saved;
 pub mod events;
 pub mod driver;
 pub mod node;
-pub mod follow;
 pub mod http;
+pub mod history;
+pub mod follow;
 pub mod entitlements;
 pub mod market;
 pub mod trade;

@@ -11,6 +11,7 @@ use crate::entitlements::{Door, Entitlements, admit_stock, usage};
 use crate::feeds;
 use crate::finished;
 use crate::follow::{self, Live};
+use crate::history::History;
 use crate::home::{self, HomeError};
 use crate::http::{Listener, Tls};
 use crate::market::{self, MarketData};
@@ -184,10 +185,11 @@ impl Running {
             let (own, stop) = (config.data.clone(), self.stop_follow.clone());
             self.threads.push(usage::start(name, entitlements.clone(), live.clone(), own, stop)?);
         }
-        let past = Arc::new(PastDays::new(&config.data, live.clone(), delayed.clone()));
+        let past = Arc::new(PastDays::new(config, live.clone(), delayed.clone()));
         let data = MarketData {
             live,
             delayed,
+            history: History::new(config),
             door: Door::new(entitlements.clone(), None),
             trading: false,
             desk: config.desk.clone(),
@@ -209,6 +211,8 @@ impl Running {
             let door = Door::new(entitlements, Some(trading.clone()));
             let data = MarketData {
                 door: door.clone(),
+                // Requests of the public do not delay those of traders.
+                history: History::new(config),
                 trading: true,
                 private: Some(Arc::new(trade::Streams(trading.clone()))),
                 ..data

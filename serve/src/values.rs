@@ -1,5 +1,9 @@
 //! Amounts and times as they stand in requests and answers.
 
+mod day;
+
+pub use day::{DAY_NS, Day, When};
+
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::Offset;

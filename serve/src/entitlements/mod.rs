@@ -117,6 +117,11 @@ impl Viewer {
         self.entitled
     }
 
+    /// How old the data is that this one sees; 0 = live.
+    pub fn delay_seconds(&self) -> u32 {
+        if self.entitled.delayed { self.all.delay_seconds } else { 0 }
+    }
+
     /// Takes an answer of `level`: counts it, or says why there is none.
     pub fn take(&self, level: DataLevel) -> Result<(), Problem> {
         if level > self.entitled.level {

@@ -1,107 +1,73 @@
 //! The previous close of each symbol: the one part of the records that the day's log does not have.
 //!
-//! A symbol that did not trade yesterday keeps an older close. Only yesterday's records and today's saved state know it.
+//! It is the last price of the newest earlier day on which the symbol traded. It comes from files alone, so it does not
+//! depend on when the services ran. A symbol with a price band needs none: its reference price is in Genesis.
 
-use super::Live;
-use crate::saved::Saver;
+use crate::history::index;
 use rialto::exchange::closing::Closing;
-use rialto::store::Bookmark;
+use rialto::exchange::genesis::Genesis;
+use rialto::store::{day_names, files};
 use rialto::types::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 pub(super) type Closes = BTreeMap<Symbol, Price>;
 
-/// Version of the saved records of release 0.2.0, with the checksum of their layout.
-const VERSION_1: &str = "1 a4657020";
-
-/// From the records that are shown, if they are of a day before `day`.
-pub(super) fn shown(live: &Live, day: &str) -> Option<Closes> {
-    let closes = live.read(|records| {
-        let closes = records.market.symbols().iter().filter_map(|symbol| {
-            let statistics = &symbol.statistics;
-            Some((symbol.spec.symbol, statistics.last.or(statistics.previous_close)?))
-        });
-        (**records.day() < *day).then(|| closes.collect())
-    });
-    closes.flatten()
-}
-
-/// From files, for the day of `place`. `data`: the exchange's directory; `own`: that of the services.
-pub(super) fn stored(data: &Path, own: &Path, service: &'static str, place: &Bookmark) -> Closes {
-    let found = Saver::new(own, service).find_version(VERSION_1);
-    found
-        .filter(|found| (&found.mark.day, found.mark.log_id) == (&place.day, place.log_id))
-        .and_then(|found| of_version_1(&found.state))
-        .unwrap_or_else(|| of_closing(data, &place.day))
-}
-
-/// Last prices that the newest ended day before `day` left; empty where its closing balances are not there.
-fn of_closing(data: &Path, day: &str) -> Closes {
-    let Ok(entries) = std::fs::read_dir(data) else { return BTreeMap::new() };
-    let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-    let before =
-        names.filter(|name| name.as_str() < day && data.join(name).join("closing").exists());
-    let closing = before.max().and_then(|name| std::fs::read(data.join(name).join("closing")).ok());
-    let closing = closing.and_then(|bytes| Closing::decode(&bytes).ok());
-    let symbols = closing.map(|closing| closing.symbols).unwrap_or_default();
-    symbols.into_iter().filter_map(|(symbol, price)| Some((symbol, price?))).collect()
-}
-
-/// From saved records of version 1, of which all else is skipped. Numbers are little endian, a list begins with a count of
-/// 8 bytes, a ring is 8 bytes and a list, and an optional value begins with a byte that is 0 when it is absent.
-fn of_version_1(state: &[u8]) -> Option<Closes> {
-    let mut rest = state;
-    let mut take = |bytes: u64| rest.split_off(..usize::try_from(bytes).ok()?);
-    let count = |bytes: &[u8]| bytes.last_chunk().map(|count| u64::from_le_bytes(*count));
-    // Event, time, three flags, and the optional time of the market's state.
-    if take(20)?[19] != 0 {
-        take(8)?;
-    }
+/// For the day named `day`. `data`: the exchange's directory; `own`: that of the services. Reads one small file of each
+/// earlier day, the newest first, until every symbol has its close.
+pub(super) fn before(data: &Path, own: &Path, day: &str, genesis: &Genesis) -> Closes {
+    let banded: BTreeSet<Locate> = genesis.references.iter().map(|band| band.locate).collect();
+    let symbols = genesis.symbols.iter().zip((1u16..).map(Locate));
+    let symbols = symbols.filter(|(_, locate)| !banded.contains(locate));
+    let mut missing: BTreeSet<Symbol> = symbols.map(|(spec, _)| spec.symbol).collect();
+    let stored = own.join("public/days");
+    let days = [data, &stored].map(|dir| day_names(&*files(), dir).unwrap_or_default());
+    let days: BTreeSet<&String> = days.iter().flatten().filter(|name| ***name < *day).collect();
     let mut closes = Closes::new();
-    for _ in 0..count(take(8)?)? {
-        let symbol = Alpha(*take(37)?.first_chunk()?);
-        // Bytes up to the end of each count, and of each item: bids, offers, touched prices, trades, six lengths of candles.
-        let lists = [(8, 16), (8, 16), (16, 13), (40, 33), (24, 52)];
-        for (head, item) in lists.into_iter().chain([(16, 52); 5]) {
-            let items = count(take(head)?)?;
-            take(items.checked_mul(item)?)?;
+    for name in days.into_iter().rev() {
+        if missing.is_empty() {
+            break;
         }
-        // Optional prices: previous close, open, high, low, last. Then four sums.
-        for index in 0..5 {
-            if take(1)?[0] != 0 {
-                let price = Price(u32::from_le_bytes(*take(4)?.first_chunk()?));
-                closes.extend((index == 0).then_some((symbol, price)));
-            }
-        }
-        take(32)?;
+        // The services' files are smaller, and stay when the exchange's day is removed.
+        let last = of_files(&stored.join(name)).or_else(|| of_closing(&data.join(name)));
+        closes.extend(last.into_iter().flatten().filter(|(symbol, _)| missing.remove(symbol)));
     }
-    Some(closes)
+    closes
+}
+
+fn of_files(dir: &Path) -> Option<Closes> {
+    let candles = index::candles(dir).ok()?;
+    Some(candles.into_iter().map(|(symbol, candle)| (symbol, candle.close)).collect())
+}
+
+fn of_closing(dir: &Path) -> Option<Closes> {
+    let closing = Closing::decode(&std::fs::read(dir.join("closing")).ok()?).ok()?;
+    Some(closing.symbols.into_iter().filter_map(|(symbol, price)| Some((symbol, price?))).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::records::Records;
+    use crate::report::tests::store_as;
+    use rialto::exchange::genesis::Reference;
 
     #[test]
-    fn the_closes_in_a_state_of_release_0_2_0_survive_the_upgrade() {
-        let file = include_bytes!("tests/records-0.2.0.state");
-        let own = tempfile::tempdir().unwrap();
-        std::fs::create_dir(own.path().join("private")).unwrap();
-        std::fs::write(own.path().join("private/records.state"), file).unwrap();
-        assert!(
-            Saver::new(own.path(), "records").find().is_none(),
-            "the day is read from its start"
-        );
-        let closes =
-            |place: &str| stored(own.path(), own.path(), "records", &place.parse().unwrap());
-        let expected =
-            [(Alpha(*b"ALPH    "), Price(100_300)), (Alpha(*b"BETA    "), Price(100_100))];
-        assert_eq!(closes("2026-12-22 07fb9b06da366689 0"), expected.into());
-        assert_eq!(closes("2026-12-22 0000000000000001 0"), Closes::new(), "another log");
-        assert_eq!(closes("2026-12-23 07fb9b06da366689 0"), Closes::new(), "another day");
-        for start in 0..file.len() {
-            of_version_1(&file[start..]);
-        }
+    fn a_close_outlasts_quiet_days_and_yields_to_the_reference() {
+        let home = tempfile::tempdir().unwrap();
+        let (data, own) = (home.path().join("data"), home.path().join("serve"));
+        let traded = store_as(home.path(), "2026-03-05", 1, 400).exchange;
+        store_as(home.path(), "2026-03-06", 2, 0);
+        let mut genesis = traded.genesis().clone();
+        let closes = before(&data, &own, "2026-03-09", &genesis);
+        let last = traded.last_price(Locate(1));
+        assert!(last.is_some());
+        assert_eq!(closes.get(&genesis.symbols[0].symbol).copied(), last);
+        assert_eq!(before(&data, &own, "2026-03-05", &genesis), Closes::new());
+
+        let price = Price(12_345);
+        genesis.references = vec![Reference { locate: Locate(1), price, configured: price }];
+        let records = Records::new("2026-03-09", genesis, &closes);
+        assert_eq!(records.market.symbols()[0].statistics.previous_close, Some(price));
     }
 }

@@ -7,6 +7,7 @@
 mod addresses;
 mod certificate;
 mod connection;
+mod etag;
 mod memory;
 mod origin;
 mod params;
@@ -21,8 +22,9 @@ mod upload;
 
 pub use addresses::Allowance;
 pub use connection::Peer;
+pub use etag::has_tag;
 pub use memory::Capacity;
-pub use params::Params;
+pub use params::{NoParams, Params, Strict};
 pub use problem::Problem;
 pub use tls::Tls;
 pub use traffic::Traffic;

@@ -2,7 +2,7 @@
 
 use crate::records::MarketState;
 use crate::records::market::{Book, Candle, Level, Trade};
-use crate::values::{Money, Time};
+use crate::values::{Day, Money, Time};
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::{Price, Side};
 use serde::Serialize;
@@ -15,7 +15,7 @@ use utoipa::{PartialSchema, ToSchema};
 pub struct Status {
     /// `running`, `starting`, `not running` or `ended`.
     pub exchange: &'static str,
-    /// `open`, `closed`, `halted` or `cancels only`.
+    /// `open`, `closed`, `halted`, `cancels only`, or `interrupted`: the market has not closed, but the exchange is down.
     pub market: &'static str,
     /// Since when the market is so; null when that is not known.
     pub since: Option<Time>,
@@ -33,6 +33,14 @@ pub struct Status {
     pub trading: bool,
     /// Release of this program.
     pub version: &'static str,
+    /// Name of the venue; null until a day has been read.
+    pub venue: Option<String>,
+    /// How deep you see the books: `L1`, `L2-5`, `L2-10`, `L2` or `L3`. Not in the stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<&'static str>,
+    /// How old the market data is that you get; 0 = live. Not in the stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub delay_seconds: Option<u32>,
     /// Only beside a node of a cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<Cluster>,
@@ -157,7 +165,7 @@ pub struct SymbolStatistics {
     /// The same in per cent of `previous_close`, two decimals.
     #[schema(example = "-1.20")]
     pub change_percent: Option<String>,
-    /// Last price of the trading day before.
+    /// Last price before today, or the reference price that the operator has set in its place.
     pub previous_close: Option<Money>,
     /// First price.
     pub open: Option<Money>,
@@ -235,8 +243,12 @@ pub struct Trades {
     pub seq: u64,
     /// Newest first.
     pub trades: Vec<TradeInfo>,
-    /// `cursor` of the next page; null when this is the last one that is kept.
+    /// `cursor` of the next page; null when this is the last one.
     pub next: Option<String>,
+    /// Only with `store = false`, and then only if true: older rows of today are no longer in memory.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub truncated: bool,
 }
 
 /// A trade.
@@ -255,6 +267,10 @@ pub struct TradeInfo {
     pub shares: u32,
     /// `buy` or `sell`: who came and traded with an order that was there.
     pub aggressor: &'static str,
+    /// Its trading day.
+    pub day: Day,
+    /// No other trade of any day has it.
+    pub id: u64,
 }
 
 /// Candles of a symbol.
@@ -270,6 +286,12 @@ pub struct CandlesAnswer {
     pub resolution: &'static str,
     /// Oldest first. Where nothing traded there is none.
     pub candles: Vec<CandleInfo>,
+    /// `end` of the request for the older ones; null when there are none.
+    pub next: Option<Time>,
+    /// Only with `store = false`, and then only if true: older rows of today are no longer in memory.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub truncated: bool,
 }
 
 /// A candle.
@@ -289,6 +311,8 @@ pub struct CandleInfo {
     pub volume: u64,
     /// Trades.
     pub trades: u32,
+    /// Trading day of its last trade.
+    pub day: Day,
 }
 
 /// `buy` or `sell`.
@@ -323,9 +347,12 @@ pub fn rows(book: &Book, side: Side, depth: usize) -> Vec<Row> {
     book.levels(side).take(depth).map(Row::from).collect()
 }
 
-impl From<&Trade> for TradeInfo {
-    fn from(trade: &Trade) -> TradeInfo {
+impl TradeInfo {
+    /// Of a trade of `day`.
+    pub fn new(day: Day, trade: &Trade) -> TradeInfo {
         TradeInfo {
+            day,
+            id: day.trade_id(trade.match_number),
             match_number: trade.match_number.0,
             seq: trade.seq.0,
             time: Time(trade.time),
@@ -336,9 +363,11 @@ impl From<&Trade> for TradeInfo {
     }
 }
 
-impl From<&Candle> for CandleInfo {
-    fn from(candle: &Candle) -> CandleInfo {
+impl CandleInfo {
+    /// Of a candle of `day`.
+    pub fn new(day: Day, candle: &Candle) -> CandleInfo {
         CandleInfo {
+            day,
             start: Time(candle.start),
             open: candle.open.into(),
             high: candle.high.into(),

@@ -4,6 +4,7 @@
 //! the trading day and the last event that changed it, so `304 Not Modified` says that what the client has
 //! still holds.
 
+use crate::http::has_tag;
 use axum::Json;
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -42,10 +43,10 @@ impl<T: Serialize> IntoResponse for Fresh<T> {
 
 /// Leaves out the body when the client has the answer already.
 pub async fn not_modified(request: Request, next: Next) -> Response {
-    let known = request.headers().get(header::IF_NONE_MATCH).cloned();
+    let known: Vec<_> = request.headers().get_all(header::IF_NONE_MATCH).iter().cloned().collect();
     let response = next.run(request).await;
     let etag = response.headers().get(header::ETAG);
-    if known.is_none() || etag != known.as_ref() || response.status() != StatusCode::OK {
+    if !etag.is_some_and(|etag| has_tag(&known, etag)) || response.status() != StatusCode::OK {
         return response;
     }
     let (mut parts, _) = response.into_parts();

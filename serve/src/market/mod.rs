@@ -5,6 +5,7 @@
 pub mod answers;
 mod figures;
 mod fresh;
+mod lists;
 mod routes;
 pub mod stream;
 
@@ -12,6 +13,7 @@ pub use fresh::Fresh;
 
 use crate::entitlements::{Door, Viewer, admit};
 use crate::follow::Live;
+use crate::history::History;
 use axum::middleware::{from_fn, from_fn_with_state};
 use std::sync::Arc;
 use stream::{Hubs, PrivateStreams};
@@ -26,6 +28,8 @@ pub struct MarketData {
     pub live: Arc<Live>,
     /// Those for delayed data; empty where nobody has it.
     pub delayed: Arc<Live>,
+    /// What is older than the records.
+    pub history: Arc<History>,
     /// Who may see what.
     pub door: Door,
     /// True where orders are taken too.
@@ -45,6 +49,7 @@ impl MarketData {
         MarketData {
             live,
             delayed: Arc::default(),
+            history: Arc::default(),
             door: Door::default(),
             trading: false,
             desk: None,
@@ -74,8 +79,8 @@ pub fn router(data: MarketData) -> OpenApiRouter {
         .routes(routes!(routes::all_statistics))
         .routes(routes!(routes::statistics))
         .routes(routes!(routes::book))
-        .routes(routes!(routes::trades))
-        .routes(routes!(routes::candles))
+        .routes(routes!(lists::trades))
+        .routes(routes!(lists::candles))
         .layer(from_fn(fresh::not_modified))
         .with_state(data.clone())
         .merge(OpenApiRouter::new().routes(routes!(stream::stream)).with_state((data, hubs)))

@@ -7,7 +7,7 @@ use super::fresh::Fresh;
 use crate::config::DataLevel;
 use crate::entitlements::Viewer;
 use crate::follow::ExchangeState;
-use crate::http::{Params, Problem};
+use crate::http::{NoParams, Problem, Strict};
 use crate::records::market::{RESOLUTIONS, Resolution, SymbolRecords};
 use crate::records::{MarketState, Records};
 use crate::values::Time;
@@ -17,9 +17,6 @@ use rialto::types::{Locate, Seq, Side};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-/// Entries of a list at most.
-const LIMIT_MAX: usize = 1_000;
-const LIMIT_DEFAULT: usize = 100;
 /// Levels of each side where nobody says how many.
 const DEPTH_DEFAULT: usize = 20;
 
@@ -35,10 +32,14 @@ impl MarketData {
             Some((day, seq, time, state)) => (Some(day), seq, Some(Time(time)), state),
             None => (None, 0, None, (MarketState::Closed, None)),
         };
+        // A day that was given up ends without an event that closes the market.
+        let state =
+            if standing.exchange == ExchangeState::Ended { MarketState::Closed } else { state };
         let serves = standing.exchange == ExchangeState::Running;
+        let is_interrupted = !serves && state != MarketState::Closed;
         Status {
             exchange: standing.exchange.text(),
-            market: market_text(if serves { state } else { MarketState::Closed }),
+            market: if is_interrupted { "interrupted" } else { market_text(state) },
             since: since.filter(|_| serves).map(Time),
             day,
             seq,
@@ -47,6 +48,9 @@ impl MarketData {
             behind_ms: standing.behind_ms,
             trading: self.trading,
             version: env!("CARGO_PKG_VERSION"),
+            venue: self.live.read(|records| records.genesis().feed_name.text()),
+            level: None,
+            delay_seconds: None,
             cluster: self.live.node.is_cluster().then(|| self.cluster()),
         }
     }
@@ -89,12 +93,14 @@ pub async fn status(
     State(data): State<MarketData>,
     Extension(viewer): Extension<Viewer>,
 ) -> Fresh<Status> {
-    Fresh::always(data.seen_by(&viewer).status())
+    let (level, delay_seconds) =
+        (Some(viewer.entitled().level.text()), Some(viewer.delay_seconds()));
+    Fresh::always(Status { level, delay_seconds, ..data.seen_by(&viewer).status() })
 }
 
 /// The venue's hours today
 #[utoipa::path(get, path = "/v1/hours", tag = "market data", responses((status = 200, body = Hours)))]
-pub async fn hours(State(data): State<MarketData>) -> Fresh<Hours> {
+pub async fn hours(State(data): State<MarketData>, _: Strict<NoParams>) -> Fresh<Hours> {
     let hours = data.live.standing().hours;
     let hours = hours.as_ref();
     let next = hours.and_then(|hours| hours.next.clone());
@@ -115,7 +121,10 @@ pub async fn hours(State(data): State<MarketData>) -> Fresh<Hours> {
     (status = 200, body = Symbols),
     (status = 503, description = "No trading day has begun yet", body = Problem),
 ))]
-pub async fn symbols(State(data): State<MarketData>) -> Result<Fresh<Symbols>, Problem> {
+pub async fn symbols(
+    State(data): State<MarketData>,
+    _: Strict<NoParams>,
+) -> Result<Fresh<Symbols>, Problem> {
     let (genesis, states, changed, (day, seq)) = data.read(|records| {
         let all = records.market.symbols();
         let states: Vec<u8> = all.iter().map(|symbol| symbol.state).collect();
@@ -145,6 +154,7 @@ pub async fn symbols(State(data): State<MarketData>) -> Result<Fresh<Symbols>, P
 pub async fn all_statistics(
     State(data): State<MarketData>,
     Extension(viewer): Extension<Viewer>,
+    _: Strict<NoParams>,
 ) -> Result<Fresh<AllStatistics>, Problem> {
     viewer.take(DataLevel::Best)?;
     let data = data.seen_by(&viewer);
@@ -169,6 +179,7 @@ pub async fn statistics(
     State(data): State<MarketData>,
     Extension(viewer): Extension<Viewer>,
     Path(symbol): Path<String>,
+    _: Strict<NoParams>,
 ) -> Result<Fresh<OneStatistics>, Problem> {
     viewer.take(DataLevel::Best)?;
     let data = data.seen_by(&viewer);
@@ -201,7 +212,7 @@ pub async fn book(
     State(data): State<MarketData>,
     Extension(viewer): Extension<Viewer>,
     Path(symbol): Path<String>,
-    Params(Depth { depth }): Params<Depth>,
+    Strict(Depth { depth }): Strict<Depth>,
 ) -> Result<Fresh<BookAnswer>, Problem> {
     let seen = viewer.entitled().level.depth();
     let depth = match depth {
@@ -228,128 +239,6 @@ pub async fn book(
     })
 }
 
-/// A page of a list.
-#[derive(Clone, Debug, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct PageParams {
-    /// Entries at most, 1 to 1,000.
-    #[param(default = 100, minimum = 1, maximum = 1000)]
-    limit: Option<usize>,
-    /// `next` of the page before this one.
-    #[param(pattern = r"^.+\.[0-9]{1,19}$")]
-    cursor: Option<String>,
-}
-
-fn limit(limit: Option<usize>) -> Result<usize, Problem> {
-    let good = |limit: &usize| (1..=LIMIT_MAX).contains(limit);
-    Some(limit.unwrap_or(LIMIT_DEFAULT))
-        .filter(good)
-        .ok_or_else(|| Problem::bad_request("limit must be 1 to 1000"))
-}
-
-/// A symbol's trades, newest first
-#[utoipa::path(get, path = "/v1/symbols/{symbol}/trades", tag = "market data",
-    params(("symbol" = String, Path, description = "Name, such as `ALPH`"), PageParams), responses(
-    (status = 200, body = Trades),
-    (status = 400, description = "Bad parameter", body = Problem),
-    (status = 404, description = "Unknown symbol", body = Problem),
-    (status = 503, description = "No trading day has begun yet", body = Problem),
-))]
-pub async fn trades(
-    State(data): State<MarketData>,
-    Extension(viewer): Extension<Viewer>,
-    Path(symbol): Path<String>,
-    Params(page): Params<PageParams>,
-) -> Result<Fresh<Trades>, Problem> {
-    let limit = limit(page.limit)?;
-    // Day and event: it keeps its meaning while trades are added.
-    let cursor = match page.cursor.as_deref() {
-        None => None,
-        Some(cursor) => {
-            let parts = cursor.rsplit_once('.');
-            let parts = parts.and_then(|(day, seq)| Some((day.to_string(), seq.parse().ok()?)));
-            let detail = "cursor must be the `next` of an answer";
-            Some(parts.ok_or_else(|| Problem::bad_request(detail))?)
-        }
-    };
-    viewer.take(DataLevel::Best)?;
-    let data = data.seen_by(&viewer);
-    data.read_symbol(&symbol, |records, symbol| {
-        let (day, seq) = stand(records);
-        let end = match &cursor {
-            None => symbol.trades.len(),
-            Some((of, _)) if *of != day => 0,
-            Some((_, before)) => symbol.trades.partition_point(|trade| trade.seq.0 < *before),
-        };
-        let begin = end.saturating_sub(limit);
-        let page = (begin..end).rev().filter_map(|index| symbol.trades.get(index));
-        let trades: Vec<TradeInfo> = page.map(TradeInfo::from).collect();
-        let oldest = trades.last().filter(|_| begin > 0);
-        let answer = Trades {
-            symbol: symbol.spec.symbol.text(),
-            day: day.clone(),
-            seq,
-            next: oldest.map(|trade| format!("{day}.{}", trade.seq)),
-            trades,
-        };
-        Fresh::since(symbol.statistics.changed, &day, answer)
-    })
-}
-
-/// Which candles.
-#[derive(Clone, Debug, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct CandleParams {
-    /// `1s`, `1m`, `5m`, `15m`, `1h` or `1d`.
-    #[param(default = "1m", pattern = "^(1s|1m|5m|15m|1h|1d)$")]
-    resolution: Option<String>,
-    /// The first one starts then or later.
-    #[param(value_type = Option<String>, format = DateTime)]
-    start: Option<Time>,
-    /// The last one starts before this.
-    #[param(value_type = Option<String>, format = DateTime)]
-    end: Option<Time>,
-    /// The newest so many, 1 to 1,000.
-    #[param(default = 100, minimum = 1, maximum = 1000)]
-    limit: Option<usize>,
-}
-
-/// A symbol's candles, oldest first
-#[utoipa::path(get, path = "/v1/symbols/{symbol}/candles", tag = "market data",
-    params(("symbol" = String, Path, description = "Name, such as `ALPH`"), CandleParams), responses(
-    (status = 200, body = CandlesAnswer),
-    (status = 400, description = "Bad parameter", body = Problem),
-    (status = 404, description = "Unknown symbol", body = Problem),
-    (status = 503, description = "No trading day has begun yet", body = Problem),
-))]
-pub async fn candles(
-    State(data): State<MarketData>,
-    Extension(viewer): Extension<Viewer>,
-    Path(symbol): Path<String>,
-    Params(wanted): Params<CandleParams>,
-) -> Result<Fresh<CandlesAnswer>, Problem> {
-    let limit = limit(wanted.limit)?;
-    let resolution = resolution(wanted.resolution.as_deref().unwrap_or("1m"))?;
-    viewer.take(DataLevel::Best)?;
-    let data = data.seen_by(&viewer);
-    data.read_symbol(&symbol, |records, symbol| {
-        let (day, seq) = stand(records);
-        let ring = symbol.candles.of(resolution);
-        let before = |time: Time| ring.partition_point(|candle| candle.start < time.0);
-        let end = wanted.end.map_or(ring.len(), before);
-        let begin = wanted.start.map_or(0, before).max(end.saturating_sub(limit));
-        let found = (begin..end).filter_map(|index| ring.get(index));
-        let answer = CandlesAnswer {
-            symbol: symbol.spec.symbol.text(),
-            day: day.clone(),
-            seq,
-            resolution: resolution.name(),
-            candles: found.map(CandleInfo::from).collect(),
-        };
-        Fresh::since(symbol.statistics.changed, &day, answer)
-    })
-}
-
 /// A resolution by its name, or what there is.
 pub fn resolution(name: &str) -> Result<Resolution, Problem> {
     Resolution::of(name).ok_or_else(|| {
@@ -359,7 +248,7 @@ pub fn resolution(name: &str) -> Result<Resolution, Problem> {
 }
 
 /// Day and event through which the records hold.
-fn stand(records: &Records) -> (String, u64) {
+pub(super) fn stand(records: &Records) -> (String, u64) {
     let Seq(seq) = records.seq();
     (records.day().to_string(), seq)
 }

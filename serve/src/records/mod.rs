@@ -12,8 +12,9 @@ pub mod tally;
 pub(crate) mod tests;
 
 use crate::saved::{decode, encode};
+use crate::values::Day;
 use accounts::{Accounts, Watch};
-use market::Market;
+use market::{Listing, Market};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
@@ -141,9 +142,23 @@ impl Records {
         &self.day
     }
 
+    /// The same as a value.
+    pub fn today(&self) -> Day {
+        Day::of(&self.day).unwrap_or(Day::FIRST)
+    }
+
     /// What the day began with: names, limits, opening balances.
     pub fn genesis(&self) -> &Arc<Genesis> {
         &self.genesis
+    }
+
+    /// All symbols, in the order of their locates. O(symbols log ticks).
+    pub fn listings(&self) -> Vec<Listing> {
+        let ticks = &self.genesis.tick_ranges;
+        let before =
+            |locate: u32| ticks.partition_point(|range| u32::from(range.locate.0) < locate);
+        let symbols = self.market.symbols().iter().zip(1..);
+        symbols.map(|(symbol, n)| Listing::new(symbol, &ticks[before(n)..before(n + 1)])).collect()
     }
 
     /// Event through which the state holds; 0 before the first one.

@@ -16,10 +16,12 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Rows of a row group: of the widest table some 60 MB in memory.
-const GROUP_ROWS: usize = 1 << 18;
-/// Columns that grow from row to row: their differences are small.
-const GROWING: [&str; 2] = ["seq", "time"];
+/// Rows of a row group: of the widest table some 15 MB in memory. A page of a route reads one or two groups.
+const GROUP_ROWS: usize = 1 << 16;
+/// Columns in which few values repeat, so that a dictionary does not help. Only `seq` is stored as differences: those of
+/// times can be wider than 32 bits, which fastparquet reads wrongly.
+const DISTINCT: [(&str, Encoding); 2] =
+    [("seq", Encoding::DELTA_BINARY_PACKED), ("time", Encoding::PLAIN)];
 
 /// A value of a row.
 #[derive(Clone, Debug)]
@@ -118,10 +120,10 @@ impl Table {
         let mut properties = WriterProperties::builder()
             .set_compression(Compression::ZSTD(ZstdLevel::default()))
             .set_created_by(format!("rialto-serve {}", env!("CARGO_PKG_VERSION")));
-        for name in GROWING {
+        for (name, encoding) in DISTINCT {
             properties = properties
                 .set_column_dictionary_enabled(ColumnPath::from(name), false)
-                .set_column_encoding(ColumnPath::from(name), Encoding::DELTA_BINARY_PACKED);
+                .set_column_encoding(ColumnPath::from(name), encoding);
         }
         let file = File::create(path).with_context(|| path.display().to_string())?;
         let own = file.try_clone()?;
@@ -144,10 +146,14 @@ impl Table {
             }
         }
         self.rows += 1;
-        if self.rows == GROUP_ROWS { self.write_group() } else { Ok(()) }
+        if self.rows == GROUP_ROWS { self.end_group() } else { Ok(()) }
     }
 
-    fn write_group(&mut self) -> anyhow::Result<()> {
+    /// Writes the rows in memory as a row group, if there are any.
+    pub fn end_group(&mut self) -> anyhow::Result<()> {
+        if self.rows == 0 {
+            return Ok(());
+        }
         let mut group = self.writer.next_row_group()?;
         for column in &mut self.columns {
             let Some(mut out) = group.next_column()? else { break };
@@ -174,9 +180,7 @@ impl Table {
 
     /// Writes what is left, and returns when the disk has it.
     pub fn finish(mut self) -> anyhow::Result<()> {
-        if self.rows > 0 {
-            self.write_group()?;
-        }
+        self.end_group()?;
         self.writer.close()?;
         Ok(self.file.sync_all()?)
     }

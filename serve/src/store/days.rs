@@ -12,6 +12,7 @@ use super::tape::Tape;
 use crate::database::{Health, check_room, private_directory, public_directory};
 use crate::events::{self, Entry, Item};
 use crate::finished;
+use crate::history::index;
 use anyhow::{Context, bail};
 use rialto::replay::genesis;
 use rialto::store::{
@@ -58,6 +59,7 @@ impl Days {
     pub fn run(&self, stop: &AtomicBool) {
         let mut done = Done::default();
         let mut wait = 0;
+        self.index_all(stop);
         while !stop.load(Ordering::Acquire) {
             if wait == 0 {
                 match self.make_all(&mut done, stop) {
@@ -72,6 +74,22 @@ impl Days {
                 wait -= 1;
             }
             std::thread::sleep(LOOK);
+        }
+    }
+
+    /// Makes the index of each day that has files and no index, the newest first. The day's log is not needed.
+    fn index_all(&self, stop: &AtomicBool) {
+        let days = self.data.join("public/days");
+        for day in day_names(&*files(), &days).unwrap_or_default().iter().rev() {
+            let dir = days.join(day);
+            if !stop.load(Ordering::Acquire)
+                && !dir.join(index::INDEX).exists()
+                && let Err(error) = index::write(&dir)
+            {
+                tracing::warn!(
+                    "store: day {day} gets no index, so it is read more slowly: {error:#}"
+                );
+            }
         }
     }
 
@@ -171,6 +189,7 @@ impl Days {
         mbo.finish()?;
         orders.finish()?;
         summary::write(&public.path, &figures)?;
+        index::write(&public.path)?;
         std::fs::write(public.path.join(LOG), log_line(log_id))?;
         // The public ones last: they say that a day is done.
         private.publish()?;

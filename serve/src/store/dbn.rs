@@ -16,6 +16,9 @@ use std::path::Path;
 /// Name of the file.
 pub const MBO: &str = "mbo.dbn.zst";
 const DATASET: &[u8; 16] = b"RIALTO\0\0\0\0\0\0\0\0\0\0";
+/// `EQUS.ALL.EQUS`: equities of no particular venue. The format has no number for a venue that Databento does not list, and
+/// 0 is no publisher at all.
+const PUBLISHER: u16 = 94;
 /// Bytes of a symbol's name.
 const NAME: usize = 71;
 const RECORD: usize = 56;
@@ -157,7 +160,7 @@ impl Mbo {
             at += bytes.len();
         };
         add(&[(RECORD / 4) as u8, 0xA0]);
-        add(&0u16.to_le_bytes());
+        add(&PUBLISHER.to_le_bytes());
         add(&u32::from(locate.0).to_le_bytes());
         add(&time.0.to_le_bytes());
         add(&told.order_ref.to_le_bytes());

@@ -1,6 +1,6 @@
 //! A file as an answer, in pieces: memory does not grow with its length.
 
-use crate::http::Problem;
+use crate::http::{Problem, has_tag};
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -22,6 +22,8 @@ pub struct Download {
     file: File,
     bytes: u64,
     made: Nanos,
+    /// Changes when the file is made again.
+    etag: HeaderValue,
 }
 
 impl Download {
@@ -30,7 +32,9 @@ impl Download {
         let file = File::open(path)?;
         let meta = file.metadata()?;
         let seconds = u64::try_from(meta.mtime()).unwrap_or_default();
-        Ok(Download { file, bytes: meta.len(), made: Nanos(seconds * 1_000_000_000) })
+        let etag = format!("\"{seconds:x}.{:x}-{:x}\"", meta.mtime_nsec(), meta.len());
+        let etag = HeaderValue::try_from(etag).map_err(io::Error::other)?;
+        Ok(Download { file, bytes: meta.len(), made: Nanos(seconds * 1_000_000_000), etag })
     }
 
     /// When it was written.
@@ -40,18 +44,23 @@ impl Download {
 }
 
 /// All of it, or the part that the request's headers want.
-pub fn answer(
-    download: Download,
-    kind: &'static str,
-    headers: &HeaderMap,
-) -> Result<Response, Problem> {
-    let Download { file, bytes, .. } = download;
+pub fn answer(download: Download, kind: &'static str, headers: &HeaderMap) -> Response {
+    let Download { file, bytes, etag, .. } = download;
+    // A past day does not change.
+    let control = HeaderValue::from_static("public, max-age=86400");
+    let cache = [(header::CACHE_CONTROL, control), (header::ETAG, etag.clone())];
+    if has_tag(headers.get_all(header::IF_NONE_MATCH), &etag) {
+        return (StatusCode::NOT_MODIFIED, cache).into_response();
+    }
+    // A client that has the beginning of another file gets all of this one.
+    let is_same = headers.get(header::IF_RANGE).is_none_or(|known| *known == etag);
     let wanted = headers.get(header::RANGE).and_then(|range| range.to_str().ok());
-    let part = match wanted.and_then(|range| part(range, bytes)) {
+    let part = match wanted.filter(|_| is_same).and_then(|range| part(range, bytes)) {
         Some(part) if part.is_empty() => {
             let detail = format!("the file has {bytes} bytes");
             let status = StatusCode::RANGE_NOT_SATISFIABLE;
-            return Err(Problem::new(status, "range", detail));
+            let length = [(header::CONTENT_RANGE, format!("bytes */{bytes}"))];
+            return (length, Problem::new(status, "range", detail)).into_response();
         }
         part => part,
     };
@@ -65,10 +74,8 @@ pub fn answer(
         (header::CONTENT_TYPE, HeaderValue::from_static(kind)),
         (header::CONTENT_LENGTH, (part.end - part.start).into()),
         (header::ACCEPT_RANGES, HeaderValue::from_static("bytes")),
-        // A past day does not change.
-        (header::CACHE_CONTROL, HeaderValue::from_static("public, max-age=86400")),
     ];
-    Ok((status, headers, range, body(file, part)).into_response())
+    (status, headers, cache, range, body(file, part)).into_response()
 }
 
 fn body(file: File, part: Range<u64>) -> Body {

@@ -7,6 +7,7 @@ use super::batch::{Batch, DayNames};
 use super::tables;
 use crate::database::{AFTER_ERROR, DatabaseError, Health, Writer, public_directory};
 use crate::events::{self, Entry, Item};
+use crate::history::DATABASE;
 use rialto::clock::{Clock, SystemClock};
 use rialto::replay::genesis;
 use rialto::store::{Bookmark, DayView, Follower, LogIndex, Start, UpTo, files, newest_days};
@@ -16,8 +17,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Name of the database in the public directory.
-pub const DATABASE: &str = "market.db";
 /// Days in it: today's and the one before.
 pub const DAYS_KEPT: u32 = 2;
 /// Trades of one transaction at most.
@@ -27,7 +26,7 @@ const WRITE_EVERY: u64 = 200_000_000;
 /// Attempts to read a past day, a second apart, before it goes on with the newest one.
 const ATTEMPTS: u32 = 10;
 /// How long it sleeps when there is nothing to read.
-const IDLE: Duration = Duration::from_millis(5);
+const IDLE: Duration = Duration::from_millis(50);
 
 /// What the thread works on.
 pub struct Live {

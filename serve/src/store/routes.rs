@@ -2,11 +2,13 @@
 
 use super::dbn::MBO;
 use super::download::{self, Download};
-use super::summary::{SUMMARY, Year, add};
-use crate::config::DataLevel;
+use super::summary::{Year, add};
+use crate::config::{Config, DataLevel};
 use crate::entitlements::{Door, Viewer, admit};
 use crate::follow::Live;
-use crate::http::Problem;
+use crate::history::History;
+use crate::history::index::SUMMARY;
+use crate::http::{NoParams, Problem, Strict};
 use crate::values::Money;
 use axum::Json;
 use axum::extract::{Extension, Path, State};
@@ -32,16 +34,17 @@ pub const FILES: [(&str, &str); 4] = [
 /// What the handlers share.
 pub struct PastDays {
     days: PathBuf,
+    history: Arc<History>,
     year: Year,
     live: Arc<Live>,
     delayed: Arc<Live>,
 }
 
 impl PastDays {
-    /// `data`: the services' own directory. `delayed`: the records for delayed data.
-    pub fn new(data: &std::path::Path, live: Arc<Live>, delayed: Arc<Live>) -> PastDays {
-        let days = data.join("public/days");
-        PastDays { year: Year::new(days.clone()), days, live, delayed }
+    /// `delayed`: the records for delayed data.
+    pub fn new(config: &Config, live: Arc<Live>, delayed: Arc<Live>) -> PastDays {
+        let days = config.data.join("public/days");
+        PastDays { history: History::new(config), year: Year::default(), days, live, delayed }
     }
 }
 
@@ -114,7 +117,10 @@ async fn aside<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> 
 
 /// Past days and their files
 #[utoipa::path(get, path = "/v1/days", tag = "past days", responses((status = 200, body = DayList)))]
-pub async fn days(State(past): State<Arc<PastDays>>) -> Result<Json<DayList>, Problem> {
+pub async fn days(
+    State(past): State<Arc<PastDays>>,
+    _: Strict<NoParams>,
+) -> Result<Json<DayList>, Problem> {
     let list = move || {
         let files = |day: String| {
             let file = |(name, _): &(&str, _)| {
@@ -140,6 +146,7 @@ pub async fn days(State(past): State<Arc<PastDays>>) -> Result<Json<DayList>, Pr
     responses(
         (status = 200, description = "The file", content_type = "application/octet-stream"),
         (status = 206, description = "A part of it", content_type = "application/octet-stream"),
+        (status = 304, description = "The client has this file (`If-None-Match`)"),
         (status = 403, description = "Beyond the entitlement", body = Problem),
         (status = 404, description = "Unknown day or file", body = Problem),
         (status = 416, description = "The file is shorter", body = Problem),
@@ -163,17 +170,18 @@ pub async fn file(
     let download = opened.map_err(|_| unknown())?;
     let level = if *name == MBO { DataLevel::Orders } else { DataLevel::Best };
     viewer.take_file(level, download.made())?;
-    download::answer(download, kind, &headers)
+    Ok(download::answer(download, kind, &headers))
 }
 
 /// Highest and lowest prices of 52 weeks
 #[utoipa::path(get, path = "/v1/statistics/year", tag = "past days", responses(
     (status = 200, body = YearStatistics),
-    (status = 503, description = "No trading day has begun yet", body = Problem),
+    (status = 503, description = "No trading day has begun yet, or a day is still being stored", body = Problem),
 ))]
 pub async fn year(
     State(past): State<Arc<PastDays>>,
     Extension(viewer): Extension<Viewer>,
+    _: Strict<NoParams>,
 ) -> Result<Json<YearStatistics>, Problem> {
     viewer.take(DataLevel::Best)?;
     let live = if viewer.entitled().delayed { &past.delayed } else { &past.live };
@@ -182,13 +190,14 @@ pub async fn year(
             let prices = symbol.statistics.high.zip(symbol.statistics.low)?;
             Some((symbol.spec.symbol, prices))
         });
-        (records.day().clone(), symbols.collect::<Vec<_>>())
+        (records.today(), symbols.collect::<Vec<_>>())
     });
     let (day, today) = today.ok_or_else(Problem::no_day)?;
-    let answer = move || {
-        let mut ranges = past.year.before(&day).as_ref().clone();
-        for (symbol, prices) in today {
-            add(&mut ranges, &symbol.text(), prices, &day);
+    let history = past.history.clone();
+    let answer = move |history: &History| {
+        let mut ranges = past.year.before(history, day)?.as_ref().clone();
+        for (symbol, prices) in &today {
+            add(&mut ranges, &symbol.text(), *prices, day);
         }
         let statistics = ranges.into_iter().map(|(symbol, range)| SymbolYear {
             symbol,
@@ -197,7 +206,7 @@ pub async fn year(
             low: range.low.0.into(),
             low_day: range.low.1.to_string(),
         });
-        YearStatistics { day: day.to_string(), statistics: statistics.collect() }
+        Ok(YearStatistics { day: day.to_string(), statistics: statistics.collect() })
     };
-    aside(answer).await.map(Json)
+    history.aside(answer).await.map(Json)
 }

@@ -11,7 +11,8 @@ use rialto::types::*;
 use rusqlite::{Transaction, TransactionBehavior, params};
 
 /// Each release adds steps at the end.
-pub const STEPS: [&str; 2] = [include_str!("tables.sql"), include_str!("views.sql")];
+pub const STEPS: [&str; 3] =
+    [include_str!("tables.sql"), include_str!("views.sql"), include_str!("by_symbol.sql")];
 
 /// Events whose trades are removed at once: some 10 ms.
 const REMOVED_AT_ONCE: i64 = 100_000;
@@ -103,10 +104,11 @@ fn write_candles(
 ) -> rusqlite::Result<()> {
     // What this batch adds to a candle that may be there already.
     let mut add = transaction.prepare_cached(
-        "INSERT INTO candles (day, seconds, symbol, start, open, high, low, close, shares, trades)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)
+        "INSERT INTO candles (day, seconds, symbol, start, open, high, low, close, shares, trades, turnover)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11)
          ON CONFLICT DO UPDATE SET high = max(high, excluded.high), low = min(low, excluded.low),
-             close = excluded.close, shares = shares + excluded.shares, trades = trades + excluded.trades",
+             close = excluded.close, shares = shares + excluded.shares, trades = trades + excluded.trades,
+             turnover = min(turnover, 0x7FFFFFFFFFFFFFFF - ?11) + ?11",
     )?;
     for ((resolution, locate, start), candle) in &batch.candles {
         add.execute(params![
@@ -120,6 +122,7 @@ fn write_candles(
             candle.close.0,
             int(candle.volume),
             candle.trades,
+            int(candle.turnover.0),
         ])?;
     }
     Ok(())

@@ -29,13 +29,21 @@ const CANDLES: &str = "message candles {
     REQUIRED INT64 close (DECIMAL(18,4));
     REQUIRED INT64 shares;
     REQUIRED INT64 trades;
+    REQUIRED INT64 turnover (DECIMAL(18,4));
 }";
+
+/// Candles of so many seconds or more are written last, sorted by symbol, in small row groups: a chart of many days then
+/// reads little of each. Until then they take at most 7 KB for each symbol.
+const LONG_SECONDS: u64 = 900;
+const LONG_GROUP_ROWS: usize = 8_192;
 
 /// One symbol.
 struct Traded {
     name: ByteArray,
     /// The candles that are not over.
     candles: Vec<Option<Candle>>,
+    /// Long candles that are over.
+    long: Vec<(Resolution, Candle)>,
     statistics: Statistics,
 }
 
@@ -54,6 +62,7 @@ impl Tape {
         let symbol = |spec: &rialto::exchange::genesis::SymbolSpec| Traded {
             name: spec.symbol.text().as_str().into(),
             candles: Resolution::all().map(|_| None).collect(),
+            long: Vec::new(),
             statistics: Statistics::new(None),
         };
         Ok(Tape {
@@ -87,11 +96,15 @@ impl Tape {
             let start = resolution.start(trade.time, self.midnight);
             match current {
                 Some(candle) if candle.start == start => candle.add(trade),
-                _ => {
-                    if let Some(over) = current.replace(Candle::first(start, trade)) {
-                        self.candles.push(row(&self.day, &symbol.name, resolution, &over))?;
+                _ => match current.replace(Candle::first(start, trade)) {
+                    Some(over) if resolution.seconds() >= LONG_SECONDS => {
+                        symbol.long.push((resolution, over))
                     }
-                }
+                    Some(over) => {
+                        self.candles.push(row(&self.day, &symbol.name, resolution, &over))?
+                    }
+                    None => {}
+                },
             }
         }
         Ok(())
@@ -99,11 +112,22 @@ impl Tape {
 
     /// Completes the files, and returns the figures of the symbols that traded.
     pub fn finish(mut self) -> anyhow::Result<Vec<(String, Statistics)>> {
+        let mut long = Vec::new();
         for symbol in &self.symbols {
-            for (resolution, candle) in Resolution::all().zip(&symbol.candles) {
-                if let Some(candle) = candle {
-                    self.candles.push(row(&self.day, &symbol.name, resolution, candle))?;
+            let last = Resolution::all().zip(&symbol.candles);
+            let last = last.filter_map(|(resolution, candle)| Some((resolution, (*candle)?)));
+            for (resolution, candle) in symbol.long.iter().copied().chain(last) {
+                match resolution.seconds() {
+                    LONG_SECONDS.. => long.push((&symbol.name, resolution, candle)),
+                    _ => self.candles.push(row(&self.day, &symbol.name, resolution, &candle))?,
                 }
+            }
+        }
+        long.sort_by_key(|(name, resolution, _)| (name.data(), *resolution));
+        for group in long.chunks(LONG_GROUP_ROWS) {
+            self.candles.end_group()?;
+            for (name, resolution, candle) in group {
+                self.candles.push(row(&self.day, name, *resolution, candle))?;
             }
         }
         self.trades.finish()?;
@@ -114,7 +138,7 @@ impl Tape {
     }
 }
 
-fn row(day: &ByteArray, symbol: &ByteArray, resolution: Resolution, candle: &Candle) -> [Cell; 10] {
+fn row(day: &ByteArray, symbol: &ByteArray, resolution: Resolution, candle: &Candle) -> [Cell; 11] {
     [
         day.into(),
         resolution.seconds().into(),
@@ -126,5 +150,6 @@ fn row(day: &ByteArray, symbol: &ByteArray, resolution: Resolution, candle: &Can
         candle.close.into(),
         candle.volume.into(),
         candle.trades.into(),
+        candle.turnover.0.into(),
     ]
 }

@@ -1,5 +1,7 @@
 //! Random orders through the exchange itself: tables and files must have what its events add up to.
 
+mod history;
+
 use super::batch::{Batch, DayNames, trade_of};
 use super::columns::Table;
 use super::dbn::{MBO, Mbo};
@@ -332,29 +334,6 @@ fn a_row_group_begins_when_one_is_full() {
     let reader = SerializedFileReader::new(File::open(&path).unwrap()).unwrap();
     assert_eq!(
         (reader.num_row_groups(), reader.metadata().file_metadata().num_rows()),
-        (2, 300_000)
+        (5, 300_000)
     );
-}
-
-#[test]
-fn the_year_has_the_days_of_52_weeks() {
-    let dir = tempfile::tempdir().unwrap();
-    let traded = |price| {
-        let mut figures = crate::records::market::Statistics::new(None);
-        (figures.high, figures.low) = (Some(Price(price)), Some(Price(price / 2)));
-        vec![("ALPH".to_string(), figures)]
-    };
-    let year = summary::Year::new(dir.path().into());
-    for (day, price) in
-        [("2025-12-24", 900), ("2025-12-25", 500), ("2026-12-22", 700), ("2026-12-23-B", 600)]
-    {
-        std::fs::create_dir(dir.path().join(day)).unwrap();
-        summary::write(&dir.path().join(day), &traded(price)).unwrap();
-    }
-    let range = |today| {
-        let range = year.before(today)["ALPH"].clone();
-        (range.high.0.0, range.high.1.to_string(), range.low.0.0, range.low.1.to_string())
-    };
-    assert_eq!(range("2026-12-24"), (700, "2026-12-22".into(), 300, "2026-12-23-B".into()));
-    assert_eq!(range("2026-12-23"), (700, "2026-12-22".into(), 250, "2025-12-25".into()));
 }

@@ -39,6 +39,7 @@ pub use stream::Streams;
 
 use crate::config::{Config, FirmConfig, Role};
 use crate::follow::Live;
+use crate::history::History;
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::Watch;
@@ -72,6 +73,8 @@ use utoipa_axum::router::OpenApiRouter;
 /// What the handlers share.
 pub struct Trading {
     live: Arc<Live>,
+    /// What is older than the records.
+    history: Arc<History>,
     clock: SystemClock,
     keys: Keys,
     /// Accounts that the records have, and the sessions: both as the configuration was at the start.
@@ -140,6 +143,7 @@ pub fn start(
     }
     let trading = Trading {
         live: live.clone(),
+        history: History::new(config),
         clock: SystemClock::new(),
         keys: Keys::new(&config.keys),
         watched: watch(config).accounts,
@@ -189,6 +193,7 @@ impl Trading {
         let text = include_str!("../../../rialto.toml");
         Trading {
             live: Arc::default(),
+            history: Arc::default(),
             clock: SystemClock::new(),
             keys: Keys::new(keys),
             watched: keys.iter().map(|key| key.account).collect(),

@@ -227,6 +227,7 @@ fn make_channel(data: &MarketData, today: Option<&str>, channel: Channel, wanted
         }
         return;
     }
+    let hours = data.live.hours();
     let news = data.live.read(|records| {
         if today != Some(&**records.day()) {
             // Another day began just now. Its snapshots have to come behind the message that says so.
@@ -235,7 +236,9 @@ fn make_channel(data: &MarketData, today: Option<&str>, channel: Channel, wanted
         let known = Known { day: records.day().to_string(), seq: records.seq().0 };
         let news: Vec<Option<News>> = wanted
             .iter()
-            .map(|((_, first, known), _)| messages::news(records, channel, known.as_ref(), *first))
+            .map(|((_, first, known), _)| {
+                messages::news((records, &hours), channel, known.as_ref(), *first)
+            })
             .collect();
         Some((known, news))
     });

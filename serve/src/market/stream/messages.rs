@@ -6,7 +6,9 @@ use crate::market::answers::{CandleInfo, Row, SymbolStatistics, TradeInfo, rows}
 use crate::market::figures::Figures;
 use crate::records::Records;
 use crate::records::market::{Book, Level, Resolution, SymbolRecords};
+use crate::values::{Day, Time};
 use axum::extract::ws::Utf8Bytes;
+use rialto::config::Config as Hours;
 use rialto::types::{Price, Seq, Side};
 use serde::Serialize;
 
@@ -48,7 +50,7 @@ pub enum News {
 /// What `channel` has to say to whoever knows `known` of it (`None` = nothing). `first`: it was just subscribed, and
 /// is told something in any case. Channels without records (`status`) say nothing here.
 pub fn news(
-    records: &Records,
+    (records, hours): (&Records, &Hours),
     channel: Channel,
     known: Option<&Known>,
     first: bool,
@@ -61,8 +63,10 @@ pub fn news(
     match channel {
         Channel::Book(_) => book(symbol()?, known, first),
         Channel::Top(_, depth) => top(symbol()?, depth, known, first),
-        Channel::Trades(_) => trades(symbol()?, known, first),
-        Channel::Candles(_, resolution) => candles(symbol()?, resolution, known),
+        Channel::Trades(_) => trades(symbol()?, records.today(), known, first),
+        Channel::Candles(_, resolution) => {
+            candles(symbol()?, (records.today(), hours), resolution, known)
+        }
         Channel::Statistics => {
             let is_new = |symbol: &&SymbolRecords| known.is_none_or(|seq| symbol.changed().0 > seq);
             let rows = market.symbols().iter().filter(is_new).map(Figures::from);
@@ -114,7 +118,7 @@ fn has_top_changed(book: &Book, depth: usize, seq: Seq) -> bool {
     is_seen(Side::Buy, &bids) || is_seen(Side::Sell, &asks)
 }
 
-fn trades(symbol: &SymbolRecords, known: Option<u64>, first: bool) -> Option<News> {
+fn trades(symbol: &SymbolRecords, day: Day, known: Option<u64>, first: bool) -> Option<News> {
     let ring = &symbol.trades;
     let begin = match known {
         None => ring.len().saturating_sub(FIRST_TRADES),
@@ -123,8 +127,10 @@ fn trades(symbol: &SymbolRecords, known: Option<u64>, first: bool) -> Option<New
             new.max(ring.len().saturating_sub(TRADES_MAX))
         }
     };
-    let new: Vec<TradeInfo> =
-        (begin..ring.len()).filter_map(|index| ring.get(index)).map(TradeInfo::from).collect();
+    let new: Vec<TradeInfo> = (begin..ring.len())
+        .filter_map(|index| ring.get(index))
+        .map(|of| TradeInfo::new(day, of))
+        .collect();
     if new.is_empty() && !first {
         return None;
     }
@@ -134,7 +140,12 @@ fn trades(symbol: &SymbolRecords, known: Option<u64>, first: bool) -> Option<New
     Some(News::Trades { prev, trades: new })
 }
 
-fn candles(symbol: &SymbolRecords, resolution: Resolution, known: Option<u64>) -> Option<News> {
+fn candles(
+    symbol: &SymbolRecords,
+    (day, hours): (Day, &Hours),
+    resolution: Resolution,
+    known: Option<u64>,
+) -> Option<News> {
     let ring = symbol.candles.of(resolution);
     let begin = match known {
         None => ring.len().checked_sub(1)?,
@@ -143,8 +154,12 @@ fn candles(symbol: &SymbolRecords, resolution: Resolution, known: Option<u64>) -
             new.max(ring.len().saturating_sub(CANDLES_MAX))
         }
     };
-    let new: Vec<CandleInfo> =
-        (begin..ring.len()).filter_map(|index| ring.get(index)).map(CandleInfo::from).collect();
+    let new = (begin..ring.len()).filter_map(|index| ring.get(index));
+    let mut new: Vec<CandleInfo> = new.map(|candle| CandleInfo::new(day, candle)).collect();
+    if let (Resolution::DAY, [candle]) = (resolution, &mut new[..]) {
+        // As in the list of candles.
+        candle.start = Time(hours.midnight(day.date()));
+    }
     (!new.is_empty()).then_some(News::Candles(resolution, new))
 }
 

@@ -4,11 +4,11 @@
 
 use crate::http::{Peer, Problem};
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
+use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, WebSocketUpgrade, close_code};
 use axum::http::{HeaderMap, StatusCode, header};
 use futures_util::SinkExt;
 use std::time::Duration;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at, sleep, timeout};
 
 /// Bytes that are read from a socket at once.
 const READ_BYTES: usize = 4 << 10;
@@ -18,6 +18,12 @@ const WRITE_BYTES: usize = 16 << 10;
 const PING: Duration = Duration::from_secs(10);
 /// A client that says nothing for so long, not even an answer to a ping, is gone.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
+
+/// How long a connection that ends waits to get its Close frame out.
+const GOODBYE_MAX: Duration = Duration::from_secs(1);
+/// How long it then stays open if data of the client is unread: the kernel resets such a connection when it is closed, and
+/// the client may lose the frame.
+const LINGER: Duration = Duration::from_millis(200);
 
 /// What every stream asks of a request, and the sizes of its buffers. A client's messages have `request_bytes_max` at
 /// most.
@@ -81,12 +87,18 @@ impl<'a> Socket<'a> {
                 // In this order: a client whose answer waits here is not silent.
                 biased;
                 message = self.socket.recv() => {
-                    // An error is the client's end.
-                    let message = message?.ok()?;
+                    let message = match message? {
+                        Ok(message) => message,
+                        Err(error) => return self.fail(error).await,
+                    };
                     self.last_received = Instant::now();
                     let text = match message {
                         Message::Text(text) => text,
-                        Message::Close(_) => return None,
+                        Message::Close(_) => {
+                            // The library has queued the answer. An error is the client's end.
+                            let _ = timeout(GOODBYE_MAX, self.socket.flush()).await;
+                            return None;
+                        }
                         Message::Binary(_) => "".into(),
                         Message::Ping(_) | Message::Pong(_) => continue,
                     };
@@ -101,6 +113,20 @@ impl<'a> Socket<'a> {
                 }
             }
         }
+    }
+
+    /// Tells the client why its message cannot be read (RFC 6455, 7.4.1). Always `None`: the connection ends.
+    async fn fail<T>(&mut self, error: axum::Error) -> Option<T> {
+        let (code, reason) = match *error.into_inner().downcast().ok()? {
+            tungstenite::Error::Capacity(_) => (close_code::SIZE, "the message is too long"),
+            tungstenite::Error::Utf8(_) => (close_code::INVALID, "the text is not UTF-8"),
+            tungstenite::Error::Protocol(_) => (close_code::PROTOCOL, "the frame is not valid"),
+            _ => return None,
+        };
+        let close = Message::Close(Some(CloseFrame { code, reason: reason.into() }));
+        timeout(GOODBYE_MAX, self.socket.send(close)).await.ok()?.ok()?;
+        sleep(LINGER).await;
+        None
     }
 
     /// Sends messages. Returns when the client's host has taken them.

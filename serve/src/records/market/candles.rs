@@ -21,6 +21,9 @@ pub const RESOLUTIONS: [(&str, u64, usize); 6] = [
 ];
 
 impl Resolution {
+    /// The whole trading day.
+    pub const DAY: Resolution = Resolution(RESOLUTIONS.len() as u8 - 1);
+
     /// By name, such as `1m`.
     pub fn of(name: &str) -> Option<Resolution> {
         let index = RESOLUTIONS.iter().position(|(known, ..)| *known == name)?;
@@ -46,7 +49,7 @@ impl Resolution {
     pub fn start(self, time: Nanos, midnight: Nanos) -> Nanos {
         match self.seconds() {
             86_400 => midnight,
-            seconds => Nanos(time.0 - time.0 % (seconds * SECOND)),
+            seconds => Candle::start_of(time, seconds, midnight),
         }
     }
 }
@@ -55,7 +58,7 @@ impl Resolution {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Candle {
     /// Its first moment. That of the day's candle is the midnight before the day began, in the venue's zone;
-    /// all others start at whole multiples of their length in UTC.
+    /// for all others see [`Candle::start_of`].
     pub start: Nanos,
     /// First price.
     pub open: Price,
@@ -76,6 +79,16 @@ pub struct Candle {
 }
 
 impl Candle {
+    /// Start of the candle of `seconds` that has `time`: a whole multiple in UTC, moved so that hours are those of the
+    /// venue's clock, also in India. `midnight`: any one in the venue's zone.
+    pub fn start_of(time: Nanos, seconds: u64, midnight: Nanos) -> Nanos {
+        // All real zones are whole quarters of an hour from UTC. Only then is an hour made of four stored quarters.
+        let shift =
+            Some(midnight.0 % (3_600 * SECOND)).filter(|ns| ns.is_multiple_of(900 * SECOND));
+        let since = time.0.saturating_sub(shift.unwrap_or(0));
+        Nanos(time.0 - since % (seconds * SECOND))
+    }
+
     /// Of its first trade.
     pub fn first(start: Nanos, trade: &Trade) -> Candle {
         Candle {
@@ -132,26 +145,6 @@ impl Candles {
         &self.rings[usize::from(resolution.0)]
     }
 
-    /// Longer ones, oldest first: candles of `resolution` that begin within the same `seconds` since 1970 make one.
-    /// 0 = as they are. Without the oldest one where its beginning may be kept no longer. Copies them: O(candles kept).
-    pub fn joined(&self, resolution: Resolution, seconds: u64) -> Vec<Candle> {
-        let candles = self.of(resolution);
-        let mut joined: Vec<Candle> = Vec::new();
-        for candle in candles.iter() {
-            let late = candle.start.0.checked_rem(seconds * SECOND).unwrap_or(0);
-            let start = Nanos(candle.start.0 - late);
-            match joined.last_mut().filter(|last| last.start == start) {
-                Some(last) => last.join(candle),
-                None => joined.push(Candle { start, ..*candle }),
-            }
-        }
-        let oldest = joined.first().zip(candles.get(0));
-        if candles.is_full() && oldest.is_some_and(|(longer, first)| longer.start < first.start) {
-            joined.remove(0);
-        }
-        joined
-    }
-
     /// Takes the next trade. O(1).
     pub fn add(&mut self, trade: &Trade) {
         for (ring, resolution) in self.rings.iter_mut().zip(Resolution::all()) {
@@ -169,24 +162,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_longer_candle_lacks_none_of_its_trades() {
-        let minutes = Resolution::of("1m").unwrap();
-        let mut candles = Candles::new(Nanos(0), |_| 7);
-        let mut trades = Vec::new();
-        for minute in 0..10 {
-            candles.add(&Trade {
-                match_number: MatchNumber(minute + 1),
-                seq: Seq(minute + 1),
-                time: Nanos(minute * 60 * SECOND),
-                price: Price(10_000),
-                quantity: Quantity(1),
-                aggressor: Side::Buy,
-            });
-            let longer = candles.joined(minutes, 300);
-            trades.push(longer.iter().map(|candle| candle.trades).collect::<Vec<u32>>());
-        }
-        assert_eq!((&trades[4], &trades[6]), (&vec![5], &vec![5, 2]));
-        // From then on the first minute is gone.
-        assert_eq!((&trades[7], &trades[9]), (&vec![3], &vec![5]));
+    fn hours_are_those_of_the_venue() {
+        let at = |minutes: u64| Nanos((20_000 * 1_440 + minutes) * 60 * SECOND);
+        let start = |name, midnight| Resolution::of(name).unwrap().start(at(1_700), at(midnight));
+        // New York, India and Nepal.
+        assert_eq!(
+            [300, 1_110, 1_095].map(|zone| start("1h", zone)),
+            [1_680, 1_650, 1_695].map(at)
+        );
+        assert_eq!([300, 1_110, 1_095].map(|zone| start("15m", zone)), [at(1_695); 3]);
     }
 }

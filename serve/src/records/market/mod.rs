@@ -5,6 +5,7 @@
 
 mod book;
 mod candles;
+mod listing;
 mod orders;
 mod ring;
 mod statistics;
@@ -12,6 +13,7 @@ mod trades;
 
 pub use book::{Book, Level};
 pub use candles::{Candle, Candles, RESOLUTIONS, Resolution};
+pub use listing::Listing;
 pub use orders::{Change, ChangeKind, Orders};
 pub use ring::Ring;
 pub use statistics::Statistics;
@@ -68,12 +70,12 @@ impl Market {
     /// Before the day's first event. `closes`: last prices of the day before.
     pub fn new(genesis: &Genesis, closes: &BTreeMap<Symbol, Price>) -> Market {
         let share = |full: usize| full * FULL_RINGS / genesis.symbols.len().max(FULL_RINGS);
-        // On a first day the configuration may say what the last price was.
+        // The reference of a price band is the last price, unless the operator has set another one, as after a split.
         let references = genesis.references.iter().map(|reference| (reference.locate, reference));
         let references: BTreeMap<Locate, _> = references.collect();
         let close = |spec: &SymbolSpec, locate| {
             let reference = references.get(&Locate(locate)).map(|reference| reference.price);
-            closes.get(&spec.symbol).copied().or(reference)
+            reference.or(closes.get(&spec.symbol).copied())
         };
         let symbols = genesis.symbols.iter().zip(1u16..).map(|(spec, locate)| SymbolRecords {
             spec: *spec,

@@ -1,15 +1,15 @@
 //! Market data: assets, bars, trades, quotes.
 
 use super::super::Trading;
-use super::pages::{Window, names};
-use super::words::{Named, Number, is_asset, uuid};
-use crate::http::Params;
-use crate::http::Problem;
-use crate::records::market::{Candle, Resolution, SymbolRecords, Trade};
-use crate::values::Time;
+use super::pages::{Ask, Page, Window, bad_token, check_currency, names};
+use super::words::{Named, Number, locate, uuid};
+use crate::history::{CandleQuery, Length, Place, TradeQuery};
+use crate::http::{Params, Problem, Strict};
+use crate::records::Records;
+use crate::records::market::{Candle, Listing, Resolution, SymbolRecords, Trade};
+use crate::values::{Day, Time, When};
 use axum::Json;
 use axum::extract::{Path, State};
-use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -18,8 +18,18 @@ use std::sync::Arc;
 
 type BySymbol<T> = Json<BTreeMap<&'static str, BTreeMap<String, T>>>;
 
-/// `state`: as ITCH has it.
-fn asset_json(spec: &SymbolSpec, state: u8) -> Value {
+impl Trading {
+    /// Looks at a symbol, named as it is or by its UUID; `None` = there is none.
+    fn of_symbol<T>(
+        &self,
+        name: &str,
+        look: impl FnOnce(&Records, &SymbolRecords) -> T,
+    ) -> Result<Option<T>, Problem> {
+        self.read(|records| Some(look(records, records.market.symbol(locate(records, name)?)?)))
+    }
+}
+
+fn asset_json(Listing { spec, state, tick }: Listing) -> Value {
     let name = spec.symbol.text();
     json!({
         "id": uuid(Named::Asset, &name),
@@ -35,7 +45,7 @@ fn asset_json(spec: &SymbolSpec, state: u8) -> Value {
         "fractionable": false,
         "min_order_size": spec.lot.to_string(),
         "min_trade_increment": spec.lot.to_string(),
-        "price_increment": crate::values::Money(spec.tick.into()),
+        "price_increment": crate::values::Money(tick.into()),
     })
 }
 
@@ -56,12 +66,9 @@ pub async fn assets(
         && wanted.asset_class.is_none_or(|class| class == "us_equity")
         && wanted.exchange.is_none_or(|exchange| exchange.is_empty())
         && wanted.attributes.is_none_or(|attributes| attributes.is_empty());
-    let (genesis, states) = trading.read(|records| {
-        let states = records.market.symbols().iter().map(|symbol| symbol.state);
-        (records.genesis().clone(), states.collect::<Vec<u8>>())
-    })?;
-    let all = genesis.symbols.iter().zip(states).filter(|_| some);
-    Ok(Json(all.map(|(spec, state)| asset_json(spec, state)).collect()))
+    Ok(Json(
+        trading.read(Records::listings)?.into_iter().filter(|_| some).map(asset_json).collect(),
+    ))
 }
 
 pub async fn asset(
@@ -69,12 +76,12 @@ pub async fn asset(
     Path(wanted): Path<String>,
 ) -> Result<Json<Value>, Problem> {
     let found = trading.read(|records| {
-        let mut all = records.market.symbols().iter();
-        let found = all.find(|symbol| is_asset(&symbol.spec.symbol.text(), &wanted));
-        found.map(|symbol| asset_json(&symbol.spec, symbol.state))
+        let locate = locate(records, &wanted)?;
+        let ticks = records.genesis().tick_ranges.iter().filter(|range| range.locate == locate);
+        Some(Listing::new(records.market.symbol(locate)?, &ticks.copied().collect::<Vec<_>>()))
     })?;
     let none = || Problem::not_found("unknown_symbol", format!("there is no asset {wanted:?}"));
-    found.map(Json).ok_or_else(none)
+    found.map(asset_json).map(Json).ok_or_else(none)
 }
 
 /// A bar.
@@ -101,50 +108,58 @@ impl From<&Candle> for Bar {
     }
 }
 
-/// Which candles bars are made of, and their length in seconds; 0 = as they are.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Timeframe(&'static str, u64);
-
-impl Timeframe {
-    /// `5Min`, `1Hour`, `1Day`.
-    fn of(text: &str) -> Result<Timeframe, Problem> {
-        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
-        let count: u64 = text[..text.len() - unit.len()].parse().unwrap_or(0);
-        match (count, unit) {
-            (1..=59, "Min" | "T") => Ok(Timeframe("1m", count * 60)),
-            (1..=23, "Hour" | "H") => Ok(Timeframe("1h", count * 3_600)),
-            (1, "Day" | "D") => Ok(Timeframe("1d", 0)),
-            _ => {
-                let detail = "timeframe must be 1Min to 59Min, 1Hour to 23Hour, or 1Day";
-                Err(Problem::bad_request(detail))
-            }
-        }
+/// `5Min`, `1Hour`, `1Day`.
+fn timeframe(text: &str) -> Result<Length, Problem> {
+    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    let count: u32 = text[..text.len() - unit.len()].parse().unwrap_or(0);
+    match (count, unit) {
+        (1..=59, "Min" | "T") => Ok(Length::Seconds(u64::from(count) * 60)),
+        (1..=23, "Hour" | "H") => Ok(Length::Seconds(u64::from(count) * 3_600)),
+        (1, "Day" | "D") => Ok(Length::Day),
+        (1, "Week" | "W") => Ok(Length::Week),
+        (1..=4 | 6 | 12, "Month" | "M") => Ok(Length::Months(count)),
+        _ => Err(Problem::bad_request(
+            "timeframe must be 1Min to 59Min, 1Hour to 23Hour, 1Day, 1Week, or 1, 2, 3, 4, 6 or 12Month",
+        )),
     }
-
-    /// Bars of a symbol, oldest first.
-    fn bars(self, symbol: &SymbolRecords) -> Vec<Candle> {
-        let Timeframe(name, seconds) = self;
-        let resolution = Resolution::of(name);
-        resolution.map(|resolution| symbol.candles.joined(resolution, seconds)).unwrap_or_default()
-    }
-}
-
-#[derive(Debug, Deserialize)]
-pub struct BarParams {
-    timeframe: String,
 }
 
 pub async fn bars(
     State(trading): State<Arc<Trading>>,
-    Params(BarParams { timeframe }): Params<BarParams>,
-    Params(window): Params<Window>,
-) -> Result<Json<Value>, Problem> {
-    let timeframe = Timeframe::of(&timeframe)?;
-    let (bars, next) = trading.rows(&window, |symbol| {
-        let bars = timeframe.bars(symbol).into_iter().filter(|bar| window.has(bar.start));
-        bars.map(|bar| (bar.start.0, Bar::from(&bar))).collect()
-    })?;
-    Ok(Json(json!({ "bars": bars, "next_page_token": next })))
+    Strict(mut window): Strict<Window>,
+) -> Result<Json<Page<Bar>>, Problem> {
+    let length = timeframe(window.timeframe.as_deref().unwrap_or_default())?;
+    if !matches!(length, Length::Seconds(_)) {
+        window.start = window.start.map(When::midnight_as_date);
+        window.end = window.end.map(When::midnight_as_date);
+    }
+    let today = trading.read(Records::today)?;
+    let first = length.first_date(today.date());
+    let (span, trading) = (&window.span(Day::first_of(first)), &trading);
+    let find = |Ask { symbol, behind, newest_first, limit }| async move {
+        let mut span = span.clone();
+        match behind.map(|start| start.parse::<u64>().map_err(|_| bad_token())).transpose()? {
+            Some(start) if newest_first => span.times.end = start,
+            Some(start) => span.times.start = start.saturating_add(1),
+            None => {}
+        }
+        let hours = trading.live.hours();
+        let query = CandleQuery {
+            span,
+            length,
+            newest_first,
+            limit,
+            turnover: true,
+            hours,
+            dates_in_utc: false,
+        };
+        match trading.of_symbol(&symbol, |records, symbol| query.recent(records, symbol))? {
+            Some(recent) => trading.history.candles(query, recent).await.map(Some),
+            None => Ok(None),
+        }
+    };
+    let place = |_, candle: &Candle| candle.start.0.to_string();
+    window.page("bars", find, place, |_, candle| Bar::from(candle)).await.map(Json)
 }
 
 /// A trade.
@@ -159,15 +174,15 @@ pub struct TradeRow {
     z: &'static str,
 }
 
-impl From<&Trade> for TradeRow {
-    fn from(trade: &Trade) -> TradeRow {
+impl TradeRow {
+    fn new(day: Day, trade: &Trade) -> TradeRow {
         TradeRow {
             t: Time(trade.time),
             x: "",
             p: Number(trade.price.0.into()),
             s: trade.quantity.0,
             c: [],
-            i: trade.match_number.0,
+            i: day.trade_id(trade.match_number),
             z: "",
         }
     }
@@ -175,13 +190,23 @@ impl From<&Trade> for TradeRow {
 
 pub async fn trades(
     State(trading): State<Arc<Trading>>,
-    Params(window): Params<Window>,
-) -> Result<Json<Value>, Problem> {
-    let (trades, next) = trading.rows(&window, |symbol| {
-        let trades = symbol.trades.iter().filter(|trade| window.has(trade.time));
-        trades.map(|trade| (trade.seq.0, TradeRow::from(trade))).collect()
-    })?;
-    Ok(Json(json!({ "trades": trades, "next_page_token": next })))
+    Strict(window): Strict<Window>,
+) -> Result<Json<Page<TradeRow>>, Problem> {
+    if window.timeframe.is_some() {
+        return Err(Problem::bad_request("trades have no timeframe"));
+    }
+    let (span, trading) = (&window.span(trading.read(Records::today)?), &trading);
+    let find = |Ask { symbol, behind, newest_first, limit }| async move {
+        let place = behind.map(|place| Place::of(&place).ok_or_else(bad_token)).transpose()?;
+        let (after, before) = if newest_first { (None, place) } else { (place, None) };
+        let query = TradeQuery { span: span.clone(), after, before, newest_first, limit };
+        match trading.of_symbol(&symbol, |records, symbol| query.recent(records, symbol))? {
+            Some(recent) => trading.history.trades(query, recent).await.map(Some),
+            None => Ok(None),
+        }
+    };
+    let place = |day, trade: &Trade| format!("{day}.{}", trade.seq.0);
+    window.page("trades", find, place, TradeRow::new).await.map(Json)
 }
 
 /// The best prices; 0 where nobody buys or sells.
@@ -213,18 +238,22 @@ impl Quote {
 #[derive(Debug, Deserialize)]
 pub struct Symbols {
     symbols: String,
+    currency: Option<String>,
+    /// There is only one.
+    #[serde(rename = "feed")]
+    _feed: Option<String>,
 }
 
-/// Of each symbol the value that `look` finds; symbols without one are left out.
+/// Of each symbol the value that `look` finds; unknown symbols and those without one are left out.
 fn latest<T>(
     trading: &Trading,
-    Symbols { symbols }: &Symbols,
-    look: impl Fn(&SymbolRecords, Nanos) -> Option<T>,
+    Symbols { symbols, currency, .. }: &Symbols,
+    look: impl Fn(&Records, &SymbolRecords) -> Option<T>,
 ) -> Result<BTreeMap<String, T>, Problem> {
-    let time = trading.read(|records| records.time())?;
+    check_currency(currency.as_deref())?;
     let names = names(symbols)?.into_iter();
     let found = names.map(|name| {
-        let value = trading.of_symbol(name, |symbol| look(symbol, time))?;
+        let value = trading.of_symbol(name, &look)?.flatten();
         Ok(value.map(|value| (name.to_string(), value)))
     });
     found.filter_map(Result::transpose).collect()
@@ -232,18 +261,23 @@ fn latest<T>(
 
 pub async fn latest_quotes(
     State(trading): State<Arc<Trading>>,
-    Params(symbols): Params<Symbols>,
+    Strict(symbols): Strict<Symbols>,
 ) -> Result<BySymbol<Quote>, Problem> {
-    let found = latest(&trading, &symbols, |symbol, time| Some(Quote::new(symbol, time)))?;
+    let found =
+        latest(&trading, &symbols, |records, symbol| Some(Quote::new(symbol, records.time())))?;
     Ok(Json(BTreeMap::from([("quotes", found)])))
 }
 
 pub async fn latest_trades(
     State(trading): State<Arc<Trading>>,
-    Params(symbols): Params<Symbols>,
+    Strict(symbols): Strict<Symbols>,
 ) -> Result<BySymbol<TradeRow>, Problem> {
-    let found = latest(&trading, &symbols, |symbol, _| symbol.trades.last().map(TradeRow::from))?;
+    let found = latest(&trading, &symbols, last_trade)?;
     Ok(Json(BTreeMap::from([("trades", found)])))
+}
+
+fn last_trade(records: &Records, symbol: &SymbolRecords) -> Option<TradeRow> {
+    symbol.trades.last().map(|trade| TradeRow::new(records.today(), trade))
 }
 
 fn last_bar(symbol: &SymbolRecords, resolution: &str) -> Option<Bar> {
@@ -252,9 +286,9 @@ fn last_bar(symbol: &SymbolRecords, resolution: &str) -> Option<Bar> {
 
 pub async fn latest_bars(
     State(trading): State<Arc<Trading>>,
-    Params(symbols): Params<Symbols>,
+    Strict(symbols): Strict<Symbols>,
 ) -> Result<BySymbol<Bar>, Problem> {
-    let found = latest(&trading, &symbols, |symbol, _| last_bar(symbol, "1m"))?;
+    let found = latest(&trading, &symbols, |_, symbol| last_bar(symbol, "1m"))?;
     Ok(Json(BTreeMap::from([("bars", found)])))
 }
 
@@ -270,14 +304,16 @@ pub struct Snapshot {
 
 pub async fn snapshots(
     State(trading): State<Arc<Trading>>,
-    Params(symbols): Params<Symbols>,
+    Strict(symbols): Strict<Symbols>,
 ) -> Result<Json<BTreeMap<String, Snapshot>>, Problem> {
-    let found = latest(&trading, &symbols, |symbol, time| {
+    let hours = trading.live.hours();
+    let found = latest(&trading, &symbols, |records, symbol| {
+        let t = Time(hours.midnight(records.today().date()));
         Some(Snapshot {
-            latest_trade: symbol.trades.last().map(TradeRow::from),
-            latest_quote: Quote::new(symbol, time),
+            latest_trade: last_trade(records, symbol),
+            latest_quote: Quote::new(symbol, records.time()),
             minute_bar: last_bar(symbol, "1m"),
-            daily_bar: last_bar(symbol, "1d"),
+            daily_bar: last_bar(symbol, "1d").map(|bar| Bar { t, ..bar }),
         })
     })?;
     Ok(Json(found))
@@ -289,23 +325,14 @@ mod tests {
 
     #[test]
     fn timeframes() {
-        let of = |text| Timeframe::of(text).ok();
-        assert_eq!(of("1Min"), Some(Timeframe("1m", 60)));
-        assert_eq!(of("15Min"), Some(Timeframe("1m", 900)));
-        assert_eq!(of("4Hour"), Some(Timeframe("1h", 14_400)));
-        assert_eq!(of("1Day"), Some(Timeframe("1d", 0)));
-        for bad in [
-            "",
-            "Min",
-            "0Min",
-            "60Min",
-            "1",
-            "1Week",
-            "1Month",
-            "2Day",
-            "é",
-            "99999999999999999999Min",
-        ] {
+        let of = |text| timeframe(text).ok();
+        assert_eq!(of("1Min"), Some(Length::Seconds(60)));
+        assert_eq!(of("4Hour"), Some(Length::Seconds(14_400)));
+        assert_eq!(of("1Day"), Some(Length::Day));
+        assert_eq!(of("3Month"), Some(Length::Months(3)));
+        for bad in
+            ["", "Min", "0Min", "60Min", "1", "2Week", "5Month", "2Day", "é", "99999999999Min"]
+        {
             assert_eq!(of(bad), None, "{bad}");
         }
     }

@@ -25,7 +25,7 @@ use std::sync::Arc;
 pub fn router(trading: Arc<Trading>) -> Router {
     let public = Router::new()
         .route("/v2/assets", get(market::assets))
-        .route("/v2/assets/{symbol}", get(market::asset))
+        .route("/v2/assets/{*symbol}", get(market::asset))
         .route("/v2/calendar", get(hours::calendar))
         .route("/v2/clock", get(hours::clock))
         .route("/v2/stocks/bars", get(market::bars))
@@ -44,7 +44,7 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/v2/orders:by_client_order_id", get(lists::by_client_order_id))
         .route("/v2/orders/{id}", get(lists::look_up).patch(orders::change).delete(orders::cancel))
         .route("/v2/positions", get(account::positions).delete(close::close_all))
-        .route("/v2/positions/{symbol}", get(account::position).delete(close::close))
+        .route("/v2/positions/{*symbol}", get(account::position).delete(close::close))
         .route_layer(from_fn_with_state(trading.clone(), authorise_secret));
     public.merge(private).with_state(trading)
 }

@@ -1,11 +1,9 @@
 //! Lists as these clients ask for them: of several symbols, in either direction, in pages.
 
-use super::super::Trading;
+use crate::history::{Found, Span};
 use crate::http::Problem;
-use crate::records::market::SymbolRecords;
-use crate::values::Time;
-use rialto::types::Nanos;
-use serde::Deserialize;
+use crate::values::{Day, When};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Rows of an answer at most, and where nobody says how many.
@@ -13,8 +11,7 @@ const ROWS_MAX: usize = 10_000;
 const ROWS: usize = 1_000;
 /// Symbols of a request at most.
 const SYMBOLS_MAX: usize = 1_000;
-/// Symbols whose rows one page looks through: each may have 10,000 trades. The next page goes on, with a request of its
-/// own.
+/// Symbols that one page looks at: each may need files of many days. The next page goes on, with a request of its own.
 const SYMBOLS_OF_PAGE: usize = 100;
 
 /// True for `desc`, false for `asc`.
@@ -39,112 +36,108 @@ pub fn names(symbols: &str) -> Result<Vec<&str>, Problem> {
     }
 }
 
+/// Refuses prices in another currency: there are no rates here.
+pub fn check_currency(currency: Option<&str>) -> Result<(), Problem> {
+    match currency {
+        None | Some("USD") => Ok(()),
+        Some(_) => Err(Problem::bad_request("currency must be USD: prices are not converted")),
+    }
+}
+
 /// Which rows of which symbols.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 pub struct Window {
     symbols: String,
-    start: Option<Time>,
-    end: Option<Time>,
+    /// Of bars.
+    pub timeframe: Option<String>,
+    pub start: Option<When>,
+    pub end: Option<When>,
     limit: Option<usize>,
     sort: Option<String>,
     page_token: Option<String>,
+    currency: Option<String>,
+    // These change nothing: there is one feed, and the exchange knows no corporate actions and no renamed symbols.
+    #[serde(rename = "feed")]
+    _feed: Option<String>,
+    #[serde(rename = "adjustment")]
+    _adjustment: Option<String>,
+    #[serde(rename = "asof")]
+    _asof: Option<String>,
+}
+
+/// What a page needs of one symbol.
+pub struct Ask {
+    pub symbol: String,
+    /// Where the page before ended in this symbol: what `place` of [`Window::page`] said of its last row.
+    pub behind: Option<String>,
+    pub newest_first: bool,
+    pub limit: usize,
+}
+
+/// Rows by symbol.
+#[derive(Debug, Serialize)]
+pub struct Page<R> {
+    /// Has one key, such as `bars`.
+    #[serde(flatten)]
+    rows: BTreeMap<&'static str, BTreeMap<String, Vec<R>>>,
+    next_page_token: Option<String>,
+    /// As [`Found::truncated`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    truncated: bool,
+}
+
+/// 400.
+pub fn bad_token() -> Problem {
+    Problem::bad_request("page_token must be the next_page_token of an answer")
 }
 
 impl Window {
-    /// True for a moment that is asked for.
-    pub fn has(&self, time: Nanos) -> bool {
-        self.start.is_none_or(|start| start.0 <= time) && self.end.is_none_or(|end| time <= end.0)
-    }
-}
-
-/// Rows by symbol, and the token of the next page.
-pub type Rows<T> = (BTreeMap<String, Vec<T>>, Option<String>);
-
-impl Trading {
-    /// A symbol by its name.
-    pub(super) fn of_symbol<T>(
-        &self,
-        name: &str,
-        look: impl FnOnce(&SymbolRecords) -> T,
-    ) -> Result<T, Problem> {
-        let found = self.read(|records| {
-            let market = &records.market;
-            market.locate(name).and_then(|locate| market.symbol(locate)).map(look)
-        })?;
-        found.ok_or_else(|| {
-            Problem::not_found("unknown_symbol", format!("there is no symbol {name:?}"))
-        })
+    /// Without `start` and `end` it begins with the day `first`.
+    pub fn span(&self, first: Day) -> Span {
+        let first = if self.start.or(self.end).is_some() { Day::FIRST } else { first };
+        Span::through(self.start, self.end).on(first, Day::LAST)
     }
 
-    /// Rows of the symbols, one symbol after the other. `rows` gives all rows of a symbol within the window, oldest
-    /// first, each with a number that only grows and that it keeps: a token says where the last page ended.
-    pub(super) fn rows<T>(
+    /// A page with the key `key`, one symbol after the other. `find` gives the rows of a symbol, `None` for an unknown one:
+    /// that is left out, as Alpaca does. A token is `SYMBOL:PLACE`; without a place, the symbol's list begins.
+    pub async fn page<T, R, F: Future<Output = Result<Option<Found<T>>, Problem>>>(
         &self,
-        window: &Window,
-        rows: impl Fn(&SymbolRecords) -> Vec<(u64, T)>,
-    ) -> Result<Rows<T>, Problem> {
-        window.page(|name| self.of_symbol(name, &rows))
-    }
-}
-
-impl Window {
-    /// A page, given what has all rows of a symbol.
-    fn page<T>(
-        &self,
-        rows: impl Fn(&str) -> Result<Vec<(u64, T)>, Problem>,
-    ) -> Result<Rows<T>, Problem> {
+        key: &'static str,
+        find: impl Fn(Ask) -> F,
+        place: impl Fn(Day, &T) -> String,
+        row: impl Fn(Day, &T) -> R,
+    ) -> Result<Page<R>, Problem> {
+        check_currency(self.currency.as_deref())?;
         let newest_first = is_newest_first(self.sort.as_deref(), false)?;
         let mut room = self.limit.unwrap_or(ROWS);
         if !(1..=ROWS_MAX).contains(&room) {
             return Err(Problem::bad_request("limit must be 1 to 10000"));
         }
-        let mut names = names(&self.symbols)?;
-        let mut after = None;
+        let (mut names, mut behind) = (names(&self.symbols)?, None);
         if let Some(token) = &self.page_token {
-            let parts = token.rsplit_once('.');
-            let place = parts.and_then(|(name, number)| {
-                let index = names.iter().position(|known| *known == name)?;
-                Some((index, number.parse::<u64>().ok()?))
-            });
-            let bad =
-                || Problem::bad_request("page_token must be the next_page_token of an answer");
-            let (index, number) = place.ok_or_else(bad)?;
-            names.drain(..index);
-            after = Some(number);
+            let (name, place) = token.rsplit_once(':').ok_or_else(bad_token)?;
+            names.drain(..names.iter().position(|known| *known == name).ok_or_else(bad_token)?);
+            behind = Some(place.to_string()).filter(|place| !place.is_empty());
         }
-        // Behind all rows of a symbol.
-        let end = if newest_first { 0 } else { u64::MAX };
-        let (mut all, mut last) = (BTreeMap::new(), None);
+        let (mut all, mut next_page_token, mut truncated) = (BTreeMap::new(), None, false);
         for (looked, name) in names.into_iter().enumerate() {
-            if looked == SYMBOLS_OF_PAGE {
-                return Ok((all, last));
+            if looked == SYMBOLS_OF_PAGE || room == 0 {
+                next_page_token = Some(format!("{name}:"));
+                break;
             }
-            let mut found = rows(name)?;
-            if newest_first {
-                found.reverse();
+            let ask = Ask { symbol: name.into(), behind: behind.take(), newest_first, limit: room };
+            let Some(found) = find(ask).await? else { continue };
+            truncated |= found.truncated;
+            room -= found.rows.len();
+            if !found.rows.is_empty() {
+                all.insert(name.into(), found.rows.iter().map(|(day, of)| row(*day, of)).collect());
             }
-            if let Some(after) = after.take() {
-                found.retain(
-                    |(number, _)| if newest_first { *number < after } else { *number > after },
-                );
-            }
-            if found.is_empty() {
-                last = Some(format!("{name}.{end}"));
-                continue;
-            }
-            if room == 0 {
-                return Ok((all, last));
-            }
-            let more = found.len() > room;
-            found.truncate(room);
-            room -= found.len();
-            last = found.last().map(|(number, _)| format!("{name}.{number}"));
-            all.insert(name.into(), found.into_iter().map(|(_, row)| row).collect());
-            if more {
-                return Ok((all, last));
+            if let Some((day, last)) = found.last_of_more() {
+                next_page_token = Some(format!("{name}:{}", place(*day, last)));
+                break;
             }
         }
-        Ok((all, None))
+        Ok(Page { rows: BTreeMap::from([(key, all)]), next_page_token, truncated })
     }
 }
 
@@ -158,35 +151,25 @@ mod tests {
         assert!(names(",").is_err());
     }
 
-    #[test]
-    fn pages_have_every_row_of_many_symbols_once() {
+    #[tokio::test]
+    async fn pages_have_every_row_of_many_symbols_once() {
         let names: Vec<String> = (0..250).map(|n| format!("S{n:03}")).collect();
-        for (sort, of_last) in [("asc", [7, 8, 9]), ("desc", [9, 8, 7])] {
-            let mut window = Window {
-                symbols: names.join(","),
-                start: None,
-                end: None,
-                limit: Some(2),
-                sort: Some(sort.into()),
-                page_token: None,
-            };
-            let (mut seen, mut pages) = (Vec::new(), 0);
-            loop {
-                // Only the last symbol has rows.
-                let page = window.page(|name| match name {
-                    "S249" => Ok(vec![(7, 7), (8, 8), (9, 9)]),
-                    _ => Ok(Vec::new()),
-                });
-                let (rows, next) = page.unwrap();
-                seen.extend(rows.into_values().flatten());
-                pages += 1;
-                window.page_token = next;
-                if window.page_token.is_none() {
-                    break;
-                }
-            }
-            // 100 symbols, 99 more, and the last ones with two rows and with one.
-            assert_eq!((seen, pages), (of_last.to_vec(), 4), "{sort}");
+        let mut window = Window { symbols: names.join(","), limit: Some(2), ..Window::default() };
+        // Only the last symbol is known.
+        let find = async |ask: Ask| {
+            let first = ask.behind.map_or(7, |last| last.parse::<u64>().unwrap() + 1);
+            let rows = (first..10).map(|row| (Day::FIRST, row)).take(ask.limit).collect();
+            let found = Found { rows, more: first + (ask.limit as u64) < 10, truncated: false };
+            Ok((ask.symbol == "S249").then_some(found))
+        };
+        let (mut seen, mut pages) = (Vec::new(), 0);
+        while pages == 0 || window.page_token.is_some() {
+            let page = window.page("rows", find, |_, row| row.to_string(), |_, row| *row);
+            let page = page.await.unwrap();
+            seen.extend(page.rows.into_values().flat_map(BTreeMap::into_values).flatten());
+            (window.page_token, pages) = (page.next_page_token, pages + 1);
         }
+        // 100 symbols, 100 more, and the last ones with two rows and with one.
+        assert_eq!((seen, pages), (vec![7, 8, 9], 4));
     }
 }

@@ -1,7 +1,8 @@
 //! Ids and numbers as these clients know them.
 
+use crate::records::Records;
 use rialto::broker::Decimal;
-use rialto::types::parse_decimal;
+use rialto::types::{Locate, parse_decimal};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use std::fmt::Write;
@@ -29,6 +30,17 @@ pub fn uuid(what: Named, name: &str) -> String {
 /// True when `wanted` is the symbol `name` or its UUID.
 pub fn is_asset(name: &str, wanted: &str) -> bool {
     name == wanted || uuid(Named::Asset, name).eq_ignore_ascii_case(wanted)
+}
+
+/// A symbol by its name or its UUID. O(log symbols).
+pub fn locate(records: &Records, wanted: &str) -> Option<Locate> {
+    let named = || {
+        let hex = [wanted.get(..8)?, wanted.get(9..13)?, wanted.get(24..28)?].concat();
+        let bytes = u64::from_str_radix(&hex, 16).ok()?.to_be_bytes();
+        let name = str::from_utf8(&bytes).ok()?.trim_end_matches('\0');
+        records.market.locate(name).filter(|_| is_asset(name, wanted))
+    };
+    records.market.locate(wanted).or_else(named)
 }
 
 /// A decimal of a request, a JSON number or a text, as it stands there: it never becomes a floating point number.

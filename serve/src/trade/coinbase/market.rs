@@ -1,12 +1,11 @@
 //! Market data.
 
 use super::super::Trading;
-use super::words::{CURRENCY, Fault, locate, number, product};
-use crate::http::{Params, Problem};
-use crate::market::answers::side_text;
+use super::words::{CURRENCY, Fault, asset, locate, number, product};
+use crate::http::{NoParams, Problem, Strict};
 use crate::records::Records;
-use crate::records::market::{Candle, Level, Resolution, Statistics, SymbolRecords, Trade};
-use crate::values::Time;
+use crate::records::market::{Level, Listing, Statistics, SymbolRecords};
+use crate::values::{DAY_NS, Time};
 use axum::Json;
 use axum::extract::{Path, State};
 use rialto::clock::Clock;
@@ -16,15 +15,10 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Candles of an answer at most.
-const CANDLES_MAX: usize = 300;
-/// Trades of an answer at most.
-const TRADES_MAX: usize = 1_000;
-
 type Answer = Result<Json<Value>, Fault>;
 
 impl Trading {
-    /// Looks at the symbol of a product. O(symbols).
+    /// Looks at the symbol of a product.
     pub(super) fn product<T>(
         &self,
         id: &str,
@@ -50,26 +44,23 @@ pub async fn time(State(trading): State<Arc<Trading>>) -> Json<Value> {
 }
 
 pub async fn products(State(trading): State<Arc<Trading>>) -> Answer {
-    let (genesis, states) = trading.read(|records| {
-        let states = records.market.symbols().iter().map(|symbol| symbol.state);
-        (records.genesis().clone(), states.collect::<Vec<u8>>())
-    })?;
-    let products = genesis.symbols.iter().zip(states).map(|(spec, state)| {
-        json!({
-            "id": product(spec.symbol),
-            "base_currency": spec.symbol.text(),
-            "quote_currency": CURRENCY,
-            "base_increment": spec.lot.to_string(),
-            "quote_increment": number(spec.tick.into()),
-            "min_market_funds": number(spec.price_min.0.into()),
-            "margin_enabled": false,
-            "post_only": false,
-            "limit_only": false,
-            "cancel_only": state == b'P',
-            "trading_disabled": state != b'T',
-            "status": "online",
-        })
-    });
+    let products =
+        trading.read(Records::listings)?.into_iter().map(|Listing { spec, state, tick }| {
+            json!({
+                "id": product(spec.symbol),
+                "base_currency": asset(spec.symbol),
+                "quote_currency": CURRENCY,
+                "base_increment": spec.lot.to_string(),
+                "quote_increment": number(tick.into()),
+                "min_market_funds": number(spec.price_min.0.into()),
+                "margin_enabled": false,
+                "post_only": false,
+                "limit_only": false,
+                "cancel_only": state == b'P',
+                "trading_disabled": state != b'T',
+                "status": "online",
+            })
+        });
     Ok(Json(products.collect()))
 }
 
@@ -81,7 +72,7 @@ pub struct BookParams {
 pub async fn book(
     State(trading): State<Arc<Trading>>,
     Path(id): Path<String>,
-    Params(BookParams { level }): Params<BookParams>,
+    Strict(BookParams { level }): Strict<BookParams>,
 ) -> Answer {
     let levels_max = match level {
         Some(1) => 1,
@@ -107,82 +98,17 @@ pub async fn book(
     })))
 }
 
-#[derive(Deserialize)]
-pub struct CandleParams {
-    granularity: Option<u64>,
-    start: Option<Time>,
-    end: Option<Time>,
-}
-
-pub async fn candles(
+pub async fn ticker(
     State(trading): State<Arc<Trading>>,
     Path(id): Path<String>,
-    Params(wanted): Params<CandleParams>,
+    _: Strict<NoParams>,
 ) -> Answer {
-    let (name, joined_seconds) = match wanted.granularity.unwrap_or(60) {
-        60 => ("1m", 0),
-        300 => ("5m", 0),
-        900 => ("15m", 0),
-        3_600 => ("1h", 0),
-        21_600 => ("1h", 21_600),
-        86_400 => ("1d", 0),
-        _ => ("", 0),
-    };
-    let resolution = Resolution::of(name).ok_or_else(|| {
-        Problem::bad_request("granularity must be 60, 300, 900, 3600, 21600 or 86400")
-    })?;
-    let candles = trading.product(&id, |_, symbol| {
-        let candles = symbol.candles.joined(resolution, joined_seconds);
-        let start = wanted.start.map_or(Nanos(0), |time| time.0);
-        let end = wanted.end.map_or(Nanos(u64::MAX), |time| time.0);
-        let found = candles.into_iter().rev();
-        let found = found.filter(|candle| (start..=end).contains(&candle.start));
-        found.take(CANDLES_MAX).collect::<Vec<Candle>>()
-    })?;
-    let text = |price: Price| number(price.0.into());
-    let rows = candles.iter().map(|candle| {
-        let seconds = candle.start.0 / 1_000_000_000;
-        let [low, high, open, close] =
-            [candle.low, candle.high, candle.open, candle.close].map(text);
-        json!([seconds, low, high, open, close, candle.volume.to_string()])
-    });
-    Ok(Json(rows.collect()))
-}
-
-#[derive(Deserialize)]
-pub struct TradeParams {
-    limit: Option<usize>,
-}
-
-pub async fn trades(
-    State(trading): State<Arc<Trading>>,
-    Path(id): Path<String>,
-    Params(TradeParams { limit }): Params<TradeParams>,
-) -> Answer {
-    let limit = limit.unwrap_or(100).min(TRADES_MAX);
-    let trades = trading.product(&id, |_, symbol| {
-        symbol.trades.iter().rev().take(limit).copied().collect::<Vec<Trade>>()
-    })?;
-    let rows = trades.iter().map(|trade| {
-        json!({
-            "trade_id": trade.match_number.0,
-            "price": number(trade.price.0.into()),
-            "size": trade.quantity.0.to_string(),
-            "time": Time(trade.time),
-            // Here it is the resting order's.
-            "side": side_text(trade.aggressor.opposite()),
-        })
-    });
-    Ok(Json(rows.collect()))
-}
-
-pub async fn ticker(State(trading): State<Arc<Trading>>, Path(id): Path<String>) -> Answer {
     let answer = trading.product(&id, |records, symbol| {
         let price = |price: Option<Price>| price.map(|price| number(price.0.into()));
         let best = |side| price(symbol.book.best(side).map(|(price, _)| price));
         let last = symbol.trades.last();
         json!({
-            "trade_id": last.map(|trade| trade.match_number.0),
+            "trade_id": last.map(|trade| records.today().trade_id(trade.match_number)),
             "price": price(symbol.statistics.last),
             "size": last.map(|trade| trade.quantity.0.to_string()),
             "bid": best(Side::Buy),
@@ -195,7 +121,11 @@ pub async fn ticker(State(trading): State<Arc<Trading>>, Path(id): Path<String>)
 }
 
 /// The day's prices of a product.
-pub async fn stats(State(trading): State<Arc<Trading>>, Path(id): Path<String>) -> Answer {
+pub async fn stats(
+    State(trading): State<Arc<Trading>>,
+    Path(id): Path<String>,
+    _: Strict<NoParams>,
+) -> Answer {
     let day = trading.product(&id, |_, symbol| symbol.statistics)?;
     let [open, high, low, last] = [day.open, day.high, day.low, day.last]
         .map(|price| price.map(|price| number(price.0.into())));
@@ -206,11 +136,13 @@ pub async fn stats(State(trading): State<Arc<Trading>>, Path(id): Path<String>) 
 
 /// Of each product the day's candle: clients take the last prices of all products from it.
 pub async fn spark_lines(State(trading): State<Arc<Trading>>) -> Answer {
-    let (begin, days) = trading.read(|records| {
+    let (today, days) = trading.read(|records| {
         let days =
             records.market.symbols().iter().map(|symbol| (symbol.spec.symbol, symbol.statistics));
-        (records.genesis().midnight, days.collect::<Vec<(Symbol, Statistics)>>())
+        (records.today(), days.collect::<Vec<(Symbol, Statistics)>>())
     })?;
+    // As in the list of candles.
+    let begin = trading.live.hours().midnight(today.date()).max(Nanos(today.date() * DAY_NS));
     let row = |(symbol, day): (Symbol, Statistics)| {
         let prices =
             [day.low?, day.high?, day.open?, day.last?].map(|price| number(price.0.into()));

@@ -1,7 +1,7 @@
 //! The routes that stock clients for Coinbase Exchange use, over the same handlers as `/v1`.
 //!
 //! Tested with the class `coinbaseexchange` of the package `ccxt` as it is (tests/suites/api). A product is a
-//! symbol and the currency: `ALPH-USD`; a slash in a symbol is a minus here. Signatures are those of `/v1`, in other
+//! symbol and the currency: `ALPH-USD`; [`products`] has the rules for signs. Signatures are those of `/v1`, in other
 //! headers.
 
 mod feed;
@@ -9,6 +9,8 @@ mod lists;
 mod market;
 mod news;
 mod orders;
+mod products;
+mod tape;
 mod words;
 
 use super::Trading;
@@ -26,9 +28,9 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/products", get(market::products))
         .route("/products/spark-lines", get(market::spark_lines))
         .route("/products/{id}/book", get(market::book))
-        .route("/products/{id}/candles", get(market::candles))
+        .route("/products/{id}/candles", get(tape::candles))
         .route("/products/{id}/stats", get(market::stats))
-        .route("/products/{id}/trades", get(market::trades))
+        .route("/products/{id}/trades", get(tape::trades))
         .route("/products/{id}/ticker", get(market::ticker))
         .route("/time", get(market::time));
     let private = Router::new()
