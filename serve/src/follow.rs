@@ -45,11 +45,6 @@ pub fn start(
     })
 }
 
-/// Name of the saved state in a process that runs all services.
-fn name(delay_ns: u64) -> &'static str {
-    if delay_ns == 0 { "records" } else { "delayed" }
-}
-
 struct Following {
     live: Arc<Live>,
     data: PathBuf,
