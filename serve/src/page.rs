@@ -1,5 +1,6 @@
 //! The page: files inside the program, so that it works without internet access.
 
+use crate::http::has_tag;
 use axum::body::Bytes;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -44,7 +45,7 @@ impl Page {
             Page::Directory(root) => (read_below(root, path)?.into(), None),
         };
         if let Some(etag) = etag
-            && known.is_some_and(|known| is_known(known, etag))
+            && has_tag(known, &HeaderValue::from_static(etag))
         {
             return Some((StatusCode::NOT_MODIFIED, [(header::ETAG, etag)]).into_response());
         }
@@ -57,12 +58,6 @@ impl Page {
         let etag = etag.map(|etag| [(header::ETAG, etag)]);
         Some((headers, etag, bytes).into_response())
     }
-}
-
-/// True when a header `If-None-Match` has the tag. Proxies that compress make tags weak (RFC 9110, 13.1.2).
-fn is_known(known: &HeaderValue, etag: &str) -> bool {
-    let mut tags = known.to_str().unwrap_or_default().split(',').map(str::trim);
-    tags.any(|tag| tag == "*" || tag.strip_prefix("W/").unwrap_or(tag) == etag)
 }
 
 /// Only plain names: nothing outside of `root` can be named.

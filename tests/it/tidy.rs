@@ -228,7 +228,7 @@ const SERVE: &[(&str, &[&str])] = &[
     ("config", &[]),
     ("host", &[]),
     ("home", &[]),
-    ("page", &[]),
+    ("page", &["http"]),
     ("events", &[]),
     ("database", &["home"]),
     ("finished", &["home"]),

@@ -147,6 +147,11 @@ def test_sighup_reads_the_keys_again_and_a_refusal_is_in_the_log():
         node.start()
         node.services.start()
         services, new = node.services.process, Api(TRADER.url, "new", base64.b64encode(b"n" * 16).decode())
+        stream = socket.create_connection(("127.0.0.1", 8081), 60)
+        headers = TRADER.headers("GET", "/v1/stream", b"") | {"Connection": "Upgrade", "Upgrade": "websocket"}
+        headers |= {"Host": "test", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "=="}
+        stream.sendall("\r\n".join(["GET /v1/stream HTTP/1.1", *map(": ".join, headers.items()), "\r\n"]).encode())
+        assert stream.recv(4096).startswith(b"HTTP/1.1 101")
         node.file().write_text("[serve")
         services.signal(signal.SIGHUP)
         services.expect("the old API keys and certificate stay")
@@ -156,6 +161,8 @@ def test_sighup_reads_the_keys_again_and_a_refusal_is_in_the_log():
         node.file()
         services.signal(signal.SIGHUP)
         services.expect("1 API keys were read")
+        with stream:
+            until("the old key's stream is closed", lambda: re.search(b"(?s)\x88.\x03\xf0", stream.recv(4096)))
         assert new.get("/v1/orders")["orders"] and new.get("/v1/symbols/ALPH/book?depth=0")["bids"]
         status, problem = TRADER.ask("GET", "/v1/orders")
         assert status == 401

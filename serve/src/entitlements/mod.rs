@@ -15,6 +15,7 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::types::Nanos;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use tokio::sync::watch;
 
 /// Firm, empty without a key; level of the answer; whether it was delayed.
 pub type Use = (Arc<str>, DataLevel, bool);
@@ -22,12 +23,31 @@ pub type Use = (Arc<str>, DataLevel, bool);
 /// Answers by use.
 pub type Counts = BTreeMap<Use, u64>;
 
+/// What a key may see.
+struct Grant {
+    firm: Arc<str>,
+    entitled: Entitlement,
+    secret: Vec<u8>,
+    /// Dropped with the grant, which tells its viewers.
+    holds: watch::Sender<()>,
+}
+
+impl Grant {
+    fn new(firm: Arc<str>, entitled: Entitlement, secret: &[u8]) -> Grant {
+        Grant { firm, entitled, secret: secret.into(), holds: watch::Sender::new(()) }
+    }
+
+    fn is_same(&self, other: &Grant) -> bool {
+        (&self.firm, self.entitled, &self.secret) == (&other.firm, other.entitled, &other.secret)
+    }
+}
+
 /// What everybody and each key may see. By default everything.
 #[derive(Default)]
 pub struct Entitlements {
     everybody: Entitlement,
-    /// By name of the key: its firm, and what that may see.
-    keys: RwLock<BTreeMap<String, (Arc<str>, Entitlement)>>,
+    /// By name of the key.
+    keys: RwLock<BTreeMap<String, Grant>>,
     delay_seconds: u32,
     counts: Mutex<Counts>,
 }
@@ -40,7 +60,7 @@ impl Entitlements {
             let account = exchange.accounts.iter().find(|account| account.name == key.account);
             let firm = account.and_then(|account| exchange.firms.get(usize::from(account.firm)));
             let firm: Arc<str> = firm.map(|firm| firm.text()).unwrap_or_default().into();
-            (key.id.clone(), (firm, key.entitled))
+            (key.id.clone(), Grant::new(firm, key.entitled, &key.secret))
         });
         Entitlements {
             everybody: config.everybody,
@@ -50,12 +70,17 @@ impl Entitlements {
         }
     }
 
-    /// Takes the levels of the keys of `config`. Returns what needs a restart.
+    /// Takes the keys of `config`; viewers of a key that has changed are [revoked](Viewer::revoked).
+    /// Returns what needs a restart.
     pub fn reload(&self, config: &Config) -> Option<String> {
         let had_delay = self.has_delay();
-        let keys =
+        let mut new =
             Entitlements::new(config).keys.into_inner().unwrap_or_else(PoisonError::into_inner);
-        *self.keys.write().unwrap_or_else(PoisonError::into_inner) = keys;
+        let mut keys = self.keys.write().unwrap_or_else(PoisonError::into_inner);
+        keys.retain(|id, old| new.get(id).is_some_and(|new| new.is_same(old)));
+        new.append(&mut keys);
+        *keys = new;
+        drop(keys);
         let lacks =
             "keys with `delayed` get market data after a restart: nobody had delayed data before";
         (self.has_delay() && !had_delay).then(|| lacks.into())
@@ -64,7 +89,7 @@ impl Entitlements {
     /// True when what everybody or some key may see is so.
     fn any(&self, is: impl Fn(Entitlement) -> bool) -> bool {
         let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
-        is(self.everybody) || keys.values().any(|(_, entitled)| is(*entitled))
+        is(self.everybody) || keys.values().any(|grant| is(grant.entitled))
     }
 
     /// True when everybody sees everything.
@@ -85,10 +110,15 @@ impl Entitlements {
     /// Somebody with the key of this name, or without one.
     pub fn viewer(self: &Arc<Entitlements>, key: Option<&str>) -> Viewer {
         let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
-        let known = key.and_then(|key| keys.get(key)).cloned();
-        let has_key = known.is_some();
-        let (firm, entitled) = known.unwrap_or_else(|| ("".into(), self.everybody));
-        Viewer { all: self.clone(), has_key, firm, entitled }
+        let grant = key.and_then(|key| keys.get(key));
+        let (firm, entitled) =
+            grant.map_or_else(|| ("".into(), self.everybody), |g| (g.firm.clone(), g.entitled));
+        Viewer {
+            all: self.clone(),
+            grant: grant.map(|grant| grant.holds.subscribe()),
+            firm,
+            entitled,
+        }
     }
 
     fn count(&self, key: Use) {
@@ -106,7 +136,8 @@ impl Entitlements {
 #[derive(Clone)]
 pub struct Viewer {
     all: Arc<Entitlements>,
-    has_key: bool,
+    /// `None` without a key.
+    grant: Option<watch::Receiver<()>>,
     firm: Arc<str>,
     entitled: Entitlement,
 }
@@ -120,6 +151,15 @@ impl Viewer {
     /// How old the data is that this one sees; 0 = live.
     pub fn delay_seconds(&self) -> u32 {
         if self.entitled.delayed { self.all.delay_seconds } else { 0 }
+    }
+
+    /// Returns when its key was removed, or got another secret or level. Never without a key.
+    pub async fn revoked(mut self) {
+        match &mut self.grant {
+            // Nothing is ever sent: it ends with the sender.
+            Some(grant) => drop(grant.changed().await),
+            None => std::future::pending().await,
+        }
     }
 
     /// Takes an answer of `level`: counts it, or says why there is none.
@@ -155,7 +195,7 @@ impl Viewer {
 
     /// `what` is wrong with the request; `seen`: what this one may see instead.
     fn refused(&self, what: &str, seen: &str) -> Problem {
-        let key = if self.has_key { "with this API key" } else { "without an API key" };
+        let key = if self.grant.is_some() { "with this API key" } else { "without an API key" };
         let detail = format!("{what}; {key} you see {seen} (docs/api.md, \"Who may see what\")");
         Problem::new(StatusCode::FORBIDDEN, "entitlement", detail)
     }
@@ -169,8 +209,11 @@ mod tests {
         let entitled = |level, delayed| Entitlement { level, delayed };
         Arc::new(Entitlements {
             everybody: entitled(DataLevel::Best, true),
-            keys: BTreeMap::from([("a".into(), ("ALFA".into(), entitled(DataLevel::Ten, false)))])
-                .into(),
+            keys: BTreeMap::from([(
+                "a".into(),
+                Grant::new("ALFA".into(), entitled(DataLevel::Ten, false), b""),
+            )])
+            .into(),
             delay_seconds: 900,
             counts: Mutex::default(),
         })

@@ -21,7 +21,6 @@ use crate::http::{Peer, Problem};
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{WebSocket, WebSocketUpgrade, close_code};
 use axum::extract::{Extension, State};
-use axum::http::HeaderMap;
 use axum::response::Response;
 use futures_util::future::{BoxFuture, FutureExt, pending};
 use seat::Seat;
@@ -66,10 +65,9 @@ pub async fn stream(
     State((data, hubs)): State<(MarketData, Hubs)>,
     Extension(viewer): Extension<Viewer>,
     peer: Option<Extension<Peer>>,
-    headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, Problem> {
-    let upgrade = accept(&headers, upgrade, REQUEST_BYTES_MAX)?;
+    let upgrade = accept(upgrade, REQUEST_BYTES_MAX)?;
     Ok(upgrade.on_upgrade(move |socket| async move {
         // An error is the client's end.
         let peer = peer.as_ref().map(|Extension(peer)| peer);
@@ -90,29 +88,32 @@ async fn serve(
         let revoked =
             private.as_ref().map_or_else(|| pending().boxed(), |private| private.revoked());
         tokio::select! {
-            request = socket.receive() => {
-                let taken = match request {
-                    Some(Ok(text)) => seat.take(&text, private.as_deref_mut()),
-                    Some(Err(problem)) => Err(problem),
-                    None => return Ok(()),
-                };
-                if let Err(problem) = taken {
-                    socket.send([messages::error(&problem)]).await?;
-                }
-            }
-            filled = seat.outbox().filled() => {
-                if !filled {
-                    let reason = "you read too slowly for a channel that drops nothing";
-                    return socket.close(close_code::POLICY, reason).await;
-                }
-                socket.send(seat.outbox().take()).await?;
-                seat.outbox().taken();
-            }
-            () = revoked => return socket.close(close_code::POLICY, KEY_REVOKED).await,
-            () = ended(&mut stop) => {
-                return socket.close(close_code::AWAY, "the server ends").await;
-            }
+                    request = socket.receive() => {
+                        let taken = match request {
+                            Some(Ok(text)) => seat.take(&text, private.as_deref_mut()),
+                            Some(Err(problem)) => Err(problem),
+                            None => return Ok(()),
+                        };
+                        if let Err(problem) = taken {
+                            socket.send([messages::error(&problem)]).await?;
+                        }
+                    }
+                    filled = seat.outbox().filled() => {
+                        if !filled {
+                            let reason = "you read too slowly for a channel that drops nothing";
+                            return socket.close(close_code::POLICY, reason).await;
+                        }
+                        socket.send(seat.outbox().take()).await?;
+                        seat.outbox().taken();
+                    }
+                    () = revoked => return socket.close(close_code::POLICY, KEY_REVOKED).await,
+                    () = seat.viewer().clone().revoked() => {
+         return socket.close(close_code::POLICY, KEY_REVOKED).await;
         }
+                    () = ended(&mut stop) => {
+                        return socket.close(close_code::AWAY, "the server ends").await;
+                    }
+                }
     }
 }
 

@@ -52,6 +52,11 @@ impl<'a> Seat<'a> {
         &self.client.outbox
     }
 
+    /// Whose level the client has now.
+    pub fn viewer(&self) -> &Viewer {
+        &self.viewer
+    }
+
     /// Carries out a request. `private` takes those that market data does not know.
     pub fn take(
         &mut self,

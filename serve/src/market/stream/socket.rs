@@ -1,11 +1,11 @@
-//! One client's WebSocket: who may open it, how much it may send, and when it counts as gone.
+//! One client's WebSocket: how much it may send, and when it counts as gone.
 //!
 //! All streams use it. Must not know what their messages mean.
 
 use crate::http::{Peer, Problem};
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, WebSocketUpgrade, close_code};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::StatusCode;
 use futures_util::SinkExt;
 use std::time::Duration;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at, sleep, timeout};
@@ -28,7 +28,6 @@ const LINGER: Duration = Duration::from_millis(200);
 /// What every stream asks of a request, and the sizes of its buffers. A client's messages have `request_bytes_max` at
 /// most.
 pub fn accept(
-    headers: &HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
     request_bytes_max: usize,
 ) -> Result<WebSocketUpgrade, Problem> {
@@ -36,10 +35,6 @@ pub fn accept(
         let detail = "this address takes WebSocket connections only";
         Problem::new(rejection.status(), "not_websocket", detail)
     })?;
-    if !is_own_page(headers) {
-        let detail = "pages of other hosts may not open a stream (header Origin)";
-        return Err(Problem::new(StatusCode::FORBIDDEN, "foreign_origin", detail));
-    }
     Ok(upgrade
         .max_message_size(request_bytes_max)
         .max_frame_size(request_bytes_max)
@@ -48,16 +43,6 @@ pub fn accept(
         .read_buffer_size(READ_BYTES)
         // It grows up to this and a message, and stays so: also 128 KiB otherwise.
         .write_buffer_size(WRITE_BYTES))
-}
-
-/// Browsers say whose page opens a WebSocket, and let every page do it. Programs say nothing.
-fn is_own_page(headers: &HeaderMap) -> bool {
-    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
-    let Some(origin) = headers.get(header::ORIGIN) else { return true };
-    let host = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
-    host.is_some_and(|(_, host)| {
-        text(header::HOST).is_some_and(|own| own.eq_ignore_ascii_case(host))
-    })
 }
 
 /// An open WebSocket.
@@ -154,24 +139,4 @@ impl<'a> Socket<'a> {
 fn too_many(wait: u64) -> Problem {
     let detail = format!("your address sends too many requests; wait {wait} s");
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_own_pages_and_programs_open_streams() {
-        let asks = |origin: Option<&str>| {
-            let mut headers = HeaderMap::new();
-            headers.insert(header::HOST, "Market.example:8080".parse().unwrap());
-            if let Some(origin) = origin {
-                headers.insert(header::ORIGIN, origin.parse().unwrap());
-            }
-            is_own_page(&headers)
-        };
-        assert!(asks(None) && asks(Some("http://market.example:8080")));
-        assert!(!asks(Some("http://evil.example")) && !asks(Some("null")));
-        assert!(!asks(Some("http://market.example")) && !asks(Some("")));
-    }
 }

@@ -14,7 +14,7 @@ use crate::values::{Money, Time};
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::{Extension, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
 use axum::response::Response;
 use rialto::clock::Clock;
 use rialto::types::*;
@@ -33,10 +33,9 @@ const UPDATES: &str = "trade_updates";
 pub async fn stream(
     State(trading): State<Arc<Trading>>,
     peer: Option<Extension<Peer>>,
-    headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, Problem> {
-    let upgrade = accept(&headers, upgrade, REQUEST_BYTES_MAX)?;
+    let upgrade = accept(upgrade, REQUEST_BYTES_MAX)?;
     Ok(open(upgrade, trading, peer, Client::default()))
 }
 

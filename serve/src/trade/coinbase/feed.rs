@@ -12,7 +12,7 @@ use crate::records::accounts::TooLate;
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::{Extension, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
 use axum::response::Response;
 use rialto::clock::Clock;
 use rialto::types::{Seq, Symbol};
@@ -31,10 +31,9 @@ const SIGNED: (&str, &str, &[u8]) = ("GET", "/users/self/verify", b"");
 pub async fn feed(
     State(trading): State<Arc<Trading>>,
     peer: Option<Extension<Peer>>,
-    headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, Problem> {
-    let upgrade = accept(&headers, upgrade, REQUEST_BYTES_MAX)?;
+    let upgrade = accept(upgrade, REQUEST_BYTES_MAX)?;
     Ok(open(upgrade, trading, peer, Client::default()))
 }
 
