@@ -84,8 +84,7 @@ impl CandleQuery {
     pub fn recent(&self, records: &Records, symbol: &SymbolRecords) -> Recent<Candle> {
         let midnight = records.genesis().midnight;
         let (ring, times) = (symbol.candles.of(self.length.base()), self.base_times(midnight));
-        let kept: u64 = ring.iter().map(|candle| u64::from(candle.trades)).sum();
-        let has_dropped = ring.is_full() && kept < symbol.statistics.trades;
+        let has_dropped = symbol.has_dropped_candles(self.length.base());
         Recent {
             day: records.today(),
             symbol: symbol.spec.symbol,

@@ -22,8 +22,8 @@ pub const SUMMARY: &str = "statistics.json";
 /// Name of the index. Another layout gets another name.
 pub const INDEX: &str = "symbols.index";
 const ROW: usize = 88;
-/// So many rows are read at once, 8 KiB: that costs about as much as one more step of a binary search.
-const ROWS_AT_ONCE: usize = 93;
+/// So many rows are read at once: that costs about as much as one more step of a binary search.
+const ROWS_AT_ONCE: usize = 8;
 /// No candle that the store keeps for less than a day is longer: none starts earlier before its first trade.
 const HOUR: u64 = 3_600_000_000_000;
 

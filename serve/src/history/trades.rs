@@ -103,7 +103,7 @@ impl TradeQuery {
             true => begin = begin.max(end.saturating_sub(self.limit + 1)),
             false => end = end.min(begin + self.limit + 1),
         }
-        let has_dropped = symbol.statistics.trades > ring.len() as u64;
+        let has_dropped = symbol.has_dropped_trades();
         Recent {
             day: records.today(),
             symbol: symbol.spec.symbol,

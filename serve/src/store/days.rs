@@ -58,8 +58,7 @@ impl Days {
     /// Runs until `stop` is set.
     pub fn run(&self, stop: &AtomicBool) {
         let mut done = Done::default();
-        let mut wait = 0;
-        self.index_all(stop);
+        let (mut wait, mut is_indexed) = (0, false);
         while !stop.load(Ordering::Acquire) {
             if wait == 0 {
                 match self.make_all(&mut done, stop) {
@@ -72,6 +71,10 @@ impl Days {
                 }
             } else {
                 wait -= 1;
+            }
+            // After the first round: days without files are more urgent.
+            if !std::mem::replace(&mut is_indexed, true) {
+                self.index_all(stop);
             }
             std::thread::sleep(LOOK);
         }

@@ -114,7 +114,26 @@ fn part(range: &str, bytes: u64) -> Option<Range<u64>> {
 
 #[cfg(test)]
 mod tests {
-    use super::part;
+    use super::*;
+
+    #[test]
+    fn a_part_comes_only_from_the_file_that_the_client_began() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, [0; 100]).unwrap();
+        let ask = |headers: &[(header::HeaderName, &str)]| {
+            let headers = headers.iter().map(|(name, text)| (name.clone(), text.parse().unwrap()));
+            answer(Download::open(file.path()).unwrap(), "a/b", &headers.collect())
+        };
+        let tag = ask(&[]).headers()[header::ETAG].to_str().unwrap().to_string();
+        let rest = || ask(&[(header::RANGE, "bytes=50-"), (header::IF_RANGE, &tag)]).status();
+        let again = || ask(&[(header::IF_NONE_MATCH, &format!("\"x\", W/{tag}"))]).status();
+        assert_eq!([rest(), again()], [206, 304]);
+        let beyond = ask(&[(header::RANGE, "bytes=100-")]);
+        assert_eq!(beyond.status(), 416);
+        assert_eq!(beyond.headers()[header::CONTENT_RANGE], "bytes */100");
+        std::fs::write(&file, [0; 101]).unwrap();
+        assert_eq!([rest(), again()], [200, 200]);
+    }
 
     #[test]
     fn parts_are_as_asked_for() {

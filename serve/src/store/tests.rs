@@ -90,6 +90,23 @@ fn tables_are_the_same_however_the_day_was_read() {
 }
 
 #[test]
+fn a_candle_that_release_0_2_began_goes_on_without_a_turnover() {
+    let (dir, day) = (tempfile::tempdir().unwrap(), day());
+    let (path, (morning, rest)) = (dir.path().join("a.db"), day.log.split_at(day.log.len() / 2));
+    let mut writer = Writer::open(&path, &tables::STEPS).unwrap();
+    write(&mut writer, &day, morning);
+    let old =
+        "DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; PRAGMA user_version = 2";
+    writer.execute_batch(old).unwrap();
+    drop(writer);
+    let mut writer = Writer::open(&path, &tables::STEPS).unwrap();
+    write(&mut writer, &day, rest);
+    let sums = "SELECT sum(trades), count(turnover) FROM candles WHERE seconds = 86400";
+    let sums = writer.query_row(sums, [], |row| Ok((row.get(0)?, row.get(1)?))).unwrap();
+    assert_eq!(sums, (trades(&day.log).len() as i64, 0));
+}
+
+#[test]
 fn rows_are_not_there_without_their_mark() {
     let (dir, day) = (tempfile::tempdir().unwrap(), day());
     let mut writer = Writer::open(&dir.path().join("a.db"), &tables::STEPS).unwrap();

@@ -41,8 +41,8 @@ pub enum News {
     Changes { prev: u64, sides: [Vec<Row>; 2] },
     /// Oldest first.
     Trades { prev: u64, trades: Vec<TradeInfo> },
-    /// Oldest first.
-    Candles(Resolution, Vec<CandleInfo>),
+    /// Oldest first. `skipped`: candles before them have changed too, and are left out.
+    Candles { resolution: Resolution, candles: Vec<CandleInfo>, skipped: bool },
     /// Of symbols that changed.
     Statistics(Vec<Figures>),
 }
@@ -136,6 +136,9 @@ fn trades(symbol: &SymbolRecords, day: Day, known: Option<u64>, first: bool) -> 
     }
     // Where some were left out, `prev` is the last of them: the client sees that it lacks them.
     let left_out = begin.checked_sub(1).and_then(|index| ring.get(index)).map(|trade| trade.seq.0);
+    // Of one that memory has dropped, only a bound is known.
+    let left_out = left_out
+        .or(ring.get(0).filter(|_| symbol.has_dropped_trades()).map(|oldest| oldest.seq.0 - 1));
     let prev = known.unwrap_or_default().max(left_out.unwrap_or_default());
     Some(News::Trades { prev, trades: new })
 }
@@ -160,7 +163,11 @@ fn candles(
         // As in the list of candles.
         candle.start = Time(hours.midnight(day.date()));
     }
-    (!new.is_empty()).then_some(News::Candles(resolution, new))
+    // The candle before them is in memory, or it may have been dropped.
+    let is_new = |index| ring.get(index).is_some_and(|candle| Some(candle.changed.0) > known);
+    let skipped = known.is_some()
+        && begin.checked_sub(1).map_or_else(|| symbol.has_dropped_candles(resolution), is_new);
+    (!new.is_empty()).then_some(News::Candles { resolution, candles: new, skipped })
 }
 
 #[derive(Serialize)]
@@ -181,6 +188,8 @@ struct NewTrades {
 struct NewCandle {
     resolution: &'static str,
     candle: CandleInfo,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    skipped: bool,
 }
 
 #[derive(Serialize)]
@@ -200,10 +209,16 @@ impl News {
                 vec![at.text("changes", Sides { prev: Some(prev), bids, asks })]
             }
             News::Trades { prev, trades } => vec![at.text("trades", NewTrades { prev, trades })],
-            News::Candles(resolution, candles) => {
+            News::Candles { resolution, candles, mut skipped } => {
                 let resolution = resolution.name();
                 let each = candles.into_iter();
-                each.map(|candle| at.text("candle", NewCandle { resolution, candle })).collect()
+                each.map(|candle| {
+                    at.text(
+                        "candle",
+                        NewCandle { resolution, candle, skipped: std::mem::take(&mut skipped) },
+                    )
+                })
+                .collect()
             }
             News::Statistics(figures) => {
                 let statistics = figures.into_iter().map(SymbolStatistics::from).collect();
@@ -254,4 +269,51 @@ pub fn error(problem: &Problem) -> Utf8Bytes {
 fn json(message: &impl Serialize) -> Utf8Bytes {
     // Plain structures with text keys: nothing in them can fail.
     serde_json::to_string(message).unwrap_or_default().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::records::market::{Candles, Ring, Statistics, Trade};
+    use rialto::types::*;
+
+    #[test]
+    fn what_is_left_out_has_a_sign() {
+        let mut symbol = SymbolRecords {
+            spec: crate::records::tests::Day::new(1).exchange.genesis().symbols[0],
+            state: b'T',
+            stated: Seq(0),
+            book: Book::new(1),
+            trades: Ring::new(150),
+            candles: Candles::new(Nanos(0), |_| 150),
+            statistics: Statistics::new(None),
+        };
+        for n in 1..=200 {
+            let (seq, time) = (Seq(10 * n), Nanos(n * 1_000_000_000));
+            let (price, quantity) = (Price(1), Quantity(1));
+            let trade = Trade {
+                match_number: MatchNumber(n),
+                seq,
+                time,
+                price,
+                quantity,
+                aggressor: Side::Buy,
+            };
+            symbol.trades.push(trade);
+            symbol.candles.add(&trade);
+            symbol.statistics.add(&trade);
+        }
+        let prev = |known| match trades(&symbol, Day::FIRST, Some(known), false) {
+            Some(News::Trades { prev, .. }) => prev,
+            _ => panic!("no trades"),
+        };
+        assert_eq!([100, 515].map(prev), [509, 515]);
+        let (hours, seconds) =
+            (crate::follow::Live::default().hours(), Resolution::of("1s").unwrap());
+        let skipped = |known| {
+            let news = candles(&symbol, (Day::FIRST, &hours), seconds, Some(known));
+            matches!(news, Some(News::Candles { skipped: true, .. }))
+        };
+        assert_eq!([990, 1_000].map(skipped), [true, false]);
+    }
 }

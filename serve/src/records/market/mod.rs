@@ -52,6 +52,18 @@ pub struct SymbolRecords {
 }
 
 impl SymbolRecords {
+    /// True when the day has older trades than those in memory.
+    pub fn has_dropped_trades(&self) -> bool {
+        self.statistics.trades > self.trades.len() as u64
+    }
+
+    /// The same for candles. O(candles kept).
+    pub fn has_dropped_candles(&self, resolution: Resolution) -> bool {
+        let ring = self.candles.of(resolution);
+        let kept = || ring.iter().map(|candle| u64::from(candle.trades)).sum();
+        ring.is_full() && self.statistics.trades > kept()
+    }
+
     /// Event of the newest change of state, last price or best prices.
     pub fn changed(&self) -> Seq {
         self.stated.max(self.statistics.changed).max(self.book.top_changed())
