@@ -22,9 +22,8 @@ const PIECE_BYTES: usize = 1 << 20;
 /// Begins each file.
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
-/// changes. The previous closes in the records are not in the day's log: `follow::closes` must then read them from a state
-/// of the earlier version.
-const VERSION: &str = "2";
+/// changes.
+const VERSION: &str = "3";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -184,7 +183,7 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known =
-            [("2", "records", 0xc22f2f04), ("2", "books", 0x0b6b4810), ("2", "feeds", 0x5bca4dd0)];
+            [("3", "records", 0x425ddd9e), ("3", "books", 0x0b6b4810), ("3", "feeds", 0x5bca4dd0)];
         let sum = crc32c::crc32c(state);
         assert!(
             known.contains(&(VERSION, service, sum)),

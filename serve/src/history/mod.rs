@@ -2,8 +2,12 @@
 //!
 //! A route copies what memory has of a symbol ([`Recent`]) and gives it to [`History`], which adds what is older. Only
 //! reads what `store` has written, also in another process. Must not know the form of an answer.
+//!
+//! [`accounts`] and [`costs`] read the private files: an account's orders, executions and average prices.
 
+pub mod accounts;
 mod candles;
+pub mod costs;
 mod database;
 mod files;
 pub mod index;
@@ -78,11 +82,20 @@ pub struct History {
     /// The exchange's data directory and the services' own.
     directories: Option<(PathBuf, PathBuf)>,
     readers: Arc<Semaphore>,
+    /// Orders and executions of past days.
+    pub accounts: accounts::PastAccounts,
+    /// What shares have cost.
+    pub costs: costs::Costs,
 }
 
 impl Default for History {
     fn default() -> History {
-        History { directories: None, readers: Arc::new(Semaphore::new(READERS)) }
+        History {
+            directories: None,
+            readers: Arc::new(Semaphore::new(READERS)),
+            accounts: accounts::PastAccounts::default(),
+            costs: costs::Costs::default(),
+        }
     }
 }
 
@@ -142,7 +155,12 @@ impl History {
 
     /// Of the exchange's data directory and the services' own.
     pub fn of(exchange: &Path, own: &Path) -> Arc<History> {
-        Arc::new(History { directories: Some((exchange.into(), own.into())), ..History::default() })
+        Arc::new(History {
+            directories: Some((exchange.into(), own.into())),
+            accounts: accounts::PastAccounts::new(own),
+            costs: costs::Costs::new(own),
+            ..History::default()
+        })
     }
 
     /// Runs `work`, which reads files, on a thread that serves nobody else. Repeats it for 2 s while it says

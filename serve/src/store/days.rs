@@ -12,6 +12,7 @@ use super::tape::Tape;
 use crate::database::{Health, check_room, private_directory, public_directory};
 use crate::events::{self, Entry, Item};
 use crate::finished;
+use crate::history::costs;
 use crate::history::index;
 use anyhow::{Context, bail};
 use rialto::replay::genesis;
@@ -138,7 +139,7 @@ impl Days {
         let Ok(view) = DayView::open(&self.exchange.join(day)) else { return true };
         noted == log_line(view.log(LogIndex::Event).options().log_id)
             && routes::FILES.iter().all(|(name, _)| public.join(name).is_file())
-            && private.join(orders::FILE).is_file()
+            && [orders::FILE, costs::FILE].iter().all(|name| private.join(name).is_file())
     }
 
     /// Notes the last of the days from the first one on that all have their files.

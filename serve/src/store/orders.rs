@@ -1,16 +1,21 @@
 //! The orders of a past day with all that happened to them, as Parquet: one row for each event. Private data.
+//!
+//! Beside it stands what the day's purchases have cost (`history::costs`).
 
 use super::columns::{Cell, Table};
 use super::slots::Slots;
+use crate::events::Origins;
+use crate::history::costs::CostsOfDay;
+use crate::records::accounts::{DayCode, OrderId, OrderKey};
 use parquet::data_type::ByteArray;
 use rialto::broker::{cancel_text, reject_text};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Name of the file.
-pub const FILE: &str = "orders.parquet";
+pub const FILE: &str = crate::history::accounts::FILE;
 
 const ORDERS: &str = "message orders {
     REQUIRED BYTE_ARRAY day (STRING);
@@ -36,6 +41,11 @@ const ORDERS: &str = "message orders {
     OPTIONAL INT64 match_number;
     OPTIONAL INT64 fee (DECIMAL(18,4));
     OPTIONAL BYTE_ARRAY reason (STRING);
+    OPTIONAL BYTE_ARRAY sent_client_order_id (STRING);
+    REQUIRED BYTE_ARRAY api_order_id (STRING);
+    OPTIONAL BYTE_ARRAY api_key (STRING);
+    OPTIONAL INT64 min_shares;
+    OPTIONAL BYTE_ARRAY replace_refused (STRING);
 }";
 
 /// The file.
@@ -48,6 +58,10 @@ pub struct Orders {
     sessions: Vec<(ByteArray, ByteArray)>,
     /// First reference of each open order: a replace gives it a new one.
     first: Slots<OrderRef>,
+    code: DayCode,
+    origins: Origins,
+    costs: CostsOfDay,
+    dir: PathBuf,
 }
 
 /// What differs from event to event; the rest is null.
@@ -69,6 +83,9 @@ struct Row<'a> {
     match_number: Option<MatchNumber>,
     fee: Option<i64>,
     reason: Option<&'static str>,
+    origin: Origin,
+    min_shares: Option<Quantity>,
+    replace_refused: Option<&'static str>,
 }
 
 impl Default for Row<'_> {
@@ -91,6 +108,9 @@ impl Default for Row<'_> {
             match_number: None,
             fee: None,
             reason: None,
+            origin: Origin::default(),
+            min_shares: None,
+            replace_refused: None,
         }
     }
 }
@@ -110,6 +130,10 @@ impl Orders {
             accounts: genesis.accounts.iter().map(|spec| text(spec.name.text())).collect(),
             sessions: sessions.collect(),
             first: Slots::new(genesis.capacities.orders_max),
+            code: DayCode::new(day, genesis.incarnation),
+            origins: Origins::default(),
+            costs: CostsOfDay::new(genesis),
+            dir: dir.into(),
         })
     }
 
@@ -124,6 +148,8 @@ impl Orders {
 
     /// Takes the next event; those that are about no order leave no row.
     pub fn take(&mut self, seq: Seq, time: Nanos, event: &Event) -> anyhow::Result<()> {
+        let origin = self.origins.follow(event);
+        self.costs.take(event);
         let row = match &event.body {
             EventBody::Accepted(e) => {
                 self.first.put(e.order_ref, e.order_ref);
@@ -134,11 +160,13 @@ impl Orders {
                     account: self.account(e.account),
                     urn: e.urn,
                     client_order_id: Some(&e.cl_ord_id),
+                    origin,
                     symbol: self.symbol(e.locate),
                     side: Some(e.side),
                     price: limit(e.price),
                     shares: e.quantity,
                     open_shares: Some(e.quantity),
+                    min_shares: Some(e.min_quantity).filter(|shares| shares.0 > 0),
                     time_in_force: e.tif,
                     capacity: e.capacity,
                     ..Row::default()
@@ -172,6 +200,7 @@ impl Orders {
                 open_shares: Some(e.leaves),
                 capacity: e.capacity,
                 reason: Some(cancel_text(e.reason)),
+                replace_refused: (e.refused != 0).then(|| reject_text(e.refused)),
                 ..Row::default()
             },
             EventBody::Replaced(e) => {
@@ -184,6 +213,7 @@ impl Orders {
                     account: self.account(e.account),
                     urn: e.urn,
                     client_order_id: Some(&e.cl_ord_id),
+                    origin,
                     symbol: self.symbol(e.locate),
                     side: Some(e.side),
                     price: limit(e.price),
@@ -200,6 +230,7 @@ impl Orders {
                 account: text(&e.account),
                 urn: e.urn,
                 client_order_id: Some(&e.cl_ord_id),
+                origin,
                 symbol: text(&e.symbol),
                 side: Side::from_letter(e.side),
                 price: u32::try_from(e.price).ok().map(Price).filter(|p| p.0 > 0).and_then(limit),
@@ -217,6 +248,7 @@ impl Orders {
         let session = self.sessions.get(usize::from(by.0));
         let order = row.reference.map(|reference| self.first.get(reference).unwrap_or(reference));
         let client = row.client_order_id.filter(|id| **id != ClOrdId::BLANK);
+        let id = OrderId { day: self.code, key: OrderKey { session: by, urn: row.urn } };
         self.table.push([
             (&self.day).into(),
             seq.0.into(),
@@ -241,11 +273,17 @@ impl Orders {
             row.match_number.map(|number| number.0).into(),
             row.fee.map_or(Cell::Null, Cell::Number),
             row.reason.into(),
+            long(&row.origin.client_id),
+            Cell::Text(id.to_string().into_bytes().into()),
+            long(&row.origin.key),
+            row.min_shares.into(),
+            row.replace_refused.into(),
         ])
     }
 
-    /// Completes the file.
+    /// Completes the files.
     pub fn finish(self) -> anyhow::Result<()> {
+        self.costs.write(&self.dir)?;
         self.table.finish()
     }
 }
@@ -261,6 +299,10 @@ fn text<const N: usize>(name: &Alpha<N>) -> Cell {
         true => "".into(),
         false => Cell::Text(name.text().as_str().into()),
     }
+}
+
+fn long(text: &LongText) -> Cell {
+    if text.is_empty() { Cell::Null } else { Cell::Text(text.as_str().into()) }
 }
 
 /// A letter of OUCH; 0 = not known.

@@ -1,19 +1,20 @@
-//! What an account has and did: executions, positions, balances, limits; and its automatic cancel.
+//! What an account has: positions, balances, limits; and its automatic cancel.
 
 use super::Trading;
 use super::access::Input;
 use super::answers::*;
 use super::keys::Caller;
 use super::refusals::no_account;
-use super::requests::{ListParams, whole};
+use super::requests::whole;
 use crate::config::Role;
-use crate::http::{Params, Problem};
+use crate::http::Problem;
 use crate::records::Records;
-use crate::records::accounts::{Account, Page};
+use crate::records::accounts::Account;
 use crate::values::{Money, Time};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use rialto::broker::Decimal;
 use rialto::types::*;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -28,7 +29,6 @@ const CANCEL_AFTER_MAX: u64 = 86_400;
 pub fn account_routes() -> OpenApiRouter<Arc<Trading>> {
     OpenApiRouter::new()
         .routes(routes!(account))
-        .routes(routes!(executions))
         .routes(routes!(positions))
         .routes(routes!(balances))
         .routes(routes!(limits))
@@ -75,27 +75,6 @@ async fn account(
     }))
 }
 
-/// Own executions of the day, newest first
-#[utoipa::path(get, path = "/v1/executions", tag = "trading", params(ListParams), responses(
-    (status = 200, body = Executions),
-    (status = "4XX", description = "Refused", body = Problem),
-    (status = 503, description = "No trading day has begun yet", body = Problem),
-))]
-async fn executions(
-    State(trading): State<Arc<Trading>>,
-    Extension(caller): Extension<Caller>,
-    Params(params): Params<ListParams>,
-) -> Result<Json<Executions>, Problem> {
-    let (names, page) = trading.read_account(&caller, |records, account| {
-        let filter = params.filter(records)?;
-        let page = filter.map_or_else(Page::default, |filter| account.executions(&filter));
-        Ok::<_, Problem>((trading.names(records), page))
-    })??;
-    let rows = page.rows.iter().map(|execution| ExecutionAnswer::new(&names, execution));
-    let next = page.next.map(|seq| names.cursor(seq));
-    Ok(Json(Executions { executions: rows.collect(), next }))
-}
-
 /// Shares of the account
 #[utoipa::path(get, path = "/v1/positions", tag = "trading", responses(
     (status = 200, body = Positions),
@@ -106,19 +85,22 @@ async fn positions(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
 ) -> Result<Json<Positions>, Problem> {
-    let positions = trading.read_account(&caller, |records, account| {
-        let all = account.ledger.positions.iter();
-        let rows = all.filter(|(_, p)| p.free + p.held + p.bought + p.sold > 0);
-        let row = rows.map(|(locate, p)| PositionAnswer {
-            symbol: symbol_text(records, *locate),
-            shares: p.free + p.held,
-            available: p.free,
-            bought: p.bought,
-            sold: p.sold,
-        });
-        row.collect()
-    })?;
-    Ok(Json(Positions { positions }))
+    let (positions, _) = trading.positions(&caller).await?;
+    let rows = positions.iter().map(|valued| PositionAnswer {
+        symbol: valued.symbol.text(),
+        shares: valued.position.shares(),
+        available: valued.position.free,
+        bought: valued.position.bought,
+        sold: valued.position.sold,
+        average_price: valued.average.map(|average| Money(average.times(1))),
+        cost: valued.cost().map(Money),
+        price: valued.price.map(Money::from),
+        value: valued.value().map(Money),
+        profit: valued.value().zip(valued.cost()).map(|(value, cost)| {
+            format!("{}{}", if value < cost { "-" } else { "" }, Decimal(value.abs_diff(cost)))
+        }),
+    });
+    Ok(Json(Positions { positions: rows.collect() }))
 }
 
 /// Cash of the account

@@ -2,10 +2,12 @@
 
 use super::client_ids::ClientIds;
 use super::reasons;
+use crate::config::Capacity;
+use crate::history::accounts::Cursor;
 use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::*;
-use crate::values::{Money, Time};
+use crate::values::{Day, Money, Time};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use serde::Serialize;
@@ -13,21 +15,40 @@ use std::sync::Arc;
 use utoipa::ToSchema;
 
 /// What turns records into answers: names of the day. Copied under the records' lock, used outside of it.
+#[derive(Clone)]
 pub struct Names<'a> {
     ids: &'a ClientIds,
     /// Users of the services' sessions.
     services: &'a [User],
     /// Name of the day.
     pub day: Arc<str>,
+    /// The same day.
+    pub today: Day,
     code: DayCode,
-    genesis: Arc<Genesis>,
+    /// `None` for a past day.
+    genesis: Option<Arc<Genesis>>,
 }
 
 impl<'a> Names<'a> {
     /// Of the records' day.
     pub fn new(records: &Records, ids: &'a ClientIds, services: &'a [User]) -> Names<'a> {
-        let (day, genesis) = (records.day().clone(), records.genesis().clone());
-        Names { ids, services, day, code: records.accounts.day(), genesis }
+        let (day, genesis) = (records.day().clone(), Some(records.genesis().clone()));
+        Names { ids, services, day, today: records.today(), code: records.accounts.day(), genesis }
+    }
+
+    /// Those of `day`, which may be a past one.
+    pub fn on(&self, day: Day) -> Names<'a> {
+        if day == self.today {
+            return self.clone();
+        }
+        let name = day.to_string();
+        Names {
+            code: DayCode::of_name(&name),
+            day: name.into(),
+            today: day,
+            genesis: None,
+            ..*self
+        }
     }
 
     /// An order's id.
@@ -35,21 +56,31 @@ impl<'a> Names<'a> {
         OrderId { day: self.code, key }.to_string()
     }
 
-    /// A cursor of this day.
-    pub fn cursor(&self, seq: Seq) -> String {
-        format!("{}.{}", self.day, seq.0)
+    /// An execution's id, which is also the cursor behind it.
+    pub fn execution_id(&self, execution: &Execution) -> String {
+        Cursor { day: self.today, seq: execution.seq }.to_string()
     }
 
-    fn symbol(&self, locate: Locate) -> String {
-        let index = usize::from(locate.0).checked_sub(1);
-        let spec = index.and_then(|index| self.genesis.symbols.get(index));
-        spec.map(|spec| spec.symbol.text()).unwrap_or_default()
+    /// The same as a UUID of version 8, which differs from those of all orders.
+    pub fn execution_uuid(&self, execution: &Execution) -> String {
+        let DayCode { date, incarnation } = self.code;
+        format!("{date:08}-{incarnation:04x}-8003-8000-{:012x}", execution.seq.0)
     }
 
-    /// What the client calls an order. Other programs' ids are shown as they stand in the log.
-    pub fn client_text(&self, session: SessionSlot, id: ClOrdId) -> Option<String> {
-        let session = self.genesis.sessions.get(usize::from(session.0))?;
-        if self.services.contains(&session.user) {
+    /// What the client calls an order.
+    pub fn client_text(&self, order: &Order) -> Option<String> {
+        self.text_of(order.key.session, order.cl_ord_id, &order.client_id)
+    }
+
+    /// Other programs' ids are shown as they stand in the log. Where a service's order has only a digest there, this
+    /// host may know the text until the day ends.
+    fn text_of(&self, session: SessionSlot, id: ClOrdId, whole: &LongText) -> Option<String> {
+        if !whole.is_empty() {
+            return Some(whole.as_str().into());
+        }
+        let session =
+            self.genesis.as_ref().and_then(|day| day.sessions.get(usize::from(session.0)));
+        if session.is_some_and(|session| self.services.contains(&session.user)) {
             return self.ids.text(&self.day, id).map(|text| text.to_string());
         }
         (!id.is_blank()).then(|| id.text())
@@ -95,6 +126,8 @@ pub struct OrderAnswer {
     pub replaces: Option<String>,
     /// The order that took its place.
     pub replaced_by: Option<String>,
+    /// In which capacity the firm acts; null when it is not known.
+    pub capacity: Option<&'static str>,
 }
 
 /// A status in one word.
@@ -124,7 +157,7 @@ impl OrderAnswer {
         let is_market = order.terms.price == Price::MARKET;
         OrderAnswer {
             id: id(order.key.urn),
-            client_order_id: names.client_text(order.key.session, order.cl_ord_id),
+            client_order_id: names.client_text(order),
             symbol: order.terms.symbol.text(),
             side: order.terms.side.map(side_text),
             kind: if is_market { "market" } else { "limit" },
@@ -140,6 +173,7 @@ impl OrderAnswer {
             changed: Time(order.changed),
             replaces: order.replaces.map(id),
             replaced_by: order.replaced_by.map(id),
+            capacity: Capacity::of_letter(order.capacity).map(Capacity::text),
         }
     }
 }
@@ -151,6 +185,8 @@ pub struct Orders {
     pub orders: Vec<OrderAnswer>,
     /// `cursor` of the next page; null = this is the last one.
     pub next: Option<String>,
+    /// Null, or: the page may lack rows of today before this time. They can be had when the day has ended.
+    pub incomplete_before: Option<Time>,
 }
 
 /// An execution.
@@ -175,6 +211,11 @@ pub struct ExecutionAnswer {
     pub shares: u32,
     /// `added` when the order was in the book, `removed` when it came and traded.
     pub liquidity: &'static str,
+    /// Trading day.
+    pub day: Day,
+    /// Unique across days.
+    #[schema(example = "2026-12-23.1042")]
+    pub id: String,
 }
 
 impl ExecutionAnswer {
@@ -183,13 +224,19 @@ impl ExecutionAnswer {
         ExecutionAnswer {
             match_number: execution.match_number.0,
             order_id: names.id(execution.order),
-            client_order_id: names.client_text(execution.order.session, execution.cl_ord_id),
+            client_order_id: names.text_of(
+                execution.order.session,
+                execution.cl_ord_id,
+                &execution.client_id,
+            ),
             time: Time(execution.time),
-            symbol: names.symbol(execution.locate),
+            symbol: execution.symbol.text(),
             side: side_text(execution.side),
             price: execution.price.into(),
             shares: execution.shares.0,
             liquidity: if execution.added { "added" } else { "removed" },
+            day: names.today,
+            id: names.execution_id(execution),
         }
     }
 }
@@ -197,10 +244,12 @@ impl ExecutionAnswer {
 /// Executions, newest first.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Executions {
-    /// The newest 100,000 of the day can be had.
+    /// A page may have fewer than `limit` and yet a next one.
     pub executions: Vec<ExecutionAnswer>,
     /// `cursor` of the next page; null = this is the last one.
     pub next: Option<String>,
+    /// Null, or: the page may lack rows of today before this time. They can be had when the day has ended.
+    pub incomplete_before: Option<Time>,
 }
 
 /// Shares of the account.
@@ -223,6 +272,17 @@ pub struct PositionAnswer {
     pub bought: u64,
     /// Sold today.
     pub sold: u64,
+    /// Moving average of the prices at which the shares were bought; null without shares, or when it is not known.
+    pub average_price: Option<Money>,
+    /// What the shares have cost at that average.
+    pub cost: Option<Money>,
+    /// The last price, or else the previous close; null when there is neither.
+    pub price: Option<Money>,
+    /// What the shares are worth at that price.
+    pub value: Option<Money>,
+    /// `value` less `cost`.
+    #[schema(example = "-12.50")]
+    pub profit: Option<String>,
 }
 
 /// Cash of the account.

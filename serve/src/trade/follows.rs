@@ -1,7 +1,7 @@
 //! The WebSockets of stock clients.
 //!
 //! Up to ten times a second a connection is sent what it follows and does not know yet, and nothing more is made until
-//! it has taken that. Own orders are not left out: who comes too late for them is closed.
+//! it has taken that. Own orders and trades are not left out: who comes too late for them is closed.
 
 use super::Trading;
 use super::keys::{Caller, revoked};
@@ -71,7 +71,7 @@ async fn serve(
                 }
                 news.borrow_and_update();
                 let Some(new) = client.news(trading) else {
-                    let reason = "you read too slowly for your orders";
+                    let reason = "you read too slowly for your orders or trades";
                     return socket.close(close_code::POLICY, reason).await;
                 };
                 socket.send(new).await?;

@@ -1,103 +1,226 @@
-//! Lists of an account for clients that know no further pages: they get all rows that they ask for at once.
+//! Lists of an account over all days: today's rows from the records, older ones from the files of past days.
 
 use super::Trading;
+use super::answers::Names;
 use super::keys::Caller;
+use super::refusals::PAST_DAY;
+use crate::history::accounts::{Cursor, Gathered, More, Owner, Query, Row, too_many_rows};
+use crate::history::not_ready;
 use crate::http::Problem;
-use crate::records::accounts::{Account, Execution, Filter, Order, Page};
-use rialto::types::Seq;
+use crate::records::accounts::*;
+use crate::values::{Day, Time};
+use axum::http::StatusCode;
+use rialto::types::*;
 
-/// Pages that a request looks through at most. One page looks at 10,000 rows, or ends when it is full.
+/// Pages of the records that a request looks through at most. One page looks at 10,000 rows, or ends when it is full.
 const PAGES_MAX: usize = 50;
-/// Rows of a page of which some are left out: the records are locked while it is copied.
+/// Rows of such a page at most: the records are locked while it is copied.
 const PAGE: usize = 1_000;
 
-impl Trading {
-    /// The newest rows that `filter` wants, up to its limit. `page` gives a part of the list; it may have no row of them
-    /// and yet a next page, when many others lie between.
-    pub(super) fn newest<T>(
-        &self,
-        caller: &Caller,
-        filter: Filter,
-        page: impl Fn(&Account, &Filter) -> Page<T>,
-    ) -> Result<Vec<T>, Problem> {
-        gather(
-            filter.limit,
-            |_| true,
-            |last| {
-                let filter = Filter { before: last.or(filter.before), ..filter };
-                self.read_account(caller, |_, account| page(account, &filter))
-            },
-        )
-    }
+/// A list of today's records.
+pub trait Source: Copy {
+    type Row: Row;
 
-    /// The newest executions of an order that `filter` wants.
-    pub(super) fn executions_of(
-        &self,
-        caller: &Caller,
-        order: &Order,
-        filter: Filter,
-    ) -> Result<Vec<Execution>, Problem> {
-        // Only what traded while the order was open is looked through.
-        let within = Filter {
-            locate: filter.locate.or(Some(order.locate)),
-            start: filter.start.max(order.created),
-            before: Some(Seq(order.changed_seq.0.saturating_add(1))),
-            limit: PAGE,
-            ..filter
-        };
-        gather(
-            filter.limit,
-            |execution: &Execution| execution.order == order.key,
-            |last| {
-                let within = Filter { before: last.or(within.before), ..within };
-                self.read_account(caller, |_, account| account.executions(&within))
-            },
-        )
-    }
+    /// Behind the event `filter.before`, in either order.
+    fn page(self, account: &Account, filter: &Filter, newest_first: bool) -> Page<Self::Row>;
+
+    /// What it lacks.
+    fn gaps(self, account: &Account) -> Option<&Gaps>;
+
+    /// False when past days have no such rows.
+    fn has_past(self) -> bool;
 }
 
-/// Up to `limit` rows of a list of which `page` gives the part behind a number. A request that needs more than
-/// [`PAGES_MAX`] pages is refused: the other ones of the listener wait for it.
-pub fn gather<T>(
-    limit: usize,
-    wanted: impl Fn(&T) -> bool,
-    mut page: impl FnMut(Option<Seq>) -> Result<Page<T>, Problem>,
-) -> Result<Vec<T>, Problem> {
-    let (mut rows, mut last) = (Vec::new(), None);
-    for _ in 0..PAGES_MAX {
-        let found = page(last)?;
-        let room = limit - rows.len();
-        rows.extend(found.rows.into_iter().filter(&wanted).take(room));
-        last = found.next;
-        if last.is_none() || rows.len() == limit {
-            return Ok(rows);
+impl Source for Which {
+    type Row = Order;
+
+    fn page(self, account: &Account, filter: &Filter, newest_first: bool) -> Page<Order> {
+        match newest_first {
+            true => account.orders(self, filter),
+            false => account.orders_after(self, filter.before, filter),
         }
     }
-    Err(Problem::bad_request("there are too many entries to look through: ask for a shorter time"))
+
+    fn gaps(self, account: &Account) -> Option<&Gaps> {
+        (self != Which::Open).then_some(&account.order_gaps)
+    }
+
+    fn has_past(self) -> bool {
+        self != Which::Open
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// The list of executions.
+#[derive(Clone, Copy)]
+pub struct Executed;
 
-    #[test]
-    fn a_list_is_gathered_from_its_pages_and_no_request_reads_all() {
-        // 1 to `count`, three a page.
-        let gather_of = |count: u64, limit, wanted: fn(&u64) -> bool| {
-            let mut pages = 0;
-            let rows = gather(limit, wanted, |after: Option<Seq>| {
-                pages += 1;
-                let first = after.map_or(1, |seq| seq.0 + 1);
-                let rows: Vec<u64> = (first..=count).take(3).collect();
-                let next = rows.last().filter(|last| **last < count).map(|last| Seq(*last));
-                Ok(Page { rows, next })
-            });
-            (rows.ok(), pages)
+impl Source for Executed {
+    type Row = Execution;
+
+    fn page(self, account: &Account, filter: &Filter, newest_first: bool) -> Page<Execution> {
+        match newest_first {
+            true => account.executions(filter),
+            false => account.executions_after(filter.before, filter),
+        }
+    }
+
+    fn gaps(self, account: &Account) -> Option<&Gaps> {
+        Some(&account.execution_gaps)
+    }
+
+    fn has_past(self) -> bool {
+        true
+    }
+}
+
+/// A page of a list.
+pub struct Listed<'a, T> {
+    /// Of today.
+    names: Names<'a>,
+    pub page: Gathered<T>,
+    /// The page may lack rows of today before this time: memory has dropped them.
+    pub incomplete_before: Option<Time>,
+}
+
+impl<'a, T> Listed<'a, T> {
+    /// Each row as an answer.
+    pub fn answers<A>(&self, answer: impl Fn(&Names<'a>, &T) -> A) -> Vec<A> {
+        let mut answers = Vec::with_capacity(self.page.rows.len());
+        for rows in self.page.rows.chunk_by(|one, other| one.0 == other.0) {
+            let names = self.names.on(rows[0].0);
+            answers.extend(rows.iter().map(|(_, row)| answer(&names, row)));
+        }
+        answers
+    }
+
+    /// Refuses a page that may lack rows between its first and its last one. For clients whose answers cannot say so.
+    pub fn without_gap(self) -> Result<Self, Problem> {
+        let Some(time) = self.incomplete_before else { return Ok(self) };
+        let detail = format!(
+            "your account has so many rows today that some before {time} are missing until the day has ended: ask for \
+             the time from then on, or for earlier days"
+        );
+        Err(Problem::new(StatusCode::BAD_REQUEST, "rows_not_kept", detail))
+    }
+
+    /// Also refuses a page that is short although its list goes on. For clients that take it for the last one.
+    pub fn whole(self) -> Result<Self, Problem> {
+        match self.page.more {
+            Some(More::Short(why)) => Err(why),
+            _ => self.without_gap(),
+        }
+    }
+}
+
+impl Trading {
+    /// The first rows of the caller's account that `query` wants.
+    pub(super) async fn list<S: Source>(
+        &self,
+        caller: &Caller,
+        source: S,
+        query: Query<S::Row>,
+    ) -> Result<Listed<'_, S::Row>, Problem> {
+        let names = self.read_account(caller, |records, _| self.names(records))?;
+        let today = names.today;
+        let has_past = source.has_past() && *query.span.days.start() < today;
+        let (mut page, mut incomplete_before) = (Gathered::new(&query), None);
+        for is_past in [!query.newest_first, query.newest_first] {
+            if page.more.is_some() {
+                break;
+            } else if is_past && has_past {
+                let (owner, query) = (self.owner(caller)?, query.clone());
+                let gathered = self.history.aside(move |history| {
+                    let (mut page, days) = (page.clone(), history.past(today)?);
+                    history.accounts.gather(&days, &owner, &query, &mut page).map(|()| page)
+                });
+                page = gathered.await?;
+            } else if !is_past && query.has_day(today) {
+                incomplete_before = self.gather(caller, (source, today), &query, &mut page)?;
+            }
+        }
+        Ok(Listed { names, page, incomplete_before })
+    }
+
+    /// Continues `page` with today's rows. Returns [`Listed::incomplete_before`].
+    fn gather<S: Source>(
+        &self,
+        caller: &Caller,
+        (source, today): (S, Day),
+        query: &Query<S::Row>,
+        page: &mut Gathered<S::Row>,
+    ) -> Result<Option<Time>, Problem> {
+        let of_today = |at: Option<Cursor>| at.filter(|at| at.day == today).map(|at| at.seq);
+        let (start, end) = (Nanos(query.span.times.start), Nanos(query.span.times.end));
+        let limit = PAGE.min(query.limit + 1);
+        let mut filter = Filter { locate: None, start, end, before: of_today(query.behind), limit };
+        let mut gap = None;
+        for pages in 1.. {
+            let (found, lacking) = self.read_account(caller, |records, account| {
+                if records.today() != today {
+                    return Err(not_ready(today));
+                }
+                // A symbol that today does not have is only in rejected orders, as number 0.
+                let locate = |symbol| records.accounts.locate(symbol).unwrap_or_default();
+                filter.locate = filter.locate.or_else(|| query.symbol.map(locate));
+                let gap = source.gaps(account).and_then(|gaps| gaps.of(filter.locate));
+                Ok((source.page(account, &filter, query.newest_first), gap))
+            })??;
+            gap = lacking;
+            page.take(query, today, found.rows);
+            let Some(seq) = found.next.filter(|_| page.more.is_none()) else { break };
+            page.reached = Some(Cursor { day: today, seq });
+            if pages == PAGES_MAX {
+                page.stop(query, too_many_rows());
+                break;
+            }
+            (filter.before, filter.limit) = (Some(seq), PAGE);
+        }
+        let oldest = of_today(if query.newest_first { page.next() } else { query.behind });
+        let is_passed = |gap: &Gap| oldest.is_none_or(|oldest| oldest < gap.last_seq);
+        let gap = gap.filter(|gap| is_passed(gap) && query.has_times(&(gap.first..=gap.last)));
+        Ok(gap.map(|gap| Time(gap.last.plus(1))))
+    }
+
+    /// As [`Trading::find`], and also an order of a past day by its id. With the names of its day.
+    pub(super) async fn look_up(
+        &self,
+        caller: &Caller,
+        text: &str,
+    ) -> Result<(Names<'_>, Order), Problem> {
+        let found = self.find(caller, text);
+        let names = self.read(|records| self.names(records));
+        let past = match found {
+            Err(problem) if problem.code == PAST_DAY => problem,
+            found => return found.and_then(|order| Ok((names?, order))),
         };
-        let odd: fn(&u64) -> bool = |row| row % 2 == 1;
-        assert_eq!(gather_of(9, 2, odd), (Some(vec![1, 3]), 1));
-        assert_eq!(gather_of(9, 9, odd), (Some(vec![1, 3, 5, 7, 9]), 3));
-        assert_eq!(gather_of(1_000_000, 3, odd), (Some(vec![1, 3, 5]), 2));
-        assert_eq!(gather_of(1_000_000, 3, |_| false), (None, PAGES_MAX));
+        let id = text.parse::<OrderId>().ok();
+        let Some((id, day)) = id.and_then(|id| Some((id, Day::of(&id.day.name())?))) else {
+            return Err(past);
+        };
+        let (names, owner) = (names?, self.owner(caller)?);
+        let today = names.today;
+        let order = self.history.aside(move |history| {
+            match history.past(today)?.into_iter().find(|(known, _)| *known == day) {
+                Some((_, true)) => history.accounts.order(day, &owner, id.key)?.ok_or_else(|| {
+                    Problem::not_found(
+                        "order_not_found",
+                        "order not found: you have none of this id",
+                    )
+                }),
+                Some((_, false)) => Err(not_ready(day)),
+                None => Err(past.clone()),
+            }
+        });
+        let order = order.await?;
+        Ok((names.on(day), order))
+    }
+
+    fn owner(&self, caller: &Caller) -> Result<Owner, Problem> {
+        self.read_account(caller, |records, account| {
+            let genesis = records.genesis().clone();
+            let firm = genesis.firms.get(usize::from(account.firm)).map(|firm| firm.text());
+            let (firm, services) = (firm.unwrap_or_default(), self.services.clone());
+            Owner { account: account.name, firm, services, genesis }
+        })
     }
 }

@@ -23,6 +23,7 @@ mod order_lists;
 mod orders;
 mod pace;
 mod place;
+mod positions;
 mod reasons;
 mod refusals;
 mod requests;
@@ -31,6 +32,7 @@ mod signature;
 mod standby;
 mod stock_errors;
 mod stream;
+mod ticks;
 mod viewers;
 
 pub use signature::Signed;
@@ -57,7 +59,6 @@ use orders::order_routes;
 use refusals::no_account;
 use rialto::broker::Broker;
 use rialto::clock::SystemClock;
-use rialto::config::Config as ExchangeConfig;
 use rialto::net::UdpPort;
 use rialto::types::*;
 use rustix::fs::{FlockOperation, flock};
@@ -75,6 +76,8 @@ pub struct Trading {
     live: Arc<Live>,
     /// What is older than the records.
     history: Arc<History>,
+    /// Where the last pages of stock clients ended.
+    ends: ticks::Ends,
     clock: SystemClock,
     keys: Keys,
     /// Accounts that the records have, and the sessions: both as the configuration was at the start.
@@ -87,8 +90,6 @@ pub struct Trading {
     desks: BTreeMap<AccountName, Arc<Desk>>,
     /// Users of the services' sessions.
     services: Vec<User>,
-    /// When the market opens and closes.
-    exchange: ExchangeConfig,
     /// Held for as long as the process lives: nobody else uses the directory, and with it the sessions.
     _lock: File,
 }
@@ -144,6 +145,7 @@ pub fn start(
     let trading = Trading {
         live: live.clone(),
         history: History::new(config),
+        ends: ticks::Ends::default(),
         clock: SystemClock::new(),
         keys: Keys::new(&config.keys),
         watched: watch(config).accounts,
@@ -153,7 +155,6 @@ pub fn start(
         deadlines,
         desks,
         services: watch(config).services,
-        exchange: config.exchange.clone(),
         _lock: lock,
     };
     Ok((Arc::new(trading), threads))
@@ -190,10 +191,10 @@ pub fn router(trading: Arc<Trading>) -> OpenApiRouter {
 impl Trading {
     /// With these keys and no session, before a day was read. `dir` exists.
     fn without_day(dir: &std::path::Path, keys: &[crate::config::KeyConfig]) -> Trading {
-        let text = include_str!("../../../rialto.toml");
         Trading {
             live: Arc::default(),
             history: Arc::default(),
+            ends: ticks::Ends::default(),
             clock: SystemClock::new(),
             keys: Keys::new(keys),
             watched: keys.iter().map(|key| key.account).collect(),
@@ -203,7 +204,6 @@ impl Trading {
             deadlines: Arc::new(Deadlines::open(dir).unwrap()),
             desks: BTreeMap::new(),
             services: Vec::new(),
-            exchange: ExchangeConfig::parse("rialto.toml".as_ref(), text).unwrap(),
             _lock: tempfile::tempfile().unwrap(),
         }
     }
@@ -278,6 +278,7 @@ impl Trading {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto::config::Config as ExchangeConfig;
 
     #[test]
     fn what_needs_a_restart_is_said_and_does_not_keep_an_old_key() {

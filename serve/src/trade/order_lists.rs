@@ -1,13 +1,17 @@
-//! The handlers that read orders: one, or a list.
+//! The handlers that read orders and executions, of today and of past days.
 
 use super::Trading;
 use super::answers::*;
 use super::keys::Caller;
-use super::requests::ListParams;
+use super::lists::Executed;
+use crate::history::Span;
+use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem};
-use crate::records::accounts::{Page, Which};
+use crate::records::accounts::Which;
+use crate::values::{Day, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
+use rialto::types::Symbol;
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::IntoParams;
@@ -16,7 +20,61 @@ use utoipa_axum::routes;
 
 /// The routes of this file.
 pub fn order_list_routes() -> OpenApiRouter<Arc<Trading>> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(look_up))
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(look_up)).routes(routes!(executions))
+}
+
+/// Part of a list. Without `start`, `end` and `day` it is that of today.
+#[derive(Clone, Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ListParams {
+    /// Of this symbol only.
+    #[param(pattern = "^[!-~]{1,8}$")]
+    symbol: Option<String>,
+    /// Not before this time, or from the trading day of this date on.
+    #[param(value_type = Option<String>, example = "2026-12-23T14:30:00Z")]
+    start: Option<When>,
+    /// Before this time, or through the trading day of this date.
+    #[param(value_type = Option<String>, example = "2026-12-24")]
+    end: Option<When>,
+    /// Of this trading day only.
+    #[param(value_type = Option<String>, example = "2026-12-23")]
+    day: Option<Day>,
+    /// Entries at most, 1 to 1,000.
+    #[param(default = 100, minimum = 1, maximum = 1000)]
+    limit: Option<usize>,
+    /// `next` of the page before this one.
+    #[param(pattern = r"^.+\.[0-9]{1,19}$")]
+    cursor: Option<String>,
+}
+
+impl ListParams {
+    fn query<T>(&self, trading: &Trading, caller: &Caller) -> Result<Query<T>, Problem> {
+        let (today, is_listed) = trading.read_account(caller, |records, _| {
+            let symbol = self.symbol.as_ref();
+            (records.today(), symbol.is_none_or(|name| records.market.locate(name).is_some()))
+        })?;
+        let limit = Some(self.limit.unwrap_or(100)).filter(|limit| (1..=1_000).contains(limit));
+        let limit = limit.ok_or_else(|| Problem::bad_request("limit must be 1 to 1000"))?;
+        let no_cursor = || Problem::bad_request("cursor must be the `next` of an answer");
+        let behind = self.cursor.as_deref().map(|text| Cursor::of(text).ok_or_else(no_cursor));
+        let behind = behind.transpose()?;
+        // A list of today goes on in its day, also when the next one has begun.
+        let implied = (self.start.is_none() && self.end.is_none())
+            .then(|| behind.map_or(today, |cursor| cursor.day));
+        let mut span = Span::between(self.start, self.end);
+        if let Some(day) = self.day.or(implied) {
+            span = span.on(day, day);
+        }
+        // A past day may have had symbols that today has not.
+        let may_exist = is_listed || *span.days.start() < today;
+        let symbol = self.symbol.as_deref().map(|name| {
+            Symbol::new(name).filter(|_| may_exist).ok_or_else(|| {
+                let detail = format!("there is no symbol {name:?}; GET /v1/symbols lists them");
+                Problem::bad_request(detail)
+            })
+        });
+        Ok(Query { span, symbol: symbol.transpose()?, behind, ..Query::newest(limit) })
+    }
 }
 
 /// Which orders.
@@ -28,11 +86,11 @@ struct StatusParam {
     status: Option<String>,
 }
 
-/// Own orders of the day, newest first
+/// Own orders, newest first
 #[utoipa::path(get, path = "/v1/orders", tag = "trading", params(StatusParam, ListParams), responses(
     (status = 200, body = Orders),
     (status = "4XX", description = "Refused", body = Problem),
-    (status = 503, description = "No trading day has begun yet", body = Problem),
+    (status = 503, description = "No trading day has begun yet, or a past day is not ready", body = Problem),
 ))]
 async fn list(
     State(trading): State<Arc<Trading>>,
@@ -48,16 +106,34 @@ async fn list(
             return Err(Problem::bad_request("status must be \"open\", \"done\" or \"all\""));
         }
     };
-    let (names, page) = trading.read_account(&caller, |records, account| {
-        let filter = params.filter(records)?;
-        let page = filter.map_or_else(Page::default, |filter| account.orders(which, &filter));
-        Ok::<_, Problem>((trading.names(records), page))
-    })??;
-    let orders = page.rows.iter().map(|order| OrderAnswer::new(&names, order)).collect();
-    Ok(Json(Orders { orders, next: page.next.map(|seq| names.cursor(seq)) }))
+    let listed = trading.list(&caller, which, params.query(&trading, &caller)?).await?;
+    Ok(Json(Orders {
+        orders: listed.answers(OrderAnswer::new),
+        next: listed.page.next().map(|cursor| cursor.to_string()),
+        incomplete_before: listed.incomplete_before,
+    }))
 }
 
-/// One order: by its id, or as `client:` and its client order id
+/// Own executions, newest first
+#[utoipa::path(get, path = "/v1/executions", tag = "trading", params(ListParams), responses(
+    (status = 200, body = Executions),
+    (status = "4XX", description = "Refused", body = Problem),
+    (status = 503, description = "No trading day has begun yet, or a past day is not ready", body = Problem),
+))]
+async fn executions(
+    State(trading): State<Arc<Trading>>,
+    Extension(caller): Extension<Caller>,
+    Params(params): Params<ListParams>,
+) -> Result<Json<Executions>, Problem> {
+    let listed = trading.list(&caller, Executed, params.query(&trading, &caller)?).await?;
+    Ok(Json(Executions {
+        executions: listed.answers(ExecutionAnswer::new),
+        next: listed.page.next().map(|cursor| cursor.to_string()),
+        incomplete_before: listed.incomplete_before,
+    }))
+}
+
+/// One order: of any day by its id, or of today as `client:` and its client order id
 #[utoipa::path(get, path = "/v1/orders/{id}", tag = "trading",
     params(("id" = String, Path, description = "Id, or `client:` and the client order id")), responses(
     (status = 200, body = OrderAnswer),
@@ -70,6 +146,6 @@ async fn look_up(
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
 ) -> Result<Json<OrderAnswer>, Problem> {
-    let order = trading.find(&caller, &id)?;
-    trading.order_answer(&order).map(Json)
+    let (names, order) = trading.look_up(&caller, &id).await?;
+    Ok(Json(OrderAnswer::new(&names, &order)))
 }

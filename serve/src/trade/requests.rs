@@ -3,14 +3,12 @@
 use super::client_ids::is_client_id;
 use crate::config::Capacity;
 use crate::http::Problem;
-use crate::records::Records;
-use crate::records::accounts::{Filter, Lives, Terms};
-use crate::values::Time;
+use crate::records::accounts::{Lives, Terms};
 use rialto::types::*;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 /// A new order.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
@@ -179,56 +177,4 @@ pub struct ChangeRequest {
     /// Another name for the order. With it the change always makes a new order; the names before it name that one too.
     #[serde(default)]
     pub client_order_id: Option<String>,
-}
-
-/// Part of a list.
-#[derive(Clone, Debug, Default, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct ListParams {
-    /// Of this symbol only.
-    #[param(pattern = "^[!-~]{1,8}$")]
-    pub symbol: Option<String>,
-    /// Not before.
-    #[param(value_type = Option<String>, format = DateTime)]
-    pub start: Option<Time>,
-    /// Before.
-    #[param(value_type = Option<String>, format = DateTime)]
-    pub end: Option<Time>,
-    /// Entries at most, 1 to 1,000.
-    #[param(default = 100, minimum = 1, maximum = 1000)]
-    pub limit: Option<usize>,
-    /// `next` of the page before this one.
-    #[param(pattern = r"^.+\.[0-9]{1,19}$")]
-    pub cursor: Option<String>,
-}
-
-impl ListParams {
-    /// `None` = there can be nothing: a cursor of another day.
-    pub fn filter(&self, records: &Records) -> Result<Option<Filter>, Problem> {
-        let limit = Some(self.limit.unwrap_or(100)).filter(|limit| (1..=1_000).contains(limit));
-        let limit = limit.ok_or_else(|| Problem::bad_request("limit must be 1 to 1000"))?;
-        let locate = match &self.symbol {
-            None => None,
-            Some(name) => Some(records.market.locate(name).ok_or_else(|| {
-                let detail = format!("there is no symbol {name:?}; GET /v1/symbols lists them");
-                Problem::bad_request(detail)
-            })?),
-        };
-        let before = match &self.cursor {
-            None => None,
-            Some(cursor) => {
-                let parts = cursor.rsplit_once('.');
-                let parts = parts.and_then(|(day, seq)| Some((day, seq.parse().ok()?)));
-                let detail = "cursor must be the `next` of an answer";
-                let (day, seq) = parts.ok_or_else(|| Problem::bad_request(detail))?;
-                if *day != **records.day() {
-                    return Ok(None);
-                }
-                Some(Seq(seq))
-            }
-        };
-        let start = self.start.map_or(Nanos(0), |time| time.0);
-        let end = self.end.map_or(Nanos(u64::MAX), |time| time.0);
-        Ok(Some(Filter { locate, start, end, before, limit }))
-    }
 }

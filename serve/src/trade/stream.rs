@@ -140,8 +140,8 @@ struct Teller {
     known: Option<(Arc<str>, Seq)>,
 }
 
-/// What a message holds; `true` = it is the first, and replaces what the client knows.
-type News<T> = (bool, Vec<T>);
+/// What a message holds. `Some` = it is the first, and replaces what the client knows; `true` = older entries are left out.
+type News<T> = (Option<bool>, Vec<T>);
 
 impl Teller {
     async fn run(mut self, tell: fn(&mut Teller)) {
@@ -165,7 +165,7 @@ impl Teller {
             let account = records.accounts.account(self.account)?;
             let known = known.filter(|(day, _)| day == records.day()).map(|(_, seq)| seq);
             let behind = known.is_some_and(|seq| seq > records.seq());
-            let news = if behind { (false, Vec::new()) } else { look(account, known) };
+            let news = if behind { (None, Vec::new()) } else { look(account, known) };
             Some((records.day().clone(), records.seq(), news, behind))
         });
         let (day, seq, news, behind) = found.flatten()?;
@@ -179,8 +179,8 @@ impl Teller {
     fn orders(&mut self) {
         let news = self.read(|account, known| {
             match known.and_then(|seq| account.changed_after(seq).ok()) {
-                Some(changed) => (false, changed),
-                None => (true, account.open_orders().copied().collect::<Vec<Order>>()),
+                Some(changed) => (None, changed),
+                None => (Some(false), account.open_orders().copied().collect::<Vec<Order>>()),
             }
         });
         self.send("orders", news, OrderAnswer::new);
@@ -196,10 +196,13 @@ impl Teller {
         };
         let news = self.read(|account, known| {
             match known.and_then(|seq| account.executed_after(seq).ok()) {
-                Some(new) => (false, new),
+                Some(new) => (None, new),
                 None => {
-                    let rows = account.executions(&newest).rows;
-                    (true, rows.into_iter().rev().collect::<Vec<Execution>>())
+                    let page = account.executions(&newest);
+                    (
+                        Some(page.next.is_some()),
+                        page.rows.into_iter().rev().collect::<Vec<Execution>>(),
+                    )
                 }
             }
         });
@@ -213,7 +216,7 @@ impl Teller {
         answer: fn(&super::answers::Names<'_>, &T) -> A,
     ) {
         let Some((day, Seq(seq), (first, entries))) = news else { return };
-        if entries.is_empty() && !first {
+        if entries.is_empty() && first.is_none() {
             return;
         }
         let names = self.trading.live.read(|records| self.trading.names(records));
@@ -224,14 +227,17 @@ impl Teller {
         loop {
             let (now, later) = rest.split_at(rest.len().min(ENTRIES_MAX));
             let answers: Vec<A> = now.iter().map(|entry| answer(&names, entry)).collect();
-            let kind = if first { "snapshot" } else { channel };
+            let kind = if first.is_some() { "snapshot" } else { channel };
             // Who has only a part and comes back with its number must hear everything again.
             let seq = if later.is_empty() { seq } else { 0 };
-            let message = json!({
+            let mut message = json!({
                 "type": kind, "channel": channel, "day": &*day, "seq": seq, channel: answers,
             });
+            if first == Some(true) {
+                message["more"] = true.into();
+            }
             self.outbox.keep(message.to_string().into());
-            (first, rest) = (false, later);
+            (first, rest) = (None, later);
             if rest.is_empty() {
                 return;
             }

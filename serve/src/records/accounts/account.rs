@@ -1,5 +1,6 @@
 //! One account that is watched: balances, orders, executions, and what changed last.
 
+use super::order::long_text;
 use super::{CHANGES_KEPT, DONE_OF_OTHERS_KEPT, EXECUTIONS_KEPT, SCANNED_MAX};
 use super::{Ledger, Order, OrderKey};
 use rialto::exchange::genesis::Limits;
@@ -20,7 +21,12 @@ pub struct Execution {
     pub order: OrderKey,
     /// The order's client order id.
     pub cl_ord_id: ClOrdId,
+    /// The client's whole id; empty when the log does not have it.
+    #[serde(with = "long_text")]
+    pub client_id: LongText,
     /// Symbol.
+    pub symbol: Symbol,
+    /// Its number; 0 on a past day.
     pub locate: Locate,
     /// Side of the order.
     pub side: Side,
@@ -34,6 +40,77 @@ pub struct Execution {
     pub leaves: Quantity,
     /// True when the order was resting.
     pub added: bool,
+    /// Shares of the symbol that the account had after it; `None` on a past day.
+    pub position: Option<u64>,
+}
+
+impl Execution {
+    /// The one that has just changed `order`.
+    pub fn new(
+        order: &Order,
+        match_number: MatchNumber,
+        (price, shares): (Price, Quantity),
+        added: bool,
+    ) -> Execution {
+        Execution {
+            seq: order.changed_seq,
+            time: order.changed,
+            match_number,
+            order: order.key,
+            cl_ord_id: order.cl_ord_id,
+            client_id: order.client_id,
+            symbol: order.terms.symbol,
+            locate: order.locate,
+            // Only a rejected order has none.
+            side: order.terms.side.unwrap_or(Side::Buy),
+            price,
+            shares,
+            executed: order.executed,
+            leaves: order.open,
+            added,
+            position: None,
+        }
+    }
+}
+
+/// Where the rows of a list lie that are not kept any more. Others between them may be kept.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Gap {
+    /// Time of the oldest one.
+    pub first: Nanos,
+    /// Time of the newest one.
+    pub last: Nanos,
+    /// Number of the newest one.
+    pub last_seq: Seq,
+}
+
+/// The gaps of a list, by symbol.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Gaps(BTreeMap<Locate, Gap>);
+
+impl Gap {
+    fn with(self, other: Gap) -> Gap {
+        Gap {
+            first: self.first.min(other.first),
+            last: self.last.max(other.last),
+            last_seq: self.last_seq.max(other.last_seq),
+        }
+    }
+}
+
+impl Gaps {
+    /// Of one symbol, or of all. `None` = the list is complete. O(symbols).
+    pub fn of(&self, locate: Option<Locate>) -> Option<Gap> {
+        match locate {
+            Some(locate) => self.0.get(&locate).copied(),
+            None => self.0.values().copied().reduce(Gap::with),
+        }
+    }
+
+    fn note(&mut self, (seq, time, locate): (Seq, Nanos, Locate)) {
+        let new = Gap { first: time, last: time, last_seq: seq };
+        self.0.entry(locate).and_modify(|gap| *gap = gap.with(new)).or_insert(new);
+    }
 }
 
 /// Which orders are wanted.
@@ -88,6 +165,10 @@ pub struct Account {
     pub limits: Limits,
     /// Balances.
     pub ledger: Ledger,
+    /// Done orders that are not kept any more.
+    pub order_gaps: Gaps,
+    /// Executions that are not kept any more.
+    pub execution_gaps: Gaps,
     /// By the number of the event that made them.
     pub(super) orders: BTreeMap<Seq, Order>,
     pub(super) open: BTreeSet<Seq>,
@@ -114,6 +195,8 @@ impl Account {
             firm,
             limits,
             ledger,
+            order_gaps: Gaps::default(),
+            execution_gaps: Gaps::default(),
             orders: BTreeMap::new(),
             open: BTreeSet::new(),
             service_orders: 0,
@@ -144,7 +227,7 @@ impl Account {
 
     /// The same, oldest first. `after` is the last page's `next`; that of the filter does not count.
     pub fn orders_after(&self, which: Which, after: Option<Seq>, filter: &Filter) -> Page<Order> {
-        let behind = after.map_or(Seq(0), |after| Seq(after.0 + 1));
+        let behind = after.map_or(Seq(0), |after| Seq(after.0.saturating_add(1)));
         let start = behind.max(self.first_since(filter.start));
         let is_past = |time: Nanos| time >= filter.end;
         let wanted = |order: &Order| which != Which::Done || !order.is_open();
@@ -173,7 +256,7 @@ impl Account {
     /// A page of its executions. O(rows looked at).
     pub fn executions(&self, filter: &Filter) -> Page<Execution> {
         let end = filter.before.unwrap_or(Seq(u64::MAX));
-        let count = self.executions.partition_point(|execution| execution.seq < end);
+        let count = self.executions.partition_point(|row| row.seq < end && row.time < filter.end);
         let rows = self.executions.range(..count).rev();
         page_of(rows, filter, place_of_execution, |time| time < filter.start, |_| true)
     }
@@ -214,6 +297,7 @@ impl Account {
             && let Some(oldest) = self.executions.pop_front()
         {
             self.forgotten[1] = oldest.seq;
+            self.execution_gaps.note(place_of_execution(&oldest));
         }
         self.executions.push_back(execution);
     }
@@ -234,7 +318,9 @@ impl Account {
         if self.done_of_others.len() <= DONE_OF_OTHERS_KEPT {
             return None;
         }
-        self.done_of_others.pop_front().and_then(|oldest| self.orders.remove(&oldest))
+        let oldest = self.orders.remove(&self.done_of_others.pop_front()?)?;
+        self.order_gaps.note(place_of(&oldest));
+        Some(oldest)
     }
 }
 

@@ -3,6 +3,7 @@
 //! A resting buy order holds price x open shares in cash, a resting sell order its open shares. Every operation is
 //! O(log symbols).
 
+use super::Basis;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -18,13 +19,18 @@ pub struct Position {
     pub bought: u64,
     /// Sold today.
     pub sold: u64,
-    /// Cash that today's purchases cost.
-    pub spent: Notional,
+    /// What today's purchases have made of the average price.
+    pub basis: Basis,
     /// Open shares of both sides: with `bought` and `sold` they count against the day's limit.
     pub open: u64,
 }
 
 impl Position {
+    /// Shares that the account has.
+    pub fn shares(&self) -> u64 {
+        self.free + self.held
+    }
+
     /// Shares that count against the account's limit of a day.
     pub fn counted(&self) -> u64 {
         self.bought + self.sold + self.open
@@ -93,9 +99,9 @@ impl Ledger {
         match side {
             Side::Buy => {
                 self.free.0 = self.free.0.saturating_sub(cash);
+                position.basis.buy(position.shares(), price, quantity);
                 position.free += shares;
                 position.bought += shares;
-                position.spent.0 = position.spent.0.saturating_add(cash);
             }
             Side::Sell => {
                 self.free.0 += cash;

@@ -6,12 +6,14 @@
 //! that other programs entered, [`EXECUTIONS_KEPT`] executions and [`CHANGES_KEPT`] changes of each account.
 
 mod account;
+mod basis;
 mod ledger;
 mod order;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use account::{Account, Execution, Filter, Page, TooLate, Which};
+pub use account::{Account, Execution, Filter, Gap, Gaps, Page, TooLate, Which};
+pub use basis::{Average, Basis};
 pub use ledger::{Ledger, Position};
 pub use order::{DayCode, Lives, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms};
 
@@ -23,7 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Orders of an account and day that services enter at most. All are kept, because a repeated request has to find its
-/// order: some 350 bytes each.
+/// order: some 450 bytes each.
 pub const SERVICE_ORDERS_MAX: usize = 500_000;
 /// Done orders of an account that other programs entered: the newest are kept.
 pub const DONE_OF_OTHERS_KEPT: usize = 10_000;
@@ -70,6 +72,15 @@ pub struct Accounts {
     by_client: BTreeMap<ClOrdId, OrderKey>,
     /// The order that the exchange works on: what is left of it may rest.
     working: Option<OrderKey>,
+    named: Named,
+}
+
+/// The last whole client order id of the log. It belongs to the order of the same command.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Named {
+    command: Seq,
+    #[serde(with = "order::long_text")]
+    client_id: LongText,
 }
 
 /// The fields of [`Accounts`] that are saved, in their order.
@@ -79,6 +90,7 @@ type SavedAccounts = (
     BTreeMap<OrderKey, (usize, Seq)>,
     BTreeMap<ClOrdId, OrderKey>,
     Option<OrderKey>,
+    Named,
 );
 
 impl Accounts {
@@ -108,6 +120,7 @@ impl Accounts {
             places: BTreeMap::new(),
             by_client: BTreeMap::new(),
             working: None,
+            named: Named::default(),
         }
     }
 
@@ -121,7 +134,11 @@ impl Accounts {
                 service.generation = m.generation;
             }
         }
+        if self.named.command != head.command {
+            self.named = Named { command: head.command, ..Named::default() };
+        }
         match body {
+            EventBody::ClientId(m) => self.named.client_id = m.text,
             EventBody::Accepted(m) => self.accepted(seq, time, session, m),
             EventBody::Replaced(m) => self.replaced(seq, time, session, m),
             EventBody::Rested(m) => {
@@ -194,12 +211,12 @@ impl Accounts {
 
     /// These accounts with their saved orders and balances. `None` when other accounts or sessions were watched then.
     pub(super) fn restored(self, saved: SavedAccounts) -> Option<Accounts> {
-        let (accounts, services, places, by_client, working) = saved;
+        let (accounts, services, places, by_client, working, named) = saved;
         let name = |account: &Account| account.name;
         let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
             && services.keys().eq(self.services.keys())
             && places.values().all(|(account, _)| *account < accounts.len());
-        fits.then_some(Accounts { accounts, services, places, by_client, working, ..self })
+        fits.then_some(Accounts { accounts, services, places, by_client, working, named, ..self })
     }
 
     fn place(&self, key: OrderKey) -> Option<(usize, Seq)> {
@@ -209,7 +226,6 @@ impl Accounts {
     /// Changes an order by `change`, which also gets the account's ledger.
     fn change(
         &mut self,
-        (seq, time): (Seq, Nanos),
         key: OrderKey,
         change: impl FnOnce(&mut Order, &mut Ledger),
     ) -> Option<Order> {
@@ -217,9 +233,8 @@ impl Accounts {
         let account = &mut self.accounts[index];
         let order = account.orders.get_mut(&created)?;
         change(order, &mut account.ledger);
-        (order.changed, order.changed_seq) = (time, seq);
         let order = *order;
-        account.note_change(seq, created);
+        account.note_change(order.changed_seq, created);
         if !order.is_open() {
             account.open.remove(&created);
             if !self.services.contains_key(&key.session)
@@ -259,118 +274,75 @@ impl Accounts {
     fn accepted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Accepted) {
         self.working = None;
         let Some(&account) = self.slots.get(&m.account) else { return };
-        let lives = match (m.tif, m.min_quantity) {
-            (b'0', _) => Lives::Day,
-            (_, Quantity(0)) => Lives::Immediate,
-            _ => Lives::FillOrKill,
-        };
         let terms = Terms {
             symbol: m.symbol,
             side: Some(m.side),
             price: m.price,
             shares: m.quantity,
-            lives: Some(lives),
+            lives: Some(Lives::new(m.tif, m.min_quantity)),
         };
-        let key = OrderKey { session, urn: m.urn };
         let order = Order {
-            key,
             account,
             cl_ord_id: m.cl_ord_id,
-            terms,
+            client_id: self.named.client_id,
+            capacity: m.capacity,
             locate: m.locate,
-            shares: m.quantity,
-            executed: Quantity(0),
-            notional: Notional(0),
-            open: m.quantity,
-            status: Status::Open,
-            reason: None,
-            created: time,
-            created_seq: seq,
-            changed: time,
-            changed_seq: seq,
-            replaces: None,
-            replaced_by: None,
+            ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };
         self.add(order, m.on_book == 1);
     }
 
     fn replaced(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Replaced) {
         self.working = None;
-        let old = self.change((seq, time), OrderKey { session, urn: m.old_urn }, |old, ledger| {
-            ledger.release(m.locate, m.side, old.terms.price, old.open);
-            old.open = Quantity(0);
-            old.status = Status::Replaced;
-            old.replaced_by = Some(m.urn);
-        });
-        let Some(old) = old else { return };
-        let shares = Quantity(old.executed.0.saturating_add(m.quantity.0));
-        let lives = if m.tif == b'0' { Lives::Day } else { Lives::Immediate };
-        let order = Order {
-            key: OrderKey { session, urn: m.urn },
-            cl_ord_id: m.cl_ord_id,
-            terms: Terms { price: m.price, shares, lives: Some(lives), ..old.terms },
-            shares,
-            open: m.quantity,
-            status: Status::Open,
-            reason: None,
-            created: time,
-            created_seq: seq,
-            changed: time,
-            changed_seq: seq,
-            replaces: Some(m.old_urn),
-            replaced_by: None,
-            ..old
+        let terms = Terms {
+            symbol: m.symbol,
+            side: Some(m.side),
+            price: m.price,
+            shares: m.quantity,
+            lives: Some(Lives::new(m.tif, Quantity(0))),
         };
-        self.add(order, m.on_book == 1);
+        let mut new = Order {
+            cl_ord_id: m.cl_ord_id,
+            client_id: self.named.client_id,
+            capacity: m.capacity,
+            locate: m.locate,
+            ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
+        };
+        let old = self.change(OrderKey { session, urn: m.old_urn }, |old, ledger| {
+            ledger.release(m.locate, m.side, old.terms.price, old.open);
+            new = old.replace(new);
+        });
+        if old.is_some() {
+            self.add(new, m.on_book == 1);
+        }
     }
 
     fn executed(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Executed) {
-        let key = OrderKey { session, urn: m.urn };
         let added = m.liquidity == b'A';
-        let order = self.change((seq, time), key, |order, ledger| {
+        let order = self.change(OrderKey { session, urn: m.urn }, |order, ledger| {
             if added {
                 ledger.release(m.locate, m.side, m.price, m.quantity);
             }
             ledger.trade(m.locate, m.side, m.price, m.quantity);
-            order.executed.0 = order.executed.0.saturating_add(m.quantity.0);
-            order.notional.0 = order.notional.0.saturating_add(m.price.times(m.quantity).0);
-            order.open = m.leaves;
-            if m.leaves.0 == 0 {
-                order.status = Status::Filled;
-            }
+            order.execute((seq, time), m.price, m.quantity, m.leaves);
         });
         let Some(order) = order else { return };
-        self.accounts[order.account].note_execution(Execution {
-            seq,
-            time,
-            match_number: m.match_number,
-            order: key,
-            cl_ord_id: order.cl_ord_id,
-            locate: m.locate,
-            side: m.side,
-            price: m.price,
-            shares: m.quantity,
-            executed: order.executed,
-            leaves: m.leaves,
-            added,
-        });
+        let account = &mut self.accounts[order.account];
+        let position = account.ledger.positions.get(&m.locate).map(Position::shares);
+        let execution = Execution::new(&order, m.match_number, (m.price, m.quantity), added);
+        account.note_execution(Execution { position, ..execution });
     }
 
     fn canceled(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Canceled) {
-        self.change((seq, time), OrderKey { session, urn: m.urn }, |order, ledger| {
+        let reason = match m.refused {
+            0 => Reason::Canceled(m.reason),
+            refused => Reason::ReplaceRefused(refused),
+        };
+        self.change(OrderKey { session, urn: m.urn }, |order, ledger| {
             if m.was_resting == 1 {
                 ledger.release(m.locate, m.side, order.terms.price, m.decrement);
             }
-            order.open = m.leaves;
-            order.reason = Some(match m.refused {
-                0 => Reason::Canceled(m.reason),
-                refused => Reason::ReplaceRefused(refused),
-            });
-            if m.leaves.0 == 0 {
-                order.status = Status::Canceled;
-            } else {
-                order.shares = Quantity(order.executed.0.saturating_add(m.leaves.0));
-            }
+            order.cancel((seq, time), m.leaves, reason);
         });
     }
 
@@ -385,25 +357,15 @@ impl Accounts {
         let price = Price(u32::try_from(m.price).unwrap_or(0));
         let side = Side::from_letter(m.side);
         let terms = Terms { symbol: m.symbol, side, price, shares: m.quantity, lives: None };
-        let order = Order {
-            key: OrderKey { session, urn: m.urn },
+        let mut order = Order {
             account,
             cl_ord_id: m.cl_ord_id,
-            terms,
+            client_id: self.named.client_id,
+            capacity: m.capacity,
             locate: self.locate(m.symbol).unwrap_or_default(),
-            shares: m.quantity,
-            executed: Quantity(0),
-            notional: Notional(0),
-            open: Quantity(0),
-            status: Status::Rejected,
-            reason: Some(Reason::Rejected(m.reason)),
-            created: time,
-            created_seq: seq,
-            changed: time,
-            changed_seq: seq,
-            replaces: None,
-            replaced_by: None,
+            ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };
+        order.reject(m.reason);
         self.add(order, false);
     }
 }

@@ -31,6 +31,20 @@ impl DayCode {
         let date = digits.parse().ok().filter(|date| *date <= 99_999_999).unwrap_or(0);
         DayCode { date, incarnation }
     }
+
+    /// From the name alone, which ends with the letter of an incarnation that is not `A`.
+    pub fn of_name(day: &str) -> DayCode {
+        DayCode::new(day, day.as_bytes().get(11).copied().unwrap_or(b'A'))
+    }
+
+    /// The name of the day's directory.
+    pub fn name(self) -> String {
+        let (year, month, day) = (self.date / 10_000, self.date / 100 % 100, self.date % 100);
+        match self.incarnation {
+            b'A' => format!("{year:04}-{month:02}-{day:02}"),
+            letter => format!("{year:04}-{month:02}-{day:02}-{}", char::from(letter)),
+        }
+    }
 }
 
 /// An order's id outside: a UUID of version 8 that holds date, incarnation, session slot and reference, such as
@@ -137,6 +151,17 @@ pub enum Lives {
     FillOrKill,
 }
 
+impl Lives {
+    /// From the letter of a time in force, and the minimum quantity.
+    pub fn new(letter: u8, minimum: Quantity) -> Lives {
+        match (letter, minimum) {
+            (b'0', _) => Lives::Day,
+            (_, Quantity(0)) => Lives::Immediate,
+            _ => Lives::FillOrKill,
+        }
+    }
+}
+
 /// An order as it stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Order {
@@ -146,6 +171,11 @@ pub struct Order {
     pub(super) account: usize,
     /// Client order id, as the session sent it.
     pub cl_ord_id: ClOrdId,
+    /// The client's whole id; empty when the log does not have it.
+    #[serde(with = "long_text")]
+    pub client_id: LongText,
+    /// Letter of its capacity; 0 = not known.
+    pub capacity: u8,
     /// What was asked for.
     pub terms: Terms,
     /// Symbol's number; 0 = unknown symbol (rejected).
@@ -170,6 +200,8 @@ pub struct Order {
     pub changed: Nanos,
     /// Number of the event that changed it.
     pub changed_seq: Seq,
+    /// Number of the last event that took shares from it and left it open; 0 = none did.
+    pub reduced_seq: Seq,
     /// The order whose place it took, of the same session.
     pub replaces: Option<Urn>,
     /// The order that took its place.
@@ -177,6 +209,85 @@ pub struct Order {
 }
 
 impl Order {
+    /// An open order without ids, capacity and symbol's number, made by the event `seq`.
+    pub fn new((seq, time): (Seq, Nanos), key: OrderKey, terms: Terms) -> Order {
+        Order {
+            key,
+            account: 0,
+            cl_ord_id: ClOrdId::BLANK,
+            client_id: LongText::default(),
+            capacity: 0,
+            terms,
+            locate: Locate(0),
+            shares: terms.shares,
+            executed: Quantity(0),
+            notional: Notional(0),
+            open: terms.shares,
+            status: Status::Open,
+            reason: None,
+            created: time,
+            created_seq: seq,
+            changed: time,
+            changed_seq: seq,
+            reduced_seq: Seq(0),
+            replaces: None,
+            replaced_by: None,
+        }
+    }
+
+    /// The exchange refused this new order.
+    pub fn reject(&mut self, reason: u16) {
+        (self.open, self.status) = (Quantity(0), Status::Rejected);
+        self.reason = Some(Reason::Rejected(reason));
+    }
+
+    /// It trades `shares` at `price`.
+    pub fn execute(&mut self, at: (Seq, Nanos), price: Price, shares: Quantity, leaves: Quantity) {
+        (self.changed_seq, self.changed) = at;
+        self.executed.0 = self.executed.0.saturating_add(shares.0);
+        self.notional.0 = self.notional.0.saturating_add(price.times(shares).0);
+        self.open = leaves;
+        if leaves.0 == 0 {
+            self.status = Status::Filled;
+        }
+    }
+
+    /// All of its open shares but `leaves` are canceled.
+    pub fn cancel(&mut self, at: (Seq, Nanos), leaves: Quantity, reason: Reason) {
+        (self.changed_seq, self.changed) = at;
+        (self.open, self.reason) = (leaves, Some(reason));
+        if leaves.0 == 0 {
+            self.status = Status::Canceled;
+        } else {
+            self.shares = Quantity(self.executed.0.saturating_add(leaves.0));
+            self.reduced_seq = self.changed_seq;
+        }
+    }
+
+    /// The order `new` takes its place. Returns that one, with what it inherits.
+    pub fn replace(&mut self, new: Order) -> Order {
+        (self.changed_seq, self.changed) = (new.created_seq, new.created);
+        (self.open, self.status) = (Quantity(0), Status::Replaced);
+        self.replaced_by = Some(new.key.urn);
+        let shares = Quantity(self.executed.0.saturating_add(new.open.0));
+        Order {
+            account: self.account,
+            client_id: if new.client_id.is_empty() { self.client_id } else { new.client_id },
+            terms: Terms { shares, ..new.terms },
+            shares,
+            executed: self.executed,
+            notional: self.notional,
+            replaces: Some(self.key.urn),
+            ..new
+        }
+    }
+
+    /// True when the end of the day has canceled it.
+    pub fn is_expired(&self) -> bool {
+        self.status == Status::Canceled
+            && matches!(self.reason, Some(Reason::Canceled(b'T' | b'E')))
+    }
+
     /// True while it can trade.
     pub fn is_open(&self) -> bool {
         self.status == Status::Open
@@ -194,6 +305,21 @@ impl Order {
     }
 }
 
+/// Saves a [`LongText`] without its padding.
+pub(super) mod long_text {
+    use rialto::types::LongText;
+    use serde::{Deserialize, Deserializer, Serializer, de};
+
+    pub fn serialize<S: Serializer>(text: &LongText, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(text.as_str())
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<LongText, D::Error> {
+        let text = <&str>::deserialize(deserializer)?;
+        LongText::new(text).ok_or_else(|| de::Error::custom("no client order id"))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -204,6 +330,9 @@ mod tests {
         let id = OrderId { day: DayCode::new("2026-12-23-B", b'B'), key };
         assert_eq!(id.to_string(), "20261223-0042-8000-8000-000100000007");
         assert_eq!(id.to_string().parse(), Ok(id));
+        for name in ["2026-12-23", "2026-01-02-B"] {
+            assert_eq!(DayCode::of_name(name).name(), name);
+        }
         let last = OrderKey { session: SessionSlot(u16::MAX), urn: Urn(u32::MAX) };
         let id = OrderId { day: id.day, key: last };
         assert_eq!(id.to_string().to_uppercase().parse(), Ok(id));

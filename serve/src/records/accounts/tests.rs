@@ -51,6 +51,7 @@ fn genesis() -> Genesis {
 pub(crate) struct Pair {
     exchange: Exchange,
     pub(crate) accounts: Accounts,
+    pub(crate) log: Vec<(Seq, Nanos, Event)>,
     commands: u64,
     events: u64,
     /// Next client sequence and reference of each session.
@@ -64,7 +65,8 @@ impl Pair {
             Watch { accounts: vec![alpha("A1"), alpha("B1")], services: vec![alpha("ALFA02")] };
         let accounts = Accounts::new(&Arc::new(genesis.clone()), "2026-12-23", &watch);
         let exchange = Exchange::new(&genesis).unwrap();
-        let mut pair = Pair { exchange, accounts, commands: 0, events: 0, next: [(1, 1); 3] };
+        let mut pair =
+            Pair { exchange, accounts, log: Vec::new(), commands: 0, events: 0, next: [(1, 1); 3] };
         pair.apply(&Command::Genesis(&genesis.encode()));
         pair.apply(&Command::Phase(Phase::Open));
         for session in 0..3 {
@@ -81,6 +83,7 @@ impl Pair {
         for event in events {
             self.events += 1;
             self.accounts.apply(Seq(self.events), time, &event);
+            self.log.push((Seq(self.events), time, event));
         }
     }
 
@@ -157,6 +160,33 @@ impl Pair {
         self.send(usize::from(key.session.0), MessageBody::Cancel(cancel));
     }
 
+    /// Enters, changes and cancels orders, and checks the records after each step.
+    pub(crate) fn trade_at_random(&mut self, steps: usize) {
+        let mut random = SplitMix64::new(7);
+        let mut below = |end: u64| (random.draw() % end) as u32;
+        let mut keys = Vec::new();
+        for _ in 0..steps {
+            let session = below(3) as usize;
+            let side = if below(2) == 0 { Side::Buy } else { Side::Sell };
+            let price = 10_000 + 100 * below(10);
+            match below(10) {
+                0..6 => keys.push(self.enter(session, side, 1 + below(300), price, b'0')),
+                6 => drop(self.enter(session, side, 1 + below(300), price, b'3')),
+                7 => drop(self.enter(session, side, 1 + below(300), Price::MARKET.0, b'3')),
+                _ if keys.is_empty() => {}
+                8 => {
+                    let old = keys.swap_remove(below(keys.len() as u64) as usize);
+                    keys.push(self.replace(old, below(400), price));
+                }
+                _ => {
+                    let at = below(keys.len() as u64) as usize;
+                    self.cancel(keys[at], below(3) * 50);
+                }
+            }
+            self.check();
+        }
+    }
+
     /// Balances, positions and open orders are those of the exchange.
     fn check(&self) {
         for (slot, name) in [(0, "A1"), (1, "B1")] {
@@ -182,29 +212,7 @@ const B1: &str = "B1";
 #[test]
 fn balances_equal_those_of_the_exchange() {
     let mut pair = Pair::new();
-    let mut random = SplitMix64::new(7);
-    let mut below = |end: u64| (random.draw() % end) as u32;
-    let mut keys = Vec::new();
-    for _ in 0..5_000 {
-        let session = below(3) as usize;
-        let side = if below(2) == 0 { Side::Buy } else { Side::Sell };
-        let price = 10_000 + 100 * below(10);
-        match below(10) {
-            0..6 => keys.push(pair.enter(session, side, 1 + below(300), price, b'0')),
-            6 => drop(pair.enter(session, side, 1 + below(300), price, b'3')),
-            7 => drop(pair.enter(session, side, 1 + below(300), Price::MARKET.0, b'3')),
-            _ if keys.is_empty() => {}
-            8 => {
-                let old = keys.swap_remove(below(keys.len() as u64) as usize);
-                keys.push(pair.replace(old, below(400), price));
-            }
-            _ => {
-                let at = below(keys.len() as u64) as usize;
-                pair.cancel(keys[at], below(3) * 50);
-            }
-        }
-        pair.check();
-    }
+    pair.trade_at_random(5_000);
     let account = pair.accounts.account(alpha(A1)).unwrap();
     let open = account.open_orders().count() + {
         let other = pair.accounts.account(alpha(B1)).unwrap();
@@ -342,5 +350,25 @@ fn what_other_programs_entered_is_forgotten_when_it_is_old() {
     }
     let found = |key| pair.accounts.order(alpha(A1), key).is_some();
     assert_eq!((found(first), found(service), found(last)), (false, true, true));
-    assert_eq!(pair.accounts.account(alpha(A1)).unwrap().changed_after(Seq(1)), Err(TooLate));
+    let account = pair.accounts.account(alpha(A1)).unwrap();
+    assert_eq!(account.changed_after(Seq(1)), Err(TooLate));
+    let oldest = account.orders_after(Which::All, None, &ALL).rows[0];
+    assert!(account.order_gaps.of(None).unwrap().last_seq < oldest.created_seq);
+    assert_eq!(
+        (account.order_gaps.of(Some(Locate(2))), account.execution_gaps.of(None)),
+        (None, None)
+    );
+}
+
+#[test]
+fn each_execution_has_the_position_after_it() {
+    let mut pair = Pair::new();
+    // The third order of a session is one of another symbol.
+    for (session, shares) in [(0, 10), (0, 10), (1, 80)] {
+        pair.enter(session, Side::Sell, shares, 10_000, b'0');
+    }
+    pair.enter(2, Side::Buy, 100, 10_000, b'0');
+    let executions = pair.accounts.account(alpha(B1)).unwrap().executed_after(Seq(0)).unwrap();
+    let positions: Vec<_> = executions.iter().filter_map(|row| row.position).collect();
+    assert_eq!(positions, [5_010, 5_020, 5_100]);
 }

@@ -2,20 +2,21 @@
 
 use super::super::Trading;
 use super::super::keys::Caller;
-use super::super::lists::gather;
-use super::super::requests::ListParams;
-use super::lists::status_text;
+use super::super::lists::Executed;
+use super::super::positions::{Valued, value, worth};
+use super::lists::between;
 use super::pages::is_newest_first;
 use super::words::{Named, change, difference, is_asset, uuid};
+use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem};
 use crate::market::answers::side_text;
 use crate::records::Records;
-use crate::records::accounts::{Account, Filter, Position};
+use crate::records::accounts::{Account, Position};
 use crate::records::market::SymbolRecords;
-use crate::values::{Money, Time};
+use crate::values::{Day, Money, Time, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use rialto::config::{Config, date_days};
+use rialto::config::date_days;
 use rialto::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -23,18 +24,6 @@ use std::sync::Arc;
 
 /// Own trades of an answer at most, when all of a date are asked for.
 const TRADES_OF_DATE_MAX: usize = 10_000;
-/// Own trades that are copied at once: the records are locked meanwhile.
-const PAGE: usize = 1_000;
-
-/// Price x shares, in 1/10,000.
-fn value(price: Price, shares: u64) -> u64 {
-    u64::from(price.0).saturating_mul(shares)
-}
-
-/// What a share is worth now: the last price, or that of the day before.
-fn worth(symbol: &SymbolRecords) -> Option<Price> {
-    symbol.statistics.last.or(symbol.statistics.previous_close)
-}
 
 /// Cash and shares with which the day began, at the last prices of the day before, or else at today's first ones.
 fn equity_before(records: &Records, name: AccountName) -> u64 {
@@ -97,18 +86,11 @@ pub async fn account(
     Ok(Json(answer))
 }
 
-/// A position. Purchases of earlier days are not known here: shares that the day began with count at the last price of
-/// the day before, or else at today's first one.
-fn position_json(symbol: &SymbolRecords, position: &Position) -> Value {
-    let shares = position.free + position.held;
-    let (last, close) = (worth(symbol), symbol.statistics.previous_close);
-    let begun_with = (shares + position.sold).saturating_sub(position.bought);
-    let first = close.or(symbol.statistics.open).unwrap_or_default();
-    let paid = value(first, begun_with).saturating_add(position.spent.0);
-    let count = (begun_with + position.bought).max(1);
-    let entry = paid.saturating_add(count / 2) / count;
-    let (cost, now) = (entry.saturating_mul(shares), last.map(|price| value(price, shares)));
-    let name = symbol.spec.symbol.text();
+/// A position. These clients need a cost: it is 0 while the symbol has never had a price.
+fn position_json(valued: &Valued) -> Value {
+    let (position, last, close) = (valued.position, valued.price, valued.previous_close);
+    let (cost, now) = (valued.cost().unwrap_or(0), valued.value());
+    let name = valued.symbol.text();
     json!({
         "asset_id": uuid(Named::Asset, &name),
         "symbol": name,
@@ -116,9 +98,9 @@ fn position_json(symbol: &SymbolRecords, position: &Position) -> Value {
         "asset_class": "us_equity",
         "asset_marginable": false,
         "side": "long",
-        "qty": shares.to_string(),
+        "qty": position.shares().to_string(),
         "qty_available": position.free.to_string(),
-        "avg_entry_price": Money(entry),
+        "avg_entry_price": Money(valued.average.map_or(0, |average| average.times(1))),
         "cost_basis": Money(cost),
         "market_value": now.map(Money),
         "unrealized_pl": now.map(|now| difference(now, cost)),
@@ -129,15 +111,25 @@ fn position_json(symbol: &SymbolRecords, position: &Position) -> Value {
     })
 }
 
+/// The positions with shares that are `wanted`. Refused while the cost of one is in a past day that cannot be read.
+async fn positions_json(
+    trading: &Trading,
+    caller: &Caller,
+    wanted: impl Fn(Symbol) -> bool,
+) -> Result<Vec<Value>, Problem> {
+    let (mut positions, fault) = trading.positions(caller).await?;
+    positions.retain(|valued| valued.position.shares() > 0 && wanted(valued.symbol));
+    match fault {
+        Some(fault) if positions.iter().any(|valued| valued.average.is_none()) => Err(fault),
+        _ => Ok(positions.iter().map(position_json).collect()),
+    }
+}
+
 pub async fn positions(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
 ) -> Result<Json<Value>, Problem> {
-    let rows = trading.read_account(&caller, |records, account| {
-        let rows = holdings(records, account);
-        rows.map(|(symbol, position)| position_json(symbol, position)).collect()
-    })?;
-    Ok(Json(rows))
+    Ok(Json(positions_json(&trading, &caller, |_| true).await?.into()))
 }
 
 pub fn no_position(wanted: &str) -> Problem {
@@ -149,12 +141,8 @@ pub async fn position(
     Extension(caller): Extension<Caller>,
     Path(wanted): Path<String>,
 ) -> Result<Json<Value>, Problem> {
-    let found = trading.read_account(&caller, |records, account| {
-        let mut all = holdings(records, account);
-        let found = all.find(|(symbol, _)| is_asset(&symbol.spec.symbol.text(), &wanted));
-        found.map(|(symbol, position)| position_json(symbol, position))
-    })?;
-    found.map(Json).ok_or_else(|| no_position(&wanted))
+    let found = positions_json(&trading, &caller, |symbol| is_asset(&symbol.text(), &wanted));
+    found.await?.pop().map(Json).ok_or_else(|| no_position(&wanted))
 }
 
 /// Which trades.
@@ -163,8 +151,8 @@ pub struct ActivityParams {
     activity_types: Option<String>,
     category: Option<String>,
     date: Option<String>,
-    after: Option<String>,
-    until: Option<String>,
+    after: Option<When>,
+    until: Option<When>,
     direction: Option<String>,
     page_size: Option<usize>,
     page_token: Option<String>,
@@ -180,16 +168,6 @@ pub async fn activities_of_kind(
         .await
 }
 
-/// A time, or the beginning of a date.
-fn moment(exchange: &Config, text: &str) -> Result<Time, Problem> {
-    let of_date = || Some(Time(exchange.midnight(date_days(text)?)));
-    Time::of(text).or_else(of_date).ok_or_else(|| {
-        Problem::bad_request(
-            "after and until must be dates such as 2026-03-09, or times such as 2026-03-09T13:30:00Z",
-        )
-    })
-}
-
 /// Own trades. An account has no other activities here.
 pub async fn activities(
     State(trading): State<Arc<Trading>>,
@@ -200,72 +178,51 @@ pub async fn activities(
     let kinds = wanted.activity_types.as_deref().unwrap_or("FILL");
     let fills = kinds.split(',').any(|kind| kind == "FILL")
         && wanted.category.as_deref() != Some("non_trade_activity");
-    let date = wanted.date.as_deref().map(|date| {
+    let mut span = between(wanted.after, wanted.until);
+    if let Some(date) = &wanted.date {
         // Also from a time: its first ten characters are the date.
-        let days = date
-            .get(..10)
-            .and_then(date_days)
-            .ok_or_else(|| Problem::bad_request("date must be a date such as 2026-03-09"))?;
-        Ok::<_, Problem>([days, days + 1].map(|days| Time(trading.exchange.midnight(days))))
-    });
-    let [start, end] = date.transpose()?.map_or([None, None], |times| times.map(Some));
-    let read = |text: Option<&str>| text.map(|text| moment(&trading.exchange, text)).transpose();
-    let (after, until) = (read(wanted.after.as_deref())?, read(wanted.until.as_deref())?);
-    let params = ListParams {
-        symbol: None,
-        start: after.map(|time| Time(time.0.plus(1))).max(start),
-        end: until.into_iter().chain(end).min(),
-        limit: wanted.page_size,
-        cursor: wanted.page_token,
+        let date = date.get(..10).and_then(date_days);
+        let date =
+            date.ok_or_else(|| Problem::bad_request("date must be a date such as 2026-03-09"))?;
+        span = span.on(Day::first_of(date), Day::last_of(date));
+    }
+    // These clients expect all of a date, unless they say how many.
+    let wants_all = wanted.date.is_some() && wanted.page_size.is_none();
+    let limit = match wanted.page_size {
+        None if wants_all => TRADES_OF_DATE_MAX,
+        None => 100,
+        Some(size @ 1..=1_000) => size,
+        Some(_) => return Err(Problem::bad_request("page_size must be 1 to 1000")),
     };
-    let filter =
-        trading.read_account(&caller, |records, _| match params.filter(records)? {
-            // Behind the last trade of an earlier day comes the first one of today.
-            None if !newest_first => ListParams { cursor: None, ..params.clone() }.filter(records),
-            found => Ok(found),
-        })??;
-    let executions = match filter.filter(|_| fills) {
-        Some(filter) => {
-            // These clients expect all of a date, unless they say how many.
-            let all = wanted.date.is_some() && wanted.page_size.is_none();
-            let limit = if all { TRADES_OF_DATE_MAX } else { filter.limit };
-            let filter = Filter { limit: limit.min(PAGE), ..filter };
-            let page = |last: Option<Seq>| {
-                let last = last.or(filter.before);
-                trading.read_account(&caller, |_, account| match newest_first {
-                    true => account.executions(&Filter { before: last, ..filter }),
-                    false => account.executions_after(last, &filter),
-                })
-            };
-            gather(limit, |_| true, page)?
-        }
-        None => Vec::new(),
-    };
-    let (names, rows) = trading.read(|records| {
-        let rows = executions.into_iter().map(|execution| {
-            let symbol = records.accounts.symbol(execution.locate).map(|spec| spec.symbol.text());
-            let order = records.accounts.order(caller.account, execution.order);
-            (execution, symbol, order.map(status_text))
-        });
-        (trading.names(records), rows.collect::<Vec<_>>())
-    })?;
+    let no_token = || Problem::bad_request("page_token must be the id of an activity");
+    let behind = wanted.page_token.map(|token| Cursor::of(&token).ok_or_else(no_token));
+    let query = Query { span, behind: behind.transpose()?, newest_first, ..Query::newest(limit) };
+    if !fills {
+        return trading.read_account(&caller, |_, _| Json(json!([])));
+    }
+    let listed = trading.list(&caller, Executed, query).await?.whole()?;
+    if wants_all && listed.page.more.is_some() {
+        let detail = "this date has more than 10,000 trades: ask with page_size and page_token";
+        return Err(Problem::bad_request(detail));
+    }
     let account = uuid(Named::Account, &caller.account.text());
-    let row = rows.iter().map(|(execution, symbol, status)| {
+    let rows = listed.answers(|names, execution| {
+        let is_last = execution.leaves.0 == 0;
         json!({
-            "id": names.cursor(execution.seq),
+            "id": names.execution_id(execution),
             "account_id": account,
             "activity_type": "FILL",
             "transaction_time": Time(execution.time),
-            "type": if execution.leaves.0 == 0 { "fill" } else { "partial_fill" },
+            "type": if is_last { "fill" } else { "partial_fill" },
             "price": Money::from(execution.price),
             "qty": execution.shares.0.to_string(),
             "side": side_text(execution.side),
-            "symbol": symbol,
+            "symbol": execution.symbol.text(),
             "leaves_qty": execution.leaves.0.to_string(),
             "order_id": names.id(execution.order),
             "cum_qty": execution.executed.0.to_string(),
-            "order_status": status.unwrap_or("filled"),
+            "order_status": if is_last { "filled" } else { "partially_filled" },
         })
     });
-    Ok(Json(row.collect()))
+    Ok(Json(rows.into()))
 }

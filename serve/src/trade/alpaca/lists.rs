@@ -3,24 +3,27 @@
 use super::super::Trading;
 use super::super::answers::OrderAnswer;
 use super::super::keys::Caller;
-use super::super::lists::gather;
+use super::super::ticks::Ticks;
 use super::pages::{is_newest_first, names};
 use super::words::{Named, uuid};
+use crate::history::Span;
+use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem};
-use crate::records::accounts::{Filter, Order, Status, Which};
-use crate::values::Time;
+use crate::records::accounts::{Order, Status, Which};
+use crate::values::{Time, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use rialto::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Orders of a list at most, and where nobody says how many.
 const ORDERS_MAX: usize = 500;
 const ORDERS: usize = 50;
-/// Orders that are copied at once: the records are locked meanwhile.
-const PAGE: usize = 1_000;
+/// These clients count time in microseconds.
+const TICK_NS: u64 = 1_000;
 
 /// An order as these clients know it.
 pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
@@ -33,8 +36,8 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "updated_at": answer.changed,
         "submitted_at": answer.created,
         "filled_at": when(Status::Filled),
-        "expired_at": null,
-        "canceled_at": when(Status::Canceled),
+        "expired_at": order.is_expired().then_some(answer.changed),
+        "canceled_at": when(Status::Canceled).filter(|_| !order.is_expired()),
         "failed_at": when(Status::Rejected),
         "replaced_at": when(Status::Replaced),
         "replaced_by": answer.replaced_by,
@@ -65,6 +68,7 @@ pub fn status_text(order: &Order) -> &'static str {
         Status::Open if order.executed.0 == 0 => "new",
         Status::Open => "partially_filled",
         Status::Filled => "filled",
+        Status::Canceled if order.is_expired() => "expired",
         Status::Canceled => "canceled",
         Status::Replaced => "replaced",
         Status::Rejected => "rejected",
@@ -76,8 +80,8 @@ pub async fn look_up(
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
 ) -> Result<Json<Value>, Problem> {
-    let order = trading.find(&caller, &id)?;
-    Ok(Json(order_json(&order, trading.order_answer(&order)?)))
+    let (names, order) = trading.look_up(&caller, &id).await?;
+    Ok(Json(order_json(&order, OrderAnswer::new(&names, &order))))
 }
 
 #[derive(Debug, Deserialize)]
@@ -109,10 +113,28 @@ pub struct ListParams {
     status: Option<String>,
     symbols: Option<String>,
     side: Option<String>,
-    after: Option<Time>,
-    until: Option<Time>,
+    after: Option<When>,
+    until: Option<When>,
+    after_order_id: Option<String>,
+    before_order_id: Option<String>,
     direction: Option<String>,
     limit: Option<usize>,
+}
+
+/// What lies between two times, or from the trading day of one date to before that of another. Neither time belongs to
+/// it, and neither does the microsecond of `after`: clients take the last row's time for the next request.
+pub fn between(after: Option<When>, until: Option<When>) -> Span {
+    let start = after.map(|after| match after {
+        When::Time(Time(Nanos(ns))) => {
+            When::Time(Time(Nanos(ns.saturating_add(if ns % TICK_NS == 0 { TICK_NS } else { 1 }))))
+        }
+        date => date,
+    });
+    let end = until.map(|until| match until {
+        When::Date(date) => When::Date(date.saturating_sub(1)),
+        time => time,
+    });
+    Span::between(start, end)
 }
 
 pub async fn list(
@@ -138,26 +160,36 @@ pub async fn list(
     }
     let newest_first = is_newest_first(wanted.direction.as_deref(), true)?;
     let symbols = wanted.symbols.as_deref().map(names).transpose()?;
-    let is_wanted = |order: &Order| {
-        let is_named = |names: &Vec<&str>| {
-            let symbol = order.terms.symbol.text();
-            // They are sorted.
-            names.binary_search_by(|name| (*name).cmp(symbol.as_str())).is_ok()
-        };
+    let symbols =
+        symbols.map(|names| names.into_iter().filter_map(Symbol::new).collect::<BTreeSet<_>>());
+    let mut query =
+        Query { span: between(wanted.after, wanted.until), newest_first, ..Query::newest(limit) };
+    let mut bounds = [None; 2];
+    for (bound, id) in bounds.iter_mut().zip([&wanted.after_order_id, &wanted.before_order_id]) {
+        if let Some(id) = id {
+            let (names, order) = trading.look_up(&caller, id).await?;
+            *bound = Some(Cursor { day: names.today, seq: order.created_seq });
+        }
+    }
+    let [after, before] = bounds;
+    query.behind = if newest_first { before } else { after };
+    query.symbol =
+        symbols.as_ref().filter(|all| all.len() == 1).and_then(|all| all.first().copied());
+    query.wanted = Arc::new(move |day, order: &Order| {
+        let place = Cursor { day, seq: order.created_seq };
         side.is_none_or(|side| order.terms.side == Some(side))
-            && symbols.as_ref().is_none_or(is_named)
+            && symbols.as_ref().is_none_or(|symbols| symbols.contains(&order.terms.symbol))
+            && after.is_none_or(|after| place > after)
+            && before.is_none_or(|before| place < before)
+    });
+    let finished = match if newest_first { wanted.until } else { wanted.after } {
+        Some(When::Time(time)) => Some(time.0.0 / TICK_NS),
+        _ => None,
     };
-    // Neither moment belongs to it: clients take the last order's time for the next request.
-    let start = wanted.after.map_or(Nanos(0), |time| time.0.plus(1));
-    let end = wanted.until.map_or(Nanos(u64::MAX), |time| time.0);
-    let orders = gather(limit, is_wanted, |last| {
-        let filter = Filter { locate: None, start, end, before: last, limit: PAGE };
-        trading.read_account(&caller, |_, account| match newest_first {
-            true => account.orders(which, &filter),
-            false => account.orders_after(which, last, &filter),
-        })
-    })?;
-    let names = trading.read(|records| trading.names(records))?;
-    let row = |order: &Order| order_json(order, OrderAnswer::new(&names, order));
-    Ok(Json(orders.iter().map(row).collect()))
+    let list = ("/v2", &wanted.status, &wanted.symbols, &wanted.side);
+    let ticks = Ticks { list, tick_ns: TICK_NS, finished };
+    let listed = trading.list_by_ticks(&caller, which, query, ticks).await?.whole()?;
+    Ok(Json(
+        listed.answers(|names, order| order_json(order, OrderAnswer::new(names, order))).into(),
+    ))
 }

@@ -126,11 +126,6 @@ impl Follows for Client {
             if orders.is_empty() {
                 return Ok(None);
             }
-            let held = executions.iter().map(|execution| {
-                let position = account.ledger.positions.get(&execution.locate);
-                position.map_or(0, |position| position.free + position.held)
-            });
-            let executions = executions.iter().copied().zip(held).collect::<Vec<_>>();
             Ok(Some((after, orders, executions, trading.names(records))))
         });
         match found {
@@ -161,12 +156,11 @@ impl Client {
     }
 }
 
-/// What happened behind the event `after`, in order. `orders` are as they stand now; with each execution come the
-/// shares that the account now has of the symbol.
+/// What happened behind the event `after`, in order. `orders` are as they stand now.
 fn updates(
     after: Seq,
     orders: &[Order],
-    executions: &[(Execution, u64)],
+    executions: &[Execution],
     names: &Names<'_>,
 ) -> Vec<Value> {
     let mut all: Vec<(Seq, Value)> = Vec::new();
@@ -178,7 +172,7 @@ fn updates(
     // Shares and cash that each order had traded by then.
     let executed = changed.iter().map(|(key, (order, _))| (*key, (order.executed, order.notional)));
     let mut traded: BTreeMap<OrderKey, (Quantity, Notional)> = executed.collect();
-    for (execution, _) in executions {
+    for execution in executions {
         if let Some((shares, cash)) = traded.get_mut(&execution.order) {
             shares.0 = shares.0.saturating_sub(execution.shares.0);
             cash.0 = cash.0.saturating_sub(execution.price.times(execution.shares).0);
@@ -190,7 +184,7 @@ fn updates(
             all.push((order.created_seq, update("new", order.created, begun)));
         }
     }
-    for (execution, held) in executions {
+    for execution in executions {
         let Some((order, answer)) = changed.get(&execution.order) else { continue };
         let Some((shares, cash)) = traded.get_mut(&execution.order) else { continue };
         shares.0 += execution.shares.0;
@@ -202,7 +196,8 @@ fn updates(
             "timestamp": Time(execution.time),
             "price": Money::from(execution.price),
             "qty": execution.shares.0.to_string(),
-            "position_qty": held.to_string(),
+            "position_qty": execution.position.map(|shares| shares.to_string()),
+            "execution_id": names.execution_uuid(execution),
             "order": answer,
         });
         if execution.seq != order.changed_seq {
@@ -212,13 +207,14 @@ fn updates(
     }
     for (order, answer) in changed.values() {
         let event = match order.status {
+            Status::Canceled if order.is_expired() => "expired",
             Status::Canceled => "canceled",
             Status::Replaced => "replaced",
             Status::Rejected => "rejected",
             Status::Filled => continue,
             // It is new, or it traded, or it lost shares.
             Status::Open => {
-                let traded = executions.binary_search_by_key(&order.changed_seq, |e| e.0.seq);
+                let traded = executions.binary_search_by_key(&order.changed_seq, |e| e.seq);
                 if traded.is_ok() || order.changed_seq == order.created_seq {
                     continue;
                 }
@@ -241,7 +237,7 @@ fn earlier(answer: &Value, status: &str, (shares, cash): (Quantity, Notional)) -
     let mut order = answer.clone();
     order["status"] = status.into();
     order["filled_qty"] = shares.0.to_string().into();
-    for end in ["filled_at", "canceled_at", "replaced_at", "replaced_by"] {
+    for end in ["filled_at", "canceled_at", "expired_at", "replaced_at", "replaced_by"] {
         order[end] = Value::Null;
     }
     let count = u64::from(shares.0);

@@ -3,22 +3,31 @@
 use super::super::Trading;
 use super::super::answers::OrderAnswer;
 use super::super::keys::Caller;
-use super::words::{CURRENCY, Fault, locate, number, product};
+use super::super::lists::{Executed, Listed, Source};
+use super::super::ticks::Ticks;
+use super::words::{CURRENCY, Fault, asset, locate, number, product};
+use crate::history::accounts::{Cursor, Query, Row};
 use crate::http::{Params, Problem};
-use crate::records::Records;
-use crate::records::accounts::{Account, Execution, Filter, Order, Status, Which};
-use crate::values::Time;
+use crate::market::answers::side_text;
+use crate::records::accounts::{Execution, Order, Status, Which};
+use crate::values::{Day, Time};
 use axum::extract::{Path, State};
+use axum::http::{HeaderMap, HeaderValue};
 use axum::{Extension, Json};
 use rialto::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Entries of a list at most, and where nobody says how many.
-const ENTRIES: usize = 100;
+/// Entries of a page at most, and where nobody says how many.
 const ENTRIES_MAX: usize = 1_000;
+/// The same for open orders and for the executions of one order, of which `ccxt` asks for no second page.
+const ALL_MAX: usize = 10_000;
+/// These clients count time in milliseconds.
+const TICK_NS: u64 = 1_000_000;
 
+/// With the cursors `CB-BEFORE` and `CB-AFTER`.
+type Page = Result<(HeaderMap, Json<Value>), Fault>;
 type Answer = Result<Json<Value>, Fault>;
 
 /// An order as these clients know it.
@@ -60,8 +69,8 @@ pub async fn look_up(
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
 ) -> Answer {
-    let order = trading.find(&caller, &id)?;
-    Ok(Json(order_json(&order, &trading.order_answer(&order)?)))
+    let (names, order) = trading.look_up(&caller, &id).await?;
+    Ok(Json(order_json(&order, &OrderAnswer::new(&names, &order))))
 }
 
 /// Which entries of a list.
@@ -73,26 +82,82 @@ pub struct ListParams {
     status: Option<String>,
     limit: Option<usize>,
     start_date: Option<Time>,
+    /// Included, with all of its millisecond.
     end_date: Option<Time>,
+    /// Older entries than this cursor.
+    after: Option<String>,
+    /// Newer ones.
+    before: Option<String>,
+    sorting: Option<String>,
+    #[serde(rename = "sortedBy")]
+    sorted_by: Option<String>,
 }
 
 impl ListParams {
-    fn locate(&self, records: &Records) -> Result<Option<Locate>, Problem> {
-        let Some(id) = &self.product_id else { return Ok(None) };
-        let found = locate(records, id);
-        found
-            .map(Some)
-            .ok_or_else(|| Problem::not_found("unknown_symbol", format!("there is no {id:?}")))
+    /// `limit`: where the request has none. `cursor` reads one.
+    fn query<T>(
+        &self,
+        trading: &Trading,
+        limit: usize,
+        cursor: impl FnOnce(&str) -> Option<Cursor>,
+    ) -> Result<Query<T>, Problem> {
+        if self.sorting.as_ref().is_some_and(|sorting| sorting != "desc")
+            || self.sorted_by.as_ref().is_some_and(|key| key != "created_at")
+        {
+            return Err(Problem::bad_request("lists are sorted by created_at, with sorting desc"));
+        }
+        if self.after.is_some() && self.before.is_some() {
+            return Err(Problem::bad_request("give after or before, not both"));
+        }
+        let mut query = Query::newest(self.limit.map_or(limit, |n| n.clamp(1, ENTRIES_MAX)));
+        if let Some(id) = &self.product_id {
+            let symbol = trading
+                .read(|records| Some(records.market.symbol(locate(records, id)?)?.spec.symbol))?;
+            let unknown = || Problem::not_found("unknown_symbol", format!("there is no {id:?}"));
+            query.symbol = Some(symbol.ok_or_else(unknown)?);
+        }
+        if let Some(text) = self.after.as_ref().or(self.before.as_ref()) {
+            let detail = "after and before must be the header CB-AFTER or CB-BEFORE of an answer";
+            query.behind = Some(cursor(text).ok_or_else(|| Problem::bad_request(detail))?);
+        }
+        query.newest_first = self.before.is_none();
+        let behind =
+            |Time(Nanos(ns))| ns.saturating_add(if ns % TICK_NS == 0 { TICK_NS } else { 1 });
+        query.span.times =
+            self.start_date.map_or(0, |time| time.0.0)..self.end_date.map_or(u64::MAX, behind);
+        Ok(query)
     }
 
-    fn filter(&self, records: &Records) -> Result<Filter, Problem> {
-        Ok(Filter {
-            locate: self.locate(records)?,
-            start: self.start_date.map_or(Nanos(0), |time| time.0),
-            end: self.end_date.map_or(Nanos(u64::MAX), |time| time.0),
-            before: None,
-            limit: self.limit.unwrap_or(ENTRIES).clamp(1, ENTRIES_MAX),
-        })
+    /// The page of `query`, newest first, and its headers.
+    async fn page<'a, S: Source>(
+        &self,
+        (trading, caller): (&'a Trading, &Caller),
+        source: S,
+        query: Query<S::Row>,
+    ) -> Result<(HeaderMap, Listed<'a, S::Row>), Problem> {
+        let ticks = Ticks {
+            list: (&self.product_id, &self.order_id, &self.status),
+            tick_ns: TICK_NS,
+            finished: self.end_date.map(|time| time.0.0 / TICK_NS + 1),
+        };
+        let listed = trading.list_by_ticks(caller, source, query, ticks).await?;
+        // These clients go on until a page is empty.
+        let mut listed =
+            if listed.page.rows.is_empty() { listed.whole() } else { listed.without_gap() }?;
+        let cursor = |(day, row): &(Day, S::Row)| Cursor { day: *day, seq: row.at().0 };
+        let mut older = listed.page.next();
+        if self.before.is_some() {
+            listed.page.rows.reverse();
+            older = listed.page.rows.last().map(cursor);
+        }
+        let cursors = [("cb-before", listed.page.rows.first().map(cursor)), ("cb-after", older)];
+        let mut headers = HeaderMap::new();
+        for (name, cursor) in cursors {
+            if let Some(Ok(value)) = cursor.map(|at| HeaderValue::try_from(at.to_string())) {
+                headers.insert(name, value);
+            }
+        }
+        Ok((headers, listed))
     }
 }
 
@@ -100,43 +165,60 @@ pub async fn list(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Params(params): Params<ListParams>,
-) -> Answer {
-    let which = match params.status.as_deref() {
-        Some("done") => Which::Done,
-        Some("all") => Which::All,
-        _ => Which::Open,
+) -> Page {
+    let (which, limit) = match params.status.as_deref() {
+        None | Some("open" | "pending" | "active" | "received") => (Which::Open, ALL_MAX),
+        Some("done" | "rejected") => (Which::Done, ENTRIES_MAX),
+        Some("all") => (Which::All, ENTRIES_MAX),
+        Some(_) => {
+            return Err(Problem::bad_request("status must be open, done, rejected or all").into());
+        }
     };
-    let filter = trading.read(|records| params.filter(records))??;
-    let of_page = |account: &Account, filter: &Filter| account.orders(which, filter);
-    let orders = trading.newest(&caller, filter, of_page)?;
-    let names = trading.read(|records| trading.names(records))?;
-    let row = |order: &Order| order_json(order, &OrderAnswer::new(&names, order));
-    Ok(Json(orders.iter().map(row).collect()))
+    let mut query = params.query(&trading, limit, Cursor::of)?;
+    if params.status.as_deref() == Some("rejected") {
+        query.wanted = Arc::new(|_, order: &Order| order.status == Status::Rejected);
+    }
+    let (headers, listed) = params.page((&trading, &caller), which, query).await?;
+    let rows = listed.answers(|names, order| order_json(order, &OrderAnswer::new(names, order)));
+    Ok((headers, Json(rows.into())))
 }
 
 pub async fn fills(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Params(params): Params<ListParams>,
-) -> Answer {
-    let filter = trading.read(|records| params.filter(records))??;
-    let executions = match &params.order_id {
-        None => trading.newest(&caller, filter, Account::executions)?,
-        Some(id) => trading.executions_of(&caller, &trading.find(&caller, id)?, filter)?,
-    };
-    let (names, rows) = trading.read(|records| {
-        let product = |execution: &Execution| {
-            let symbol = records.market.symbol(execution.locate);
-            (*execution, symbol.map(|symbol| product(symbol.spec.symbol)))
-        };
-        (trading.names(records), executions.iter().map(product).collect::<Vec<_>>())
+) -> Page {
+    let today = trading.read(|records| records.today())?;
+    let (is_older, mut trade, mut key) = (params.before.is_none(), None, None);
+    let limit = if params.order_id.is_some() { ALL_MAX } else { ENTRIES_MAX };
+    let mut query = params.query(&trading, limit, |text| {
+        // Clients also send the id of the last trade that they have.
+        Cursor::of(text).or_else(|| {
+            trade = Some(Day::of_trade_id(text.parse().ok()?, today));
+            Some(Cursor { day: trade?.0, seq: Seq(if is_older { u64::MAX } else { 0 }) })
+        })
     })?;
-    let row = |(execution, product): &(Execution, Option<String>)| {
+    if let Some(id) = &params.order_id {
+        let (names, order) = trading.look_up(&caller, id).await?;
+        // Only what traded while the order was open is looked through.
+        let times = &mut query.span.times;
+        *times = times.start.max(order.created.0)..times.end.min(order.changed.0 + 1);
+        query.span.days = names.today..=names.today;
+        query.symbol = query.symbol.or(Some(order.terms.symbol));
+        key = Some(order.key);
+    }
+    query.wanted = Arc::new(move |day, execution: &Execution| {
+        let own = (day, execution.match_number);
+        key.is_none_or(|key| key == execution.order)
+            && trade.is_none_or(|trade| if is_older { own < trade } else { own > trade })
+    });
+    let (headers, listed) = params.page((&trading, &caller), Executed, query).await?;
+    let rows = listed.answers(|names, execution| {
         json!({
-            "trade_id": execution.match_number.0,
-            "product_id": product,
+            "trade_id": names.today.trade_id(execution.match_number),
+            "product_id": product(execution.symbol),
             "order_id": names.id(execution.order),
-            "side": crate::market::answers::side_text(execution.side),
+            "side": side_text(execution.side),
             "price": number(execution.price.0.into()),
             "size": execution.shares.0.to_string(),
             "created_at": Time(execution.time),
@@ -144,8 +226,8 @@ pub async fn fills(
             "fee": "0",
             "settled": true,
         })
-    };
-    Ok(Json(rows.iter().map(row).collect()))
+    });
+    Ok((headers, Json(rows.into())))
 }
 
 pub async fn accounts(
@@ -160,7 +242,7 @@ pub async fn accounts(
         let (free, held) = (ledger.free.0, ledger.held.0);
         let cash = row(CURRENCY.into(), number(free), number(held), number(free + held));
         let shares = ledger.positions.iter().filter_map(|(locate, p)| {
-            let symbol = records.market.symbol(*locate)?.spec.symbol.text();
+            let symbol = asset(records.market.symbol(*locate)?.spec.symbol);
             let all = (p.free + p.held).to_string();
             Some(row(symbol, p.free.to_string(), p.held.to_string(), all))
         });

@@ -7,12 +7,11 @@ use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::{Execution, Order, Status, TooLate};
 use crate::records::market::{Level, Statistics, Trade};
-use crate::values::Time;
+use crate::values::{Day, Time};
 use rialto::types::*;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
-/// Trades of a message at most; the newest ones count.
-const TRADES_MAX: usize = 1_000;
 /// In the place of an order id that is nobody's business. Without any these clients turn the side of a trade round.
 const SOMEBODY: &str = "00000000-0000-0000-0000-000000000000";
 
@@ -81,7 +80,10 @@ impl News {
             }
             Channel::Matches => {
                 let new = symbol.trades.iter().rev().take_while(|trade| is_new(trade.seq));
-                let mut new: Vec<Trade> = new.take(TRADES_MAX).copied().collect();
+                let mut new: Vec<Trade> = new.copied().collect();
+                if new.len() == symbol.trades.len() && symbol.statistics.trades > new.len() as u64 {
+                    return Err(TooLate);
+                }
                 new.reverse();
                 (!new.is_empty()).then_some(News::Trades(new))
             }
@@ -122,7 +124,9 @@ impl News {
                 let changes: Vec<_> = side("buy", bids).chain(side("sell", asks)).collect();
                 vec![json!({ "type": "l2update", "changes": changes, "time": Time(time) })]
             }
-            News::Trades(trades) => trades.iter().map(trade_json).collect(),
+            News::Trades(trades) => {
+                trades.iter().map(|trade| trade_json(names.today, trade)).collect()
+            }
             News::Ticker(statistics, [bid, ask], last) => {
                 let price = |price: Option<Price>| price.map(text);
                 let size =
@@ -139,7 +143,7 @@ impl News {
                     "best_bid_size": size(bid),
                     "best_ask": price(ask.map(|best| best.0)),
                     "best_ask_size": size(ask),
-                    "trade_id": last.map(|trade| trade.match_number.0),
+                    "trade_id": last.map(|trade| names.today.trade_id(trade.match_number)),
                     "last_size": last.map(|trade| trade.quantity.0.to_string()),
                     "time": Time(last.map_or(time, |trade| trade.time)),
                 })]
@@ -159,10 +163,10 @@ fn text(price: Price) -> String {
 }
 
 /// A public trade: nobody learns whose orders they were. The side is the resting order's.
-fn trade_json(trade: &Trade) -> Value {
+fn trade_json(day: Day, trade: &Trade) -> Value {
     json!({
         "type": "match",
-        "trade_id": trade.match_number.0,
+        "trade_id": day.trade_id(trade.match_number),
         "maker_order_id": SOMEBODY,
         "taker_order_id": SOMEBODY,
         "sequence": trade.seq.0,
@@ -183,6 +187,11 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
         message["time"] = json!(Time(time));
         all.push((sequence, message));
     };
+    let mut traded = BTreeMap::new();
+    for execution in executions {
+        *traded.entry(execution.order).or_insert(0) += execution.shares.0;
+    }
+    // These clients count size less remaining_size as filled.
     // Whoever placed an order that was refused has the answer.
     for order in orders.iter().filter(|order| order.status != Status::Rejected) {
         let id = names.id(order.key);
@@ -190,22 +199,28 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
         let is_market = order.terms.price == Price::MARKET;
         let price = (!is_market).then(|| text(order.terms.price));
         if order.created_seq > known {
+            // What the orders before it in its chain have traded.
+            let inherited = order.executed.0.saturating_sub(*traded.get(&order.key).unwrap_or(&0));
             let message = json!({
                 "type": "received", "order_id": id, "side": side, "price": price,
-                "client_oid": names.client_text(order.key.session, order.cl_ord_id),
+                "client_oid": names.client_text(order),
                 "order_type": if is_market { "market" } else { "limit" },
                 "size": order.terms.shares.0.to_string(),
+                "remaining_size": order.terms.shares.0.saturating_sub(inherited).to_string(),
             });
             tell(order.created_seq, 0, order.created, message);
         }
         let left = order.shares.0.saturating_sub(order.executed.0).to_string();
         let (kind, reason) = match order.status {
+            // They ignore `change` and `open` for an order that they know.
+            Status::Open if order.reduced_seq > known => ("received", None),
             Status::Open => ("open", None),
             Status::Filled => ("done", Some("filled")),
             _ => ("done", Some("canceled")),
         };
         let message = json!({
-            "type": kind, "order_id": id, "side": side, "price": price, "reason": reason, "remaining_size": left,
+            "type": kind, "order_id": id, "side": side, "price": price, "reason": reason,
+            "size": order.shares.0.to_string(), "remaining_size": left,
         });
         tell(order.changed_seq, if order.is_open() { 2 } else { 3 }, order.changed, message);
     }
@@ -216,7 +231,8 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
             false => (SOMEBODY, &*id, "taker_fee_rate", execution.side.opposite()),
         };
         let message = json!({
-            "type": "match", "trade_id": execution.match_number.0, "side": side_text(side),
+            "type": "match", "trade_id": names.today.trade_id(execution.match_number),
+            "side": side_text(side),
             "price": text(execution.price), "size": execution.shares.0.to_string(),
             "maker_order_id": maker, "taker_order_id": taker, fee: "0",
         });

@@ -1,0 +1,138 @@
+//! Where an account's rows are in the file of one day.
+//!
+//! An order's rows can lie in many row groups. The index has what a group's own rows do not say, so that a page reads
+//! only the groups in which its orders begin. It is made by one pass over the account's rows, which may take several
+//! requests.
+
+use super::super::Parquet;
+use super::rows::{self, Open, Owner};
+use crate::records::accounts::*;
+use rialto::types::*;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+/// The account's rows in one row group.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    group: usize,
+    /// Their number.
+    pub rows: usize,
+    pub seqs: RangeInclusive<Seq>,
+    pub times: RangeInclusive<Nanos>,
+    /// Symbols of its orders.
+    pub ordered: BTreeSet<Symbol>,
+    /// Symbols of its executions.
+    pub traded: BTreeSet<Symbol>,
+    /// Lowest and highest reference of the orders that begin here.
+    urns: BTreeMap<SessionSlot, (Urn, Urn)>,
+    /// Orders of earlier groups that change here, as they were before.
+    carried: Open,
+    /// Orders that begin here and end later, as they end.
+    ended_later: Vec<Order>,
+}
+
+impl Part {
+    /// False when the order does not begin here.
+    pub fn may_have(&self, key: OrderKey) -> bool {
+        self.urns.get(&key.session).is_some_and(|(low, high)| (*low..=*high).contains(&key.urn))
+    }
+
+    /// The orders that begin here, as they ended, and the executions. Both oldest first. Reads one row group.
+    pub fn read(
+        &self,
+        file: &Parquet,
+        owner: &Owner,
+    ) -> anyhow::Result<(Vec<Order>, Vec<Execution>)> {
+        let (mut open, mut orders, mut executions) =
+            (self.carried.clone(), BTreeMap::new(), Vec::new());
+        for row in rows::read(file, self.group, owner)? {
+            executions.extend(row.apply(&mut open, |order| {
+                orders.insert(order.created_seq, *order);
+            }));
+        }
+        orders.extend(self.ended_later.iter().map(|order| (order.created_seq, *order)));
+        Ok((orders.split_off(self.seqs.start()).into_values().collect(), executions))
+    }
+}
+
+/// See the module's head.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Index {
+    /// Oldest first.
+    pub parts: Vec<Part>,
+    /// Row groups that were read.
+    groups: usize,
+    /// After them.
+    open: Open,
+    /// Orders and parts that it holds: a measure of its memory.
+    weight: usize,
+}
+
+impl Index {
+    pub fn is_complete(&self, file: &Parquet) -> bool {
+        self.groups == file.groups()
+    }
+
+    pub fn weight(&self) -> usize {
+        1 + self.weight + self.open.len()
+    }
+
+    /// Reads the next row group.
+    pub fn advance(&mut self, file: &Parquet, owner: &Owner) -> anyhow::Result<()> {
+        let rows = rows::read(file, self.groups, owner)?;
+        if let Some((first, last)) = rows.first().zip(rows.last()) {
+            let carried =
+                rows.iter().filter_map(|row| Some((row.chain, *self.open.get(&row.chain)?)));
+            let mut part = Part {
+                group: self.groups,
+                rows: rows.len(),
+                seqs: first.at.0..=last.at.0,
+                times: first.at.1..=last.at.1,
+                ordered: BTreeSet::new(),
+                traded: BTreeSet::new(),
+                urns: BTreeMap::new(),
+                carried: carried.collect(),
+                ended_later: Vec::new(),
+            };
+            let mut ended = Vec::new();
+            for row in &rows {
+                let execution = row.apply(&mut self.open, |order| {
+                    if order.created_seq == row.at.0 {
+                        let OrderKey { session, urn } = order.key;
+                        let urns = part.urns.entry(session).or_insert((urn, urn));
+                        *urns = (urns.0.min(urn), urns.1.max(urn));
+                        part.ordered.insert(order.terms.symbol);
+                    } else if order.created_seq < first.at.0 && !order.is_open() {
+                        ended.push(*order);
+                    }
+                });
+                part.traded.extend(execution.map(|execution| execution.symbol));
+            }
+            // Ten symbols take about as much memory as an order.
+            self.weight += 2 + part.carried.len() + (part.ordered.len() + part.traded.len()) / 10;
+            self.parts.push(part);
+            ended.into_iter().for_each(|order| self.note_end(order));
+        }
+        self.groups += 1;
+        if self.is_complete(file) {
+            // A day that was given up has no events for the orders that ended with it.
+            for mut order in std::mem::take(&mut self.open).into_values() {
+                order.cancel(
+                    (order.changed_seq, order.changed),
+                    Quantity(0),
+                    Reason::Canceled(b'E'),
+                );
+                self.note_end(order);
+            }
+        }
+        Ok(())
+    }
+
+    fn note_end(&mut self, order: Order) {
+        let index = self.parts.partition_point(|part| *part.seqs.end() < order.created_seq);
+        if let Some(part) = self.parts.get_mut(index) {
+            part.ended_later.push(order);
+            self.weight += 1;
+        }
+    }
+}

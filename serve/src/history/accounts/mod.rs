@@ -1,0 +1,198 @@
+//! Orders and executions of one account on past days, from `orders.parquet`.
+//!
+//! Rows become the values of `records::accounts` by the same steps as today's events, so a past day gives the answers that
+//! it gave while it was open. All methods block, and do a bounded amount of work.
+
+mod index;
+mod query;
+mod rows;
+#[cfg(test)]
+mod tests;
+
+pub use query::{Cursor, Gathered, More, Query, Row, too_many_rows};
+pub use rows::Owner;
+
+use super::{Parquet, not_ready, unreadable};
+use crate::http::Problem;
+use crate::records::accounts::{Order, OrderKey};
+use crate::values::Day;
+use axum::http::StatusCode;
+use index::Index;
+use rialto::types::*;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant, SystemTime};
+
+/// Name of the file, among a day's private ones.
+pub const FILE: &str = "orders.parquet";
+/// How long a request makes indexes. The next one continues.
+const INDEXING: Duration = Duration::from_secs(3);
+/// Rows that one request decodes.
+const ROWS_MAX: usize = 500_000;
+/// To read a row group costs at least as much as so many rows.
+const ROWS_OF_GROUP_MIN: usize = 1_000;
+/// Orders that all indexes hold together, some 200 bytes each.
+const WEIGHT_MAX: usize = 1_000_000;
+
+/// The private files of past days, with the indexes that were used last.
+#[derive(Debug, Default)]
+pub struct PastAccounts {
+    days: PathBuf,
+    indexes: Mutex<BTreeMap<(Day, AccountName), Kept>>,
+}
+
+#[derive(Debug)]
+struct Kept {
+    index: Arc<Index>,
+    /// Of the file: a day's files can be made again.
+    written: SystemTime,
+    used: Instant,
+}
+
+impl PastAccounts {
+    /// Of the services' data directory.
+    pub fn new(data: &Path) -> PastAccounts {
+        PastAccounts { days: data.join("private/days"), indexes: Mutex::default() }
+    }
+
+    /// Continues `page` with the rows of `days`: oldest first, each with whether it has files. Fails when a day that is
+    /// needed has none yet, or its file cannot be read.
+    pub fn gather<T: Row>(
+        &self,
+        days: &[(Day, bool)],
+        owner: &Owner,
+        query: &Query<T>,
+        page: &mut Gathered<T>,
+    ) -> Result<(), Problem> {
+        let (deadline, mut decoded) = (Instant::now() + INDEXING, 0);
+        for &(day, has_files) in in_order(days, query).filter(|(day, _)| query.has_day(*day)) {
+            if !has_files && query.span.begins_long_after(day) {
+                continue;
+            }
+            let opened = if has_files { self.open(day) } else { Err(not_ready(day)) };
+            let (file, written) = match opened {
+                Ok(Some(opened)) => opened,
+                Ok(None) => continue,
+                Err(problem) if page.rows.len() < query.limit => return Err(problem),
+                Err(problem) => {
+                    page.stop(query, problem);
+                    break;
+                }
+            };
+            if !(0..file.groups()).any(|group| {
+                let times = file.range(group, "time");
+                times.is_none_or(|ns| query.has_times(&(Nanos(*ns.start())..=Nanos(*ns.end()))))
+            }) {
+                continue;
+            }
+            let index = match self.index(day, (&file, written), owner, deadline) {
+                Ok(index) => index,
+                Err(problem) if page.reached == query.behind => return Err(problem),
+                Err(problem) => {
+                    page.stop(query, problem);
+                    break;
+                }
+            };
+            for part in in_order(&index.parts, query) {
+                let symbols = if T::IS_ORDER { &part.ordered } else { &part.traded };
+                if !query.symbol.map_or(!symbols.is_empty(), |symbol| symbols.contains(&symbol))
+                    || !query.has_seqs(day, &part.seqs)
+                    || !query.has_times(&part.times)
+                {
+                    continue;
+                }
+                if decoded >= ROWS_MAX {
+                    page.stop(query, too_many_rows());
+                    return Ok(());
+                }
+                decoded += part.rows.max(ROWS_OF_GROUP_MIN);
+                let rows = T::among(part.read(&file, owner).map_err(unreadable(day))?);
+                page.take(query, day, in_order(&rows, query).copied());
+                if page.more.is_some() {
+                    return Ok(());
+                }
+                let seq = if query.newest_first { *part.seqs.start() } else { *part.seqs.end() };
+                page.reached = Some(Cursor { day, seq });
+            }
+        }
+        Ok(())
+    }
+
+    /// An order as it ended. `None` = the owner has no such order, or the day has no file.
+    pub fn order(&self, day: Day, owner: &Owner, key: OrderKey) -> Result<Option<Order>, Problem> {
+        let Some((file, written)) = self.open(day)? else { return Ok(None) };
+        let index = self.index(day, (&file, written), owner, Instant::now() + INDEXING)?;
+        for part in index.parts.iter().filter(|part| part.may_have(key)) {
+            let (orders, _) = part.read(&file, owner).map_err(unreadable(day))?;
+            if let Some(order) = orders.into_iter().find(|order| order.key == key) {
+                return Ok(Some(order));
+            }
+        }
+        Ok(None)
+    }
+
+    /// With the time when it was written. `None` = the operator has removed it.
+    fn open(&self, day: Day) -> Result<Option<(Parquet, SystemTime)>, Problem> {
+        let path = self.days.join(day.to_string()).join(FILE);
+        let open = || match path.metadata() {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            about => anyhow::Ok(Some((Parquet::open(&path)?, about?.modified()?))),
+        };
+        open().map_err(unreadable(day))
+    }
+
+    /// The complete index. What is made of it by `deadline` is kept in any case.
+    fn index(
+        &self,
+        day: Day,
+        (file, written): (&Parquet, SystemTime),
+        owner: &Owner,
+        deadline: Instant,
+    ) -> Result<Arc<Index>, Problem> {
+        let indexes = || self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = (day, owner.account);
+        let known = indexes().get_mut(&key).filter(|kept| kept.written == written).map(|kept| {
+            kept.used = Instant::now();
+            kept.index.clone()
+        });
+        let mut index = known.unwrap_or_default();
+        let is_due = |index: &Index| !index.is_complete(file) && index.weight() <= WEIGHT_MAX;
+        if is_due(&index) {
+            // So that it is not copied.
+            indexes().remove(&key);
+            while is_due(&index) && Instant::now() < deadline {
+                Arc::make_mut(&mut index).advance(file, owner).map_err(unreadable(day))?;
+            }
+            let mut indexes = indexes();
+            let others: usize = indexes.values().map(|kept| kept.index.weight()).sum();
+            let mut weight = others + index.weight();
+            while weight > WEIGHT_MAX
+                && let Some((&oldest, _)) = indexes.iter().min_by_key(|(_, kept)| kept.used)
+            {
+                weight -= indexes.remove(&oldest).map_or(0, |kept| kept.index.weight());
+            }
+            indexes.insert(key, Kept { index: index.clone(), written, used: Instant::now() });
+        }
+        if index.is_complete(file) {
+            Ok(index)
+        } else if is_due(&index) {
+            let detail = format!("your orders of {day} are being read: ask again");
+            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "day_being_read", detail))
+        } else {
+            let detail = format!(
+                "your account has too many orders on {day} for this route: ask for other days, or for your firm's statement"
+            );
+            Err(Problem::new(StatusCode::BAD_REQUEST, "day_too_large", detail))
+        }
+    }
+}
+
+/// Items that are oldest first, in the order of the query's list.
+fn in_order<'a, I, T>(
+    items: &'a [I],
+    query: &Query<T>,
+) -> impl Iterator<Item = &'a I> + use<'a, I, T> {
+    let newest_first = query.newest_first;
+    (0..items.len()).map(move |n| &items[if newest_first { items.len() - 1 - n } else { n }])
+}

@@ -1,0 +1,198 @@
+//! The rows of one account in a row group of `orders.parquet`, and what they do to its orders.
+
+use super::super::Parquet;
+use crate::records::accounts::*;
+use anyhow::{Context, bail};
+use parquet::data_type::ByteArray;
+use rialto::broker::{cancel_text, reject_text};
+use rialto::exchange::genesis::Genesis;
+use rialto::types::*;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+/// Whose rows are read.
+#[derive(Clone, Debug)]
+pub struct Owner {
+    /// Account.
+    pub account: AccountName,
+    /// Name of its firm.
+    pub firm: String,
+    /// Users of the services' sessions.
+    pub services: Vec<User>,
+    /// Of today. An order's id has the slot of its session, which files of release 0.2.0 lack.
+    pub genesis: Arc<Genesis>,
+}
+
+/// One event.
+pub(super) struct Row {
+    pub at: (Seq, Nanos),
+    /// The same for all orders of a replace chain.
+    pub chain: u64,
+    step: Step,
+}
+
+enum Step {
+    Entered(Order),
+    Replaced(Order),
+    Executed { number: MatchNumber, traded: (Price, Quantity), leaves: Quantity, added: bool },
+    Canceled { leaves: Quantity, reason: Reason },
+}
+
+/// Open orders by their chains.
+pub(super) type Open = BTreeMap<u64, Order>;
+
+impl Row {
+    /// Applies the event. `changed` gets each order that it makes or changes.
+    pub fn apply(&self, open: &mut Open, mut changed: impl FnMut(&Order)) -> Option<Execution> {
+        let mut execution = None;
+        let mut order = match self.step {
+            Step::Entered(new) => new,
+            _ => open.remove(&self.chain)?,
+        };
+        match self.step {
+            Step::Entered(_) => {}
+            Step::Replaced(new) => {
+                let new = order.replace(new);
+                changed(&order);
+                order = new;
+            }
+            Step::Executed { number, traded, leaves, added } => {
+                order.execute(self.at, traded.0, traded.1, leaves);
+                execution = Some(Execution::new(&order, number, traded, added));
+            }
+            Step::Canceled { leaves, reason } => order.cancel(self.at, leaves, reason),
+        }
+        changed(&order);
+        if order.is_open() {
+            open.insert(self.chain, order);
+        }
+        execution
+    }
+}
+
+/// The file has reasons in words.
+static CANCELS: LazyLock<BTreeMap<&str, u8>> =
+    LazyLock::new(|| (0..=u8::MAX).rev().map(|letter| (cancel_text(letter), letter)).collect());
+static REJECTS: LazyLock<BTreeMap<&str, u16>> =
+    LazyLock::new(|| (0..=u16::MAX).map(|number| (reject_text(number), number)).collect());
+
+const NUMBERS: [&str; 9] = [
+    "seq",
+    "time",
+    "order_id",
+    "urn",
+    "price",
+    "shares",
+    "open_shares",
+    "match_number",
+    "min_shares",
+];
+const TEXTS: [&str; 13] = [
+    "event",
+    "firm",
+    "session",
+    "client_order_id",
+    "symbol",
+    "side",
+    "time_in_force",
+    "capacity",
+    "liquidity",
+    "reason",
+    "sent_client_order_id",
+    "api_order_id",
+    "replace_refused",
+];
+
+/// The rows of a group that belong to `owner`, in their order. Blocks.
+pub(super) fn read(file: &Parquet, group: usize, owner: &Owner) -> anyhow::Result<Vec<Row>> {
+    let own = file.find(group, "account", &owner.account.text())?;
+    let numbers = NUMBERS.iter().map(|column| file.numbers(group, column, &own));
+    let numbers = numbers.collect::<anyhow::Result<Vec<_>>>()?;
+    let texts = TEXTS.iter().map(|column| file.texts(group, column, &own));
+    let texts = texts.collect::<anyhow::Result<Vec<_>>>()?;
+    let rows = (0..own.len()).filter_map(|index| {
+        let number = |column: usize| numbers[column][index].and_then(|n| u64::try_from(n).ok());
+        let text = |column: usize| texts[column][index].as_ref().map_or("", text_of);
+        row(std::array::from_fn(number), std::array::from_fn(text), owner).transpose()
+    });
+    rows.collect()
+}
+
+fn text_of(bytes: &ByteArray) -> &str {
+    bytes.as_utf8().unwrap_or_default()
+}
+
+/// From the values of [`NUMBERS`] and [`TEXTS`]. `None` = another firm has only written the account's name.
+fn row(numbers: [Option<u64>; 9], texts: [&str; 13], owner: &Owner) -> anyhow::Result<Option<Row>> {
+    let [seq, time, chain, urn, price, shares, leaves, number, minimum] = numbers;
+    let [
+        event,
+        firm,
+        user,
+        short_id,
+        symbol,
+        side,
+        tif,
+        capacity,
+        liquidity,
+        reason,
+        long_id,
+        id,
+        refused,
+    ] = texts;
+    let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));
+    let letter = |text: &str| text.bytes().next().unwrap_or(0);
+    let rejection = |text| REJECTS.get(text).copied().unwrap_or(u16::MAX);
+    let at = (Seq(seq.context("a row has no seq")?), Nanos(time.context("a row has no time")?));
+    let price = if price.is_some() { Price(small(price)?) } else { Price::MARKET };
+    let (shares, leaves) = (Quantity(small(shares)?), Quantity(small(leaves)?));
+    let user = User::new(user).unwrap_or_default();
+    let is_service = owner.services.contains(&user);
+    let order = || {
+        let key = match id.parse::<OrderId>() {
+            Ok(id) => id.key,
+            Err(NoOrderId) => {
+                let slot = owner.genesis.sessions.iter().position(|spec| spec.user == user);
+                let slot = slot.and_then(|slot| u16::try_from(slot).ok()).unwrap_or(u16::MAX);
+                OrderKey { session: SessionSlot(slot), urn: Urn(small(urn)?) }
+            }
+        };
+        let minimum = Quantity(small(minimum)?);
+        let terms = Terms {
+            symbol: Symbol::new(symbol).unwrap_or_default(),
+            side: Side::from_letter(letter(side).to_ascii_uppercase()),
+            price,
+            shares,
+            lives: (event != "rejected").then(|| Lives::new(letter(tif), minimum)),
+        };
+        let mut order = Order::new(at, key, terms);
+        // A service sends a digest there, which means nothing to the client.
+        order.cl_ord_id = ClOrdId::new(short_id).filter(|_| !is_service).unwrap_or(ClOrdId::BLANK);
+        order.client_id = LongText::new(long_id).unwrap_or_default();
+        order.capacity = letter(capacity);
+        anyhow::Ok(order)
+    };
+    let step = match event {
+        "accepted" => Step::Entered(order()?),
+        "replaced" => Step::Replaced(order()?),
+        "rejected" if !is_service && firm != owner.firm => return Ok(None),
+        "rejected" => {
+            let mut order = order()?;
+            order.reject(rejection(reason));
+            Step::Entered(order)
+        }
+        "executed" => Step::Executed {
+            number: MatchNumber(number.unwrap_or(0)),
+            traded: (price, shares),
+            leaves,
+            added: liquidity == "A",
+        },
+        "canceled" if refused.is_empty() => {
+            let reason = Reason::Canceled(CANCELS.get(reason).copied().unwrap_or(0));
+            Step::Canceled { leaves, reason }
+        }
+        "canceled" => Step::Canceled { leaves, reason: Reason::ReplaceRefused(rejection(refused)) },
+        _ => bail!("the event {event:?} is not known to this release"),
+    };
+    Ok(Some(Row { at, chain: chain.unwrap_or(0), step }))
+}

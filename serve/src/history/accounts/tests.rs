@@ -1,0 +1,170 @@
+//! A day's file against the records of the same day.
+
+use super::*;
+use crate::history::costs::Costs;
+use crate::records::accounts::tests::Pair;
+use crate::records::accounts::{Account, Execution, Filter, Lives, Reason, Status, Which};
+use crate::store::orders::Orders;
+use ::parquet::basic::Type as Physical;
+use ::parquet::data_type::{ByteArrayType, Int64Type};
+use ::parquet::file::reader::{FileReader, SerializedFileReader};
+use ::parquet::file::writer::SerializedFileWriter;
+use ::parquet::schema::types::Type;
+use std::fmt::Debug;
+use std::fs::File;
+
+const DAY: &str = "2026-12-23";
+/// Columns of the file that release 0.2.0 wrote.
+const COLUMNS_OF_0_2: usize = 23;
+const ALL: Filter =
+    Filter { locate: None, start: Nanos(0), end: Nanos(u64::MAX), before: None, limit: usize::MAX };
+
+/// A day of random orders, and the services' directory with its files.
+fn stored() -> (Pair, tempfile::TempDir) {
+    let (mut pair, data) = (Pair::new(), tempfile::tempdir().unwrap());
+    pair.trade_at_random(1_500);
+    let dir = data.path().join("private/days").join(DAY);
+    std::fs::create_dir_all(&dir).unwrap();
+    let mut orders = Orders::create(&dir, DAY, pair.accounts.genesis()).unwrap();
+    pair.log.iter().for_each(|(seq, time, event)| orders.take(*seq, *time, event).unwrap());
+    orders.finish().unwrap();
+    (pair, data)
+}
+
+/// Writes the file again with its first `columns`, in row groups of 200 rows.
+fn regroup(data: &Path, columns: usize) {
+    let path = data.join("private/days").join(DAY).join(FILE);
+    let footer = SerializedFileReader::new(File::open(&path).unwrap()).unwrap();
+    let fields = footer.metadata().file_metadata().schema().get_fields();
+    let fields: Vec<_> = fields.iter().take(columns).cloned().collect();
+    let schema = Type::group_type_builder("orders").with_fields(fields.clone()).build().unwrap();
+    let old = Parquet::open(&path).unwrap();
+    std::fs::remove_file(&path).unwrap();
+    let file = File::create(&path).unwrap();
+    let mut writer = SerializedFileWriter::new(file, Arc::new(schema), Arc::default()).unwrap();
+    fn split<T>(cells: Vec<Option<T>>) -> (Vec<i16>, Vec<T>) {
+        (
+            cells.iter().map(|cell| cell.is_some().into()).collect(),
+            cells.into_iter().flatten().collect(),
+        )
+    }
+    for rows in (0..old.rows(0)).collect::<Vec<_>>().chunks(200) {
+        let mut group = writer.next_row_group().unwrap();
+        for field in &fields {
+            let mut out = group.next_column().unwrap().unwrap();
+            if field.get_physical_type() == Physical::INT64 {
+                let (there, values) = split(old.numbers(0, field.name(), rows).unwrap());
+                out.typed::<Int64Type>().write_batch(&values, Some(&there), None).unwrap();
+            } else {
+                let (there, values) = split(old.texts(0, field.name(), rows).unwrap());
+                out.typed::<ByteArrayType>().write_batch(&values, Some(&there), None).unwrap();
+            }
+            out.close().unwrap();
+        }
+        group.close().unwrap();
+    }
+    writer.close().unwrap();
+}
+
+fn owner(pair: &Pair, account: &str, firm: &str) -> Owner {
+    let (account, genesis) = (AccountName::new(account).unwrap(), pair.accounts.genesis().clone());
+    Owner { account, firm: firm.into(), services: Vec::new(), genesis }
+}
+
+fn day() -> Day {
+    Day::of(DAY).unwrap()
+}
+
+/// All rows of a list, newest first. They are read in pages, in both directions.
+fn listed<T: Row + PartialEq + Debug>(past: &PastAccounts, owner: &Owner) -> Vec<T> {
+    let [newest_first, oldest_first] = [true, false].map(|newest_first| {
+        let (mut query, mut rows) = (Query::<T> { newest_first, ..Query::newest(97) }, Vec::new());
+        loop {
+            let mut page = Gathered::new(&query);
+            // A slow host needs several requests for the index.
+            if let Err(problem) = past.gather(&[(day(), true)], owner, &query, &mut page) {
+                assert_eq!(problem.code, "day_being_read");
+                continue;
+            }
+            rows.extend(page.rows.iter().map(|(_, row)| *row));
+            query.behind = page.next();
+            if query.behind.is_none() {
+                return rows;
+            }
+        }
+    });
+    assert!(newest_first.iter().eq(oldest_first.iter().rev()));
+    newest_first
+}
+
+/// The account's orders, newest first, without what no answer shows. Those that are open end with the day.
+fn ended(account: &Account) -> Vec<Order> {
+    let mut orders = account.orders(Which::All, &ALL).rows;
+    for order in orders.iter_mut() {
+        order.locate = Locate(0);
+        if order.is_open() {
+            order.cancel((order.changed_seq, order.changed), Quantity(0), Reason::Canceled(b'E'));
+        }
+    }
+    orders
+}
+
+#[test]
+fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
+    let (pair, data) = stored();
+    regroup(data.path(), usize::MAX);
+    let (past, own) = (PastAccounts::new(data.path()), owner(&pair, "A1", "ALFA"));
+    let account = pair.accounts.account(own.account).unwrap();
+    let (orders, expected) = (listed::<Order>(&past, &own), ended(account));
+    assert_eq!(orders.len(), expected.len());
+    orders.iter().zip(&expected).for_each(|(order, expected)| assert_eq!(order, expected));
+    for status in [Status::Filled, Status::Canceled, Status::Replaced, Status::Rejected] {
+        assert!(orders.iter().any(|order| order.status == status), "{status:?}");
+    }
+    assert!(orders.iter().any(|order| order.terms.lives == Some(Lives::Immediate)));
+    let executions = account.executions(&ALL).rows.into_iter();
+    let executions = executions.map(|row| Execution { locate: Locate(0), position: None, ..row });
+    assert!(listed::<Execution>(&past, &own).into_iter().eq(executions));
+    let other = owner(&pair, "B1", "BRVO");
+    for order in expected.iter().step_by(50) {
+        assert_eq!(past.order(day(), &own, order.key).unwrap(), Some(*order));
+        assert!(!matches!(past.order(day(), &other, order.key), Ok(Some(_))));
+    }
+}
+
+#[test]
+fn a_file_of_release_0_2_0_has_the_same_ids_and_figures() {
+    let (pair, data) = stored();
+    regroup(data.path(), COLUMNS_OF_0_2);
+    let (past, own) = (PastAccounts::new(data.path()), owner(&pair, "A1", "ALFA"));
+    let figures = |order: &Order| (order.key, order.status, order.executed, order.notional);
+    let expected = ended(pair.accounts.account(own.account).unwrap());
+    assert!(listed::<Order>(&past, &own).iter().map(figures).eq(expected.iter().map(figures)));
+}
+
+#[test]
+fn a_day_without_files_is_not_left_out() {
+    let (pair, data) = stored();
+    let (past, own) = (PastAccounts::new(data.path()), owner(&pair, "A1", "ALFA"));
+    let days = [(day(), true), (Day::of("2026-12-24").unwrap(), false)];
+    let query = Query::<Order>::newest(10);
+    let refused = past.gather(&days, &own, &query, &mut Gathered::new(&query));
+    assert_eq!(refused.unwrap_err().code, "day_not_ready");
+}
+
+#[test]
+fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
+    let (pair, data) = stored();
+    let name = AccountName::new("A1").unwrap();
+    let morning = Costs::new(data.path()).after(vec![day()], name).unwrap();
+    let account = pair.accounts.account(name).unwrap();
+    for (locate, position) in &account.ledger.positions {
+        let first = pair.log.iter().find_map(|(_, _, event)| match event.body {
+            rialto::exchange::event::EventBody::Executed(e) if e.locate == *locate => Some(e.price),
+            _ => None,
+        });
+        let evening = position.basis.average(first.map(Into::into)).unwrap();
+        assert_ne!(Some(evening), first.map(Into::into));
+        assert_eq!(morning[&pair.accounts.symbol(*locate).unwrap().symbol.text()], evening);
+    }
+}

@@ -1,0 +1,150 @@
+//! What the shares of an account have cost when a day begins.
+//!
+//! The store writes a small file for each day: what its purchases have made of each average price. The files of all
+//! earlier days, oldest first, give the averages of the morning. Shares whose purchase is in no file count at the first
+//! price that the files have for their symbol.
+
+use super::unreadable;
+use crate::http::Problem;
+use crate::records::accounts::{Average, Basis};
+use crate::values::Day;
+use anyhow::Context;
+use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::genesis::Genesis;
+use rialto::types::*;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// Name of the file, among a day's private ones.
+pub const FILE: &str = "costs.json";
+
+/// Average prices of one account, by symbol.
+pub type Averages = BTreeMap<String, Average>;
+
+#[derive(Default, Serialize, Deserialize)]
+struct Written {
+    /// By symbol, in 1/10,000: the reference price, or else that of the first trade.
+    prices: BTreeMap<String, u32>,
+    /// Every account of the day, with the symbols that it has traded.
+    accounts: BTreeMap<String, BTreeMap<String, Basis>>,
+}
+
+/// Makes the file of one day from its events.
+pub struct CostsOfDay {
+    genesis: Genesis,
+    prices: BTreeMap<Locate, Price>,
+    /// With the shares that are held.
+    traded: BTreeMap<(AccountSlot, Locate), (u64, Basis)>,
+}
+
+impl CostsOfDay {
+    /// Before the day's first event.
+    pub fn new(genesis: &Genesis) -> CostsOfDay {
+        let prices = genesis.references.iter().map(|known| (known.locate, known.price)).collect();
+        CostsOfDay { genesis: genesis.clone(), prices, traded: BTreeMap::new() }
+    }
+
+    /// Takes the next event. O(log positions).
+    pub fn take(&mut self, event: &Event) {
+        let EventBody::Executed(e) = &event.body else { return };
+        let Some(account) = self.genesis.accounts.get(usize::from(e.account.0)) else { return };
+        self.prices.entry(e.locate).or_insert(e.price);
+        let (held, basis) = self.traded.entry((e.account, e.locate)).or_insert_with(|| {
+            let morning = account.positions.iter().find(|(locate, _)| *locate == e.locate);
+            (morning.map_or(0, |(_, shares)| *shares), Basis::default())
+        });
+        match e.side {
+            Side::Buy => {
+                basis.buy(*held, e.price, e.quantity);
+                *held += u64::from(e.quantity.0);
+            }
+            Side::Sell => *held = held.saturating_sub(e.quantity.0.into()),
+        }
+    }
+
+    /// Writes the file into `dir`, and returns when the disk has it.
+    pub fn write(self, dir: &Path) -> anyhow::Result<()> {
+        let name = |locate: Locate| {
+            Some(self.genesis.symbols.get(usize::from(locate.0).checked_sub(1)?)?.symbol.text())
+        };
+        let prices = self.prices.iter().filter_map(|(at, price)| Some((name(*at)?, price.0)));
+        let accounts = (0..).map(AccountSlot).zip(&self.genesis.accounts).map(|(slot, spec)| {
+            let own = self.traded.range((slot, Locate(0))..=(slot, Locate(u16::MAX)));
+            let own = own.filter_map(|((_, locate), (_, basis))| Some((name(*locate)?, *basis)));
+            (spec.name.text(), own.collect())
+        });
+        let written = Written { prices: prices.collect(), accounts: accounts.collect() };
+        let mut file = std::fs::File::create(dir.join(FILE))?;
+        file.write_all(&serde_json::to_vec(&written)?)?;
+        Ok(file.sync_all()?)
+    }
+}
+
+/// Reads the files. They are read again only for another set of days.
+#[derive(Debug, Default)]
+pub struct Costs {
+    data: PathBuf,
+    known: Mutex<BTreeMap<AccountName, (Vec<Day>, Arc<Averages>)>>,
+}
+
+/// What is read of a day's public figures.
+#[derive(Deserialize)]
+struct Close {
+    symbol: String,
+    close: String,
+}
+
+impl Costs {
+    /// Of the services' data directory.
+    pub fn new(data: &Path) -> Costs {
+        Costs { data: data.into(), known: Mutex::default() }
+    }
+
+    /// The averages after `days`, which ascend. Blocks.
+    pub fn after(&self, days: Vec<Day>, account: AccountName) -> Result<Arc<Averages>, Problem> {
+        let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, averages)) = known().get(&account).filter(|(of, _)| *of == days) {
+            return Ok(averages.clone());
+        }
+        let mut averages = Averages::new();
+        for day in &days {
+            self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
+        }
+        let averages = Arc::new(averages);
+        known().insert(account, (days, averages.clone()));
+        Ok(averages)
+    }
+
+    fn add(&self, day: Day, account: AccountName, averages: &mut Averages) -> anyhow::Result<()> {
+        let path = self.data.join(format!("private/days/{day}/{FILE}"));
+        let Some(mut written) = read::<Written>(&path)? else {
+            // Release 0.2.0 wrote no such file: all shares count at that day's last prices.
+            let path = self.data.join(format!("public/days/{day}/statistics.json"));
+            let closes = read::<Vec<Close>>(&path)?.unwrap_or_default().into_iter();
+            averages.extend(closes.filter_map(|c| Some((c.symbol, parse_price(&c.close)?.into()))));
+            return Ok(());
+        };
+        let Some(traded) = written.accounts.remove(&account.text()) else { return Ok(()) };
+        for (symbol, price) in written.prices {
+            averages.entry(symbol).or_insert(Price(price).into());
+        }
+        for (symbol, basis) in traded {
+            let evening = basis.average(averages.get(&symbol).copied());
+            averages.extend(evening.map(|average| (symbol, average)));
+        }
+        Ok(())
+    }
+}
+
+/// `None` = there is no such file.
+fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+    let read = || match std::fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => anyhow::Ok(None),
+        bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
+    };
+    read().with_context(|| path.display().to_string())
+}
