@@ -75,6 +75,9 @@ def test_every_symbol_is_a_market_of_its_own_in_ccxt(listed):
         assert [trade["price"] for trade in exchange.fetch_trades(symbol)] == [price]
         assert [candle[4] for candle in exchange.fetch_ohlcv(symbol, "1d")] == [price]
     assert exchange.price_to_precision("BAC/USD", 2.0349) == "2.03"
+    assert {name for name, held in exchange.fetch_balance()["total"].items() if held == 100} == {
+        symbol.removesuffix("/USD") for symbol in prices
+    }
     # The ids of release 0.2.
     old = {"BAC-L-USD": "3", "BF-B-USD": "5", "BF%2FB-USD": "4", "USD-USD": "1", "XBT-USD": "8"}
     assert {name: Api(listed).get(f"/products/{name}/stats")["last"] for name in old} == old
