@@ -297,7 +297,7 @@ pub struct CandlesAnswer {
 /// A candle.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 pub struct CandleInfo {
-    /// Its first moment.
+    /// Its first moment; of a day, the midnight of its date in the venue's zone.
     pub start: Time,
     /// First price.
     pub open: Money,
@@ -311,8 +311,6 @@ pub struct CandleInfo {
     pub volume: u64,
     /// Trades.
     pub trades: u32,
-    /// Trading day of its last trade.
-    pub day: Day,
 }
 
 /// `buy` or `sell`.
@@ -363,11 +361,9 @@ impl TradeInfo {
     }
 }
 
-impl CandleInfo {
-    /// Of a candle of `day`.
-    pub fn new(day: Day, candle: &Candle) -> CandleInfo {
+impl From<&Candle> for CandleInfo {
+    fn from(candle: &Candle) -> CandleInfo {
         CandleInfo {
-            day,
             start: Time(candle.start),
             open: candle.open.into(),
             high: candle.high.into(),

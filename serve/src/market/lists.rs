@@ -154,7 +154,7 @@ pub async fn candles(
         day: day.clone(),
         seq,
         resolution: resolution.name(),
-        candles: found.rows.iter().rev().map(|(day, of)| CandleInfo::new(*day, of)).collect(),
+        candles: found.rows.iter().rev().map(|(_, candle)| candle.into()).collect(),
         next: found.last_of_more().map(|(_, oldest)| Time(oldest.start)),
         truncated: found.truncated,
     };

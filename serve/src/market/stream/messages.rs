@@ -158,7 +158,7 @@ fn candles(
         }
     };
     let new = (begin..ring.len()).filter_map(|index| ring.get(index));
-    let mut new: Vec<CandleInfo> = new.map(|candle| CandleInfo::new(day, candle)).collect();
+    let mut new: Vec<CandleInfo> = new.map(CandleInfo::from).collect();
     if let (Resolution::DAY, [candle]) = (resolution, &mut new[..]) {
         // As in the list of candles.
         candle.start = Time(hours.midnight(day.date()));
