@@ -9,6 +9,7 @@ use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri, head
 use axum::response::{IntoResponse, Redirect, Response};
 use hyper::service::Service;
 use rialto::clock::Clock;
+use std::fmt::Arguments;
 use std::time::Duration;
 
 /// A route has to answer within this time. No request waits so long for the exchange.
@@ -32,7 +33,11 @@ pub async fn answer(shared: &Shared, peer: &Peer, request: Request<Body>) -> Res
     let problem = response.extensions_mut().remove().or_else(|| unsaid(response.status()));
     // Pages ask again and again until the first day has begun.
     if let Some(problem) = problem.as_ref().filter(|problem| problem.code != "no_day") {
-        log(shared, format_args!("{id} of {}", address.to_canonical()), &method, &uri, problem);
+        // What the holder of a key is told may have the figures of an account.
+        let has_key = response.extensions().get::<Allowance>().is_some();
+        let detail = if has_key { "with an API key" } else { &problem.detail };
+        let request = format_args!("{id} of {}: {:.16}", address.to_canonical(), method.as_str());
+        log(shared, request, &uri, problem, detail);
     }
     let mut response = complete(response, problem, &id, allowance);
     if !access.origins.is_empty() {
@@ -84,23 +89,17 @@ fn too_many(allowance: &Allowance, wait: u64) -> Response {
 }
 
 /// What the client chose is cut and escaped, so that it cannot forge a line. The query stays out: it may hold a secret.
-fn log(
-    shared: &Shared,
-    request: std::fmt::Arguments,
-    method: &Method,
-    uri: &Uri,
-    problem: &Problem,
-) {
-    let Problem { status, code, detail, .. } = problem;
+fn log(shared: &Shared, request: Arguments, uri: &Uri, problem: &Problem, detail: &str) {
+    let Problem { status, code, .. } = problem;
     let more = match shared.refusals().count(*status, shared.clock.now()) {
         Line::Yes => "",
         Line::Last => ". Further answers with this status get no line for up to a minute",
         Line::No => return,
     };
-    let (listener, method) = (shared.name, method.as_str());
+    let listener = shared.name;
     let [path, detail] = [uri.path(), detail].map(|text| text.escape_debug().to_string());
     tracing::info!(
-        "{listener}: request {request}: {method:.16} {path:.120}: {status} {code}: {detail:.400}{more}"
+        "{listener}: request {request} {path:.120}: {status} {code}: {detail:.400}{more}"
     );
 }
 
