@@ -415,6 +415,7 @@ mod tests {
             include_str!("../../docs/history.md"),
             include_str!("../../docs/levels.md"),
             include_str!("../../docs/monitor.md"),
+            include_str!("../../docs/reports.md"),
             include_str!("../../sysconfig/serve/serve.toml"),
         ];
         // As a key: words such as "data" stand on every page.
