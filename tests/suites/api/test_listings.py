@@ -1,9 +1,11 @@
 """Market data of a venue with thousands of symbols, for stock clients. Memory keeps few rows of each symbol there."""
 
 import itertools
+import json
 import string
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from datetime import date
 
 import ccxt
@@ -37,6 +39,9 @@ ODD = [
 ]
 ROOTS = ["Q" + "".join(letters) for letters in itertools.product(string.ascii_uppercase, repeat=2)][:250]
 SYMBOLS = ODD + [root + end for root in ROOTS for end in ("", ".A", "/A", "-A", "+", "=", "^A", ".WS")]
+BUSY = "BUSY"
+SYMBOLS.append(BUSY)
+KEYS = ["key", *(f"key-{n}" for n in range(11))]  # each has 100 requests a second
 TICKS = [{"from": "0.0001", "tick": "0.0001"}, {"from": "1.00", "tick": "0.01"}]
 
 
@@ -45,8 +50,10 @@ def listed():
     """The trading address, after one trade in each odd symbol: the first one at 1.00, the next at 2.00, and so on."""
     settings = config.market(SYMBOLS)
     settings["symbol"][1]["ticks"] = TICKS
-    config.add_firm(settings, "ALFA", "A001", "ALFA01", cash="1000000.00", positions=dict.fromkeys(ODD, 100))
-    config.trading(settings, {"key": "A001"})
+    config.add_firm(
+        settings, "ALFA", "A001", "ALFA01", cash="1000000.00", positions=dict.fromkeys(ODD, 100) | {BUSY: 2000}
+    )
+    config.trading(settings, dict.fromkeys(KEYS, "A001"))
     # The venue of the other tests has the usual ports.
     settings["gateway"]["listen"] = "127.0.0.1:9400"
     settings["feed"] |= {"a": "239.192.9.1:9401", "b": "239.192.9.2:9402", "repair": "127.0.0.1:9403"}
@@ -70,6 +77,7 @@ def test_every_symbol_is_a_market_of_its_own_in_ccxt(listed):
     assert {market["quote"] for market in markets} == {"USD"}
     assert len({market["base"] for market in markets} - {"USD"}) == len(SYMBOLS)
     prices = {symbol: ticker["last"] for symbol, ticker in exchange.fetch_tickers().items()}
+    prices.pop(f"{BUSY}/USD", None)
     assert sorted(prices.values()) == list(range(1, len(ODD) + 1))
     for symbol, price in prices.items():
         assert [trade["price"] for trade in exchange.fetch_trades(symbol)] == [price]
@@ -103,6 +111,25 @@ def test_alpaca_finds_every_symbol_and_skips_unknown_ones(listed):
     assert len(data.get("/stocks/trades", {"symbols": "NA", "start": day, "end": day})["trades"]["NA"]) == 1
     with pytest.raises(APIError, match="currency"):
         data.get_stock_trades(StockTradesRequest(symbol_or_symbols="NA", currency="JPY"))
+
+
+def test_every_trade_of_a_large_order_is_in_the_stream_and_in_the_pages(listed):
+    def place(number, side="sell", shares=1):
+        order = {"client_order_id": f"busy-{number}", "symbol": BUSY, "side": side, "shares": shares, "price": "1.00"}
+        assert Api(listed, KEYS[number % len(KEYS)]).insist("POST", "/v1/orders", order)[0] in (200, 201)
+
+    with ThreadPoolExecutor(len(KEYS)) as pool:
+        list(pool.map(place, range(1200)))
+    with connect(listed.replace("http", "ws") + "/feed") as socket:
+        socket.send(json.dumps({"type": "subscribe", "product_ids": [f"{BUSY}-USD"], "channels": ["matches"]}))
+        assert json.loads(socket.recv(30))["type"] == "subscriptions"
+        place(1200, "buy", 1200)
+        ids = [json.loads(socket.recv(30))["trade_id"] for _ in range(1200)]
+    path, paged = f"/products/{BUSY}-USD/trades?limit=500", []
+    while page := Api(listed).get(path + (f"&after={paged[-1]}" if paged else "")):
+        paged += [trade["trade_id"] for trade in page]
+    assert paged[::-1] == ids == sorted(set(ids))
+    assert [trade["trade_id"] for trade in Api(listed).get(f"{path}&before={ids[99]}")] == ids[599:99:-1]
 
 
 def test_no_parameter_with_a_meaning_is_ignored(listed):
