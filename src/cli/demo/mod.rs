@@ -11,6 +11,7 @@ mod desks;
 mod exchange;
 mod expect;
 mod failovers;
+mod history;
 mod interrupt;
 mod judge;
 mod market;
@@ -110,7 +111,7 @@ pub struct Arguments {
     /// Write the figures to this file as one JSON object
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Keep the market running until Ctrl-C, and show it in a browser (rialto-serve)
+    /// Begin with five past days, keep the market running until Ctrl-C, and show it in a browser (rialto-serve)
     #[arg(long, conflicts_with_all = ["data", "seconds", "days", "crash", "loss", "json", "path"])]
     serve: bool,
     /// Keep the directory of the run (logs and results) and print its path

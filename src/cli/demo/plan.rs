@@ -174,9 +174,9 @@ impl Plan {
     }
 
     fn write(&self, durability: &str, failover: Option<Failover>) -> anyhow::Result<()> {
-        // It is noon at the demo's venue: none of its restarts finds that the day is over.
-        let second = (SystemClock::new().now().0 / 1_000_000_000 % 86_400) as i64;
-        let noon = (43_200 - second) / 60;
+        // It is between 12:00 and 13:00 at the demo's venue: none of its restarts finds that the day is over.
+        let hour = (SystemClock::new().now().0 / 3_600_000_000_000 % 24) as i64;
+        let noon = (12 - hour) * 60;
         for (node, id) in self.nodes.iter().zip(1..) {
             let mut text = self.text(node, durability, noon);
             text.extend(failover.map(|failover| self.cluster_text(id, failover)));

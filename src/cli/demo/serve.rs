@@ -3,13 +3,14 @@
 use super::super::serve::{MISSING, program};
 use super::super::text::{money, say};
 use super::exchange::{Exchange, Signal};
+use super::history;
 use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, key, user};
 use anyhow::{Context, bail};
 use rialto::broker::{Broker, BrokerConfig, NewOrder, SendError, TimeInForce};
 use rialto::clock::{Clock, SystemClock};
-use rialto::config::{SERVE_PUBLIC, SERVE_TRADE};
-use rialto::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
+use rialto::config::{Config, SERVE_PUBLIC, SERVE_TRADE};
+use rialto::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
 use rialto::net::UdpPort;
 use rialto::types::*;
 use std::collections::BTreeMap;
@@ -79,7 +80,7 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
     let mut text =
         std::fs::read_to_string(&plan.nodes[0].config).context("the demo's configuration")?;
     for (name, flow) in plan.symbols.iter().zip(&options.symbols) {
-        // The price of the day before, so that there is a change to show.
+        // The price before the first day.
         let name = format!("name = \"{name}\"\n");
         let reference = money(flow.start.0.into());
         let with = format!("{name}reference = \"{reference}\"\nband_percent = 30\n");
@@ -92,9 +93,12 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
         VISITOR.replace("SECRET", SECRET)
     );
     std::fs::write(&plan.nodes[0].config, text).context("the demo's configuration")?;
+    say!("rialto demo: {} symbols, {BROKERS} brokers, {rate} orders a second", plan.symbols.len());
+    say!("history: the exchange trades {} past days and this morning", history::DAYS);
+    history::make(&Config::load(&plan.nodes[0].config)?, &mut options, interrupt)?;
+    options.symbols.iter_mut().for_each(keep_near);
     let mut exchange = Exchange::start(plan, 0, interrupt)?;
     let mut services = Services::start(plan)?;
-    say!("rialto demo: {} symbols, {BROKERS} brokers, {rate} orders a second", plan.symbols.len());
     services.tell()?;
     let [a, b] = plan.groups;
     say!("feed with every order: {a} and {b}, repair {}", plan.nodes[0].repair);
@@ -108,6 +112,13 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
         return Ok(());
     }
     traded.and(stopped)
+}
+
+/// Keeps the live flow within 1% of the last price. It moves by ticks whatever the price is: left alone, its first
+/// minute would be larger than a whole past day.
+fn keep_near(symbol: &mut SymbolFlow) {
+    let room = (symbol.start.0 / 100 / symbol.tick.0).max(20) * symbol.tick.0;
+    (symbol.lowest, symbol.highest) = (Price(symbol.start.0 - room), Price(symbol.start.0 + room));
 }
 
 /// The usual ports where they are free.
