@@ -72,11 +72,11 @@ def page(browser: Browser, address: str, size: tuple[int, int] = (1440, 900), th
         context.close()
 
 
-def log_in(shown: Page, secret: str = SECRET) -> None:
+def log_in(shown: Page, secret: str = SECRET, key: str = KEY) -> None:
     """By keyboard, as everything else here."""
     if shown.viewport_size["width"] < 700:
         shown.get_by_role("button", name="Log in").click()
-    shown.get_by_label("Key", exact=True).fill(KEY)
+    shown.get_by_label("Key", exact=True).fill(key)
     shown.get_by_label("Secret").fill(secret)
     shown.keyboard.press("Enter")
     shown.locator("#shares").wait_for()

@@ -1,15 +1,19 @@
 """A server of the page's contract with a market in memory, for states that a real exchange seldom shows.
 
-    python3 tests/page/mock.py PORT [--still] [--public]     0: any free port; the address is printed
+    python3 tests/page/mock.py PORT [--still] [--public] [--prefix]     0: any free port; the address is printed
 
-`--still`: the crowd does not trade. `--public`: the listener without trading. Key `alfa-1`, secret `SECRET` below.
+`--still`: the crowd does not trade. `--public`: the listener without trading. `--prefix`: as behind a proxy,
+everything is below /venue/. Key `alfa-1`, secret `SECRET` below.
 POST /mock with JSON changes what it does: {"market": "halted"}, {"symbol": "ALPH", "state": "halted"},
 {"silent": true} (streams say nothing more), {"drop": true} (cuts all streams), {"down": true} (refuses new ones),
 {"next": "late"} (no answer to the next order in time), {"next": {"code": ..., "detail": ...}} (refused),
 {"gap": true} (one message of a book is lost), {"day": "2026-12-24-A"} (that day begins: nothing has traded yet),
 {"revoked": true} (the key is not known any more), {"busy": "orders"} (refuses this channel once, for now),
 {"used": 8900} (shares of each symbol that count against the account's limit of 10,000 a day),
-{"cluster": {"active": false, "node": 2, "leader": 1, "level": "full"}} (as in /v1/status).
+{"cluster": {"active": false, "node": 2, "leader": 1, "level": "full"}} (as in /v1/status),
+{"sees": {"everybody": ["L1", 900], "key": ["L2-5", 0]}} (level and delay in seconds; the data is not really late),
+{"symbol": "ALPH", "last": "48.10"} (its last price),
+{"morning": true} (no symbol has a last price), {"fills": 835} (the account gets so many more executions).
 """
 
 import asyncio
@@ -20,6 +24,7 @@ import json
 import sys
 import time
 from datetime import UTC, datetime, timedelta
+from itertools import product
 from pathlib import Path
 
 from market import UNIT, Market, Order, text, units
@@ -27,7 +32,10 @@ from web import Answer, Request, Socket, serve
 
 PAGE = Path(__file__).parent.parent.parent / "serve" / "page"
 SECRET = base64.b64encode(b"a secret of the mock").decode()
+PREFIX = "/venue" if "--prefix" in sys.argv else ""
+PAST_DAYS = 3
 DAY_SHARES = 10_000
+DEPTHS = {"L1": 1, "L2-5": 5, "L2-10": 10}
 SECONDS = {"1s": 1, "1m": 60, "5m": 300, "15m": 900, "1h": 3600, "1d": 86400}
 TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 POLICY = (
@@ -39,6 +47,15 @@ POLICY = (
 def stamp(at: float) -> str:
     """RFC 3339 in UTC."""
     return datetime.fromtimestamp(at, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")
+
+
+def page_of(name: str, rows: list[dict[str, object]], when: str, r: Request) -> dict[str, object]:
+    """A page of today's `rows`, which are oldest first. The days before had one row: the first one, a day earlier."""
+    if "start" in r.query:
+        rows = [row | {when: stamp(time.time() - 86400), "id": "old", "order_id": "old"} for row in rows[:1]]
+    end = int(r.query.get("cursor", len(rows)))
+    begin = max(end - int(r.query.get("limit", "100")), 0)
+    return {name: rows[begin:end][::-1], "next": str(begin) if begin else None}
 
 
 class Mock:
@@ -54,6 +71,9 @@ class Mock:
         self.day = datetime.now(UTC).strftime("%Y-%m-%d-A")
         self.deadline = 0.0
         self.used = 0
+        self.sees = {"everybody": ["L3", 0], "key": ["L3", 0]}
+        self.logins: set[Socket] = set()
+        self.morning = False
 
     # ---- what is said ----
 
@@ -64,7 +84,7 @@ class Mock:
     def status(self) -> dict[str, object]:
         return {
             "exchange": "running", **self.state, **self.stand(), "time": stamp(time.time()), "behind_records": 0,
-            "behind_ms": 0, "version": "mock", "trading": not self.public,
+            "behind_ms": 0, "version": "mock", "trading": not self.public, "venue": "MOCKEX",
         }  # fmt: skip
 
     def statistics(self, symbol: str) -> dict[str, object]:
@@ -73,7 +93,8 @@ class Mock:
         bid, ask = book.best(True), book.best(False)
         candles = book.candles
         return {
-            "symbol": symbol, "last": text(book.last), "change": text(change), "state": book.state,
+            "symbol": symbol, "last": None if self.morning else text(book.last), "change": text(change),
+            "state": book.state,
             "change_percent": f"{change * 100 / book.previous:.2f}", "previous_close": text(book.previous),
             "open": text(candles[0][1]), "high": text(max(c[2] for c in candles)),
             "low": text(min(c[3] for c in candles)), "volume": sum(c[5] for c in candles), "turnover": None,
@@ -90,10 +111,10 @@ class Mock:
             for name, b in self.market.books.items()
         ]  # fmt: skip
 
-    def levels(self, symbol: str, buy: bool) -> dict[str, tuple[int, int]]:
+    def levels(self, symbol: str, buy: bool, depth: int | None) -> dict[str, tuple[int, int]]:
         """Shares and orders by price, best first."""
         total = self.market.books[symbol].total(buy)
-        return {text(price): total[price] for price in sorted(total, reverse=buy)}
+        return {text(price): total[price] for price in sorted(total, reverse=buy)[:depth]}
 
     def trades(self, symbol: str) -> list[dict[str, object]]:
         """Newest first."""
@@ -103,10 +124,12 @@ class Mock:
             for t in reversed(self.market.books[symbol].trades)
         ]  # fmt: skip
 
-    def candles(self, symbol: str, resolution: str) -> list[dict[str, object]]:
+    def candles(self, symbol: str, resolution: str, days: int = 0) -> list[dict[str, object]]:
+        """Oldest first. Each of so many past `days` was as today."""
         size, merged = SECONDS[resolution], {}
-        for start, opened, high, low, close, volume, trades in self.market.books[symbol].candles:
-            key = start // size * size
+        today = self.market.books[symbol].candles
+        for back, (start, opened, high, low, close, volume, trades) in product(range(days, -1, -1), today):
+            key = (start - back * 86400) // size * size
             old = merged.get(key, (opened, high, low, close, 0, 0))
             merged[key] = (old[0], max(old[1], high), min(old[2], low), close, old[4] + volume, old[5] + trades)
         return [
@@ -144,6 +167,9 @@ class Mock:
 
     async def answer(self, request: Request) -> Answer:
         try:
+            if not request.path.startswith(PREFIX + "/"):
+                raise KeyError(request.path)
+            request.path, request.target = request.path.removeprefix(PREFIX), request.target.removeprefix(PREFIX)
             status, body = await self.route(request)
         except KeyError as missing:
             status, body = 404, {"code": "not_found", "detail": f"there is no {missing}"}
@@ -162,7 +188,8 @@ class Mock:
         part = r.path.split("/")[2:]
         stand = self.stand()
         if part[0] == "status":
-            return 200, self.status()
+            level, delay = self.sees["key" if "x-rialto-key" in r.headers else "everybody"]
+            return 200, {**self.status(), "level": level, "delay_seconds": delay}
         if part[0] == "hours":
             now = datetime.now(UTC)
             closes = (now + timedelta(hours=2)).replace(minute=0, second=0, microsecond=0)
@@ -176,8 +203,11 @@ class Mock:
             return 200, {**stand, "statistics": [self.statistics(name) for name in self.market.books]}
         if part[0] == "symbols" and part[2] == "candles":
             resolution = r.query.get("resolution", "1m")
-            candles = self.candles(part[1], resolution)[-int(r.query.get("limit", "100")) :]
-            return 200, {**stand, "symbol": part[1], "resolution": resolution, "candles": candles}
+            found = self.candles(part[1], resolution, PAST_DAYS if "start" in r.query else 0)
+            found = [c for c in found if c["start"][:19] < r.query.get("end", "9")[:19]]
+            candles = found[-int(r.query.get("limit", "100")) :]
+            older = candles[0]["start"] if len(found) > len(candles) else None
+            return 200, {**stand, "symbol": part[1], "resolution": resolution, "candles": candles, "next": older}
         if part[0] == "symbols" and part[2] == "trades":
             return 200, {**stand, "symbol": part[1], "trades": self.trades(part[1])[:100], "next": None}
         if self.public:
@@ -204,14 +234,15 @@ class Mock:
         if part[0] == "positions":
             held_shares = {s: sum(o.open for o in open_orders if o.symbol == s and not o.buy) for s in market.shares}
             return 200, {"positions": [
-                {"symbol": s, "shares": n, "available": n - held_shares[s], "bought": 0, "sold": 0}
+                {"symbol": s, "shares": n, "available": n - held_shares[s], "bought": 0, "sold": 0,
+                 "average_price": text(market.books[s].previous), "cost": text(n * market.books[s].previous)}
                 for s, n in market.shares.items()
             ]}  # fmt: skip
         if part[0] == "limits":
             used = [{"symbol": symbol, "used": self.used_of(symbol)} for symbol in market.books]
             return 200, {"order_shares": 50000, "order_value": None, "day_shares": DAY_SHARES, "symbols": used}
         if part[0] == "executions":
-            return 200, {"executions": [self.execution(e) for e in reversed(market.executions)], "next": None}
+            return 200, page_of("executions", [self.execution(e) for e in market.executions], "time", r)
         if part[0] == "cancel-after":
             seconds = json.loads(r.body)["seconds"]
             self.deadline = now + seconds if seconds else 0
@@ -222,7 +253,9 @@ class Mock:
             gone = [o for o in open_orders if o.symbol == r.query.get("symbol", o.symbol) and market.cancel(o, now)]
             return 200, {"canceled": [str(o.number) for o in gone]}
         if len(part) == 1:
-            return 200, {"orders": [self.order(o) for o in reversed(open_orders)], "next": None}
+            done = r.query.get("status") == "done"
+            orders = [self.order(o) for o in market.orders.values() if done == (o.status != "open")]
+            return 200, page_of("orders", orders, "created", r)
         if part[1].startswith("client:"):
             order = next((o for o in market.orders.values() if o.client == part[1][7:]), None)
             if order is None:
@@ -278,7 +311,8 @@ class Mock:
         if "cluster" in wish:
             self.state["cluster"] = wish["cluster"]
         if "symbol" in wish:
-            self.market.books[wish["symbol"]].state = wish["state"]
+            book = self.market.books[wish["symbol"]]
+            book.state, book.last = wish.get("state", book.state), units(wish.get("last", text(book.last)))
         if "day" in wish:
             self.day, self.market.match, self.market.executions = wish["day"], 0, []
             for book in self.market.books.values():
@@ -288,6 +322,13 @@ class Mock:
             crowd = Order(self.market.number, "", "", wish["trade"], wish["buy"], units(wish["price"]), wish["shares"],
                           time.time(), force="ioc")  # fmt: skip
             self.market.place(crowd, time.time())
+        for _ in range(wish.get("fills", 0)):
+            self.market.match += 1
+            order = Order(0, "A001", "", "ALPH", True, units("48.00"), 1, time.time())
+            fill = {"match": self.market.match, "at": time.time(), "price": order.price, "shares": 1, "taker": False}
+            self.market.executions.append(fill | {"order": order})
+        self.sees = wish.get("sees", self.sees)
+        self.morning = wish.get("morning", self.morning)
         self.still = wish.get("still", self.still)
         self.next = wish.get("next", self.next)
         self.used = wish.get("used", self.used)
@@ -304,7 +345,7 @@ class Mock:
     # ---- streams ----
 
     async def stream(self, socket: Socket) -> None:
-        if self.down:
+        if self.down or socket.path != f"{PREFIX}/v1/stream":
             return socket.close()
         self.streams.add(socket)
         channels: dict[tuple[str, str, str], object] = {}
@@ -317,6 +358,7 @@ class Mock:
                     given = [message[name] for name in ("key", "timestamp", "signature")]
                     logged_in = self.signed(*given, "GET", "/v1/stream")
                     if logged_in:
+                        self.logins.add(socket)
                         socket.send({"type": "login", "account": "A001", "role": "trade"})
                     else:
                         socket.send({"type": "error", "code": "bad_signature", "message": "the signature is wrong"})
@@ -331,6 +373,7 @@ class Mock:
                     channels.pop(name, None)
         finally:
             self.streams.discard(socket)
+            self.logins.discard(socket)
             task.cancel()
 
     async def pump(self, socket: Socket, channels: dict[tuple[str, str, str], object]) -> None:
@@ -358,7 +401,8 @@ class Mock:
                 socket.send({"type": "statistics", **head, "statistics": changed})
             return now
         if channel == "book":
-            sides = {"bids": self.levels(symbol, True), "asks": self.levels(symbol, False)}
+            depth = DEPTHS.get(self.sees["key" if socket in self.logins else "everybody"][0])
+            sides = {"bids": self.levels(symbol, True, depth), "asks": self.levels(symbol, False, depth)}
             if held is None:
                 full = {side: [[p, *v] for p, v in levels.items()] for side, levels in sides.items()}
                 socket.send({"type": "snapshot", **head, **full})
@@ -397,14 +441,14 @@ class Mock:
             new = [self.execution(e) for e in self.market.executions[held or 0 :]]
             if held is None or new:
                 kind = "snapshot" if held is None else "executions"
-                socket.send({"type": kind, **head, "executions": new})
+                socket.send({"type": kind, **head, "executions": new[-50:] if held is None else new})
             return len(self.market.executions)
         return held
 
     async def run(self, port: int) -> None:
         headers = {"Content-Security-Policy": POLICY, "Cache-Control": "no-store"}
         server = await serve(port, self.answer, self.stream, headers)
-        print(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/", flush=True)
+        print(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}{PREFIX}/", flush=True)
         while True:
             await asyncio.sleep(0.1)
             if not self.still and self.state["market"] == "open":

@@ -3,33 +3,25 @@
     tests/run page -- [--picture docs/page.png] [--only TEXT] [--shots DIRECTORY]
 
 With `--real`, which tests/run gives, a trader's day is checked on a real exchange. The other checks need
-states that a real exchange seldom has, and use the mock server. `--picture` makes README's picture of the real one.
+states that a real exchange seldom has, and use the mock server. `--picture` checks `rialto demo --serve`,
+and makes README's picture of it.
 """
 
 import argparse
 import re
 import time
+import traceback
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
+import demo
+import figures  # noqa: F401 (it adds its checks)
 import trader_day
 from browser import launch, log_in, order, page, venue
+from checks import CHECKS, SHOTS, check, fits, shot
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from real import Exchange
-
-CHECKS: list[Callable[[Browser], None]] = []
-SHOTS: list[Path] = []
-
-
-def check(function: Callable[[Browser], None]) -> Callable[[Browser], None]:
-    CHECKS.append(function)
-    return function
-
-
-def shot(shown: Page, name: str) -> None:
-    for folder in SHOTS:
-        shown.screenshot(path=folder / f"{name}.png")
 
 
 def number(text: str) -> float:
@@ -49,21 +41,6 @@ def market_is_live(shown: Page) -> None:
     for part in (".ladder", ".trades tbody"):
         before = shown.locator(part).inner_text()
         expect(shown.locator(part)).not_to_have_text(before, use_inner_text=True)
-
-
-def fits(shown: Page) -> None:
-    """Nothing scrolls, nothing is cut off, all parts are inside the window."""
-    size = shown.viewport_size
-    inside = "() => document.documentElement.scrollWidth <= innerWidth && document.documentElement.scrollHeight <= innerHeight"
-    assert shown.evaluate(inside)
-    for region in shown.locator(".page > *:visible").all():
-        box = region.bounding_box()
-        assert box and box["x"] >= 0 and box["x"] + box["width"] <= size["width"] + 1, (region, box)
-        assert box["y"] + box["height"] <= size["height"] + 1, (region, box)
-    cut = """() => [...document.querySelectorAll('button, dt, dd, td, th, h1, .price, .values, .note, .status span, .message')]
-        .filter((e) => e.offsetParent && getComputedStyle(e).display !== 'inline' && e.clientWidth
-            && e.scrollWidth > e.clientWidth + 1).map((e) => e.className + ': ' + e.textContent)"""
-    assert shown.evaluate(cut) == []
 
 
 @check
@@ -110,7 +87,7 @@ def a_canceled_order_is_placed_again_in_its_own_symbol(browser: Browser) -> None
 
 
 @check
-def a_click_on_a_price_never_sends(browser: Browser) -> None:
+def a_click_on_a_price_never_sends_and_a_press_holds_while_prices_move(browser: Browser) -> None:
     with venue("--still") as server, page(browser, server.address) as shown:
         log_in(shown)
         shown.get_by_role("button", name="Buyer, 47.99, 3,300 shares").click()
@@ -119,11 +96,6 @@ def a_click_on_a_price_never_sends(browser: Browser) -> None:
         expect(shown.locator(".ladder .note")).to_have_text("To 47.99: 7,400 shares at 48.00")
         expect(shown.get_by_role("tab", name="Open orders", exact=True)).to_be_visible()
 
-
-@check
-def a_press_holds_while_prices_move(browser: Browser) -> None:
-    with venue("--still") as server, page(browser, server.address) as shown:
-        log_in(shown)
         shown.get_by_role("button", name="Shares: one step more").hover()
         shown.mouse.down()
         server.does(trade="ALPH", buy=True, price="48.02", shares=100)
@@ -242,17 +214,12 @@ def a_day_that_begins_without_a_connection_replaces_the_old_one(browser: Browser
 
 
 @check
-def a_subscription_that_was_refused_for_now_is_repeated(browser: Browser) -> None:
+def a_refused_subscription_is_repeated_and_a_refused_key_ends_the_login_alone(browser: Browser) -> None:
     with venue("--still") as server, page(browser, server.address) as shown:
         log_in(shown)
         server.does(busy="orders", drop=True)
         expect(shown.locator(".status")).to_contain_text("Connected again.")
 
-
-@check
-def a_key_that_was_taken_back_ends_the_login_alone(browser: Browser) -> None:
-    with venue("--still") as server, page(browser, server.address) as shown:
-        log_in(shown)
         server.does(revoked=True, drop=True)
         expect(shown.locator(".login")).to_contain_text("does not know this key any more")
         expect(shown.locator(".status")).to_contain_text("Connected again.")
@@ -382,13 +349,10 @@ def an_order_without_an_answer_is_never_doubled(browser: Browser) -> None:
         server.does(day="2099-01-02-A")
         expect(shown.locator(".message")).to_contain_text("The day ended before an answer came.", timeout=10_000)
 
-
-@check
-def an_order_whose_day_has_ended_is_not_called_rejected(browser: Browser) -> None:
-    with venue("--still") as server, page(browser, server.address) as shown:
-        log_in(shown)
+        # An order whose day has ended is not called rejected.
         server.does(next={"code": "day_ended", "detail": "the trading day ended before the answer came"})
-        order(shown, "b", 100, "47.96")
+        order(shown, "b", 200, "47.96")
+        expect(shown.locator("#send")).to_have_text("Buy 200 ALPH at 47.96")
         expect(shown.locator(".message")).to_contain_text("That day's records say whether it traded.")
         expect(shown.locator(".answers")).not_to_contain_text("rejected")
 
@@ -404,6 +368,13 @@ def numbers_and_times_are_exact(browser: Browser) -> None:
         ("n.decimal(480200)", "48.02"),
         ("['48.02', '1,234.50', '1 234.5'].map(n.typedPrice)", [480200, 12345000, 12345000]),
         ("['48,02', '48,025', '1.234,50', '1,23.4', ''].map(n.typedPrice)", [None] * 5),
+        ("['48 02', '0,500.00', '1,234 567.00'].map(n.typedPrice)", [None] * 3),
+        ("['1500', '1,500', ' 1 500 '].map(n.typedShares)", [1500] * 3),
+        ("['1,5', '1,50', '1,5000', '0,500', ',500', '1 5', '1.500', '15,'].map(n.typedShares)", [None] * 8),
+        (
+            "['10,000', '2.5', '1,5', '1.000,50', '1.000'].map((x) => n.typedMoney(x)?.toString())",
+            ["100000000", "25000", None, None, None],
+        ),
         ("n.decimal(1234567890n)", "123,456.789"),
         ("[n.signed(6200), n.signed(-6200), n.signed(0)]", ["+0.62", "\u22120.62", "0.00"]),
         ("n.rounded(479974, 2)", "48.00"),
@@ -413,6 +384,7 @@ def numbers_and_times_are_exact(browser: Browser) -> None:
         ("t.wallSeconds('2026-03-08T06:59:59Z') - Date.UTC(2026, 2, 8, 1, 59, 59) / 1000", 0),
         ("t.wallSeconds('2026-03-08T07:00:00Z') - Date.UTC(2026, 2, 8, 3) / 1000", 0),
         ("t.sortable('2026-03-08T07:00:00.5Z') < t.sortable('2026-03-08T07:00:00.512Z')", True),
+        ("(t.setZone('UTC-05:30'), [t.clock('2026-03-08T07:00:00Z'), t.wallSeconds(86400000)])", ["01:30:00", 66600]),
     ]
     with venue("--still") as server, page(browser, server.address) as shown:
         expect(shown.locator(".status")).to_contain_text("New York")
@@ -478,14 +450,29 @@ def a_phone_shows_one_part_at_a_time(browser: Browser) -> None:
         shot(shown, "phone-chart")
         parts.get_by_role("button", name="Account").tap()
         expect(shown.locator(".holdings")).to_be_in_viewport(ratio=1)
+        fits(shown)
         shot(shown, "phone-account")
+        shown.get_by_role("button", name="Settings").tap()
+        expect(shown.get_by_role("radio", name="Light")).to_be_in_viewport()
+        shown.get_by_role("button", name="Close").tap()
+        server.does(fills=835)
         parts.get_by_role("button", name="Orders 1").tap()
         shown.get_by_role("button", name="Cancel Buy 300 ALPH at 47.98").tap()
         expect(shown.locator(".rows")).to_contain_text("Canceled")
         shot(shown, "phone-orders")
+        for name in ("Done", "Executions 835", "Positions 4"):
+            tab = shown.get_by_role("tab", name=name)
+            tab.tap()
+            expect(tab).to_be_in_viewport(ratio=1)
+            assert tab.bounding_box()["height"] < 50, "one line"
+            expect(shown.locator(".rows th:visible").last).to_be_in_viewport(ratio=1)
+            shot(shown, f"phone-{name.split()[0].lower()}")
         shown.get_by_role("button", name=re.compile("ALPH ▾")).tap()
         shown.get_by_role("option", name=re.compile("EPSI")).tap()
         expect(shown.get_by_role("heading", name="EPSI")).to_be_visible()
+        parts.get_by_role("button", name="Account").tap()
+        shown.get_by_role("button", name="Log out").tap()
+        expect(parts.get_by_role("button", name="Log in")).to_be_visible()
 
 
 def market(browser: Browser, address: str | None) -> None:
@@ -513,7 +500,7 @@ def main() -> None:
             print(f"ok      {name.replace('_', ' ')} ({time.monotonic() - begun:.1f} s)", flush=True)
         except Exception as error:
             failed.append(name)
-            print(f"FAILED  {name.replace('_', ' ')}: {error}", flush=True)
+            print(f"FAILED  {name.replace('_', ' ')}: {str(error) or traceback.format_exc()}", flush=True)
 
     with ExitStack() as ends:
         # First: by the end it has traded for a while.
@@ -528,8 +515,9 @@ def main() -> None:
         if exchange and wanted.only in "an_order_lives_on_a_real_exchange":
             run("an_order_lives_on_a_real_exchange", lambda: trader_day.an_order_lives(browser, exchange))
         browser.close()
-        if exchange and wanted.picture:
-            run("picture", lambda: trader_day.picture(playwright, exchange, wanted.picture))
+    if wanted.picture:
+        with sync_playwright() as playwright:
+            run("the_demo_looks_like_a_market", lambda: demo.picture(playwright, wanted.picture))
     if failed:
         raise SystemExit(f"{len(failed)} checks failed")
 

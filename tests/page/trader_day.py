@@ -1,14 +1,13 @@
-"""A trader's day on the page of a real exchange, and README's picture of it."""
+"""A trader's day on the page of a real exchange."""
 
 import json
 import re
 import urllib.request
-from pathlib import Path
 
-from browser import launch, log_in, order, page
+from browser import log_in, order, page
 from market import units
-from playwright.sync_api import Browser, Page, Playwright, expect
-from real import BUSY, SECRET, STILL, Exchange
+from playwright.sync_api import Browser, Page, expect
+from real import SECRET, STILL, Exchange
 
 
 def ask(exchange: Exchange, path: str) -> dict:
@@ -77,26 +76,3 @@ def expect_candle(shown: Page, exchange: Exchange, volume: str, close: str) -> N
     expect(values).to_contain_text(f"Volume {volume}")
     [candle] = ask(exchange, f"v1/symbols/{STILL}/candles?resolution=1d")["candles"]
     assert (candle["close"], f"{candle['volume']:,}") == (close, volume), candle
-
-
-def picture(playwright: Playwright, exchange: Exchange, file: Path) -> None:
-    """README's picture: the trading page of a market that has traded for a while, in the design's font."""
-    browser = launch(playwright, Path(__file__).parent / "fonts.conf")
-    with page(browser, exchange.address) as shown:
-        while len(ask(exchange, f"v1/symbols/{BUSY}/candles?resolution=1s")["candles"]) < 60:
-            shown.wait_for_timeout(500)
-        log_in(shown, SECRET)
-        for side, shares, away in (("s", 900, 9), ("b", 1000, -8), ("b", 300, -5)):
-            best = units(ask(exchange, f"v1/symbols/{BUSY}/book")["asks" if side == "s" else "bids"][0][0])
-            order(shown, side, shares, f"{(best + away * 100) / 10_000:.2f}")
-            # The market moves: it may come to meet an order.
-            expect(shown.locator(".message")).to_contain_text(re.compile("accepted|Bought|Sold"))
-        shown.keyboard.press("b")
-        shown.keyboard.type("1500")
-        shown.get_by_role("button", name=re.compile("^Best seller")).click()
-        shown.locator("#shares").press("End")
-        expect(shown.locator(".message")).to_contain_text("As the book stands")
-        shown.screenshot(path=file)
-    browser.close()
-    size = file.stat().st_size
-    assert size < 300_000, f"{file} has {size} bytes"

@@ -39,8 +39,8 @@ class Answer:
 class Socket:
     """One WebSocket: text messages in and out, whole frames only."""
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self.reader, self.writer = reader, writer
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, path: str) -> None:
+        self.reader, self.writer, self.path = reader, writer, path
 
     def send(self, message: object) -> None:
         """Queues a message as JSON text."""
@@ -115,7 +115,7 @@ async def serve(
                         "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                         f"Sec-WebSocket-Accept: {accept}\r\n\r\n".encode()
                     )
-                    await stream(Socket(reader, writer))
+                    await stream(Socket(reader, writer, request.path))
                     break
                 result = await answer(request)
                 lines = {"Content-Type": result.kind, "Content-Length": str(len(result.body)), **headers}

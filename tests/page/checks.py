@@ -1,0 +1,34 @@
+"""The list of the checks that use the mock server, and what all of them look at."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+from playwright.sync_api import Browser, Page
+
+CHECKS: list[Callable[[Browser], None]] = []
+SHOTS: list[Path] = []
+
+
+def check(function: Callable[[Browser], None]) -> Callable[[Browser], None]:
+    CHECKS.append(function)
+    return function
+
+
+def shot(shown: Page, name: str) -> None:
+    for folder in SHOTS:
+        shown.screenshot(path=folder / f"{name}.png")
+
+
+def fits(shown: Page) -> None:
+    """Nothing scrolls, nothing is cut off, all parts are inside the window."""
+    size = shown.viewport_size
+    inside = "() => document.documentElement.scrollWidth <= innerWidth && document.documentElement.scrollHeight <= innerHeight"
+    assert shown.evaluate(inside)
+    for region in shown.locator(".page > *:visible").all():
+        box = region.bounding_box()
+        assert box and box["x"] >= 0 and box["x"] + box["width"] <= size["width"] + 1, (region, box)
+        assert box["y"] + box["height"] <= size["height"] + 1, (region, box)
+    cut = """() => [...document.querySelectorAll('button, dt, dd, td, th, h1, .price, .values, .note, .status span, .message')]
+        .filter((e) => e.offsetParent && getComputedStyle(e).display !== 'inline' && e.clientWidth
+            && e.scrollWidth > e.clientWidth + 1).map((e) => e.className + ': ' + e.textContent)"""
+    assert not (found := shown.evaluate(cut)), found
