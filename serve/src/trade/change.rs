@@ -61,9 +61,10 @@ impl Trading {
             ReplaceOrder { cl_ord_id: id, ..ReplaceOrder::new(old.key.urn, total, price) };
         let client_id =
             request.client_order_id.clone().or(self.order_answer(&old)?.client_order_id);
-        let known = desk.begin(account, id, terms, Ask::Replace(replace))?;
+        let origin = self.origin(caller, client_id.as_deref().unwrap_or_default());
+        let known = desk.begin(account, id, terms, Ask::Replace(replace, origin))?;
         if let Some(client) = &client_id {
-            self.note_id(id, client);
+            self.note_id(id, client, origin);
         }
         let order = match known {
             Some(order) => order,

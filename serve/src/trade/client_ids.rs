@@ -1,8 +1,9 @@
 //! Client order ids: what clients call their orders, and what the exchange's log has room for.
 //!
 //! Inside, an id is the first 14 characters of base64url(SHA-256(account, 0x00, id)): 84 bits. It stands in the event
-//! log, so the log itself says which ids are used. The text is kept in a file of the day, so that lists show it after
-//! a restart too; without the file they show null, and nothing else changes.
+//! log, so the log itself says which ids are used. From core version 3 on the log has the text too, up to 64 bytes. Any
+//! other text is kept in a file of the day, so that lists show it after a restart; without the file they show null, and
+//! nothing else changes.
 
 use crate::http::Problem;
 use base64::Engine;

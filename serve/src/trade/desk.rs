@@ -20,10 +20,10 @@ const ASKS_MAX: usize = 1_024;
 
 /// What the thread is asked to send.
 pub enum Ask {
-    /// A new order.
-    Enter(NewOrder),
-    /// A replace.
-    Replace(ReplaceOrder),
+    /// A new order, with its origin if the day's log can keep one.
+    Enter(NewOrder, Option<Origin>),
+    /// A replace, in the same way.
+    Replace(ReplaceOrder, Option<Origin>),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),
     /// Cancels all orders of an account that this session entered, or those of one symbol; tells which it tried.
@@ -292,7 +292,7 @@ mod tests {
         assert_eq!(desk.look_up(account, id), Some(Outcome::Never), "none of today");
         let enter = || {
             let order = NewOrder::limit(Side::Buy, terms.symbol, terms.shares, terms.price);
-            desk.begin(account, id, terms, Ask::Enter(order))
+            desk.begin(account, id, terms, Ask::Enter(order, None))
         };
         let refusal = Refusal::from(enter().unwrap_err()).0;
         assert_eq!((refusal.status, refusal.code), (409, "day_ended"), "no second order");

@@ -43,7 +43,7 @@ fn new_order(caller: &Caller, id: ClOrdId, terms: &Terms, capacity: Capacity) ->
 pub struct Placed {
     /// False = the same request had placed it before.
     pub is_new: bool,
-    /// As it stands.
+    /// As it stands. A change may have replaced it since.
     pub order: Order,
     /// The same in words.
     pub answer: OrderAnswer,
@@ -61,16 +61,21 @@ impl Trading {
         let desk = self.desk(caller)?;
         let (account, client_id) = (caller.account, &request.client_order_id);
         let id = inner_id(account, client_id);
-        let ask = Ask::Enter(new_order(caller, id, &terms, capacity.unwrap_or(caller.capacity)));
-        let known = desk.begin(account, id, terms, ask)?;
+        let order = new_order(caller, id, &terms, capacity.unwrap_or(caller.capacity));
+        let origin = self.origin(caller, client_id);
+        let known = desk.begin(account, id, terms, Ask::Enter(order, origin))?;
         // Also of a known order, which another host may have placed.
-        self.note_id(id, client_id);
+        self.note_id(id, client_id, origin);
+        let is_same = |order: &Order| {
+            let both = capacity.zip(Capacity::of_letter(order.capacity));
+            order.may_be_placed_with(&terms) && both.is_none_or(|(asked, known)| asked == known)
+        };
         let outcome = match known {
             Some(order) => Outcome::Known(order),
             None => desk.outcome(account, id, Instant::now() + PATIENCE).await,
         };
         let placed = match outcome {
-            Outcome::Known(order) if order.may_be_placed_with(&terms) => {
+            Outcome::Known(order) if is_same(&order) => {
                 self.placed(account, order, known.is_none())
             }
             Outcome::Known(_) => Err(conflict()),
@@ -85,13 +90,25 @@ impl Trading {
 
     fn placed(&self, account: AccountName, order: Order, is_new: bool) -> Result<Placed, Problem> {
         self.refuse_rejected(account, &order)?;
-        let order = self.newest_of(account, order)?;
         Ok(Placed { is_new, answer: self.order_answer(&order)?, order })
     }
 
-    /// Keeps the text of an id for lists. Without the file they show null: no reason to refuse an order. Not under the
-    /// desk's lock, which the session's thread takes: the file may be slow.
-    pub(super) fn note_id(&self, id: ClOrdId, text: &str) {
+    /// What the exchange is to keep with an order; `None` on a day of core version 2 or older, whose exchange may reject
+    /// an order that has it. An id of more than 64 bytes is left out.
+    pub(super) fn origin(&self, caller: &Caller, client_id: &str) -> Option<Origin> {
+        let is_kept = self
+            .live
+            .read(|records| records.genesis().rules().is_ok_and(|rules| rules.long_ids()))?;
+        let text = |text| LongText::new(text).unwrap_or_default();
+        is_kept.then(|| Origin { client_id: text(client_id), key: text(&caller.key) })
+    }
+
+    /// Keeps the text of an id for lists, unless the log has it from `origin`. Without the file they show null: no reason
+    /// to refuse an order. Not under the desk's lock, which the session's thread takes: the file may be slow.
+    pub(super) fn note_id(&self, id: ClOrdId, text: &str, origin: Option<Origin>) {
+        if origin.is_some_and(|origin| !origin.client_id.is_empty()) {
+            return;
+        }
         let day = self.live.read(|records| records.day().clone());
         if let Some(Err(error)) = day.map(|day| self.ids.note(&day, id, text)) {
             tracing::warn!("client order ids: their file cannot be written: {error}");
@@ -133,7 +150,7 @@ impl Trading {
             };
             return match found {
                 Outcome::Known(order) => {
-                    self.note_id(id, client);
+                    self.note_id(id, client, self.origin(caller, client));
                     self.newest_of(account, order)
                 }
                 Outcome::Never => knows_all.and(Err(not_found())),

@@ -245,8 +245,10 @@ impl<P: Port> Session<P> {
 
     fn take(&mut self, id: ClOrdId, ask: Ask) {
         let sent = match ask {
-            Ask::Enter(order) => self.broker.enter(&order),
-            Ask::Replace(replace) => self.broker.replace(&replace),
+            Ask::Enter(order, None) => self.broker.enter(&order),
+            Ask::Enter(order, Some(origin)) => self.broker.enter_from(&order, &origin),
+            Ask::Replace(replace, None) => self.broker.replace(&replace),
+            Ask::Replace(replace, Some(origin)) => self.broker.replace_from(&replace, &origin),
             Ask::Cancel(urn, total, done) => {
                 return self.begin_sweep(vec![(urn, total)], Done::One(done));
             }
@@ -469,23 +471,63 @@ impl<P: Port> Session<P> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::records::tests::Day;
+    use rialto::exchange::command::Command;
     use rialto::net::MemoryNetwork;
     use std::net::Ipv4Addr;
+    use std::path::Path;
     use tokio::sync::oneshot;
+
+    /// A session, and the port of its gateway.
+    fn session(
+        live: Arc<Live>,
+        user: User,
+        dir: &Path,
+    ) -> (Session<impl Port + use<>>, impl Port + use<>) {
+        let (desk, asks) = Desk::new(user, live.clone());
+        let address = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
+        let network = MemoryNetwork::new();
+        let [gateway, port] = [1, 2].map(|port| network.bind(address(port)).unwrap());
+        let broker = Broker::new(broker_config(user, [1; 32], vec![address(1)]), port).unwrap();
+        let link = (broker, Pace::new(100, 100));
+        let deadlines = Arc::new(Deadlines::open(dir).unwrap());
+        (Session::new((Arc::new(desk), asks), live, link, deadlines, Vec::new()), gateway)
+    }
+
+    #[test]
+    fn nobody_logs_in_between_two_days() {
+        let mut day = Day::new(1);
+        let genesis = day.exchange.genesis().clone();
+        let records = |day: &Day| {
+            let mut records = Records::new("2026-03-06", genesis.clone(), &BTreeMap::new());
+            day.log.iter().for_each(|(seq, time, event)| records.apply(*seq, *time, event));
+            records
+        };
+        let (live, dir) = (Arc::new(Live::default()), tempfile::tempdir().unwrap());
+        let (mut session, mut gateway) =
+            session(live.clone(), genesis.sessions[0].user, dir.path());
+
+        // The broker knows of the end before the records do.
+        live.set(records(&day));
+        session.name = genesis.downstream_name(SessionSlot(0));
+        session.on_event(BrokerEvent::EndOfDay, Nanos(1));
+        assert!(session.is_between_days(Nanos(2)));
+        assert!(!session.is_between_days(Nanos(1 + END_READ_NS)), "the day may go on after all");
+        day.apply(&Command::EndOfDay);
+        live.set(records(&day));
+        session.turn();
+        assert_eq!((gateway.receive(|_, _| {}), session.pause()), (0, IDLE));
+
+        live.set(records(&Day::new(1)));
+        session.turn();
+        assert_eq!((gateway.receive(|_, _| {}), session.pause()), (1, POLL), "a login");
+    }
 
     #[test]
     fn a_cancel_that_may_never_have_arrived_is_sent_again() {
-        let live: Arc<Live> = Arc::default();
-        let user = User::new("ALFA").unwrap();
-        let (desk, asks) = Desk::new(user, live.clone());
-        let address = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-        let port = MemoryNetwork::new().bind(address(2)).unwrap();
-        let broker = Broker::new(broker_config(user, [1; 32], vec![address(1)]), port).unwrap();
-        let link = (broker, Pace::new(100, 100));
         let dir = tempfile::tempdir().unwrap();
-        let deadlines = Arc::new(Deadlines::open(dir.path()).unwrap());
-        let mut session = Session::new((Arc::new(desk), asks), live, link, deadlines, Vec::new());
-
+        let (mut session, _gateway) =
+            session(Arc::default(), User::new("ALFA").unwrap(), dir.path());
         let cancel = (Urn(7), Quantity(0));
         let (done, mut concluded) = oneshot::channel();
         session.begin_sweep(vec![cancel], Done::One(done));

@@ -42,7 +42,8 @@ fn a_client_order_id_names_the_newest_order() {
             (200, newest.clone())
         );
     }
-    assert_eq!(host.insist("a", "POST /v1/orders", &buy), (200, newest));
+    let (status, first) = host.insist("a", "POST /v1/orders", &buy);
+    assert_eq!((status, text(&first, "status")), (200, "replaced"), "the order that it placed");
 }
 
 #[test]
@@ -64,4 +65,23 @@ fn a_cancel_reaches_the_order_that_took_the_place() {
     let (status, past) =
         host.ask("a", "DELETE /v1/orders/20200102-0041-8000-8000-000000000001", "");
     assert_eq!((status, text(&past, "code")), (404, "order_of_past_day"));
+}
+
+#[test]
+fn the_log_has_ids_of_64_bytes_and_the_file_longer_ones() {
+    let mut host = Host::new();
+    let ids = ["x".repeat(64), "é".repeat(64)];
+    for id in &ids {
+        let (_, placed) = host.insist("a", "POST /v1/orders", &order(id, "buy", 1, "9.00"));
+        let request = format!("PATCH /v1/orders/{}", text(&placed, "id"));
+        assert_eq!(host.insist("a", &request, r#"{"price":"9.01"}"#).0, 200);
+    }
+    host.stop_services();
+    let file = std::fs::read_to_string(host.config.data.join("client-order-ids")).unwrap();
+    assert_eq!(ids.each_ref().map(|id| file.contains(id)), [false, true]);
+    host.start_services();
+    // Its answer comes when the log has been read.
+    assert_eq!(host.insist("a", "GET /v1/orders/client:none", "").0, 404);
+    let open = open_orders(&host);
+    assert_eq!([1, 0].map(|index| text(&open[index], "client_order_id")), ids);
 }

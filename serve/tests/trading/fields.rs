@@ -1,6 +1,6 @@
 //! No field or parameter of an order, a change or a cancel is ignored.
 
-use super::host::{Host, order};
+use super::host::{Host, SECRET_TEXT, order};
 use super::text;
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 fn new_order(route: &str, more: &Value) -> String {
     let mut order = match route {
         "/v1/orders" => {
-            json!({ "client_order_id": more.to_string(), "symbol": "ALPH", "shares": 10, "price": "9" })
+            json!({ "client_order_id": "new", "symbol": "ALPH", "shares": 10, "price": "9" })
         }
         "/orders" => json!({ "product_id": "ALPH-USD", "size": "10", "price": "9" }),
         _ => json!({ "symbol": "ALPH", "qty": 10, "limit_price": 9, "time_in_force": "day" }),
@@ -18,7 +18,7 @@ fn new_order(route: &str, more: &Value) -> String {
     order.to_string()
 }
 
-/// Places an order of the stock clients' routes. With an id of its own, because it may have to be repeated.
+/// Places an order with an id of its own, because it may have to be repeated.
 fn place(host: &Host, key: &str, route: &str, mut more: Value) -> (u16, Value) {
     let name = if route == "/orders" { "client_oid" } else { "client_order_id" };
     more[name] = format!("{route}{more}").into();
@@ -73,4 +73,34 @@ fn what_holds_anyway_may_be_said() {
     }
     let (status, canceled) = host.insist("a", "DELETE /orders?product_id=ALPH-USD", "{}");
     assert_eq!((status, canceled.as_array().unwrap().len()), (200, 3));
+}
+
+#[test]
+fn capacity_is_that_of_the_order_or_of_its_key() {
+    let mut host = Host::new();
+    host.configure_services(&format!(
+        "[[serve.key]]\nid = \"agent\"\naccount = \"A001\"\nrole = \"trade\"\nsecret = \"{SECRET_TEXT}\"\n\
+         capacity = \"agency\"\n"
+    ));
+    let capacity =
+        |id: &str| host.ask("a", &format!("GET /v1/orders/{id}"), "").1["capacity"].clone();
+    for route in ["/v1/orders", "/orders", "/v2/orders"] {
+        for (key, more, expected) in [
+            ("a", json!({}), "principal"),
+            ("agent", json!({ "capacity": null }), "agency"),
+            ("agent", json!({ "capacity": "riskless" }), "riskless"),
+        ] {
+            let (_, placed) = place(&host, key, route, more);
+            assert_eq!(capacity(text(&placed, "id")), expected, "{route}");
+        }
+    }
+    let named = |capacity| {
+        let body =
+            new_order("/v1/orders", &json!({ "client_order_id": "one", "capacity": capacity }));
+        host.insist("a", "POST /v1/orders", &body).0
+    };
+    assert!(named("agency") < 300);
+    assert_eq!([named("agency"), named("principal")], [200, 409]);
+    let (_, changed) = host.insist("a", "PATCH /v1/orders/client:one", r#"{"price":"9.01"}"#);
+    assert_eq!(changed["capacity"], "agency");
 }

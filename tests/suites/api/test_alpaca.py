@@ -131,7 +131,8 @@ def test_alpaca(url):
     assert client.get_order_by_id(new.id).status == "canceled"
     refused(422, 42210000, "order_done", client.cancel_order_by_id, taken.id)
     refused(422, 42210000, "order_done", client.replace_order_by_id, taken.id, change)
-    order(LimitOrderRequest, "buy", 1, limit_price=1)
+    by_id = LimitOrderRequest(symbol=str(asset.id), qty=1, side="buy", time_in_force="day", limit_price=1)
+    assert client.submit_order(by_id).symbol == "ALPH"
     assert [answer.status for answer in client.cancel_orders()] == [200]
 
     # Positions are closed by market orders. One order cannot sell all of these shares.

@@ -57,7 +57,7 @@ def test_an_order_without_an_id_and_without_an_answer_is_not_repeated(node, url,
             send()
     finally:
         node.thaw()
-    (name,) = re.findall(r"client order id ([0-9a-f]{16})", str(raised.value))
+    (name,) = set(re.findall(r"client order id ([0-9a-f]{16})", str(raised.value)))
     # On a busy host the session may have ended meanwhile. Then the look-up says that there is no order.
     status, _ = api.insist("GET", f"/v1/orders/client:{name}")
     new = [found["client_order_id"] for found in api.get("/v1/orders")["orders"] if found not in before]

@@ -88,32 +88,32 @@ async fn serve(
         let revoked =
             private.as_ref().map_or_else(|| pending().boxed(), |private| private.revoked());
         tokio::select! {
-                    request = socket.receive() => {
-                        let taken = match request {
-                            Some(Ok(text)) => seat.take(&text, private.as_deref_mut()),
-                            Some(Err(problem)) => Err(problem),
-                            None => return Ok(()),
-                        };
-                        if let Err(problem) = taken {
-                            socket.send([messages::error(&problem)]).await?;
-                        }
-                    }
-                    filled = seat.outbox().filled() => {
-                        if !filled {
-                            let reason = "you read too slowly for a channel that drops nothing";
-                            return socket.close(close_code::POLICY, reason).await;
-                        }
-                        socket.send(seat.outbox().take()).await?;
-                        seat.outbox().taken();
-                    }
-                    () = revoked => return socket.close(close_code::POLICY, KEY_REVOKED).await,
-                    () = seat.viewer().clone().revoked() => {
-         return socket.close(close_code::POLICY, KEY_REVOKED).await;
-        }
-                    () = ended(&mut stop) => {
-                        return socket.close(close_code::AWAY, "the server ends").await;
-                    }
+            request = socket.receive() => {
+                let taken = match request {
+                    Some(Ok(text)) => seat.take(&text, private.as_deref_mut()),
+                    Some(Err(problem)) => Err(problem),
+                    None => return Ok(()),
+                };
+                if let Err(problem) = taken {
+                    socket.send([messages::error(&problem)]).await?;
                 }
+            }
+            filled = seat.outbox().filled() => {
+                if !filled {
+                    let reason = "you read too slowly for a channel that drops nothing";
+                    return socket.close(close_code::POLICY, reason).await;
+                }
+                socket.send(seat.outbox().take()).await?;
+                seat.outbox().taken();
+            }
+            () = revoked => return socket.close(close_code::POLICY, KEY_REVOKED).await,
+            () = seat.viewer().clone().revoked() => {
+                return socket.close(close_code::POLICY, KEY_REVOKED).await;
+            }
+            () = ended(&mut stop) => {
+                return socket.close(close_code::AWAY, "the server ends").await;
+            }
+        }
     }
 }
 

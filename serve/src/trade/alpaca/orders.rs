@@ -7,7 +7,7 @@ use super::super::keys::Caller;
 use super::super::refusals::Refusal;
 use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields};
 use super::lists::order_json;
-use super::words::Digits;
+use super::words::{Digits, locate};
 use crate::http::{Params, Problem};
 use crate::records::accounts::Status;
 use axum::extract::{Path, State};
@@ -83,8 +83,13 @@ impl NewOrder {
 pub async fn place(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Input(new): Input<NewOrder>,
+    Input(mut new): Input<NewOrder>,
 ) -> Result<Json<Value>, Refusal> {
+    // It may be the id of an asset.
+    let symbol = trading.live.read(|records| {
+        Some(records.market.symbol(locate(records, &new.symbol)?)?.spec.symbol.text())
+    });
+    new.symbol = symbol.flatten().unwrap_or(new.symbol);
     let placed = trading.place(&caller, &new.request()?).await?;
     Ok(Json(order_json(&placed.order, placed.answer)))
 }

@@ -5,7 +5,7 @@ use super::super::answers::OrderAnswer;
 use super::super::keys::Caller;
 use super::super::lists::{Executed, Listed, Source};
 use super::super::ticks::Ticks;
-use super::words::{CURRENCY, Fault, asset, locate, number, product};
+use super::words::{CURRENCY, asset, locate, number, product};
 use crate::history::accounts::{Cursor, Query, Row};
 use crate::http::{Params, Problem};
 use crate::market::answers::side_text;
@@ -27,8 +27,8 @@ const ALL_MAX: usize = 10_000;
 const TICK_NS: u64 = 1_000_000;
 
 /// With the cursors `CB-BEFORE` and `CB-AFTER`.
-type Page = Result<(HeaderMap, Json<Value>), Fault>;
-type Answer = Result<Json<Value>, Fault>;
+type Page = Result<(HeaderMap, Json<Value>), Problem>;
+type Answer = Result<Json<Value>, Problem>;
 
 /// An order as these clients know it.
 pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
@@ -171,7 +171,7 @@ pub async fn list(
         Some("done" | "rejected") => (Which::Done, ENTRIES_MAX),
         Some("all") => (Which::All, ENTRIES_MAX),
         Some(_) => {
-            return Err(Problem::bad_request("status must be open, done, rejected or all").into());
+            return Err(Problem::bad_request("status must be open, done, rejected or all"));
         }
     };
     let mut query = params.query(&trading, limit, Cursor::of)?;

@@ -1,7 +1,7 @@
 //! Market data.
 
 use super::super::Trading;
-use super::words::{CURRENCY, Fault, asset, locate, number, product};
+use super::words::{CURRENCY, asset, locate, number, product};
 use crate::http::{NoParams, Problem, Strict};
 use crate::records::Records;
 use crate::records::market::{Level, Listing, Statistics, SymbolRecords};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 
-type Answer = Result<Json<Value>, Fault>;
+type Answer = Result<Json<Value>, Problem>;
 
 impl Trading {
     /// Looks at the symbol of a product.
@@ -79,7 +79,7 @@ pub async fn book(
         None | Some(2) => usize::MAX,
         Some(_) => {
             let detail = "level must be 1 (best prices) or 2 (all prices); single orders are not offered here";
-            return Err(Problem::bad_request(detail).into());
+            return Err(Problem::bad_request(detail));
         }
     };
     let (seq, time, [bids, asks]) = trading.product(&id, |records, symbol| {

@@ -1,7 +1,7 @@
 //! A product's candles and trades, in pages that reach into past days.
 
 use super::super::Trading;
-use super::words::{Fault, number};
+use super::words::number;
 use crate::history::{CandleQuery, Found, Key, Length, Place, Span, TradeQuery};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
@@ -30,13 +30,13 @@ pub async fn candles(
     State(trading): State<Arc<Trading>>,
     Path(id): Path<String>,
     Strict(CandleParams { granularity, start, end }): Strict<CandleParams>,
-) -> Result<Response, Fault> {
+) -> Result<Response, Problem> {
     let (length, [start, end]) = match granularity.unwrap_or(60) {
         seconds @ (60 | 300 | 900 | 3_600 | 21_600) => (Length::Seconds(seconds), [start, end]),
         86_400 => (Length::Day, [start, end].map(|bound| bound.map(When::midnight_as_date))),
         _ => {
             let detail = "granularity must be 60, 300, 900, 3600, 21600 or 86400";
-            return Err(Problem::bad_request(detail).into());
+            return Err(Problem::bad_request(detail));
         }
     };
     let newest_first = start.is_none();
@@ -73,7 +73,7 @@ pub async fn trades(
     State(trading): State<Arc<Trading>>,
     Path(id): Path<String>,
     Strict(TradeParams { limit, after, before }): Strict<TradeParams>,
-) -> Result<Response, Fault> {
+) -> Result<Response, Problem> {
     let limit = limit.unwrap_or(100).min(TRADES_MAX);
     let newest_first = before.is_none() || after.is_some();
     let (query, recent) = trading.product(&id, |records, symbol| {

@@ -1,6 +1,5 @@
 //! Names and numbers as these clients know them.
 
-pub use super::super::refusals::Refusal as Fault;
 pub use super::products::{CURRENCY, asset, locate, product};
 
 /// An amount in 1/10,000 without trailing zeros: `10`, `10.5`.
