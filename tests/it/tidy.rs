@@ -245,7 +245,7 @@ const SERVE: &[(&str, &[&str])] = &[
     // The services.
     ("market", &["config", "entitlements", "follow", "history", "http", "records", "values"]),
     ("snapshots", &["config", "driver", "events", "saved"]),
-    ("report", &["config", "database", "events", "finished", "values"]),
+    ("report", &["config", "database", "events", "finished", "records", "values"]),
     (
         "store",
         &[
@@ -275,6 +275,7 @@ const SERVE: &[(&str, &[&str])] = &[
             // Private channels use the WebSocket of the public ones, and answers name a side with the same words.
             "market::stream",
             "market::answers",
+            "report::statement",
         ],
     ),
     (

@@ -71,6 +71,8 @@ GROUPS = {
               "tests/size.sh"),
         Suite("released", "days, answers and reports that released versions stored: read, continued, followed",
               "pytest tests/suites/test_released.py", seconds=40, programs=SERVICES, debian="faketime xz-utils"),
+        Suite("statements", "reports have the ids of orders over HTTP; each firm fetches its own rows",
+              "pytest tests/suites/test_statements.py", seconds=10, programs=SERVICES),
         Suite("cases", "mistakes that users made, each with the right result",
               'RIALTO="$RIALTO_PROGRAMS/rialto" tests/cases/run', seconds=90, debian="faketime", root=True),
         Suite("docs", "every command and program that README.md and docs/connect.md show",

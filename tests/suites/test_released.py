@@ -16,13 +16,15 @@ from harness import REPOSITORY, Api, Venue, config, faketime, rialto, run, until
 
 RELEASES = sorted((REPOSITORY / "tests/released").iterdir())
 DAY_IS_OVER = 10  # exit code
-# An order that asks not to be displayed, by the client that brokers' developers start from.
-HIDDEN_ORDER = """
+# An order with a display letter and tags, by the client that brokers' developers start from.
+ORDER = """
 import sys, client
 session = client.Client(("127.0.0.1", int(sys.argv[1])), "ALFA01", bytes([1] * 32))
 session.login()
 order = bytearray(client.order(session.next_urn, b"B", 10, "ALPH", 99000, False))
-order[27:28] = b"N"
+order[27:28] = sys.argv[2].encode()
+tags = bytes.fromhex(sys.argv[3])
+order[45:] = len(tags).to_bytes(2) + tags
 session.message(bytes(order))
 while True:
     for _, report in session.poll():
@@ -51,9 +53,18 @@ def set_clock(node, day, hours):
     return round(now - time.time())
 
 
-def hidden_order(node):
+def send_order(node, display, tags):
     port = node.config["gateway"]["listen"].rpartition(":")[2]
-    return run(sys.executable, "-c", HIDDEN_ORDER, port, cwd=REPOSITORY / "examples", env=node.env, seconds=60).strip()
+    arguments = (ORDER, port, display, tags.hex())
+    return run(sys.executable, "-c", *arguments, cwd=REPOSITORY / "examples", env=node.env, seconds=60).strip()
+
+
+def hidden_order(node):
+    return send_order(node, "N", b"")
+
+
+def order_with_origin(node):
+    return send_order(node, "Y", b"\x0c\xc9\x07long-idkey")
 
 
 def holdings(day, account):
@@ -99,6 +110,7 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
         node.start()
         # The first release accepted hidden orders, and its days keep that rule.
         assert hidden_order(node) == ("accepted" if release.name == "e519da3" else "refused 0003")
+        assert order_with_origin(node) == "accepted"
         assert "accepted: order" in node.rialto("order", "sell", "BETA", 10, "20.40")
         node.stop()
         rialto("replay", last, "--verify")
@@ -114,10 +126,14 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
         following = node.days()[-1]
         assert following.name == str(datetime.fromisoformat(last.name).date() + timedelta(days=1))
         assert hidden_order(node) == "refused 0003"
+        assert order_with_origin(node) == "accepted"
         assert "accepted: order" in node.rialto("order", "buy", "ALPH", 100, "1.00")
         node.stop()
         for day in (last, following):
             rialto("replay", day, "--verify")
+            # The logs of an older day have nothing that its release does not know.
+            for log in ("command", "event"):
+                assert rialto("log", day, "--log", log).count('"long-id"') == (day == following)
         for account in ("A001", "B001"):
             assert holdings(following, account) == holdings(last, account)
 

@@ -188,7 +188,8 @@ impl DayReport<'_> {
                 }
                 Some(Item::Begins { day, .. }) if day == self.day => {
                     let view = follower.day().ok_or(ReportError::Gone)?;
-                    rows = Some(Rows::new(self.day, genesis(view)?));
+                    let begun = rows.insert(Rows::new(self.day, genesis(view)?));
+                    begun.fill_order_ids(db).map_err(|error| db.fault(error))?;
                 }
                 Some(Item::Begins { .. } | Item::Gone(_)) => return Err(ReportError::Gone),
                 Some(Item::Lost(from)) => return Err(ReportError::Lost(from.0)),

@@ -20,7 +20,8 @@ use std::path::Path;
 pub const SUMMARY: &str = "summary.csv";
 
 const EXECUTIONS: &str = "day,seq,match,other_seq,other_firm,received,time,firm,account,session,symbol,side,quantity,\
-                          price,amount,fee,capacity,liquidity,reference,urn,client_order";
+                          price,amount,fee,capacity,liquidity,reference,urn,client_order,client_order_id,\
+                          order_id,api_key";
 const POSITIONS: &str = "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference";
 const CASH: &str = "day,firm,account,opening,received,paid,fees,expected,exchange,difference";
 const SUMMARY_HEAD: &str = "day,result,close,matches,shares,amount,differences";
@@ -100,7 +101,8 @@ pub fn write(
     let mut out = Draft::new(dir, "executions.csv", EXECUTIONS)?;
     let mut select = db.prepare(
         "SELECT day, seq, match_number, other_seq, other_firm, received_ns, time_ns, firm, account, session, symbol, \
-         side, quantity, price, fee, capacity, liquidity, reference, urn, client_order FROM executions ORDER BY seq",
+         side, quantity, price, fee, capacity, liquidity, reference, urn, client_order, client_order_id, order_id, \
+         api_key FROM executions ORDER BY seq",
     )?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
@@ -201,9 +203,9 @@ fn side(row: &Row<'_>) -> rusqlite::Result<Side> {
     })
 }
 
-fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 21]> {
+fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 24]> {
     let text =
-        |name| row.get::<_, Option<String>>(name).map(|text| plain(text.unwrap_or_default()));
+        |name| row.get::<_, Option<String>>(name).map(|text| plain(&text.unwrap_or_default()));
     let number = |name| row.get::<_, i64>(name).map(|number| number.to_string());
     let money = |name| row.get::<_, i64>(name).map(|number| decimal(number.into()));
     let time = |name| {
@@ -233,16 +235,30 @@ fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 21]> {
         number("reference")?,
         number("urn")?,
         text("client_order")?,
+        text("client_order_id")?,
+        text("order_id")?,
+        text("api_key")?,
     ])
 }
 
 /// A text that no spreadsheet takes for a formula: clients choose some of them, and a formula can send what is in the
 /// table. The apostrophe is the usual way (OWASP, CSV Injection); quotes do not help. Numbers may begin with a minus.
-fn plain(text: String) -> String {
-    match text.starts_with(['=', '+', '-', '@', '\t', '\r', '\0']) {
-        true => format!("'{text}"),
-        false => text,
+/// Where the comma is the decimal sign, spreadsheets begin a new cell at each semicolon.
+pub fn plain(text: &str) -> String {
+    const SIGNS: [char; 11] = ['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\0'];
+    let mut out = String::with_capacity(text.len());
+    for cell in text.split_inclusive(';') {
+        if cell.trim_start_matches([' ', '"']).starts_with(SIGNS) {
+            out.push('\'');
+        }
+        out.push_str(cell);
     }
+    out
+}
+
+/// Writes CSV in the form of all these files.
+pub fn writer<W: io::Write>(out: W) -> csv::Writer<W> {
+    csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(out)
 }
 
 /// A CSV file that gets its name when it is complete.
@@ -257,7 +273,7 @@ impl Draft {
         let (draft, path) = (dir.join(format!("{name}.tmp")), dir.join(name));
         let file =
             File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
-        let mut out = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(file);
+        let mut out = writer(file);
         out.write_record(head.split(','))?;
         Ok(Draft { out, draft, path })
     }
@@ -304,18 +320,22 @@ mod tests {
                    'BRVO' AS other_firm, NULL AS received_ns, 1 AS time_ns, 'ALFA' AS firm, \
                    'A001' AS account, 'ALFA01' AS session, 'ALPH' AS symbol, 'buy' AS side, \
                    100 AS quantity, 10000 AS price, -25000 AS fee, 'P' AS capacity, \
-                   'added' AS liquidity, 1 AS reference, 1 AS urn, ?1 AS client_order";
+                   'added' AS liquidity, 1 AS reference, 1 AS urn, ?1 AS client_order, \
+                   ?1 AS client_order_id, NULL AS order_id, ?1 AS api_key";
         for (id, written) in [
             ("=1+1", "'=1+1"),
             ("+1", "'+1"),
             ("-1", "'-1"),
             ("@SUM(A1)", "'@SUM(A1)"),
             ("\t=1", "'\t=1"),
+            (" =1", "' =1"),
+            ("＝1", "'＝1"),
+            ("a;=1;b;\"@c", "a;'=1;b;'\"@c"),
             ("a=1", "a=1"),
             ("", ""),
         ] {
             let fields = db.query_row(sql, [id], |row| execution(row, 1_000_000)).unwrap();
-            assert_eq!(fields[20], written);
+            assert_eq!(fields[20..], [written, written, "", written]);
             // A rebate stays a number.
             assert!(fields[15].starts_with('-'), "{}", fields[15]);
         }

@@ -11,6 +11,7 @@ mod day;
 mod files;
 mod rows;
 mod schema;
+pub mod statement;
 #[cfg(test)]
 pub(crate) mod tests;
 

@@ -1,8 +1,11 @@
 //! Events of a day as rows: one for each order, one for each side of a match.
 //!
 //! Consumes the events in order; writes into the tables of [`super::schema`], within a transaction of the caller. Keeps
-//! nothing but the first side of a match until the second comes, so memory does not grow with the day.
+//! nothing but the first side of a match until the second comes, and the origin of an order until its answer comes. So
+//! memory does not grow with the day.
 
+use crate::events::Origins;
+use crate::records::accounts::{DayCode, OrderId, OrderKey};
 use rialto::broker::{cancel_text, reject_text};
 use rialto::exchange::event::{
     Accepted, Canceled, CanceledBy, Event, EventBody, Executed, NO_SESSION, Rejected, Replaced,
@@ -10,12 +13,26 @@ use rialto::exchange::event::{
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use rusqlite::{Connection, OptionalExtension, Result, params};
+use std::collections::BTreeMap;
 
 /// Makes the rows of one day.
 pub struct Rows {
     day: String,
     genesis: Genesis,
+    code: DayCode,
     first_side: Option<(Seq, Nanos, Event)>,
+    origins: Origins,
+    /// The first event of an origin whose order has no row yet.
+    origin_from: Option<Seq>,
+}
+
+/// When an order came, and from whom.
+#[derive(Clone, Copy)]
+struct Arrival<'a> {
+    seq: Seq,
+    time: Nanos,
+    session: SessionSlot,
+    origin: &'a Origin,
 }
 
 /// An order's row, as far as its executions repeat it.
@@ -24,12 +41,40 @@ struct OrderRow {
     session: Option<String>,
     capacity: Option<String>,
     client_order: Option<String>,
+    client_order_id: Option<String>,
+    order_id: Option<String>,
+    api_key: Option<String>,
 }
 
 impl Rows {
     /// Of the day of this name.
     pub fn new(day: &str, genesis: Genesis) -> Rows {
-        Rows { day: day.into(), genesis, first_side: None }
+        let (code, origins) = (DayCode::new(day, genesis.incarnation), Origins::default());
+        Rows { day: day.into(), genesis, code, first_side: None, origins, origin_from: None }
+    }
+
+    /// Gives their `order_id` to rows that release 0.2.0 wrote, in a transaction of its own. O(1) if there are none.
+    pub fn fill_order_ids(&self, db: &Connection) -> Result<()> {
+        let sql = "SELECT order_id IS NULL FROM orders ORDER BY day, seq LIMIT 1";
+        if db.query_row(sql, [], |row| row.get(0)).optional()? != Some(true) {
+            return Ok(());
+        }
+        let users = self.genesis.sessions.iter().map(|session| session.user.text());
+        let slots: BTreeMap<_, _> = users.zip((0..=u16::MAX).map(SessionSlot)).collect();
+        let transaction = db.unchecked_transaction()?;
+        for table in ["orders", "executions"] {
+            let mut select = db.prepare(&format!("SELECT seq, session, urn FROM {table}"))?;
+            let sql = format!("UPDATE {table} SET order_id = ?3 WHERE day = ?1 AND seq = ?2");
+            let (mut update, mut rows) = (db.prepare(&sql)?, select.query([])?);
+            while let Some(row) = rows.next()? {
+                let slot = slots.get(&row.get::<_, String>(1)?);
+                // Without the session the tables are not those of this log.
+                let slot = slot.ok_or(rusqlite::Error::QueryReturnedNoRows)?;
+                let id = self.order_id(*slot, Urn(row.get(2)?));
+                update.execute(params![self.day, row.get::<_, i64>(0)?, id])?;
+            }
+        }
+        transaction.commit()
     }
 
     /// What the day began with.
@@ -38,18 +83,21 @@ impl Rows {
     }
 
     /// Through which event the tables are complete, when `last` was applied: the first side of a match waits for the
-    /// second.
+    /// second, and an origin for its order.
     pub fn complete(&self, last: Seq) -> Seq {
-        self.first_side.as_ref().map_or(last, |(first, ..)| Seq(first.0 - 1))
+        let waits = self.first_side.as_ref().map(|(first, ..)| *first).or(self.origin_from);
+        waits.map_or(last, |first| Seq(first.0 - 1))
     }
 
     /// Takes the next event. O(log orders).
     pub fn apply(&mut self, db: &Connection, seq: Seq, time: Nanos, event: &Event) -> Result<()> {
-        let session = event.head.session;
+        let origin = &self.origins.follow(event);
+        self.origin_from = self.origin_from.or(Some(seq)).filter(|_| self.origins.is_waiting());
+        let arrival = Arrival { seq, time, session: event.head.session, origin };
         match &event.body {
-            EventBody::Accepted(m) => self.accepted(db, seq, time, session, m),
-            EventBody::Replaced(m) => self.replaced(db, seq, time, session, m),
-            EventBody::Rejected(m) => self.rejected(db, seq, time, session, m),
+            EventBody::Accepted(m) => self.accepted(db, arrival, m),
+            EventBody::Replaced(m) => self.replaced(db, arrival, m),
+            EventBody::Rejected(m) => self.rejected(db, arrival, m),
             EventBody::Canceled(m) => canceled(db, time, m),
             EventBody::Executed(m) => match self.first_side.take() {
                 Some((first_seq, _, Event { body: EventBody::Executed(first), .. }))
@@ -67,14 +115,8 @@ impl Rows {
         }
     }
 
-    fn accepted(
-        &self,
-        db: &Connection,
-        seq: Seq,
-        time: Nanos,
-        session: SessionSlot,
-        m: &Accepted,
-    ) -> Result<()> {
+    fn accepted(&self, db: &Connection, arrival: Arrival<'_>, m: &Accepted) -> Result<()> {
+        let Arrival { seq, time, session, origin } = arrival;
         let (firm, account) = self.account(m.account);
         insert(db)?.execute(params![
             self.day,
@@ -99,19 +141,16 @@ impl Rows {
             m.quantity.0,
             None::<String>,
             None::<String>,
+            long_text(&origin.client_id),
+            self.order_id(session, m.urn),
+            long_text(&origin.key),
         ])?;
         Ok(())
     }
 
     /// The new order has a row of its own: its reference and its numbers are new.
-    fn replaced(
-        &self,
-        db: &Connection,
-        seq: Seq,
-        time: Nanos,
-        session: SessionSlot,
-        m: &Replaced,
-    ) -> Result<()> {
+    fn replaced(&self, db: &Connection, arrival: Arrival<'_>, m: &Replaced) -> Result<()> {
+        let Arrival { seq, time, session, origin } = arrival;
         let sql = "UPDATE orders SET state = 'replaced', leaves = 0, changed_ns = ?2 WHERE reference = ?1";
         db.prepare_cached(sql)?.execute(params![number(m.old_ref.0), number(time.0)])?;
         let (firm, account) = self.account(m.account);
@@ -138,19 +177,16 @@ impl Rows {
             m.quantity.0,
             None::<String>,
             None::<String>,
+            long_text(&origin.client_id),
+            self.order_id(session, m.urn),
+            long_text(&origin.key),
         ])?;
         Ok(())
     }
 
     /// What it asked for stands as it was sent: it may name no symbol or account that exists.
-    fn rejected(
-        &self,
-        db: &Connection,
-        seq: Seq,
-        time: Nanos,
-        session: SessionSlot,
-        m: &Rejected,
-    ) -> Result<()> {
+    fn rejected(&self, db: &Connection, arrival: Arrival<'_>, m: &Rejected) -> Result<()> {
+        let Arrival { seq, time, session, origin } = arrival;
         let user = self.genesis.sessions.get(usize::from(session.0));
         let firm = user.and_then(|user| self.genesis.firms.get(usize::from(user.firm)));
         let price = i64::try_from(m.price).ok();
@@ -178,6 +214,9 @@ impl Rows {
             0,
             format!("0x{:04X}", m.reason),
             reject_text(m.reason),
+            long_text(&origin.client_id),
+            self.order_id(session, m.urn),
+            long_text(&origin.key),
         ])?;
         Ok(())
     }
@@ -192,7 +231,7 @@ impl Rows {
     ) -> Result<()> {
         let sql = "UPDATE orders SET executed = executed + ?2, leaves = ?3, changed_ns = ?4, \
                    state = CASE ?3 WHEN 0 THEN 'filled' ELSE state END WHERE reference = ?1 \
-                   RETURNING received_ns, session, capacity, client_order";
+                   RETURNING received_ns, session, capacity, client_order, client_order_id, order_id, api_key";
         let reference = number(m.order_ref.0);
         let order = db
             .prepare_cached(sql)?
@@ -202,6 +241,9 @@ impl Rows {
                     session: row.get(1)?,
                     capacity: row.get(2)?,
                     client_order: row.get(3)?,
+                    client_order_id: row.get(4)?,
+                    order_id: row.get(5)?,
+                    api_key: row.get(6)?,
                 })
             })
             .optional()?;
@@ -210,7 +252,7 @@ impl Rows {
         let (firm, account) = self.account(m.account);
         let symbol = self.genesis.symbols.get(usize::from(m.locate.0).wrapping_sub(1));
         let sql = "INSERT INTO executions VALUES \
-                   (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+                   (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         db.prepare_cached(sql)?.execute(params![
             self.day,
             number(seq.0),
@@ -233,8 +275,16 @@ impl Rows {
             reference,
             m.urn.0,
             order.client_order,
+            order.client_order_id,
+            order.order_id,
+            order.api_key,
         ])?;
         Ok(())
+    }
+
+    /// The id under which the trading API knows an order.
+    fn order_id(&self, session: SessionSlot, urn: Urn) -> String {
+        OrderId { day: self.code, key: OrderKey { session, urn } }.to_string()
     }
 
     /// Names of an account's firm and of the account.
@@ -255,8 +305,9 @@ fn insert(db: &Connection) -> Result<rusqlite::CachedStatement<'_>> {
     db.prepare_cached(
         "INSERT INTO orders (day, seq, reference, replaces, received_ns, time_ns, firm, account, session, symbol, \
          side, quantity, price, time_in_force, min_quantity, capacity, urn, client_order, state, leaves, reason_code, \
-         reason, changed_ns) \
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, ?6)",
+         reason, changed_ns, client_order_id, order_id, api_key) \
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, \
+         ?6, ?23, ?24, ?25)",
     )
 }
 
@@ -316,6 +367,10 @@ fn time_in_force(tif: u8) -> String {
 
 fn letter(letter: u8) -> Option<String> {
     letter.is_ascii_graphic().then(|| char::from(letter).to_string())
+}
+
+fn long_text(text: &LongText) -> Option<&str> {
+    Some(text.as_str()).filter(|text| !text.is_empty())
 }
 
 /// Days of core version 1 have zeros where the field is not known.

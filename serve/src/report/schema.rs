@@ -2,7 +2,8 @@
 
 /// What makes the tables, step by step; a release adds steps at the end. Prices and cash are in 1/10,000 of the
 /// currency, times in ns since 1970 UTC. NULL = not known, or there is none.
-pub const STEPS: &[&str] = &["
+pub const STEPS: &[&str] = &[
+    "
 CREATE TABLE progress (
     one           INTEGER PRIMARY KEY CHECK (one = 1),
     bookmark      TEXT NOT NULL,       -- behind which event of the log the tables are complete
@@ -63,4 +64,13 @@ CREATE TABLE executions (
     client_order  TEXT,
     PRIMARY KEY (day, seq)
 ) STRICT, WITHOUT ROWID;
-"];
+",
+    "
+ALTER TABLE orders ADD COLUMN client_order_id TEXT;
+ALTER TABLE orders ADD COLUMN order_id TEXT;
+ALTER TABLE orders ADD COLUMN api_key TEXT;
+ALTER TABLE executions ADD COLUMN client_order_id TEXT;
+ALTER TABLE executions ADD COLUMN order_id TEXT;
+ALTER TABLE executions ADD COLUMN api_key TEXT;
+",
+];

@@ -1,5 +1,7 @@
 //! Random days of the exchange itself, written as an exchange writes them, and what their reports say.
 
+mod ids;
+
 use super::check::{CHECKED, Checker};
 use super::day::{DATABASE, DayReport, ReportError};
 use super::files::Outcome;
@@ -61,6 +63,11 @@ fn store_open(home: &Path, name: &str, seed: u64, steps: usize) -> (RandomDay, D
     let mut random = RandomDay::new(seed);
     random.apply(&Command::Phase(Phase::Open));
     (0..steps).for_each(|_| random.step());
+    write_open(home, name, random)
+}
+
+/// Ends the trading of `random`, and writes its logs.
+fn write_open(home: &Path, name: &str, mut random: RandomDay) -> (RandomDay, Day) {
     random.apply(&Command::EndOfDay);
     while random.exchange.continue_wanted() {
         random.apply(&Command::Continue);
@@ -92,7 +99,7 @@ fn report<'a>(data: &'a Path, reports: &Path) -> DayReport<'a> {
     DayReport { data, day: DAY, dir: reports.join(DAY) }
 }
 
-fn make(report: &DayReport<'_>) -> Outcome {
+pub fn make(report: &DayReport<'_>) -> Outcome {
     report.make(false, &AtomicBool::new(false)).unwrap().expect("the day has ended")
 }
 

@@ -30,6 +30,7 @@ mod requests;
 mod session;
 mod signature;
 mod standby;
+mod statements;
 mod stock_errors;
 mod stream;
 mod ticks;
@@ -63,6 +64,7 @@ use rialto::net::UdpPort;
 use rialto::types::*;
 use rustix::fs::{FlockOperation, flock};
 use session::{Session, broker_config, pace_of};
+use statements::{Statements, statement_routes};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -86,6 +88,7 @@ pub struct Trading {
     ids: ClientIds,
     chains: Chains,
     deadlines: Arc<Deadlines>,
+    statements: Statements,
     /// By account: the session of its firm.
     desks: BTreeMap<AccountName, Arc<Desk>>,
     /// Users of the services' sessions.
@@ -153,6 +156,7 @@ pub fn start(
         ids: ClientIds::new(data),
         chains: Chains::default(),
         deadlines,
+        statements: Statements::new(config),
         desks,
         services: watch(config).services,
         _lock: lock,
@@ -181,6 +185,7 @@ pub fn router(trading: Arc<Trading>) -> OpenApiRouter {
     let mut own = OpenApiRouter::new()
         .merge(order_routes())
         .merge(account_routes())
+        .merge(statement_routes())
         .route_layer(from_fn_with_state(trading.clone(), access::authorise))
         .with_state(trading);
     document::require_signature(own.get_openapi_mut());
@@ -202,6 +207,7 @@ impl Trading {
             ids: ClientIds::new(dir),
             chains: Chains::default(),
             deadlines: Arc::new(Deadlines::open(dir).unwrap()),
+            statements: Statements::default(),
             desks: BTreeMap::new(),
             services: Vec::new(),
             _lock: tempfile::tempfile().unwrap(),
