@@ -1,13 +1,15 @@
-"""Shared by the cases: a venue on loopback, single commands, recorded orders, a small OUCH client.
+"""Shared by the cases: a venue and its services on loopback, single commands, recorded orders, small OUCH and HTTP clients.
 
-Needs Python 3.11 and nothing else. RIALTO names the program under test. What a case starts or writes is gone
-when it ends: processes (by their ids), folders, the hot tier in /dev/shm.
+Needs Python 3.11 and nothing else. RIALTO names the program under test; rialto-serve stands beside it. What a case
+starts or writes is gone when it ends: processes (by their ids), folders, the hot tier in /dev/shm.
 """
 
 import atexit
+import base64
 import glob
 import hashlib
 import hmac
+import http.client
 import json
 import os
 import random
@@ -191,10 +193,147 @@ class Venue:
         """`rialto order`: exit code 0 taken, 3 refused, 1 not reached."""
         return rialto("order", "--config", self.config, "--user", user, *arguments)
 
+    def next_day(self):
+        """Ends the day of a venue whose tables come from `with_days`, and returns the name of the next one."""
+
+        def days():
+            return sorted(os.path.basename(name) for name in glob.glob(self.path + "/data/????-??-??"))
+
+        before = days()
+        self.stop()
+        self.tables["venue"]["trial_day_seconds"] = 1
+        self.__init__(self.tables, self.path)
+        write(self.path, with_days(self.tables))  # the next day reads the file again
+        return wait_for(lambda: days() != before and days()[-1], "the next day")
+
     def client(self, user="ALFA01"):
         key = next(s["key"] for s in self.tables["session"] if s["user"] == user)
         host, port = self.tables["gateway"]["listen"].split(":")
         return Client((host, int(port)), user, bytes.fromhex(key))
+
+
+def with_services(tables):
+    """Adds what rialto-serve needs: free ports, a session of each firm, and the API keys "alfa" and "brvo", which may trade."""
+    tables["serve"] = {"public": "127.0.0.1:0", "trade": "127.0.0.1:0", "requests_per_second": 10000}
+    tables["serve.feeds"], tables["serve.snapshots"] = {"on": False}, {"joiners_max": 0}
+    tables["serve.firm"], tables["serve.key"] = [], []
+    for session in tables["session"][:]:
+        user = session["firm"] + "02"
+        tables["session"].append({**session, "user": user, "key": secrets.token_hex(32)})
+        tables["serve.firm"].append({"user": user})
+        tables["serve.key"].append(
+            {
+                "id": session["firm"].lower(),
+                "account": session["account"],
+                "role": "trade",
+                "secret": base64.b64encode(secrets.token_bytes(32)).decode(),
+            }
+        )
+    return tables
+
+
+def with_days(tables):
+    """Trial days, each of which lasts until `Venue.next_day`."""
+    tables["venue"].update(trial_day_seconds=3600, linger_seconds=2)
+    tables["host"] = {"sandbox": "off"}
+    return tables
+
+
+def wait_for(look, what, seconds=15):
+    """The first result of `look` that is true. Fails when there is none in time."""
+    until = time.monotonic() + seconds
+    while not (found := look()):
+        if time.monotonic() > until:
+            fails("not within %d s: %s" % (seconds, what))
+        time.sleep(0.05)
+    return found
+
+
+class Services(Venue):
+    """rialto-serve for a venue whose tables come from `with_services`. `port` is that of the trading address."""
+
+    def __init__(self, venue, env=None):
+        program = os.path.join(os.path.dirname(RIALTO), "rialto-serve")
+        if not os.access(program, os.X_OK):
+            fails("rialto-serve must stand beside RIALTO: cargo build --release -p rialto-serve")
+        self.tables, self.path, self.config = venue.tables, venue.path, venue.config
+        self.log = open(os.path.join(self.path, "serve.log"), "w+b")
+        self.process = subprocess.Popen(
+            [program, "--config", "rialto.toml"],
+            cwd=self.path,
+            stdin=subprocess.DEVNULL,
+            stdout=self.log,
+            stderr=self.log,
+            env={**os.environ, **(env or {})},
+        )
+        atexit.register(self.stop)
+        wait_for(lambda: self.ready or self.process.poll() is not None, "rialto-serve starts")
+        self.port = int(re.search(r"trading: \S+:(\d+)", self.must_be_ready().said)[1])
+
+    def signed(self, method, path, data=b"", key="alfa", timestamp=None):
+        """The headers of a request: a signature, or for the routes of alpaca-py the secret itself."""
+        secret = next(k["secret"] for k in self.tables["serve.key"] if k["id"] == key)
+        if path.startswith("/v2/"):
+            return {"APCA-API-KEY-ID": key, "APCA-API-SECRET-KEY": secret}
+        timestamp = timestamp or str(int(time.time()))
+        mac = hmac.digest(base64.b64decode(secret), (timestamp + method + path).encode() + data, hashlib.sha256)
+        names = (
+            ("X-Rialto-Key", "X-Rialto-Timestamp", "X-Rialto-Signature")
+            if path.startswith("/v1/")
+            else ("CB-ACCESS-KEY", "CB-ACCESS-TIMESTAMP", "CB-ACCESS-SIGN")
+        )
+        return dict(zip(names, (key, timestamp, base64.b64encode(mac).decode()), strict=False))
+
+    def ask(self, method, path, body=None, key="alfa", timestamp=None):
+        """One request: status and answer. `headers` has those of the answer afterwards."""
+        data = b"" if body is None else json.dumps(body).encode()
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=10)
+        connection.request(
+            method,
+            path,
+            data or None,
+            {"Content-Type": "application/json", **self.signed(method, path, data, key, timestamp)},
+        )
+        answer = connection.getresponse()
+        self.headers, text = answer.headers, answer.read()
+        connection.close()
+        return answer.status, json.loads(text) if "json" in answer.headers.get("Content-Type", "") else text
+
+    def get(self, path, key="alfa"):
+        """The answer to a request that has to succeed."""
+        status, answer = self.ask("GET", path, key=key)
+        if status != 200:
+            fails("GET %s: %d %s" % (path, status, answer))
+        return answer
+
+    def place(self, side, shares, price, symbol="ALPH", key="alfa"):
+        """An order that has to be accepted; it is repeated until the services have logged in."""
+        order = {
+            "client_order_id": secrets.token_hex(8),
+            "symbol": symbol,
+            "side": side,
+            "shares": shares,
+            "price": price,
+        }
+        status, answer = wait_for(
+            lambda: (got := self.ask("POST", "/v1/orders", order, key))[0] not in (429, 503) and got,
+            "an answer to an order",
+        )
+        if status not in (200, 201):
+            fails("an order is refused: %d %s" % (status, answer))
+        return answer
+
+    def trade(self, shares, price, symbol="ALPH"):
+        """The account of the key alfa buys from that of brvo."""
+        self.place("sell", shares, price, symbol, "brvo")
+        return self.place("buy", shares, price, symbol)
+
+    def follow(self, day):
+        """Waits until the answers are of this day, and its market is open."""
+        wait_for(
+            lambda: (now := self.get("/v1/status"))["day"] == day and now["market"] == "open",
+            "the services show day " + day,
+        )
 
 
 BLANK = b" " * 10
