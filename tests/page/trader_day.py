@@ -66,6 +66,10 @@ def an_order_lives(browser: Browser, exchange: Exchange) -> None:
         shown.get_by_role("button", name=f"Cancel Buy 200 {STILL} at 112.30").click()
         expect(shown.get_by_role("button", name="Place again")).to_be_visible()
         expect(shown.get_by_role("tab", name="Open orders", exact=True)).to_be_visible()
+        shown.get_by_role("tab", name="Done orders").click()
+        expect(shown.locator(".rows td.result")).to_have_text(["Canceled", "Filled"])
+        shown.get_by_role("button", name="Show earlier days").click()
+        expect(shown.locator(".below")).to_have_count(0)
 
 
 def expect_candle(shown: Page, exchange: Exchange, volume: str, close: str) -> None:

@@ -80,6 +80,7 @@ export function onCandle(message) {
   if (key !== `${message.symbol} ${message.resolution}`) return;
   const newest = candle(message.candle);
   change({ day: message.day, list: [...list.filter((entry) => entry.start < newest.start), newest] });
+  if (message.skipped) load(message.resolution); // the stream has left out candles before this one
 }
 
 function candle({ start, open, high, low, close, volume }) {

@@ -32,7 +32,7 @@ const JUMP_MAX: u64 = 10;
 const SESSION_TIMEOUT_MS: u16 = 15_000;
 /// Trades at each jump, over all symbols: the work does not grow with their number.
 const TRADES: u64 = 2;
-/// Shares that the live flow trades for each of its orders, measured with its default options.
+/// Shares that the live flow trades for each of its orders, roughly: past and new candles have similar volumes.
 const SHARES_PER_ORDER: u64 = 4;
 /// A trade moves the price by at most this part of it. With ten symbols that is about 1% a day.
 const MOVE_PART: u32 = 1_600;
