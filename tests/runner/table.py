@@ -119,6 +119,8 @@ GROUPS = {
         Suite("api", "the stock clients ccxt and alpaca-py trade; schemathesis compares answers with the OpenAPI document",
               "pytest tests/suites/api", seconds=60,
               programs=SERVICES, pypi="ccxt alpaca-py schemathesis"),
+        Suite("past_days", "five days, two nights without the services: each route says what it said then; long lists",
+              "pytest tests/suites/test_past_days.py", seconds=45, programs=SERVICES, pypi="ccxt alpaca-py"),
         Suite("serve_kill", "kill -9 of the services between orders and answers: each order is placed exactly once",
               "pytest tests/suites/test_serve_kill.py", seconds=20, programs=SERVICES),
         Suite("serve_ops", "services in processes of their own; 12,000 unfinished requests in limited memory; SIGHUP",

@@ -88,8 +88,11 @@ impl CostsOfDay {
 #[derive(Debug, Default)]
 pub struct Costs {
     data: PathBuf,
-    known: Mutex<BTreeMap<AccountName, (Vec<Day>, Arc<Averages>)>>,
+    known: Mutex<BTreeMap<AccountName, Known>>,
 }
+
+/// The days, each with whether it had the file, and the averages after them.
+type Known = (Vec<(Day, bool)>, Arc<Averages>);
 
 /// What is read of a day's public figures.
 #[derive(Deserialize)]
@@ -106,12 +109,14 @@ impl Costs {
 
     /// The averages after `days`, which ascend. Blocks.
     pub fn after(&self, days: Vec<Day>, account: AccountName) -> Result<Arc<Averages>, Problem> {
+        // A day of release 0.2.0 may get its file later.
+        let days: Vec<_> = days.into_iter().map(|day| (day, self.path(day).exists())).collect();
         let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, averages)) = known().get(&account).filter(|(of, _)| *of == days) {
             return Ok(averages.clone());
         }
         let mut averages = Averages::new();
-        for day in &days {
+        for (day, _) in &days {
             self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
         }
         let averages = Arc::new(averages);
@@ -119,9 +124,12 @@ impl Costs {
         Ok(averages)
     }
 
+    fn path(&self, day: Day) -> PathBuf {
+        self.data.join(format!("private/days/{day}/{FILE}"))
+    }
+
     fn add(&self, day: Day, account: AccountName, averages: &mut Averages) -> anyhow::Result<()> {
-        let path = self.data.join(format!("private/days/{day}/{FILE}"));
-        let Some(mut written) = read::<Written>(&path)? else {
+        let Some(mut written) = read::<Written>(&self.path(day))? else {
             // Release 0.2.0 wrote no such file: all shares count at that day's last prices.
             let path = self.data.join(format!("public/days/{day}/statistics.json"));
             let closes = read::<Vec<Close>>(&path)?.unwrap_or_default().into_iter();

@@ -181,7 +181,7 @@ impl Trading {
         Ok(gap.map(|gap| Time(gap.last.plus(1))))
     }
 
-    /// As [`Trading::find`], and also an order of a past day by its id. With the names of its day.
+    /// As [`Trading::find`], and also an order of a past day if today has none. With the names of its day.
     pub(super) async fn look_up(
         &self,
         caller: &Caller,
@@ -191,6 +191,21 @@ impl Trading {
         let names = self.read(|records| self.names(records));
         let past = match found {
             Err(problem) if problem.code == PAST_DAY => problem,
+            Err(problem) if problem.status == 404 => {
+                let id = text.strip_prefix("client:").and_then(LongText::new);
+                let Some(id) = id.filter(|id| !id.is_empty()) else { return Err(problem) };
+                let (names, owner) = (names?, self.owner(caller)?);
+                let today = names.today;
+                let found = self.history.aside(move |history| {
+                    history.accounts.order_of_client(&history.past(today)?, &owner, &id)
+                });
+                return match found.await {
+                    Ok(Some((day, order))) => Ok((names.on(day), order)),
+                    Err(later) if later.status == 503 => Err(later),
+                    // It says only that today has none.
+                    Ok(None) | Err(_) => Err(problem),
+                };
+            }
             found => return found.and_then(|order| Ok((names?, order))),
         };
         let id = text.parse::<OrderId>().ok();

@@ -4,6 +4,7 @@ use super::Trading;
 use super::answers::*;
 use super::keys::Caller;
 use super::lists::Executed;
+use super::refusals::PAST_DAY;
 use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem};
@@ -146,6 +147,17 @@ async fn look_up(
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
 ) -> Result<Json<OrderAnswer>, Problem> {
-    let (names, order) = trading.look_up(&caller, &id).await?;
-    Ok(Json(OrderAnswer::new(&names, &order)))
+    let found = trading.look_up(&caller, &id).await;
+    if !id.starts_with("client:") {
+        return found.map(|(names, order)| Json(OrderAnswer::new(&names, &order)));
+    }
+    // An id may be used again on the next day, and 404 tells its client that the order may be sent.
+    match (trading.find(&caller, &id), found) {
+        (Err(Problem { status: 404, .. }), Ok((names, order))) => {
+            let (day, id) = (&names.day, names.id(order.key));
+            let detail = format!("you have no order of this id today. That of {day} is {id}");
+            Err(Problem::not_found(PAST_DAY, detail))
+        }
+        (of_today, _) => trading.order_answer(&of_today?).map(Json),
+    }
 }

@@ -25,6 +25,8 @@ pub(super) struct Part {
     pub traded: BTreeSet<Symbol>,
     /// Lowest and highest reference of the orders that begin here.
     urns: BTreeMap<SessionSlot, (Urn, Urn)>,
+    /// Checksums of their whole client order ids.
+    named: BTreeSet<u32>,
     /// Orders of earlier groups that change here, as they were before.
     carried: Open,
     /// Orders that begin here and end later, as they end.
@@ -35,6 +37,11 @@ impl Part {
     /// False when the order does not begin here.
     pub fn may_have(&self, key: OrderKey) -> bool {
         self.urns.get(&key.session).is_some_and(|(low, high)| (*low..=*high).contains(&key.urn))
+    }
+
+    /// False when no order with this client order id begins here.
+    pub fn may_have_client(&self, id: &LongText) -> bool {
+        self.named.contains(&crc32c::crc32c(&id.0))
     }
 
     /// The orders that begin here, as they ended, and the executions. Both oldest first. Reads one row group.
@@ -91,6 +98,7 @@ impl Index {
                 ordered: BTreeSet::new(),
                 traded: BTreeSet::new(),
                 urns: BTreeMap::new(),
+                named: BTreeSet::new(),
                 carried: carried.collect(),
                 ended_later: Vec::new(),
             };
@@ -102,14 +110,17 @@ impl Index {
                         let urns = part.urns.entry(session).or_insert((urn, urn));
                         *urns = (urns.0.min(urn), urns.1.max(urn));
                         part.ordered.insert(order.terms.symbol);
+                        part.named.insert(crc32c::crc32c(&order.client_id.0));
                     } else if order.created_seq < first.at.0 && !order.is_open() {
                         ended.push(*order);
                     }
                 });
                 part.traded.extend(execution.map(|execution| execution.symbol));
             }
-            // Ten symbols take about as much memory as an order.
-            self.weight += 2 + part.carried.len() + (part.ordered.len() + part.traded.len()) / 10;
+            // Ten symbols or checksums take about as much memory as an order.
+            self.weight += 2
+                + part.carried.len()
+                + (part.ordered.len() + part.traded.len() + part.named.len()) / 10;
             self.parts.push(part);
             ended.into_iter().for_each(|order| self.note_end(order));
         }

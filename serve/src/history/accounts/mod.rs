@@ -18,16 +18,17 @@ use crate::records::accounts::{Order, OrderKey};
 use crate::values::Day;
 use axum::http::StatusCode;
 use index::Index;
+use rialto::clock::{Clock, SystemClock};
 use rialto::types::*;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::SystemTime;
 
 /// Name of the file, among a day's private ones.
 pub const FILE: &str = "orders.parquet";
 /// How long a request makes indexes. The next one continues.
-const INDEXING: Duration = Duration::from_secs(3);
+const INDEXING_NS: u64 = 3_000_000_000;
 /// Rows that one request decodes.
 const ROWS_MAX: usize = 500_000;
 /// To read a row group costs at least as much as so many rows.
@@ -47,7 +48,25 @@ struct Kept {
     index: Arc<Index>,
     /// Of the file: a day's files can be made again.
     written: SystemTime,
-    used: Instant,
+    /// Deadline of the last request for it.
+    used: Nanos,
+}
+
+/// When a request stops making indexes.
+struct Deadline {
+    clock: SystemClock,
+    at: Nanos,
+}
+
+impl Deadline {
+    fn new() -> Deadline {
+        let clock = SystemClock::new();
+        Deadline { at: clock.now().plus(INDEXING_NS), clock }
+    }
+
+    fn has_passed(&self) -> bool {
+        self.clock.now() >= self.at
+    }
 }
 
 impl PastAccounts {
@@ -65,7 +84,7 @@ impl PastAccounts {
         query: &Query<T>,
         page: &mut Gathered<T>,
     ) -> Result<(), Problem> {
-        let (deadline, mut decoded) = (Instant::now() + INDEXING, 0);
+        let (deadline, mut decoded) = (Deadline::new(), 0);
         for &(day, has_files) in in_order(days, query).filter(|(day, _)| query.has_day(*day)) {
             if !has_files && query.span.begins_long_after(day) {
                 continue;
@@ -86,7 +105,7 @@ impl PastAccounts {
             }) {
                 continue;
             }
-            let index = match self.index(day, (&file, written), owner, deadline) {
+            let index = match self.index(day, (&file, written), owner, &deadline) {
                 Ok(index) => index,
                 Err(problem) if page.reached == query.behind => return Err(problem),
                 Err(problem) => {
@@ -122,11 +141,42 @@ impl PastAccounts {
     /// An order as it ended. `None` = the owner has no such order, or the day has no file.
     pub fn order(&self, day: Day, owner: &Owner, key: OrderKey) -> Result<Option<Order>, Problem> {
         let Some((file, written)) = self.open(day)? else { return Ok(None) };
-        let index = self.index(day, (&file, written), owner, Instant::now() + INDEXING)?;
+        let index = self.index(day, (&file, written), owner, &Deadline::new())?;
         for part in index.parts.iter().filter(|part| part.may_have(key)) {
             let (orders, _) = part.read(&file, owner).map_err(unreadable(day))?;
             if let Some(order) = orders.into_iter().find(|order| order.key == key) {
                 return Ok(Some(order));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The newest order that has this client order id, or the last one that changes made of it on its day. `days`: as for
+    /// [`PastAccounts::gather`].
+    pub fn order_of_client(
+        &self,
+        days: &[(Day, bool)],
+        owner: &Owner,
+        id: &LongText,
+    ) -> Result<Option<(Day, Order)>, Problem> {
+        let deadline = Deadline::new();
+        for &(day, has_files) in days.iter().rev() {
+            let opened = if has_files { self.open(day)? } else { return Err(not_ready(day)) };
+            let Some((file, written)) = opened else { continue };
+            let index = self.index(day, (&file, written), owner, &deadline)?;
+            for part in index.parts.iter().rev().filter(|part| part.may_have_client(id)) {
+                let (orders, _) = part.read(&file, owner).map_err(unreadable(day))?;
+                let Some(mut order) = orders.into_iter().rfind(|order| order.client_id == *id)
+                else {
+                    continue;
+                };
+                // A change may have given its order another id. A very long chain ends at an order with `replaced_by`.
+                while let Some(urn) = order.replaced_by.filter(|_| !deadline.has_passed())
+                    && let Some(next) = self.order(day, owner, OrderKey { urn, ..order.key })?
+                {
+                    order = next;
+                }
+                return Ok(Some((day, order)));
             }
         }
         Ok(None)
@@ -148,12 +198,12 @@ impl PastAccounts {
         day: Day,
         (file, written): (&Parquet, SystemTime),
         owner: &Owner,
-        deadline: Instant,
+        deadline: &Deadline,
     ) -> Result<Arc<Index>, Problem> {
         let indexes = || self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
         let key = (day, owner.account);
         let known = indexes().get_mut(&key).filter(|kept| kept.written == written).map(|kept| {
-            kept.used = Instant::now();
+            kept.used = deadline.at;
             kept.index.clone()
         });
         let mut index = known.unwrap_or_default();
@@ -161,7 +211,7 @@ impl PastAccounts {
         if is_due(&index) {
             // So that it is not copied.
             indexes().remove(&key);
-            while is_due(&index) && Instant::now() < deadline {
+            while is_due(&index) && !deadline.has_passed() {
                 Arc::make_mut(&mut index).advance(file, owner).map_err(unreadable(day))?;
             }
             let mut indexes = indexes();
@@ -172,7 +222,7 @@ impl PastAccounts {
             {
                 weight -= indexes.remove(&oldest).map_or(0, |kept| kept.index.weight());
             }
-            indexes.insert(key, Kept { index: index.clone(), written, used: Instant::now() });
+            indexes.insert(key, Kept { index: index.clone(), written, used: deadline.at });
         }
         if index.is_complete(file) {
             Ok(index)

@@ -1,7 +1,7 @@
 //! Orders as these clients read them: one, or a list.
 
 use super::super::Trading;
-use super::super::answers::OrderAnswer;
+use super::super::answers::{Names, OrderAnswer};
 use super::super::keys::Caller;
 use super::super::ticks::Ticks;
 use super::pages::{is_newest_first, names};
@@ -94,12 +94,11 @@ pub async fn by_client_order_id(
     Extension(caller): Extension<Caller>,
     Params(ClientId { client_order_id }): Params<ClientId>,
 ) -> Result<Json<Value>, Problem> {
-    let answer = |order: Order| -> Result<Value, Problem> {
-        Ok(order_json(&order, trading.order_answer(&order)?))
-    };
-    let found = trading.find(&caller, &format!("client:{client_order_id}")).and_then(answer);
+    let answer =
+        |(names, order): (Names<'_>, Order)| order_json(&order, OrderAnswer::new(&names, &order));
+    let found = trading.look_up(&caller, &format!("client:{client_order_id}")).await.map(answer);
     if let Err(Problem { status: 404, .. }) = &found
-        && let Ok(other) = trading.find(&caller, &client_order_id).and_then(answer)
+        && let Ok(other) = trading.look_up(&caller, &client_order_id).await.map(answer)
         && other["client_order_id"] == client_order_id
     {
         // An order without one shows its own id in that place.

@@ -81,7 +81,7 @@ impl News {
             Channel::Matches => {
                 let new = symbol.trades.iter().rev().take_while(|trade| is_new(trade.seq));
                 let mut new: Vec<Trade> = new.copied().collect();
-                if new.len() == symbol.trades.len() && symbol.statistics.trades > new.len() as u64 {
+                if new.len() == symbol.trades.len() && symbol.has_dropped_trades() {
                     return Err(TooLate);
                 }
                 new.reverse();
