@@ -2,7 +2,8 @@
 
 Right: the page that lacks rows says so, and the next day has all of them.
 """
-from venue import *
+
+from venue import Services, Venue, fails, settings, wait_for, with_days, with_services
 
 COUNT = 11_500
 tables = with_days(with_services(settings()))
@@ -19,12 +20,19 @@ def pages(query):
     found, cursor = [], ""
     while cursor is not None:
         path = "/v1/orders?limit=1000&%s%s" % (query, cursor)
-        found.append(wait_for(lambda: (got := services.ask("GET", path))[0] == 200 and got[1], "an answer to " + path, 60))
+        found.append(
+            wait_for(
+                lambda path=path: (got := services.ask("GET", path))[0] == 200 and got[1], "an answer to " + path, 60
+            )
+        )
         cursor = found[-1]["next"] and "&cursor=" + found[-1]["next"]
     return found
 
 
-wait_for(lambda: [int(o["id"][-8:], 16) for o in services.get("/v1/orders?limit=1")["orders"]] == [client.urn - 1], "the last order")
+wait_for(
+    lambda: [int(o["id"][-8:], 16) for o in services.get("/v1/orders?limit=1")["orders"]] == [client.urn - 1],
+    "the last order",
+)
 today = pages("status=all")
 if today[0]["incomplete_before"] or not any(page["incomplete_before"] for page in today):
     fails("incomplete_before of the pages is %s" % [page["incomplete_before"] for page in today])
