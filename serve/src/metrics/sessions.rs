@@ -60,7 +60,7 @@ mod tests {
     #[test]
     fn sessions_have_a_bounded_number_of_labels() {
         let mut genesis = Day::new(1).exchange.genesis().clone();
-        genesis.sessions.resize(300, genesis.sessions[0].clone());
+        genesis.sessions.resize(300, genesis.sessions[0]);
         let mut tally = Tally::new(&genesis);
         let mut event = Event::decode(13, &[0; 104]).unwrap();
         let EventBody::Rejected(rejected) = &mut event.body else { panic!("{event:?}") };

@@ -16,9 +16,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// Lists of one key that are remembered.
 const LISTS_MAX: usize = 1_000;
 
-/// By key and list: the tick inside of which the last page ended, and where.
+/// By list: the tick inside of which the last page ended, and where.
+type EndsOfKey = BTreeMap<u64, (u64, Cursor)>;
+
+/// The same for each key.
 #[derive(Default)]
-pub struct Ends(Mutex<BTreeMap<Arc<str>, BTreeMap<u64, (u64, Cursor)>>>);
+pub struct Ends(Mutex<BTreeMap<Arc<str>, EndsOfKey>>);
 
 /// How a request pages.
 pub struct Ticks<L> {

@@ -76,7 +76,7 @@ mod tests {
             basis.average(morning.map(|price| Price(price).into())).map(|mean| mean.times(shares))
         };
         assert_eq!(cost(basis, None, 1), None);
-        assert_eq!(cost(basis, Some(10_0000), 100), Some(1_000_0000));
+        assert_eq!(cost(basis, Some(10_0000), 100), Some(1000_0000));
         // 90 of the morning's 100 shares were sold.
         basis.buy(10, Price(20_0000), Quantity(20));
         assert_eq!(cost(basis, Some(10_0000), 1), Some(16_6667));

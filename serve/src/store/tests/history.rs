@@ -9,6 +9,7 @@ use crate::history::*;
 use crate::records::Records;
 use crate::records::market::{Book, Candle, Candles, Ring, Statistics, SymbolRecords, Trade};
 use crate::values::{DAY_NS, Day, Time, When};
+use rialto::clock::{Clock, SystemClock};
 use rialto::config::{Config, date_text};
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
 use rialto::store::Bookmark;
@@ -16,7 +17,6 @@ use rialto::types::*;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Instant;
 
 const SECOND: u64 = 1_000_000_000;
 /// With files; with files as release 0.2 wrote them; ended in the database; today. They span a weekend.
@@ -314,10 +314,15 @@ async fn a_year_of_daily_candles_among_5000_symbols() {
     let history = History::of(home.path(), home.path());
     let records = Records::new(DAYS[3], genesis, &BTreeMap::new());
     for n in [0, 1, 999, 2_500, 4_999] {
-        let (query, begun) = (query(Length::Day, true, 1_000), Instant::now());
+        let (query, clock) = (query(Length::Day, true, 1_000), SystemClock::new());
+        let begun = clock.now();
         let recent = query.recent(&records, &records.market.symbols()[n]);
         let rows = history.candles(query, recent).await.unwrap().rows;
-        println!("{} daily candles of S{n}: {:?}", rows.len(), begun.elapsed());
+        println!(
+            "{} daily candles of S{n}: {:?}",
+            rows.len(),
+            std::time::Duration::from_nanos(clock.now().since(begun))
+        );
         assert!(rows.len() == 365 && rows.iter().all(|(_, day)| day.close == trades[n].1.price));
     }
 }
