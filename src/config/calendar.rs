@@ -254,6 +254,7 @@ mod tests {
             ("2026-11-25,09:30,16:00\n", "line 1: header is"),
             ("date,open,close\n", "has no trading day"),
             ("date,open,close\n11/12/2026,09:30,16:00", "no row shows which number is the day"),
+            ("date,open,close\n26.11.25,09:30,16:00", "no row shows which number is the day"),
             ("date,open,close\n26/11/25,09:30,16:00", "no row shows which number is the day"),
             ("date,open,close\n11/25/2026,9:30,16:00\n27/11/2026,9:30,16:00", "line 3: date is"),
             ("A title\n\ndate,open,close\n2026-11-25,9:30,13:00 PM", "line 4: close is"),

@@ -69,7 +69,9 @@ pub(super) fn date(text: &str, order: Option<Order>) -> Result<u64, String> {
         }
         (&[year, month, day], _) if year.len() == 4 && is_number(year) => civil(year, month, day),
         (&[month, day, year], _) if month_of(month).is_some() => civil(year, month, day),
-        (&[day, month, year], _) if month_of(month).is_some() || text.contains('.') => {
+        (&[day, month, year], _)
+            if month_of(month).is_some() || text.contains('.') && year.len() == 4 =>
+        {
             civil(year, month, day)
         }
         (&[month, day, year], Some(Order::MonthFirst))
