@@ -1,7 +1,7 @@
 //! A page of a symbol's candles of any length, across days. Longer candles are joined from the stored ones.
 
 use super::trades::{Filter, Key};
-use super::{Found, History, Part, Recent, Span, Stored, common, unreadable};
+use super::{Deadline, Found, History, Part, Recent, Span, Stored, common, unreadable};
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::market::{Candle, Resolution, SymbolRecords};
@@ -214,6 +214,7 @@ impl History {
     ) -> Result<Found<Candle>, Problem> {
         let times = query.base_times(recent.midnight);
         let (mut rows, mut truncated) = (Vec::new(), false);
+        let (mut limit, deadline) = (query.limit, Deadline::new());
         for part in parts {
             let day = if let Part::Past(day, _) = part { day } else { recent.day };
             if !query.wants(day) {
@@ -233,16 +234,20 @@ impl History {
                 _ => recent.rows.clone(),
             };
             query.join(&mut rows, day, candles, recent.midnight);
+            // A symbol that trades rarely can need many days for one page. The page then ends early.
+            if rows.len() > 1 && matches!(part, Part::Past(..)) && deadline.has_passed() {
+                limit = limit.min(rows.len() - 1);
+            }
             // Only the last candle can lack a part, and it is not returned.
-            if rows.len() > query.limit {
+            if rows.len() > limit {
                 break;
             }
         }
         if let Some(oldest) = recent.oldest.filter(|_| truncated) {
             rows.retain(|(_, candle)| candle.start >= oldest.start);
         }
-        let more = rows.len() > query.limit;
-        rows.truncate(query.limit);
+        let more = rows.len() > limit;
+        rows.truncate(limit);
         Ok(Found { rows, more, truncated })
     }
 }

@@ -136,7 +136,10 @@ impl Costs {
             averages.extend(closes.filter_map(|c| Some((c.symbol, parse_price(&c.close)?.into()))));
             return Ok(());
         };
-        let Some(traded) = written.accounts.remove(&account.text()) else { return Ok(()) };
+        let Some(traded) = written.accounts.remove(&account.text()) else {
+            averages.clear(); // the account is newer than this day
+            return Ok(());
+        };
         for (symbol, price) in written.prices {
             averages.entry(symbol).or_insert(Price(price).into());
         }

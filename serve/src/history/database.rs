@@ -16,7 +16,7 @@ pub struct Database {
     connection: Connection,
     day: String,
     /// Behind the last event that the tables have.
-    end: u64,
+    pub end: u64,
 }
 
 impl Database {

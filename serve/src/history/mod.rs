@@ -27,6 +27,7 @@ use crate::values::Day;
 use axum::http::StatusCode;
 use database::Database;
 use files::Files;
+use rialto::clock::{Clock, SystemClock};
 use rialto::store::{day_names, files as disk};
 use rialto::types::*;
 use std::collections::BTreeMap;
@@ -44,6 +45,26 @@ const READERS: usize = 2;
 /// A request waits so often and so long for a day that is not ready. `market.db` is written every 200 ms.
 const WAITS: (u32, Duration) = (10, Duration::from_millis(200));
 const NOT_READY: &str = "day_not_ready";
+
+/// How long a request reads days or makes their indexes. The next one continues.
+const READING_NS: u64 = 3_000_000_000;
+
+/// When a request stops reading.
+struct Deadline {
+    clock: SystemClock,
+    at: Nanos,
+}
+
+impl Deadline {
+    fn new() -> Deadline {
+        let clock = SystemClock::new();
+        Deadline { at: clock.now().plus(READING_NS), clock }
+    }
+
+    fn has_passed(&self) -> bool {
+        self.clock.now() >= self.at
+    }
+}
 
 /// What memory has of a symbol for a query.
 #[derive(Clone, Debug)]

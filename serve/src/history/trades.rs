@@ -1,6 +1,6 @@
 //! A page of a symbol's trades, across days.
 
-use super::{Found, History, Part, Recent, Span, Stored, unreadable};
+use super::{Found, History, Part, Recent, Span, Stored, not_ready, unreadable};
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::market::{SymbolRecords, Trade};
@@ -164,6 +164,10 @@ impl History {
                 (Part::Dropped, Some(oldest)) => {
                     filter.keep(Key::Seq, 0..oldest.seq.0);
                     let stored = self.open_today(day, oldest.time)?;
+                    // The events of one command have one time, and the store can be in the middle of them.
+                    if stored.as_ref().is_some_and(|stored| stored.end < oldest.seq.0) {
+                        return Err(not_ready(day));
+                    }
                     truncated = stored.is_none();
                     stored.map(|stored| read(&stored, &filter)).transpose()?.unwrap_or_default()
                 }

@@ -24,7 +24,7 @@ pub use addresses::Allowance;
 pub use connection::Peer;
 pub use etag::has_tag;
 pub use memory::Capacity;
-pub use params::{NoParams, Params, Strict};
+pub use params::{NoParams, Params, Strict, StrictBoth};
 pub use problem::Problem;
 pub use tls::Tls;
 pub use traffic::Traffic;

@@ -40,11 +40,30 @@ impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for Strict<
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Strict<T>, Problem> {
+        let StrictBoth(params, NoParams {}) = StrictBoth::from_request_parts(parts, state).await?;
+        Ok(Strict(params))
+    }
+}
+
+/// As [`Strict`], for parameters in two structures.
+#[derive(Clone, Copy, Debug)]
+pub struct StrictBoth<A, B>(pub A, pub B);
+
+impl<S: Send + Sync, A, B> FromRequestParts<S> for StrictBoth<A, B>
+where
+    A: DeserializeOwned + Send,
+    B: DeserializeOwned + Send,
+{
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let Params(sent) =
             Params::<Vec<(String, String)>>::from_request_parts(parts, state).await?;
-        let mut known: &[&str] = &[];
-        // It always fails, when it has noted the names.
-        let _ = T::deserialize(FieldNames(&mut known));
+        let mut names: [&[&str]; 2] = [&[]; 2];
+        // They always fail, when they have noted the names.
+        let _ = A::deserialize(FieldNames(&mut names[0]));
+        let _ = B::deserialize(FieldNames(&mut names[1]));
+        let known = &names.concat();
         let is_unknown =
             |name: &&String| !known.contains(&name.as_str()) && means_something(name, known);
         if let Some(name) = sent.iter().map(|(name, _)| name).find(is_unknown) {
@@ -52,7 +71,9 @@ impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for Strict<
             let detail = format!("there is no parameter {name:?}; this route takes {known}");
             return Err(Problem::bad_request(detail));
         }
-        Params::from_request_parts(parts, state).await.map(|Params(params)| Strict(params))
+        let Params(one) = Params::from_request_parts(parts, state).await?;
+        let Params(other) = Params::from_request_parts(parts, state).await?;
+        Ok(StrictBoth(one, other))
     }
 }
 

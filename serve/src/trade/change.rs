@@ -96,7 +96,9 @@ impl Trading {
         self.refuse_rejected(account, &known)?;
         let price = request.price.as_deref().map(limit_price).transpose()?;
         let newest = self.newest_of(account, known)?;
+        // After a further change only the id of an earlier order shows that this is a late copy, and no new wish.
         let is_same = known.replaces.is_some()
+            && (known.key == newest.key || old.created_seq < known.created_seq)
             && price.is_none_or(|price| price == known.terms.price)
             && request.shares.is_none_or(|shares| shares == known.terms.shares.0)
             && self.newest_of(account, old)?.key == newest.key;

@@ -12,6 +12,9 @@ use crate::values::{Day, Time};
 use axum::http::StatusCode;
 use rialto::types::*;
 
+/// A client order id that today lacks is looked for on so many past days.
+const CLIENT_ID_DAYS: usize = 5;
+
 /// Pages of the records that a request looks through at most. One page looks at 10,000 rows, or ends when it is full.
 const PAGES_MAX: usize = 50;
 /// Rows of such a page at most: the records are locked while it is copied.
@@ -197,7 +200,9 @@ impl Trading {
                 let (names, owner) = (names?, self.owner(caller)?);
                 let today = names.today;
                 let found = self.history.aside(move |history| {
-                    history.accounts.order_of_client(&history.past(today)?, &owner, &id)
+                    let days = history.past(today)?;
+                    let days = &days[days.len().saturating_sub(CLIENT_ID_DAYS)..];
+                    history.accounts.order_of_client(days, &owner, &id)
                 });
                 return match found.await {
                     Ok(Some((day, order))) => Ok((names.on(day), order)),

@@ -7,7 +7,7 @@ use super::lists::Executed;
 use super::refusals::PAST_DAY;
 use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
-use crate::http::{Params, Problem};
+use crate::http::{Problem, Strict, StrictBoth};
 use crate::records::accounts::Which;
 use crate::values::{Day, When};
 use axum::extract::{Path, State};
@@ -96,8 +96,7 @@ struct StatusParam {
 async fn list(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(StatusParam { status }): Params<StatusParam>,
-    Params(params): Params<ListParams>,
+    StrictBoth(StatusParam { status }, params): StrictBoth<StatusParam, ListParams>,
 ) -> Result<Json<Orders>, Problem> {
     let which = match status.as_deref() {
         None | Some("all") => Which::All,
@@ -124,7 +123,7 @@ async fn list(
 async fn executions(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(params): Params<ListParams>,
+    Strict(params): Strict<ListParams>,
 ) -> Result<Json<Executions>, Problem> {
     let listed = trading.list(&caller, Executed, params.query(&trading, &caller)?).await?;
     Ok(Json(Executions {

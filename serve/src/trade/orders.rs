@@ -120,6 +120,14 @@ async fn cancel_all(
     Params(params): Params<SymbolParam>,
     _: OptionalBody<Nothing>,
 ) -> Result<Json<CanceledOrders>, Refusal> {
+    if let Some(name) = &params.symbol
+        && trading.read(|records| records.market.locate(name))?.is_none()
+    {
+        let detail = format!(
+            "there is no symbol {name:?}, so nothing was canceled; GET /v1/symbols lists them"
+        );
+        return Err(Problem::bad_request(detail).into());
+    }
     let symbol = params.symbol.as_deref().map(symbol).transpose()?;
     let canceled = trading.cancel_orders(&caller, symbol).await?;
     Ok(Json(CanceledOrders { canceled: canceled.ended, still_open: canceled.of_others }))

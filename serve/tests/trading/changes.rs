@@ -33,6 +33,9 @@ fn a_client_order_id_names_the_newest_order() {
         host.ask("a", "PATCH /v1/orders/client:one", r#"{"shares":4,"client_order_id":"two"}"#);
     assert_eq!((other.0, text(&other.1, "code")), (409, "client_order_id_used"));
     let newest = change(&host, "client:two", r#"{"price":"9.02"}"#);
+    let back = format!("PATCH /v1/orders/{}", text(&newest, "id"));
+    let (status, answer) = host.ask("a", &back, r#"{"price":"9.01","client_order_id":"two"}"#);
+    assert_eq!((status, text(&answer, "code")), (409, "client_order_id_used"), "the price is 9.02");
 
     host.stop_services();
     host.start_services();

@@ -37,6 +37,17 @@ fn what_is_not_offered_is_refused_by_name_and_changes_nothing() {
             "{request} {body}: {answer}"
         );
     };
+    refused("DELETE /v1/orders?symbol=alph", "", "alph");
+    for list in [
+        "/v1/orders",
+        "/v1/executions",
+        "/orders",
+        "/fills",
+        "/v2/orders",
+        "/v2/account/activities",
+    ] {
+        refused(&format!("GET {list}?since=2026-01-01"), "", "since");
+    }
     for route in ["/v1/orders", "/orders", "/v2/orders"] {
         let fields = json!({
             "stp": "dc", "cancel_after": "min", "display_amount": "9", "max_floor": 1, "stop": "loss", "stop_price": "8",

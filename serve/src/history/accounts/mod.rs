@@ -12,13 +12,12 @@ mod tests;
 pub use query::{Cursor, Gathered, More, Query, Row, too_many_rows};
 pub use rows::Owner;
 
-use super::{Parquet, not_ready, unreadable};
+use super::{Deadline, Parquet, not_ready, unreadable};
 use crate::http::Problem;
 use crate::records::accounts::{Order, OrderKey};
 use crate::values::Day;
 use axum::http::StatusCode;
 use index::Index;
-use rialto::clock::{Clock, SystemClock};
 use rialto::types::*;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -27,8 +26,6 @@ use std::time::SystemTime;
 
 /// Name of the file, among a day's private ones.
 pub const FILE: &str = "orders.parquet";
-/// How long a request makes indexes. The next one continues.
-const INDEXING_NS: u64 = 3_000_000_000;
 /// Rows that one request decodes.
 const ROWS_MAX: usize = 500_000;
 /// To read a row group costs at least as much as so many rows.
@@ -50,23 +47,6 @@ struct Kept {
     written: SystemTime,
     /// Deadline of the last request for it.
     used: Nanos,
-}
-
-/// When a request stops making indexes.
-struct Deadline {
-    clock: SystemClock,
-    at: Nanos,
-}
-
-impl Deadline {
-    fn new() -> Deadline {
-        let clock = SystemClock::new();
-        Deadline { at: clock.now().plus(INDEXING_NS), clock }
-    }
-
-    fn has_passed(&self) -> bool {
-        self.clock.now() >= self.at
-    }
 }
 
 impl PastAccounts {

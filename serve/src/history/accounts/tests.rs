@@ -168,3 +168,30 @@ fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
         assert_eq!(morning[&pair.accounts.symbol(*locate).unwrap().symbol.text()], evening);
     }
 }
+
+#[test]
+fn a_new_account_takes_no_price_from_the_days_before_it() {
+    let data = tempfile::tempdir().unwrap();
+    let files = [
+        ("public/days/2026-12-21/statistics.json", r#"[{"symbol":"ALPH","close":"1.00"}]"#),
+        (
+            "private/days/2026-12-22/costs.json",
+            r#"{"prices":{"ALPH":20000},"accounts":{"OLD":{}}}"#,
+        ),
+        (
+            "private/days/2026-12-23/costs.json",
+            r#"{"prices":{"ALPH":30000},"accounts":{"OLD":{},"NEW":{}}}"#,
+        ),
+    ];
+    let days = files.map(|(name, text)| {
+        let path = data.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+        Day::of(name.split('/').nth(2).unwrap()).unwrap()
+    });
+    for (account, price) in [("OLD", 1_0000), ("NEW", 3_0000)] {
+        let morning =
+            Costs::new(data.path()).after(days.into(), AccountName::new(account).unwrap());
+        assert_eq!(morning.unwrap()["ALPH"], Price(price).into());
+    }
+}

@@ -273,6 +273,12 @@ async fn what_is_missing_is_said() {
     std::fs::create_dir(venue.home.path().join("data/2026-03-07")).unwrap();
     assert_eq!(page(&venue.history, 300).await.unwrap(), (300, false));
     assert_eq!(page(&venue.history, 500).await.unwrap_err().code, "day_not_ready");
+
+    // The store is in the middle of a command whose last trades are in memory.
+    let database = venue.home.path().join("serve/public").join(DATABASE);
+    let database = rusqlite::Connection::open(database).unwrap();
+    database.execute("UPDATE days SET read_through = 30 WHERE NOT ended", []).unwrap();
+    assert_eq!(page(&venue.history, 100).await.unwrap_err().code, "day_not_ready");
 }
 
 #[test]

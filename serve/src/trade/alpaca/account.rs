@@ -8,7 +8,7 @@ use super::lists::between;
 use super::pages::is_newest_first;
 use super::words::{Named, change, difference, is_asset, uuid};
 use crate::history::accounts::{Cursor, Query};
-use crate::http::{Params, Problem};
+use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::{Account, Position};
@@ -162,9 +162,9 @@ pub async fn activities_of_kind(
     trading: State<Arc<Trading>>,
     caller: Extension<Caller>,
     Path(kind): Path<String>,
-    Params(wanted): Params<ActivityParams>,
+    Strict(wanted): Strict<ActivityParams>,
 ) -> Result<Json<Value>, Problem> {
-    activities(trading, caller, Params(ActivityParams { activity_types: Some(kind), ..wanted }))
+    activities(trading, caller, Strict(ActivityParams { activity_types: Some(kind), ..wanted }))
         .await
 }
 
@@ -172,7 +172,7 @@ pub async fn activities_of_kind(
 pub async fn activities(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(wanted): Params<ActivityParams>,
+    Strict(wanted): Strict<ActivityParams>,
 ) -> Result<Json<Value>, Problem> {
     let newest_first = is_newest_first(wanted.direction.as_deref(), true)?;
     let kinds = wanted.activity_types.as_deref().unwrap_or("FILL");

@@ -8,7 +8,7 @@ use super::pages::{is_newest_first, names};
 use super::words::{Named, uuid};
 use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
-use crate::http::{Params, Problem};
+use crate::http::{Params, Problem, Strict};
 use crate::records::accounts::{Order, Status, Which};
 use crate::values::{Time, When};
 use axum::extract::{Path, State};
@@ -139,7 +139,7 @@ pub fn between(after: Option<When>, until: Option<When>) -> Span {
 pub async fn list(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(wanted): Params<ListParams>,
+    Strict(wanted): Strict<ListParams>,
 ) -> Result<Json<Value>, Problem> {
     let which = match wanted.status.as_deref() {
         None | Some("open") => Which::Open,

@@ -7,7 +7,7 @@ use super::super::lists::{Executed, Listed, Source};
 use super::super::ticks::Ticks;
 use super::words::{CURRENCY, asset, locate, number, product};
 use crate::history::accounts::{Cursor, Query, Row};
-use crate::http::{Params, Problem};
+use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
 use crate::records::accounts::{Execution, Order, Status, Which};
 use crate::values::{Day, Time};
@@ -76,6 +76,9 @@ pub async fn look_up(
 /// Which entries of a list.
 #[derive(Debug, Default, Deserialize)]
 pub struct ListParams {
+    /// An account has one profile, so any name means that one.
+    #[serde(rename = "profile_id")]
+    _profile_id: Option<String>,
     product_id: Option<String>,
     /// Executions of this order only.
     order_id: Option<String>,
@@ -164,7 +167,7 @@ impl ListParams {
 pub async fn list(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(params): Params<ListParams>,
+    Strict(params): Strict<ListParams>,
 ) -> Page {
     let (which, limit) = match params.status.as_deref() {
         None | Some("open" | "pending" | "active" | "received") => (Which::Open, ALL_MAX),
@@ -186,7 +189,7 @@ pub async fn list(
 pub async fn fills(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(params): Params<ListParams>,
+    Strict(params): Strict<ListParams>,
 ) -> Page {
     let today = trading.read(|records| records.today())?;
     let (is_older, mut trade, mut key) = (params.before.is_none(), None, None);
