@@ -361,6 +361,12 @@ fn clear_archive(
     }
     let path = dir.join(file_name(options.log, index));
     if !storage.exists(&path) {
+        // The log can end with the pad of the segment before, whose last group may be in the page cache only.
+        let before = dir.join(file_name(options.log, index.saturating_sub(1)));
+        if storage.exists(&before) {
+            let synced = storage.open(&before, OpenMode::Write).and_then(|file| file.sync_data());
+            synced.map_err(|e| StoreError::io("sync", &before, e))?;
+        }
         return Ok(false);
     }
     let file =

@@ -306,3 +306,30 @@ fn random_lives(hot: &str) {
     }
     assert!(deaths.iter().all(|&n| n > 50), "{deaths:?}");
 }
+
+/// The archiver dies before a sync, and the hot tier is removed without a boot. What the next start finds in the page
+/// cache counts as archived from then on, so a power cut must not take it.
+#[test]
+fn what_a_start_finds_in_the_archive_survives_a_power_cut() {
+    for syncs in 1..=6 {
+        let (storage, spec) = simulated(syncs, 16 << 10);
+        let next_process =
+            || DaySpec { storage: std::sync::Arc::new(storage.process()), ..spec.clone() };
+        let mut store = Fixture::open(&spec).unwrap();
+        (1..=150).for_each(|seq| _ = store.append(seq).unwrap());
+        assert!(store.writer.position() > spec.segment_bytes);
+        storage.crash_at_sync(syncs);
+        let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| store.step()));
+        storage.crash();
+        store.kill();
+        let outside = storage.process();
+        outside.remove_all(&spec.hot).unwrap();
+
+        let store = Fixture::open(&next_process()).unwrap();
+        let found = store.recovered.next_seq;
+        outside.lose_power();
+        store.kill();
+        let store = Fixture::open(&next_process()).unwrap_or_else(|e| panic!("sync {syncs}: {e}"));
+        assert_eq!(store.recovered.next_seq, found);
+    }
+}
