@@ -126,7 +126,7 @@ async fn cancel_all(
         let detail = format!(
             "there is no symbol {name:?}, so nothing was canceled; GET /v1/symbols lists them"
         );
-        return Err(Problem::bad_request(detail).into());
+        return Err(Problem::not_found("unknown_symbol", detail).into());
     }
     let symbol = params.symbol.as_deref().map(symbol).transpose()?;
     let canceled = trading.cancel_orders(&caller, symbol).await?;

@@ -37,7 +37,8 @@ fn what_is_not_offered_is_refused_by_name_and_changes_nothing() {
             "{request} {body}: {answer}"
         );
     };
-    refused("DELETE /v1/orders?symbol=alph", "", "alph");
+    let (status, answer) = host.ask("a", "DELETE /v1/orders?symbol=alph", "");
+    assert_eq!((status, text(&answer, "code")), (404, "unknown_symbol"));
     for list in [
         "/v1/orders",
         "/v1/executions",
