@@ -1,6 +1,6 @@
 //! The index of a past day: for each symbol its candle of the day, and where its trades are.
 //!
-//! It is a cache. [`write`] makes it from `statistics.json` and `trades.parquet`. Without it, readers parse
+//! It is a cache. [`write()`] makes it from `statistics.json` and `trades.parquet`. Without it, readers parse
 //! `statistics.json`, which takes milliseconds for thousands of symbols.
 //!
 //! A row is the symbol (8 bytes) and ten numbers (8 bytes each, little endian): open, high, low, close, shares, trades,
