@@ -39,7 +39,7 @@ pub(super) struct Drill {
     command: Seq,
     /// The next start has to stand before it.
     halts: bool,
-    /// The operators have signed: it is void.
+    /// The operators have signed, and that has made it void.
     voided: bool,
     /// Last command of the log when one does, and when the operators see to it.
     stands: (Seq, u64),
@@ -82,7 +82,8 @@ impl World<'_> {
                     guard.died(command, checksum, "poison");
                 }
             }
-            let voided = !poison.halts && self.sign(&place);
+            // Signatures count only for a command that has killed the exchange often enough to halt it.
+            let voided = !poison.halts && self.sign(&place) && poison.deaths >= DEATHS_MAX;
             let halts = poison.deaths >= DEATHS_MAX && !voided;
             self.note(|_| format!("command {} kills it: {poison:?}", command.0));
             self.drill = Some(Drill { day, command, halts, voided, stands: (Seq(0), 0) });
