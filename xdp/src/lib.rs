@@ -109,6 +109,7 @@ pub use neighbour::{CardLosses, LinkState, Neighbours, Resolution, Route};
 pub use open::{Config, LinkWait, Mode, Opened, Refusal, open, open_keeping, open_waiting};
 pub use program::{Attach, DESTINATIONS_MAX, Filter, Link, Program, TestSocket, Verdict};
 pub use socket::{
-    BusyPoll, Copying, Rx, RxCounters, Socket, SocketConfig, Statistics, TooLong, Tx, TxCounters,
+    BusyPoll, Copying, MemoryCard, Rx, RxCounters, Socket, SocketConfig, Statistics, TooLong, Tx,
+    TxCounters,
 };
 pub use umem::{Frame, HugePages, Pages, Umem, UmemConfig};

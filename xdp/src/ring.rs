@@ -8,6 +8,7 @@
 
 use std::os::fd::BorrowedFd;
 use std::ptr::NonNull;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering, fence};
 
 use crate::sys::Mapping;
@@ -20,7 +21,7 @@ struct Shared<T> {
     entries: NonNull<T>,
     size: u32,
     /// Keeps the memory; in tests the ring's memory is a test's own.
-    _mapping: Option<Mapping>,
+    _mapping: Option<Arc<Mapping>>,
 }
 
 // SAFETY: the pointers lead into the mapping that moves with them; each side of a ring has one
@@ -35,9 +36,21 @@ impl<T: Copy> Shared<T> {
         offsets: &libc::xdp_ring_offset,
         size: u32,
     ) -> std::io::Result<Shared<T>> {
-        let entries_bytes = size as usize * size_of::<T>();
-        let bytes = offsets.desc as usize + entries_bytes;
-        let mapping = Mapping::ring(bytes, fd, page_offset)?;
+        let mapping = Mapping::ring(Shared::<T>::bytes(offsets, size), fd, page_offset)?;
+        Shared::within(Arc::new(mapping), offsets, size)
+    }
+
+    fn bytes(offsets: &libc::xdp_ring_offset, size: u32) -> usize {
+        offsets.desc as usize + size as usize * size_of::<T>()
+    }
+
+    /// The ring in `mapping`, which has [`Shared::bytes`].
+    fn within(
+        mapping: Arc<Mapping>,
+        offsets: &libc::xdp_ring_offset,
+        size: u32,
+    ) -> std::io::Result<Shared<T>> {
+        let bytes = Shared::<T>::bytes(offsets, size);
         let last = [offsets.producer, offsets.consumer, offsets.flags].into_iter().max();
         // A kernel that says otherwise is not one whose rings we can use.
         if last.is_none_or(|word| word as usize + 4 > bytes) || offsets.flags == 0 {
@@ -82,6 +95,14 @@ impl<T: Copy> Shared<T> {
         // SAFETY: masked with size - 1 (a power of two), so it lies within the entries.
         unsafe { self.entries.add((index & (self.size - 1)) as usize) }
     }
+}
+
+/// Both ends of a ring of `size` entries, a power of two, that no kernel knows.
+pub(crate) fn pair<T: Copy>(size: u32) -> std::io::Result<(Producer<T>, Consumer<T>)> {
+    let offsets = libc::xdp_ring_offset { producer: 0, consumer: 128, flags: 256, desc: 384 };
+    let mapping = Arc::new(Mapping::anonymous(Shared::<T>::bytes(&offsets, size), 0)?);
+    let end = || Shared::within(Arc::clone(&mapping), &offsets, size);
+    Ok((Producer::over(end()?), Consumer::over(end()?)))
 }
 
 /// Our end of a ring that we fill: fill ring, TX ring.

@@ -11,6 +11,7 @@
 //! any lock. Order of opening follows what drivers expect: memory, rings, frames into the fill ring,
 //! then bind. Source: Documentation/networking/af_xdp.rst.
 
+mod memory;
 mod rx;
 mod statistics;
 mod tx;
@@ -25,6 +26,7 @@ use crate::ring::{Consumer, Producer};
 use crate::sys;
 use crate::umem::Umem;
 
+pub use memory::MemoryCard;
 pub use rx::{Rx, RxCounters};
 pub use statistics::Statistics;
 pub use tx::{TooLong, Tx, TxCounters};
