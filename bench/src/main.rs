@@ -51,6 +51,9 @@ struct Cli {
 enum Command {
     /// Measures matching alone and the whole engine, on one core
     Core(CoreArgs),
+    /// Drives the whole order path on one thread over a card in memory; times it, or counts its
+    /// instructions and compares them with the budget
+    Path(wire::path::PathArgs),
     /// Times `rialto replay` on a day with a million resting orders, also beside another release
     Replay(replay::ReplayArgs),
     /// Writes a stream file
@@ -152,6 +155,7 @@ struct StreamArgs {
 fn main() -> ExitCode {
     let done = match Cli::parse().command {
         Command::Core(args) => core(&args),
+        Command::Path(args) => wire::path::run(&args),
         Command::Replay(args) => replay::run(&args),
         Command::Stream(args) => write_stream(&args),
         Command::Mutate(args) => mutate::run(&args),

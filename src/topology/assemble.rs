@@ -12,7 +12,7 @@ use super::wall::WallClock;
 use super::{Ending, Joining, StartError, Switch, keys};
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
-use crate::clock::Clock;
+use crate::clock::{Clock, SystemClock};
 use crate::cluster::{DayLinks, Peer, Shared};
 use crate::config::{AgentName, Config, DayTimes};
 use crate::counters::{CounterSet, Distribution};
@@ -174,6 +174,16 @@ pub fn assemble<C: Clock + Clone + Send + 'static>(
     surroundings: Surroundings<C>,
 ) -> Result<Assembly, StartError> {
     assemble_behind(config, surroundings, &Switch::on())
+}
+
+/// As [`assemble()`], with the host's clock. It is not generic, so a program that measures the agents gets the machine
+/// code that `rialto run` has.
+#[inline(never)]
+pub fn assemble_as_run(
+    config: &Config,
+    surroundings: Surroundings<SystemClock>,
+) -> Result<Assembly, StartError> {
+    assemble(config, surroundings)
 }
 
 /// As [`assemble()`], with a front that is silent until `switch` is turned on.

@@ -26,7 +26,9 @@ mod switch;
 mod tests;
 mod wall;
 
-pub use assemble::{Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble};
+pub use assemble::{
+    Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble, assemble_as_run,
+};
 pub use budgets::{BUDGETS_US, budget_ns};
 pub use day::calendar::{DayPlan, Next, next_day};
 pub use day::carry::CarryError;

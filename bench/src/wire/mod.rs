@@ -16,6 +16,7 @@ mod hgrm;
 mod judge;
 mod login;
 mod occupied;
+pub mod path;
 mod place;
 mod raw;
 mod results;

@@ -116,6 +116,13 @@ impl NeighbourTable {
         }
     }
 
+    /// Enters an address that no kernel knows. A refresh forgets it.
+    pub(super) fn know(&self, ip: Ipv4Addr, mac: MacAddress) {
+        let place = &self.row(ip.into())[0];
+        place.mac.store(pack(mac), Ordering::Release);
+        place.ip.store(ip.into(), Ordering::Release);
+    }
+
     /// Whether somebody new is to be looked up.
     pub(super) fn has_wanted(&self) -> bool {
         self.wanted.load(Ordering::Acquire)

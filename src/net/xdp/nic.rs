@@ -25,7 +25,8 @@ use crate::net::port::{BURST, Port};
 use crate::types::Nanos;
 use af_xdp::packet::Parser;
 use af_xdp::{
-    Config, Filter, Interface, Link, LinkState, MacAddress, Mode, Neighbours, Pages, Rx, Tx, Umem,
+    Config, Filter, HugePages, Interface, Link, LinkState, MacAddress, MemoryCard, Mode,
+    Neighbours, Opened, Pages, Rx, Socket, SocketConfig, Tx, Umem, UmemConfig,
 };
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
@@ -64,7 +65,8 @@ pub struct Nic {
     others: Vec<Tx>,
     /// Descriptors of all sockets once more, for who asks for statistics.
     sockets: Vec<OwnedFd>,
-    link: Link,
+    /// `None`: the queues are in memory.
+    link: Option<Link>,
     parser: Parser,
     neighbours: Neighbours,
     mode: Mode,
@@ -133,15 +135,50 @@ impl Nic {
         let opened = af_xdp::open_keeping(&sockets_config, kept, LINK_AWAY, tell)?;
         let refused = opened.refused.iter().map(|r| format!("{}: {}", Path::of(r.mode), r.reason));
         let refused = refused.collect();
+        let Opened { sockets, interface, link, mode, .. } = opened;
+        let nic = Nic::over(sockets, interface, mode, &config.destinations)?;
+        let addresses = addresses.iter().map(|address| address.ip).collect();
+        Ok(Nic { link: Some(link), addresses, refused, ..nic })
+    }
+
+    /// A NIC without a kernel, for benchmarks and tests: its frames come from and go to the returned card. It needs no
+    /// privilege. `own` is its Ethernet address, and `peer` is the one host that it can send to. Its ports may have any
+    /// address: the kernel's sockets beside them are on loopback.
+    pub fn in_memory(
+        own: MacAddress,
+        destinations: &[SocketAddrV4],
+        peer: (Ipv4Addr, MacAddress),
+    ) -> Result<(Nic, MemoryCard), XdpError> {
+        let interface = Interface { mac: own, mtu: 1_500, ..Interface::named("lo")? };
+        let umem = Umem::new(&UmemConfig {
+            frame_size: CHUNK_BYTES,
+            frame_count: RECEIVE_FRAMES + TRANSMIT_FRAMES,
+            huge_pages: HugePages::Never,
+        })?;
+        let (receive_frames, transmit_frames) = (RECEIVE_FRAMES, TRANSMIT_FRAMES);
+        let config = SocketConfig { receive_frames, transmit_frames, ..SocketConfig::default() };
+        let (socket, card) = Socket::in_memory(&interface, &umem, &config)?;
+        let nic = Nic::over(vec![socket], interface, Mode::NativeZeroCopy, destinations)?;
+        nic.shared.table.know(peer.0, peer.1);
+        Ok((nic, card))
+    }
+
+    /// A NIC of these sockets, without a program. The first socket transmits.
+    fn over(
+        sockets: Vec<Socket>,
+        interface: Interface,
+        mode: Mode,
+        destinations: &[SocketAddrV4],
+    ) -> Result<Nic, XdpError> {
         let (mut rx, mut txs) = (Vec::new(), Vec::new());
-        for socket in opened.sockets {
+        for socket in sockets {
             let (receive, transmit) = socket.split();
             rx.push(receive);
             txs.push(transmit);
         }
         let mut tx = txs.remove(0);
         let spare = std::iter::from_fn(|| tx.reserve()).collect();
-        let neighbours = Neighbours::open(&opened.interface, 1)?;
+        let neighbours = Neighbours::open(&interface, 1)?;
         let sockets = rx.iter().map(|rx| rx.as_fd().try_clone_to_owned());
         let sockets = sockets.collect::<std::io::Result<_>>()?;
         let poll_fd = epoll(rx.iter().map(|rx| (rx.as_fd().as_raw_fd(), 0)), libc::EPOLLIN)?;
@@ -155,12 +192,12 @@ impl Nic {
         };
         let shared = NicShared {
             umem: rx[0].umem().clone(),
-            table: NeighbourTable::new(opened.interface.mtu),
-            own_mac: AtomicU64::new(pack(opened.interface.mac)),
-            interface: opened.interface,
+            table: NeighbourTable::new(interface.mtu),
+            own_mac: AtomicU64::new(pack(interface.mac)),
+            interface,
             plan: Mutex::new(plan),
             poll_fd: Arc::new(poll_fd),
-            destinations: config.destinations.clone(),
+            destinations: destinations.to_vec(),
             looked: AtomicU64::new(0),
         };
         Ok(Nic {
@@ -169,13 +206,13 @@ impl Nic {
             tx,
             others: txs,
             sockets,
-            link: opened.link,
+            link: None,
             parser: Parser { verify_udp_checksum: true, ..Parser::default() },
             neighbours,
-            mode: opened.mode,
-            addresses: addresses.iter().map(|address| address.ip).collect(),
+            mode,
+            addresses: Vec::new(),
             capture: None,
-            refused,
+            refused: Vec::new(),
         })
     }
 
@@ -222,7 +259,7 @@ impl Nic {
     /// A port that sends to groups from `own` address, at most `ttl` routers far.
     pub fn multicast_sender(&mut self, own: Ipv4Addr, ttl: u8) -> Result<XdpPort, XdpError> {
         let socket = self.socket(own, || UdpPort::multicast_sender(own, u32::from(ttl)))?;
-        let local = socket.local();
+        let local = SocketAddrV4::new(own, socket.local().port());
         let mut port = self.port(local, socket, false, ttl)?;
         port.urgency(0);
         Ok(port)
@@ -236,6 +273,9 @@ impl Nic {
         open: impl Fn() -> std::io::Result<UdpPort>,
     ) -> std::io::Result<UdpPort> {
         const PAUSE: Duration = Duration::from_millis(10);
+        if self.link.is_none() {
+            return UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0));
+        }
         let is_missing = |error: std::io::Error| error.kind() == ErrorKind::AddrNotAvailable;
         let mut waited = Duration::ZERO;
         loop {

@@ -31,7 +31,7 @@ pub struct Receive {
     pub(super) counters: Arc<NicCounters>,
     /// Dropped before the sockets: from then on frames go to the kernel again.
     #[expect(dead_code, reason = "holds the program on the interface")]
-    pub(super) link: Link,
+    pub(super) link: Option<Link>,
     pub(super) rx: Vec<Rx>,
     #[expect(dead_code, reason = "keeps the sockets of the other queues")]
     pub(super) others: Vec<Tx>,

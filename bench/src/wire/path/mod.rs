@@ -1,0 +1,101 @@
+//! `path`: the whole order path on one thread, over a card in memory: frames in, both logs, feed and reports out.
+//!
+//! Produces its time for each order, or its instructions, which it compares with the budget. It needs no privilege.
+//! The kernel's part of an order's way is not in it: `wire` has that.
+
+mod budget;
+mod count;
+mod rig;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rialto::clock::{Clock, SystemClock};
+
+use rig::{Load, Rig};
+
+/// One order in each cycle, 43,000 a second.
+const SINGLE: Load = Load { datagrams: 1, packed: 1, cycle_ns: 23_256 };
+/// As many datagrams of 25 orders as a cycle takes, 215,000 orders a second.
+const BATCH: Load = Load { datagrams: 5, packed: 25, cycle_ns: 581_395 };
+/// Cycles without work.
+const IDLE: Load = Load { datagrams: 0, packed: 0, cycle_ns: 100 };
+const SEGMENT_BYTES: u64 = 32 << 20;
+
+/// Arguments of `path`.
+#[derive(Args)]
+pub struct PathArgs {
+    /// Count instructions with valgrind, and fail if a count is more than 2% above the budget
+    #[arg(long)]
+    instructions: bool,
+    /// File with the budget
+    #[arg(long, value_name = "FILE", requires = "instructions",
+          default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.txt"), hide_default_value = true)]
+    budget: PathBuf,
+    /// Make these counts the budget
+    #[arg(long, requires = "instructions")]
+    write: bool,
+    /// Keep callgrind's profiles in this directory, one for each count
+    #[arg(long, value_name = "DIR", requires = "instructions")]
+    profiles: Option<PathBuf>,
+    /// Orders that are timed, for each load
+    #[arg(long, default_value_t = 500_000, value_name = "N", conflicts_with = "instructions",
+          value_parser = clap::value_parser!(u32).range(1_000..))]
+    orders: u32,
+    /// The process that valgrind runs
+    #[arg(long, hide = true)]
+    counted: bool,
+}
+
+impl Load {
+    /// Orders in a cycle; 1 for an idle cycle, whose cost is given for the cycle.
+    fn units(self) -> usize {
+        (self.datagrams * self.packed).max(1)
+    }
+}
+
+/// Err: an order was not served, valgrind cannot be run, or a count is above the budget.
+pub fn run(args: &PathArgs) -> Result<(), String> {
+    if args.counted {
+        return count::passes();
+    }
+    if !args.instructions {
+        return time(args.orders as usize);
+    }
+    if cfg!(debug_assertions) {
+        return Err("the budget is that of a release build: add --release".into());
+    }
+    let counts = count::under_valgrind(args.profiles.as_deref())?;
+    match args.write {
+        true => budget::write(&args.budget, &counts),
+        false => budget::check(&args.budget, &counts),
+    }
+}
+
+/// Prints quantiles of the duty cycles' times, divided by the orders in each.
+fn time(orders: usize) -> Result<(), String> {
+    let _ = crate::host::pin(None);
+    let clock = SystemClock::new();
+    let mut rig = Rig::new(SEGMENT_BYTES, |stage| stage)?;
+    println!(
+        "{:<34} {:>8} {:>8} {:>8}",
+        "ns, with one reading of the clock", "p50", "p99", "p99.9"
+    );
+    for (name, load) in [
+        ("one order in a cycle", SINGLE),
+        ("each of 125 orders in a cycle", BATCH),
+        ("an idle cycle", IDLE),
+    ] {
+        let mut took = super::client::histogram();
+        rig.run(load, orders / load.units(), |runner, now| {
+            let begun = clock.now();
+            let work = runner.step(now);
+            took.saturating_record(clock.now().since(begun).max(1));
+            work
+        })?;
+        let [p50, p99, p999] =
+            [0.5, 0.99, 0.999].map(|share| took.value_at_quantile(share) / load.units() as u64);
+        println!("{name:<34} {p50:>8} {p99:>8} {p999:>8}");
+    }
+    Ok(())
+}
