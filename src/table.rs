@@ -32,14 +32,22 @@ pub fn large_pages(bytes: u64) -> u64 {
 /// instruction or two and changes no state.
 #[inline(always)]
 pub fn soon<T>(items: &[T], at: usize) {
-    #[cfg(target_arch = "x86_64")]
     if let Some(item) = items.get(at) {
+        soon_at(item);
+    }
+}
+
+/// The same for the line at any address, also one that is not mapped.
+#[inline(always)]
+pub(crate) fn soon_at<T>(address: *const T) {
+    #[cfg(target_arch = "x86_64")]
+    {
         use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
-        // SAFETY: a prefetch reads nothing that the program sees, and the pointer is that of a live item.
-        unsafe { _mm_prefetch::<_MM_HINT_T0>(std::ptr::from_ref(item).cast()) };
+        // SAFETY: a prefetch reads nothing that the program sees, and never faults.
+        unsafe { _mm_prefetch::<_MM_HINT_T0>(address.cast()) };
     }
     #[cfg(not(target_arch = "x86_64"))]
-    let _ = (items, at);
+    let _ = address;
 }
 
 /// A fixed number of items. Dereferences to a slice.

@@ -99,7 +99,7 @@ impl Reader {
     /// The next record, `None` when the reader has caught up with its bound (ask again later).
     /// After an error the reader stays where it is. O(1); no system call or allocation but at a
     /// segment's end, and in archived segments.
-    #[inline]
+    #[inline(always)]
     pub fn next(&mut self) -> Result<Option<Record<'_>>, ReadError> {
         match self.find()? {
             Some(header) => Ok(Some(self.take(header))),
@@ -121,19 +121,45 @@ impl Reader {
     }
 
     /// Goes to the next record, if there is one: [`Reader::take`] takes it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find(&mut self) -> Result<Option<Header>, ReadError> {
+        if self.position() >= self.limit && !self.extend() {
+            return Ok(None);
+        }
+        // Nearly every record: whole, with the expected number, in the segment of the one before.
+        if let Some(Source::Hot(segment)) = &self.source
+            && self.source_index == self.index
+            && let Ok(header) = segment.header(self.offset, self.check)
+            && header.seq == self.expected
+            && header.seq != 0
+            && header.kind != KIND_PAD
+        {
+            return Ok(Some(header));
+        }
+        // Not returned as it is: the result of the short way would then pass through memory too.
+        let Some(header) = self.find_anywhere()? else { return Ok(None) };
+        Ok(Some(header))
+    }
+
+    /// Looks at the bound again; true when it lies behind the reader's position.
+    #[inline]
+    fn extend(&mut self) -> bool {
+        self.limit = self.bound();
+        let has_more = self.position() < self.limit;
+        if has_more && let Some(Source::Archived(window)) = &mut self.source {
+            // It holds more than could be read when it was filled: that may have changed.
+            window.forget();
+        }
+        has_more
+    }
+
+    /// [`Reader::find`] in all cases: other segments, pads, damage.
+    #[inline(never)]
+    fn find_anywhere(&mut self) -> Result<Option<Header>, ReadError> {
         loop {
             let position = self.position();
-            if position >= self.limit {
-                self.limit = self.bound();
-                if position >= self.limit {
-                    return Ok(None);
-                }
-                if let Some(Source::Archived(window)) = &mut self.source {
-                    // It holds more than could be read when it was filled: that may have changed.
-                    window.forget();
-                }
+            if position >= self.limit && !self.extend() {
+                return Ok(None);
             }
             if self.source_index != self.index && !self.enter()? {
                 return Ok(None);
@@ -156,7 +182,7 @@ impl Reader {
     }
 
     /// The record that [`Reader::find`] has just found; the next one comes behind it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take(&mut self, header: Header) -> Record<'_> {
         let position = self.position();
         let offset = self.offset;
@@ -292,7 +318,8 @@ impl Reader {
     /// Log position of the next record to read.
     #[inline]
     pub fn position(&self) -> u64 {
-        self.index * self.log.options.segment_bytes + self.offset as u64
+        // Cannot wrap: index and offset come from a position, and go on only where there are records.
+        self.index.wrapping_mul(self.log.options.segment_bytes).wrapping_add(self.offset as u64)
     }
 
     /// Goes to `position`, the start of a record (`Record::position`, `Appended::position`), or the

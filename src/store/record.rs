@@ -83,7 +83,7 @@ impl Header {
     /// Bytes up to the next record.
     #[inline]
     pub(super) fn stride(&self) -> usize {
-        (self.len as usize).next_multiple_of(RECORD_ALIGN)
+        (self.len as usize + (RECORD_ALIGN - 1)) & !(RECORD_ALIGN - 1)
     }
 
     /// Length check against the `room` bytes that are left in the segment.
@@ -118,7 +118,7 @@ const _: () = assert!(Header::CHECKSUM == 4 && Header::KIND == Header::TERM + 4)
 /// CRC32C. Records of up to 256 bytes go through the processor's instruction word by word: 5 to 18 ns
 /// where the general routine, made for pages, takes 17 to 44.
 #[inline]
-pub(super) fn checksum(bytes: &[u8]) -> u32 {
+pub(crate) fn checksum(bytes: &[u8]) -> u32 {
     #[cfg(target_arch = "x86_64")]
     if bytes.len() <= 256 && std::arch::is_x86_feature_detected!("sse4.2") {
         // SAFETY: the processor has SSE 4.2, checked on the line above.
@@ -134,17 +134,20 @@ pub(super) fn checksum(bytes: &[u8]) -> u32 {
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "sse4.2")]
 unsafe fn checksum_short(bytes: &[u8]) -> u32 {
-    use std::arch::x86_64::{_mm_crc32_u8, _mm_crc32_u64};
-    let (words, rest) = bytes.as_chunks::<8>();
-    let mut crc = u64::from(u32::MAX);
-    for word in words {
-        crc = _mm_crc32_u64(crc, u64::from_le_bytes(*word));
+    use std::arch::x86_64::{_mm_crc32_u8, _mm_crc32_u32, _mm_crc32_u64};
+    let word = |crc, word: &[u8; 8]| _mm_crc32_u64(crc, u64::from_le_bytes(*word));
+    let (words, mut rest) = bytes.as_chunks::<8>();
+    // Four words a turn: a loop over single words spends most of its instructions on itself.
+    let (fours, words) = words.as_chunks::<4>();
+    let mut crc = fours.iter().fold(u64::from(u32::MAX), |crc, four| four.iter().fold(crc, word));
+    for at in 0..3 {
+        crc = words.get(at).map_or(crc, |next| word(crc, next));
     }
     let mut crc = crc as u32;
-    for &byte in rest {
-        crc = _mm_crc32_u8(crc, byte);
+    if let Some((half, behind)) = rest.split_first_chunk::<4>() {
+        (crc, rest) = (_mm_crc32_u32(crc, u32::from_le_bytes(*half)), behind);
     }
-    !crc
+    !rest.iter().fold(crc, |crc, &byte| _mm_crc32_u8(crc, byte))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //! nobody else has it open or mapped (`draft`): a process that maps it would die of SIGBUS or read other bytes
 //! than it was promised.
 
-use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
+use super::record::{HEADER_BYTES, Header, RECORD_ALIGN, checksum};
 use super::{
     Damage, LogIndex, LogOptions, Mapping, OpenMode, Storage, StorageFile, StoreError, publish,
 };
@@ -187,7 +187,7 @@ impl Segment {
     }
 
     /// Header of the record published at `offset`. `check` = checksum too. A bad offset is `Length`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn header(&self, offset: usize, check: bool) -> Result<Header, Damage> {
         if offset < SEGMENT_HEADER_BYTES
             || !offset.is_multiple_of(RECORD_ALIGN)
@@ -231,7 +231,7 @@ impl Segment {
     }
 
     /// Payload of the record at `offset`, whose header this is.
-    #[inline]
+    #[inline(always)]
     pub(super) fn payload(&self, offset: usize, header: &Header) -> &[u8] {
         self.published(offset + HEADER_BYTES, header.len as usize - HEADER_BYTES)
     }
@@ -246,18 +246,26 @@ impl Segment {
         unsafe { std::slice::from_raw_parts(self.map.base().add(offset), len) }
     }
 
-    /// Writes a record at `offset` and publishes it.
+    /// The place for the payload, `len` bytes, of the record at `offset`. Panics outside the mapping.
+    ///
+    /// # Safety
+    /// As for [`Segment::publish`], which follows when the bytes are written.
+    #[inline(always)]
+    #[allow(clippy::mut_from_ref)] // the one writer's, by the caller's promise
+    pub(super) unsafe fn unpublished(&self, offset: usize, len: usize) -> &mut [u8] {
+        let at = offset + HEADER_BYTES;
+        assert!(self.writable && at <= self.bytes && len <= self.bytes - at);
+        // SAFETY: inside the writable mapping. By the caller's promise nobody else reads or writes these bytes.
+        unsafe { std::slice::from_raw_parts_mut(self.map.base().add(at), len) }
+    }
+
+    /// Writes the header, with its checksum, before the payload at `offset`, and publishes the record.
     ///
     /// # Safety
     /// The caller is the only writer of this log; nothing was published at or behind `offset`, and
-    /// the bytes there are zero.
-    #[inline]
-    pub(super) unsafe fn publish(
-        &self,
-        offset: usize,
-        header: &mut Header,
-        fill: impl FnOnce(&mut [u8]),
-    ) {
+    /// the bytes there are zero, but for this payload.
+    #[inline(always)]
+    pub(super) unsafe fn publish(&self, offset: usize, header: &Header) {
         let len = header.len as usize;
         assert!(self.writable && offset >= SEGMENT_HEADER_BYTES);
         assert!(offset.is_multiple_of(RECORD_ALIGN) && offset <= self.bytes);
@@ -272,17 +280,23 @@ impl Segment {
             publish::record(length, header.len.to_le(), || {
                 at.add(Header::SEQ).cast::<u64>().write(header.seq.to_le());
                 at.add(Header::TIME).cast::<u64>().write(header.time.to_le());
-                at.add(Header::TERM).cast::<u32>().write(header.term.to_le());
-                at.add(Header::KIND).cast::<u16>().write(header.kind.to_le());
-                at.add(Header::FLAGS).cast::<u16>().write(header.flags.to_le());
-                if header.kind != KIND_PAD {
-                    fill(std::slice::from_raw_parts_mut(at.add(HEADER_BYTES), len - HEADER_BYTES));
-                }
+                // As one word: the checksum would wait for three narrow stores.
+                let rest = u64::from(header.term)
+                    | u64::from(header.kind) << 32
+                    | u64::from(header.flags) << 48;
+                at.add(Header::TERM).cast::<u64>().write(rest.to_le());
                 let covered =
                     std::slice::from_raw_parts(at.add(Header::SEQ), header.checked_bytes());
-                header.checksum = checksum(covered);
-                at.add(Header::CHECKSUM).cast::<u32>().write(header.checksum.to_le());
+                at.add(Header::CHECKSUM).cast::<u32>().write(checksum(covered).to_le());
             });
+        }
+    }
+
+    /// Asks the processor for the cache lines of one record's length at `offset`, which may lie outside the segment.
+    #[inline(always)]
+    pub(super) fn soon(&self, offset: usize) {
+        for line in 0..3 {
+            crate::table::soon_at(self.map.base().wrapping_add(offset).wrapping_add(64 * line));
         }
     }
 

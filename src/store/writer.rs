@@ -17,6 +17,10 @@ use crate::types::{Nanos, Seq};
 use std::path::Path;
 use std::sync::Arc;
 
+/// The writer asks for the memory so far ahead of it, bytes. Another CPU has prepared it, so each line is a cache miss,
+/// for which the checksum and all readers on this thread would wait.
+const PREFETCH_BYTES: usize = 1_024;
+
 /// Where an appended record lies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Appended {
@@ -109,7 +113,7 @@ impl Writer {
     /// Appends one record of `payload_len` bytes, which `fill` writes (all of them; they start as
     /// zeros), and publishes it as written (not as committed). `kind` is any but
     /// [`KIND_PAD`](super::KIND_PAD) (else panics). O(1), no system call, no allocation.
-    #[inline]
+    #[inline(always)]
     pub fn append(
         &mut self,
         kind: u16,
@@ -120,32 +124,38 @@ impl Writer {
         fill: impl FnOnce(&mut [u8]),
     ) -> Result<Appended, AppendError> {
         assert!(kind != KIND_PAD, "kind 0xFFFF is the pad's");
-        if payload_len > self.record_bytes_max - HEADER_BYTES {
+        let len = HEADER_BYTES.saturating_add(payload_len);
+        if len > self.record_bytes_max {
             return Err(AppendError::TooLong);
         }
-        let stride = record_bytes(payload_len);
-        if stride > self.segment_bytes - self.offset {
+        if record_bytes(payload_len) > self.room_here() {
             self.roll()?;
         }
-        let mut header = Header {
-            len: (HEADER_BYTES + payload_len) as u32,
-            checksum: 0,
-            seq: self.next_seq,
-            time: time.0,
-            term,
-            kind,
-            flags,
-        };
+        // SAFETY: as in `publish`, which follows.
+        fill(unsafe { self.segment.unpublished(self.offset, payload_len) });
+        Ok(self.publish(kind, flags, time, term, len as u32))
+    }
+
+    /// Publishes the record of `len` bytes whose payload was written. One copy of the code serves all callers.
+    #[inline(never)]
+    fn publish(&mut self, kind: u16, flags: u16, time: Nanos, term: u32, len: u32) -> Appended {
+        let (seq, offset) = (self.next_seq, self.offset);
+        let header = Header { len, checksum: 0, seq, time: time.0, term, kind, flags };
         // SAFETY: `take_writer_end` gives out one writer per log, the data directory's lock one
         // process; records up to `offset` are published and nothing behind it: prepared segments
         // and cleared tails are zero, and every append moves `offset` behind what it wrote.
-        unsafe { self.segment.publish(self.offset, &mut header, fill) };
-        let appended =
-            Appended { seq: Seq(self.next_seq), position: self.base + self.offset as u64 };
-        self.offset += stride;
-        self.next_seq += 1;
-        self.control.set_written(self.log, Mark { seq: appended.seq, position: self.position() });
-        Ok(appended)
+        unsafe { self.segment.publish(offset, &header) };
+        self.segment.soon(offset + PREFETCH_BYTES);
+        self.offset = offset + header.stride();
+        self.next_seq = seq + 1;
+        self.control.set_written(self.log, Mark { seq: Seq(seq), position: self.position() });
+        Appended { seq: Seq(seq), position: self.base + offset as u64 }
+    }
+
+    /// Bytes that are left in this segment.
+    #[inline(always)]
+    fn room_here(&self) -> usize {
+        self.segment_bytes - self.offset
     }
 
     /// Fills the segment up and goes to the next one, if it is there.
@@ -153,9 +163,9 @@ impl Writer {
     fn roll(&mut self) -> Result<(), AppendError> {
         let next = self.next_segments.try_recv().map_err(|_| AppendError::Full)?;
         assert_eq!(next.index(), self.segment.index() + 1, "segments come in order");
-        let rest = self.segment_bytes - self.offset;
+        let rest = self.room_here();
         if rest > 0 && !planted::is(Bug::NoPad) {
-            let mut pad = Header {
+            let pad = Header {
                 len: rest as u32,
                 checksum: 0,
                 seq: self.next_seq,
@@ -164,8 +174,8 @@ impl Writer {
                 kind: KIND_PAD,
                 flags: 0,
             };
-            // SAFETY: as in `append`.
-            unsafe { self.segment.publish(self.offset, &mut pad, |_| {}) };
+            // SAFETY: as in `publish`.
+            unsafe { self.segment.publish(self.offset, &pad) };
         }
         // The pool keeps the old mapping: no munmap here.
         self.segment = next;
@@ -203,12 +213,18 @@ impl Writer {
         Mark { seq: Seq(self.next_seq - 1), position: self.position() }
     }
 
+    /// True when a record of `bytes` (as counted by `record_bytes`) can be appended now. Cheaper than [`Writer::room`].
+    #[inline(always)]
+    pub fn has_room(&self, bytes: usize) -> bool {
+        bytes <= self.room_here() || bytes as u64 <= self.room()
+    }
+
     /// Bytes (as counted by `record_bytes`) that can be appended now without [`AppendError::Full`].
     /// Ask before work whose appends must not fail. O(1), one load.
     #[inline]
     pub fn room(&self) -> u64 {
         let ahead = self.pool.prepared().saturating_sub(self.segment.index() + 1);
-        let here = (self.segment_bytes - self.offset) as u64;
+        let here = self.room_here() as u64;
         if ahead == 0 {
             return here;
         }

@@ -29,7 +29,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("wire", &["types"]),
     ("table", &[]),
     ("exchange", &["types", "layout", "table"]),
-    ("store", &["types", "random", "agent"]),
+    ("store", &["types", "random", "agent", "table"]),
     // Egress names the clock: it measures when a report was handed to the socket.
     (
         "gateway",
