@@ -29,17 +29,26 @@ pub trait Engine {
     /// Applies one command: what is measured.
     fn apply(&mut self, command: &Self::Command);
 
-    /// Looks ahead at commands whose turn comes [`DISTANCES`] later, where the layer does that; changes no result.
-    /// Only in throughput passes.
+    /// True when the layer looks ahead with books of this size. Asked once for each throughput pass.
+    fn looks_ahead(&self) -> bool {
+        false
+    }
+
+    /// Looks ahead at commands whose turn comes [`DISTANCES`] later; changes no result. Only in throughput passes.
     fn ahead(&mut self, _coming: [&Self::Command; 3]) {}
+
     /// Applies the commands of a throughput pass, in order.
     fn apply_all(&mut self, commands: &[Self::Command]) {
-        let looked_ahead = commands.len().saturating_sub(DISTANCES[0]);
-        for (at, command) in commands[..looked_ahead].iter().enumerate() {
-            self.ahead(DISTANCES.map(|distance| &commands[at + distance]));
-            self.apply(command);
+        let [far, near, next] = DISTANCES;
+        let mut rest = commands;
+        if self.looks_ahead() {
+            while rest.len() > far {
+                self.ahead([&rest[far], &rest[near], &rest[next]]);
+                self.apply(&rest[0]);
+                rest = &rest[1..];
+            }
         }
-        for command in &commands[looked_ahead..] {
+        for command in rest {
             self.apply(command);
         }
     }

@@ -248,11 +248,13 @@ impl Engine for Core {
         self.exchange.apply(seq, time_of(seq), command, &mut self.tape);
     }
 
+    fn looks_ahead(&self) -> bool {
+        self.exchange.open_orders() >= RESTING_MIN
+    }
+
     #[inline(always)]
     fn ahead(&mut self, [coming, ..]: [&Self::Command; 3]) {
-        if self.exchange.open_orders() >= RESTING_MIN {
-            self.ahead.tell(&self.exchange, coming);
-        }
+        self.ahead.tell(&self.exchange, coming);
     }
 
     fn start_timed(&mut self) {

@@ -136,12 +136,13 @@ impl Engine for Matching {
         }
     }
 
+    fn looks_ahead(&self) -> bool {
+        self.books.open_orders() >= RESTING_MIN
+    }
+
     #[inline(always)]
     fn ahead(&mut self, [far, near, next]: [&Command; 3]) {
         let Matching { books, slot_of, .. } = self;
-        if books.open_orders() < RESTING_MIN {
-            return;
-        }
         match *far {
             Command::Submit { new, .. } => {
                 soon(slot_of, new.tag.0 as usize);
