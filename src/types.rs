@@ -108,11 +108,9 @@ impl Side {
     /// From the wire's letter; short sales (`T`, `E`) are not a side here.
     #[inline]
     pub fn from_letter(letter: u8) -> Option<Side> {
-        match letter {
-            b'B' => Some(Side::Buy),
-            b'S' => Some(Side::Sell),
-            _ => None,
-        }
+        // By a table: the side is random, so a branch on it is often mispredicted.
+        let side = [Side::Buy, Side::Sell][letter as usize & 1];
+        (side.letter() == letter).then_some(side)
     }
 
     /// The wire's letter.
@@ -133,10 +131,7 @@ impl Side {
     /// 0 for buy, 1 for sell: index into two-element arrays.
     #[inline]
     pub fn index(self) -> usize {
-        match self {
-            Side::Buy => 0,
-            Side::Sell => 1,
-        }
+        self as usize & 1 // `B` is even, `S` is odd
     }
 }
 
@@ -337,6 +332,13 @@ mod tests {
         assert_eq!(Symbol::new("AAPL").unwrap().text(), "AAPL");
         assert!(Symbol::new("TOOLONGNAME").is_none());
         assert!(Symbol::new("A\n").is_none());
+    }
+
+    #[test]
+    fn two_letters_are_sides() {
+        let sides = (0..=u8::MAX).filter_map(|letter| Some((letter, Side::from_letter(letter)?)));
+        assert_eq!(sides.collect::<Vec<_>>(), [(b'B', Side::Buy), (b'S', Side::Sell)]);
+        assert_eq!([Side::Buy.index(), Side::Sell.index()], [0, 1]);
     }
 
     #[test]

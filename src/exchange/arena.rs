@@ -9,6 +9,7 @@
 use super::view::OrderView;
 use crate::table::{Table, soon};
 use crate::types::*;
+use std::hint::select_unpredictable;
 
 /// No slot: the end of a list.
 pub const NONE: u32 = u32::MAX;
@@ -182,6 +183,19 @@ impl Arena {
     #[inline(always)]
     pub(super) fn order_mut(&mut self, slot: u32) -> &mut Order {
         &mut self.orders[slot as usize]
+    }
+
+    /// A link of a list, to change it: `field` of the order in `slot`, or the list's own `end` if `slot` is [`NONE`].
+    /// Has no branch: most lists are short, so the processor cannot predict which one it is.
+    #[inline(always)]
+    pub(super) fn link_mut<'a>(
+        &'a mut self,
+        slot: u32,
+        field: impl FnOnce(&mut Order) -> &mut u32,
+        end: &'a mut u32,
+    ) -> &'a mut u32 {
+        let order = self.order_mut(select_unpredictable(slot == NONE, 0, slot));
+        select_unpredictable(slot == NONE, end, field(order))
     }
 
     /// The order in a slot that somebody outside named; `None` when unused or out of range.

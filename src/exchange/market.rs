@@ -124,13 +124,13 @@ impl Market {
     /// A symbol of ours.
     #[inline(always)]
     pub(super) fn symbol(&self, locate: Locate) -> &SymbolRow {
-        &self.symbols[locate.0 as usize - 1]
+        &self.symbols[(locate.0 as usize).wrapping_sub(1)]
     }
 
     /// The last match of a symbol of ours was at `price`.
     #[inline(always)]
     pub(super) fn note_price(&mut self, locate: Locate, price: Price) {
-        self.symbols[locate.0 as usize - 1].last = price;
+        self.symbols[(locate.0 as usize).wrapping_sub(1)].last = price;
     }
 
     /// A symbol that somebody outside named.

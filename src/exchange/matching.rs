@@ -117,14 +117,13 @@ impl Books {
     /// The book of a locate that was checked.
     #[inline(always)]
     fn checked_book(books: &mut [OrderBook], locate: Locate) -> &mut OrderBook {
-        &mut books[locate.0 as usize - 1]
+        &mut books[(locate.0 as usize).wrapping_sub(1)]
     }
 
     /// Writes `order` into `slot` (taken from the arena) and puts it at the back of its level. O(1).
     #[inline(always)]
     pub(super) fn rest(&mut self, slot: u32, order: Order) {
-        *self.arena.order_mut(slot) = order;
-        Self::checked_book(&mut self.books, order.locate).insert(&mut self.arena, slot);
+        Self::checked_book(&mut self.books, order.locate).rest(&mut self.arena, slot, order);
         self.open_orders += 1;
     }
 
@@ -163,7 +162,7 @@ impl Books {
     }
 
     /// A bare order: matches, and rests what is left if wanted. O(1) plus O(1) per match.
-    #[inline]
+    #[inline(always)]
     pub fn submit(
         &mut self,
         new: Submission,
@@ -175,7 +174,9 @@ impl Books {
         if rests && (!book.has_room(level) || self.arena.used() == self.arena.slots()) {
             return Err(Refused::Full);
         }
-        let left = self.take(locate, side, level, quantity, on_match);
+        let crosses = book.crosses(side, level);
+        let left =
+            if crosses { self.take(locate, side, level, quantity, on_match) } else { quantity };
         if left.0 == 0 || !rests {
             return Ok(Submitted { resting: None, left });
         }
@@ -190,7 +191,7 @@ impl Books {
     }
 
     /// Cancels a bare order; false when the slot holds none. O(1).
-    #[inline]
+    #[inline(always)]
     pub fn cancel(&mut self, slot: u32) -> bool {
         if self.arena.get(slot).is_none() {
             return false;
@@ -202,7 +203,7 @@ impl Books {
 
     /// Cancels a bare order and submits another in its place (same symbol and side): new price,
     /// new quantity, back of the queue. `Refused::Terms` when the slot holds none.
-    #[inline]
+    #[inline(always)]
     pub fn replace(
         &mut self,
         slot: u32,

@@ -7,14 +7,15 @@
 //! are kept for prices near the best, so that far prices cannot use up what the market needs. Every
 //! operation is O(1). Must not know sessions, accounts or events.
 
-use super::arena::{Arena, NONE};
+use super::arena::{Arena, NONE, Order};
 use super::page_map::{PageMap, WORD_BYTES};
-use super::price_level::{PAGE_LEVELS, Page};
+use super::price_level::{Level, PAGE_LEVELS, Page};
 use super::ticks::Ladder;
 use super::view::LevelView;
 use crate::planted::{self, Bug};
 use crate::table::Table;
 use crate::types::*;
+use std::hint::select_unpredictable;
 
 /// Pages of a pool that only near prices may take, where the pool is larger than
 /// [`RESERVE_FROM`].
@@ -155,7 +156,7 @@ impl OrderBook {
     }
 
     /// Level of a price of the band; `None` outside it or off the tick.
-    #[inline]
+    #[inline(always)]
     pub fn level_of(&self, price: Price) -> Option<u32> {
         self.ladder.level(price).filter(|level| (self.level_min..=self.level_max).contains(level))
     }
@@ -163,17 +164,20 @@ impl OrderBook {
     /// True when an order of `side` with limit `level` would trade at once.
     #[inline(always)]
     pub fn crosses(&self, side: Side, level: u32) -> bool {
-        let best = self.best[side.opposite().index()];
-        best != NONE && reaches(side, level, best)
+        let best = self.best[side.index() ^ 1];
+        best != NONE && !better(side, best, level)
     }
 
     /// True when an order at `level` (inside the band) would find a page. O(1).
-    #[inline]
+    #[inline(always)]
     pub fn has_room(&self, level: u32) -> bool {
+        self.table[self.page_number(level) as usize] != NO_PAGE || self.pool_has_room(level)
+    }
+
+    /// True when the pool would give a page for `level`.
+    #[inline(never)]
+    fn pool_has_room(&self, level: u32) -> bool {
         let number = level / PAGE_LEVELS;
-        if self.table[(number - self.first_page) as usize] != NO_PAGE {
-            return true;
-        }
         let free = self.free.len() + self.spare;
         if self.pages.len() + self.spare <= RESERVE_FROM || free > RESERVED_PAGES {
             return free > 0;
@@ -185,8 +189,7 @@ impl OrderBook {
     /// True when an order at `level` (inside the band) has a page or gets one, near or far. For
     /// restoring, where the reserve was respected when the order came.
     pub(super) fn has_page(&self, level: u32) -> bool {
-        let number = (level / PAGE_LEVELS - self.first_page) as usize;
-        self.table[number] != NO_PAGE || !self.free.is_empty()
+        self.table[self.page_number(level) as usize] != NO_PAGE || !self.free.is_empty()
     }
 
     /// True when the best bid is not below the best offer.
@@ -196,59 +199,59 @@ impl OrderBook {
 
     /// Puts the order in `slot` at the back of its level's queue. Its side, level and open shares
     /// are set; [`OrderBook::has_room`] said yes. O(1).
-    #[inline]
+    #[inline(always)]
     pub fn insert(&mut self, arena: &mut Arena, slot: u32) {
-        let order = arena.order(slot);
-        let (side, level, open) = (order.side, order.level, order.open);
-        let number = (level / PAGE_LEVELS - self.first_page) as usize;
-        let mut at = self.table[number];
-        if at == NO_PAGE {
-            at = self.free.pop().expect("has_room was asked");
-            self.table[number] = at;
+        self.rest(arena, slot, *arena.order(slot));
+    }
+
+    /// As [`OrderBook::insert`], for an order that is not in its slot yet.
+    #[inline(always)]
+    pub(super) fn rest(&mut self, arena: &mut Arena, slot: u32, order: Order) {
+        let Order { side, level, open, .. } = order;
+        let number = self.page_number(level);
+        let at = &mut self.table[number as usize];
+        if *at == NO_PAGE {
+            *at = self.free.pop().expect("has_room was asked");
         }
-        let page = &mut self.pages[at as usize];
+        let page = &mut self.pages[*at as usize];
+        let map = &mut self.map[side.index()];
         *page.block_mut(side, level) += open.0 as u64;
-        *self.map[side.index()].shares_mut(number as u32) += open.0 as u64;
-        let queue = page.level_mut(level);
-        let first = queue.head == NONE;
-        queue.push(arena, slot);
-        if first && page.mark(side, level) {
-            self.map[side.index()].set(number as u32);
+        *map.shares_mut(number) += open.0 as u64;
+        if page.mark(side, level) {
+            map.set(number);
         }
         let best = &mut self.best[side.index()];
-        if *best == NONE || better(side, level, *best) {
-            *best = level;
-        }
+        *best = select_unpredictable((*best == NONE) | better(side, level, *best), level, *best);
+        page.level_mut(level).push(arena, slot, order);
     }
 
     /// Takes the order in `slot` out of its queue. O(1).
-    #[inline]
+    #[inline(always)]
     pub fn remove(&mut self, arena: &mut Arena, slot: u32) {
-        let order = arena.order(slot);
-        let (side, level, open) = (order.side, order.level, order.open);
-        let page = self.page_taking(side, level, open.0 as u64);
-        let queue = page.level_mut(level);
-        queue.unlink(arena, slot);
-        if queue.head == NONE {
-            self.level_emptied(side, level);
-        }
+        let Order { side, level, open, .. } = *arena.order(slot);
+        self.take_off(side, level, |queue| {
+            queue.unlink(arena, slot);
+            open
+        });
     }
 
     /// Lowers the open shares of the order in `slot` by `by`, less than all; it keeps its place.
-    #[inline]
+    #[inline(always)]
     pub fn reduce(&mut self, arena: &mut Arena, slot: u32, by: Quantity) {
         let order = arena.order_mut(slot);
         assert!(by < order.open, "reduce would empty the order");
         order.open.0 -= by.0;
         let (side, level) = (order.side, order.level);
-        let page = self.page_taking(side, level, by.0 as u64);
-        page.level_mut(level).quantity -= by.0 as u64;
+        self.take_off(side, level, |queue| {
+            queue.quantity -= by.0 as u64;
+            by
+        });
     }
 
     /// Matches an incoming order of `side` against the other side, best price first, oldest first,
     /// up to `limit` (a level) and `quantity`; returns the shares left. `on_match` is called for
     /// each match, after the books moved. O(1) per match.
-    #[inline]
+    #[inline(always)]
     pub fn take(
         &mut self,
         arena: &mut Arena,
@@ -259,47 +262,34 @@ impl OrderBook {
     ) -> Quantity {
         let maker_side = side.opposite();
         let mut left = quantity.0;
-        while left > 0 {
+        while left > 0 && self.crosses(side, limit) {
             let level = self.best[maker_side.index()];
-            if level == NONE || !reaches(side, limit, level) {
-                break;
-            }
             let price = self.price(level);
-            let page = self.page_mut(level);
-            let queue = &mut page.levels[(level % PAGE_LEVELS) as usize];
-            let before = left;
-            while left > 0 && queue.head != NONE {
-                let slot = queue.head;
-                let order = arena.order_mut(slot);
-                let traded = order.open.0.min(left);
-                assert!(traded > 0, "order without open shares in a queue");
-                order.open.0 -= traded;
-                left -= traded;
-                let leaves = order.open;
-                let next = order.next;
-                if leaves.0 == 0 {
-                    queue.head = next;
-                    if next == NONE {
-                        queue.tail = NONE;
-                    } else {
-                        arena.order_mut(next).previous = NONE;
+            self.take_off(maker_side, level, |queue| {
+                let before = left;
+                while left > 0 && queue.head != NONE {
+                    let slot = queue.head;
+                    let order = arena.order_mut(slot);
+                    let traded = order.open.0.min(left);
+                    assert!(traded > 0, "order without open shares in a queue");
+                    order.open.0 -= traded;
+                    left -= traded;
+                    let (leaves, next) = (order.open, order.next);
+                    if leaves.0 == 0 {
+                        queue.head = next;
+                        *arena.link_mut(next, |order| &mut order.previous, &mut queue.tail) = NONE;
+                    }
+                    on_match(arena, Match { slot, price, quantity: Quantity(traded), leaves });
+                    if leaves.0 == 0 {
+                        arena.give_back(slot);
+                    } else if planted::is(Bug::PriorityAfterPartialFill) {
+                        queue.unlink(arena, slot);
+                        queue.push(arena, slot, *arena.order(slot));
                     }
                 }
-                on_match(arena, Match { slot, price, quantity: Quantity(traded), leaves });
-                if leaves.0 == 0 {
-                    arena.give_back(slot);
-                } else if planted::is(Bug::PriorityAfterPartialFill) {
-                    queue.unlink(arena, slot);
-                    queue.push(arena, slot);
-                }
-            }
-            let traded = (before - left) as u64;
-            queue.quantity -= traded;
-            let emptied = queue.head == NONE;
-            self.page_taking(maker_side, level, traded);
-            if emptied {
-                self.level_emptied(maker_side, level);
-            }
+                queue.quantity -= (before - left) as u64;
+                Quantity(before - left)
+            });
         }
         Quantity(left)
     }
@@ -308,7 +298,7 @@ impl OrderBook {
     /// Looks at 32 levels and 32 pages at most, however many there are, and at a number for each 64 pages of the band.
     pub fn available(&self, side: Side, limit: u32, quantity: Quantity) -> bool {
         let maker_side = side.opposite();
-        let number = limit / PAGE_LEVELS - self.first_page;
+        let number = self.page_number(limit);
         let here = match self.table[number as usize] {
             NO_PAGE => 0,
             at => self.pages[at as usize].quantity_to(maker_side, limit),
@@ -370,49 +360,48 @@ impl OrderBook {
         })
     }
 
+    /// Number of a level's page in the band. Below the band it wraps to a number that `table` does not have.
+    #[inline(always)]
+    fn page_number(&self, level: u32) -> u32 {
+        (level / PAGE_LEVELS).wrapping_sub(self.first_page)
+    }
+
     #[inline(always)]
     fn page(&self, level: u32) -> Option<&Page> {
-        let number = (level / PAGE_LEVELS).checked_sub(self.first_page)?;
-        let at = *self.table.get(number as usize)?;
+        let at = *self.table.get(self.page_number(level) as usize)?;
         self.pages.get(at as usize)
     }
 
-    /// The page of a level that has orders.
+    /// Lets `change` take shares off a level that has orders, and return how many. Then updates totals, bitmaps, best
+    /// price and page pool. O(1).
     #[inline(always)]
-    fn page_mut(&mut self, level: u32) -> &mut Page {
-        let at = self.table[(level / PAGE_LEVELS - self.first_page) as usize];
-        &mut self.pages[at as usize]
-    }
-
-    /// The same, after `shares` are taken off the totals of its block and its 64 pages.
-    #[inline(always)]
-    fn page_taking(&mut self, side: Side, level: u32, shares: u64) -> &mut Page {
-        let number = level / PAGE_LEVELS - self.first_page;
-        *self.map[side.index()].shares_mut(number) -= shares;
-        let page = self.page_mut(level);
+    fn take_off(&mut self, side: Side, level: u32, change: impl FnOnce(&mut Level) -> Quantity) {
+        let number = self.page_number(level);
+        let page = &mut self.pages[self.table[number as usize] as usize];
+        let shares = change(page.level_mut(level)).0 as u64;
         *page.block_mut(side, level) -= shares;
-        page
+        *self.map[side.index()].shares_mut(number) -= shares;
+        let best = &mut self.best[side.index()];
+        if page.unmark_empty(side, level) {
+            self.page_emptied(side, number);
+        } else if select_unpredictable(page.level(level).head == NONE, level, NONE) == *best {
+            // The best level is empty. One branch for both conditions: each alone is random.
+            *best = level - level % PAGE_LEVELS + page.best(side).expect("page has orders");
+        }
     }
 
-    /// Bitmaps, best price and page pool after the last order of a level is gone. O(1).
-    fn level_emptied(&mut self, side: Side, level: u32) {
-        let number = level / PAGE_LEVELS - self.first_page;
+    /// Map, best price and page pool after the last order of `side` in a page is gone. O(1).
+    #[inline(never)]
+    fn page_emptied(&mut self, side: Side, number: u32) {
+        self.map[side.index()].clear(number);
         let at = self.table[number as usize];
-        let page = &mut self.pages[at as usize];
-        debug_assert_eq!(page.level(level).quantity, 0);
-        if page.unmark(side, level) {
-            self.map[side.index()].clear(number);
-            if page.is_empty() {
-                self.table[number as usize] = NO_PAGE;
-                self.free.push(at);
-            }
+        if self.pages[at as usize].is_empty() {
+            self.table[number as usize] = NO_PAGE;
+            self.free.push(at);
         }
-        if self.best[side.index()] == level {
-            self.best[side.index()] = self.find_best(side);
-        }
+        self.best[side.index()] = self.find_best(side);
     }
 
-    #[inline]
     fn find_best(&self, side: Side) -> u32 {
         let Some(number) = self.map[side.index()].best(side) else { return NONE };
         let page = &self.pages[self.table[number as usize] as usize];
@@ -492,20 +481,10 @@ fn queue(arena: &Arena, head: u32) -> impl Iterator<Item = u32> + '_ {
     std::iter::successors(some(head), move |&slot| some(arena.order(slot).next))
 }
 
-/// True when `a` is a better price than `b` for orders of `side`.
+/// True when `a` is a better price than `b` for orders of `side`: a higher bid, a lower offer.
 #[inline(always)]
 fn better(side: Side, a: u32, b: u32) -> bool {
-    match side {
-        Side::Buy => a > b,
-        Side::Sell => a < b,
-    }
-}
-
-/// True when an incoming order of `side` with `limit` may trade at `level`.
-#[inline(always)]
-fn reaches(side: Side, limit: u32, level: u32) -> bool {
-    match side {
-        Side::Buy => level <= limit,
-        Side::Sell => level >= limit,
-    }
+    // Inverted bits reverse the order. A branch on the side would often be mispredicted.
+    let invert = (side.index() as u32).wrapping_neg();
+    a ^ invert > b ^ invert
 }

@@ -37,7 +37,7 @@ impl PageMap {
         PageMap { top: 0, middle: [0; 17], words }
     }
 
-    #[inline]
+    #[inline(never)]
     pub(super) fn set(&mut self, page: u32) {
         self.words[(page / 64) as usize].pages |= 1 << (page % 64);
         self.middle[(page / 4096) as usize] |= 1 << (page / 64 % 64);

@@ -6,7 +6,7 @@
 //! offers, never both, and a market that moves through a price finds its line warm. Must not know
 //! which page stands where; `order_book` does.
 
-use super::arena::{Arena, NONE};
+use super::arena::{Arena, NONE, Order};
 use crate::table::soon;
 use crate::types::*;
 
@@ -31,73 +31,63 @@ const _: () = assert!(size_of::<Level>() == 16);
 impl Level {
     const EMPTY: Level = Level { head: NONE, tail: NONE, quantity: 0 };
 
-    /// Puts `slot` at the back. O(1).
+    /// Writes `order` into `slot`, and puts it at the back. O(1).
     #[inline(always)]
-    pub(super) fn push(&mut self, arena: &mut Arena, slot: u32) {
-        let tail = self.tail;
-        let order = arena.order_mut(slot);
-        order.previous = tail;
-        order.next = NONE;
+    pub(super) fn push(&mut self, arena: &mut Arena, slot: u32, order: Order) {
+        let tail = std::mem::replace(&mut self.tail, slot);
         self.quantity += order.open.0 as u64;
-        self.tail = slot;
-        if tail == NONE {
-            self.head = slot;
-        } else {
-            arena.order_mut(tail).next = slot;
-        }
+        *arena.link_mut(tail, |order| &mut order.next, &mut self.head) = slot;
+        *arena.order_mut(slot) = Order { previous: tail, next: NONE, ..order };
     }
 
     /// Takes `slot` out, wherever it stands. O(1).
     #[inline(always)]
     pub(super) fn unlink(&mut self, arena: &mut Arena, slot: u32) {
-        let order = arena.order(slot);
-        let (previous, next, open) = (order.previous, order.next, order.open);
+        let Order { previous, next, open, .. } = *arena.order(slot);
         self.quantity -= open.0 as u64;
-        if previous == NONE {
-            self.head = next;
-        } else {
-            arena.order_mut(previous).next = next;
-        }
-        if next == NONE {
-            self.tail = previous;
-        } else {
-            arena.order_mut(next).previous = previous;
-        }
+        *arena.link_mut(previous, |order| &mut order.next, &mut self.head) = next;
+        *arena.link_mut(next, |order| &mut order.previous, &mut self.tail) = previous;
     }
+}
+
+/// One side of 64 neighbouring levels.
+#[derive(Clone, Copy)]
+struct Block {
+    /// One bit per level with orders.
+    occupied: u64,
+    /// Open shares of all of them.
+    shares: u64,
 }
 
 /// 512 neighbouring levels.
 #[repr(C, align(64))]
 #[derive(Clone, Copy)]
 pub(super) struct Page {
-    /// One bit per level with orders, by side: a cache line each.
-    occupied: [[u64; 8]; 2],
-    /// One bit per word of `occupied` that is not 0, by side.
+    /// By offset / 64, then by side: both sides of a price are on one cache line.
+    blocks: [[Block; 2]; 8],
+    /// One bit per block with orders, by side.
     summary: [u8; 2],
-    /// Open shares of the 64 levels of each word of `occupied`, by side.
-    blocks: [[u64; 8]; 2],
     /// The levels.
-    pub(super) levels: [Level; PAGE_LEVELS as usize],
+    levels: [Level; PAGE_LEVELS as usize],
 }
 
 impl Page {
     pub(super) const EMPTY: Page = Page {
-        occupied: [[0; 8]; 2],
+        blocks: [[Block { occupied: 0, shares: 0 }; 2]; 8],
         summary: [0; 2],
-        blocks: [[0; 8]; 2],
         levels: [Level::EMPTY; PAGE_LEVELS as usize],
     };
 
     /// Open shares of `side` in the block of the level at `offset`, to be kept up with the level's.
     #[inline(always)]
     pub(super) fn block_mut(&mut self, side: Side, offset: u32) -> &mut u64 {
-        &mut self.blocks[side.index()][(offset % PAGE_LEVELS / 64) as usize]
+        &mut self.blocks[(offset % PAGE_LEVELS / 64) as usize][side.index()].shares
     }
 
     /// Open shares of `side` in the whole page.
     #[inline]
     pub(super) fn quantity(&self, side: Side) -> u64 {
-        self.blocks[side.index()].iter().sum()
+        self.blocks.iter().map(|block| block[side.index()].shares).sum()
     }
 
     /// Open shares of `side` at the level at `offset` and better ones of this page. At most 32 levels are
@@ -105,16 +95,16 @@ impl Page {
     pub(super) fn quantity_to(&self, side: Side, offset: u32) -> u64 {
         let (s, block, bit) = (side.index(), (offset % PAGE_LEVELS / 64) as usize, offset % 64);
         let (before, better) = match side {
-            Side::Buy => (&self.blocks[s][block + 1..], !0u64 << bit),
-            Side::Sell => (&self.blocks[s][..block], !0u64 >> (63 - bit)),
+            Side::Buy => (&self.blocks[block + 1..], !0u64 << bit),
+            Side::Sell => (&self.blocks[..block], !0u64 >> (63 - bit)),
         };
-        let marked = self.occupied[s][block];
+        let Block { occupied: marked, shares } = self.blocks[block][s];
         let within = if (marked & better).count_ones() <= (marked & !better).count_ones() {
             self.quantity_of(block, marked & better)
         } else {
-            self.blocks[s][block] - self.quantity_of(block, marked & !better)
+            shares - self.quantity_of(block, marked & !better)
         };
-        before.iter().sum::<u64>() + within
+        before.iter().map(|block| block[s].shares).sum::<u64>() + within
     }
 
     /// Open shares of the levels of a block whose bits are set.
@@ -132,8 +122,8 @@ impl Page {
     #[inline(always)]
     pub(super) fn soon(&self, offset: u32) {
         soon(&self.levels, (offset % PAGE_LEVELS) as usize);
-        soon(&self.occupied, 0);
-        soon(&self.occupied, 1);
+        soon(&self.blocks, (offset % PAGE_LEVELS / 64) as usize);
+        soon(&self.summary, 0);
     }
 
     /// The level at `offset` (the lowest 9 bits count).
@@ -154,21 +144,20 @@ impl Page {
         let offset = offset % PAGE_LEVELS;
         let s = side.index();
         let first = self.summary[s] == 0;
-        self.occupied[s][(offset / 64) as usize] |= 1 << (offset % 64);
+        self.blocks[(offset / 64) as usize][s].occupied |= 1 << (offset % 64);
         self.summary[s] |= 1 << (offset / 64);
         first
     }
 
-    /// Marks the level at `offset` as empty; true when the page has none left on `side`.
+    /// Takes the mark off the level at `offset` if it is empty; true when the page has none left on `side`.
     #[inline(always)]
-    pub(super) fn unmark(&mut self, side: Side, offset: u32) -> bool {
+    pub(super) fn unmark_empty(&mut self, side: Side, offset: u32) -> bool {
         let offset = offset % PAGE_LEVELS;
         let s = side.index();
-        let word = &mut self.occupied[s][(offset / 64) as usize];
-        *word &= !(1 << (offset % 64));
-        if *word == 0 {
-            self.summary[s] &= !(1 << (offset / 64));
-        }
+        let empty = self.level(offset).head == NONE;
+        let word = &mut self.blocks[(offset / 64) as usize][s].occupied;
+        *word &= !(u64::from(empty) << (offset % 64));
+        self.summary[s] &= !(u8::from(*word == 0) << (offset / 64));
         self.summary[s] == 0
     }
 
@@ -189,25 +178,26 @@ impl Page {
         Some(match side {
             Side::Buy => {
                 let word = 7 - summary.leading_zeros();
-                word * 64 + 63 - self.occupied[s][word as usize].leading_zeros()
+                word * 64 + 63 - self.blocks[word as usize][s].occupied.leading_zeros()
             }
             Side::Sell => {
                 let word = summary.trailing_zeros();
-                word * 64 + self.occupied[s][word as usize].trailing_zeros()
+                word * 64 + self.blocks[word as usize][s].occupied.trailing_zeros()
             }
         })
     }
 
     /// True when `other` has marked the same levels. For `check`.
     pub(super) fn same_marks(&self, other: &Page) -> bool {
-        self.occupied == other.occupied && self.summary == other.summary
+        let marks = |page: &Page| page.blocks.map(|sides| sides.map(|block| block.occupied));
+        marks(self) == marks(other) && self.summary == other.summary
     }
 
     /// Offset of the best level of `side` that is worse than `offset`.
     pub(super) fn next_worse(&self, side: Side, offset: u32) -> Option<u32> {
         let s = side.index();
         let (word, bit) = (offset % PAGE_LEVELS / 64, offset % 64);
-        let here = self.occupied[s][word as usize];
+        let here = self.blocks[word as usize][s].occupied;
         match side {
             Side::Buy => {
                 let below = here & ((1u64 << bit) - 1);
@@ -216,7 +206,7 @@ impl Page {
                 }
                 let words = self.summary[s] & ((1u16 << word) - 1) as u8;
                 let word = (words != 0).then(|| 7 - words.leading_zeros())?;
-                Some(word * 64 + 63 - self.occupied[s][word as usize].leading_zeros())
+                Some(word * 64 + 63 - self.blocks[word as usize][s].occupied.leading_zeros())
             }
             Side::Sell => {
                 let above = here & (!0u64 << bit << 1);
@@ -225,7 +215,7 @@ impl Page {
                 }
                 let words = self.summary[s] & (0xFFu16 << word << 1) as u8;
                 let word = (words != 0).then(|| words.trailing_zeros())?;
-                Some(word * 64 + self.occupied[s][word as usize].trailing_zeros())
+                Some(word * 64 + self.blocks[word as usize][s].occupied.trailing_zeros())
             }
         }
     }
@@ -257,7 +247,7 @@ mod tests {
         for side in [Side::Buy, Side::Sell] {
             assert!(!page.is_empty());
             for (i, &offset) in offsets.iter().enumerate() {
-                assert_eq!(page.unmark(side, offset), i + 1 == offsets.len());
+                assert_eq!(page.unmark_empty(side, offset), i + 1 == offsets.len());
             }
             assert_eq!(page.best(side), None);
         }
@@ -271,8 +261,8 @@ mod tests {
             let mut level = Level::EMPTY;
             for _ in 0..3 {
                 let slot = arena.take().unwrap();
-                arena.order_mut(slot).open = Quantity(slot + 1);
-                level.push(&mut arena, slot);
+                let order = Order::new(Locate(1), Side::Buy, Price(1), Quantity(slot + 1));
+                level.push(&mut arena, slot, order);
             }
             assert_eq!((level.head, level.tail, level.quantity), (0, 2, 6));
             level.unlink(&mut arena, out);

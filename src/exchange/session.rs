@@ -153,11 +153,7 @@ impl Sessions {
         let order = arena.order_mut(slot);
         order.session_previous = youngest;
         order.session_next = NONE;
-        if youngest == NONE {
-            session.oldest = slot;
-        } else {
-            arena.order_mut(youngest).session_next = slot;
-        }
+        *arena.link_mut(youngest, |order| &mut order.session_next, &mut session.oldest) = slot;
     }
 
     /// Takes an order out of its session's list. O(1).
@@ -167,16 +163,9 @@ impl Sessions {
         let (previous, next) = (order.session_previous, order.session_next);
         let session = &mut self.rows[order.session.0 as usize];
         session.open_orders -= 1;
-        if previous == NONE {
-            session.oldest = next;
-        } else {
-            arena.order_mut(previous).session_next = next;
-        }
-        if next == NONE {
-            session.youngest = previous;
-        } else {
-            arena.order_mut(next).session_previous = previous;
-        }
+        *arena.link_mut(previous, |order| &mut order.session_next, &mut session.oldest) = next;
+        *arena.link_mut(next, |order| &mut order.session_previous, &mut session.youngest) =
+            previous;
     }
 
     /// Closes a session's entry until its mass cancel is done; it waits behind those before it.

@@ -25,6 +25,8 @@ pub struct TickRange {
 /// Admitted prices of one symbol, from 0 on.
 pub struct Ladder {
     tick: u32,
+    /// (2^64 - 1) / `tick`: a multiplication by it is faster than a division.
+    inverse: u64,
     /// Empty with one tick for all prices.
     steps: Box<[Step]>,
 }
@@ -52,7 +54,7 @@ impl Ladder {
             };
             steps.push(step);
         }
-        Ladder { tick, steps: steps.into() }
+        Ladder { tick, inverse: u64::MAX / u64::from(tick.max(1)), steps: steps.into() }
     }
 
     /// Level of an admitted price; `None` between two of them.
@@ -61,8 +63,9 @@ impl Ladder {
         if !self.steps.is_empty() {
             return self.level_in_range(price);
         }
-        let level = price.0 / self.tick;
-        (level * self.tick == price.0).then_some(level)
+        // Exactly price / tick: the product is below (price + 1) / tick by less than 1 / tick.
+        let level = ((u128::from(self.inverse) * (u128::from(price.0) + 1)) >> 64) as u32;
+        (level.wrapping_mul(self.tick) == price.0).then_some(level)
     }
 
     #[inline(never)]
@@ -151,6 +154,19 @@ mod tests {
                     next += 1;
                 }
                 assert_eq!(ladder.floor(Price(price)), next - 1, "{price}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_inverse_of_a_tick_divides_exactly() {
+        for tick in [1, 2, 3, 7, 100, 641, 65_535, 65_536, 1 << 31, u32::MAX - 1, u32::MAX] {
+            let ladder = Ladder::new(tick, &[]);
+            for multiple in [0, tick, Price::MAX.0 / tick * tick, u32::MAX / tick * tick] {
+                for price in multiple.saturating_sub(300)..=multiple.saturating_add(300) {
+                    let level = price.is_multiple_of(tick).then_some(price / tick);
+                    assert_eq!(ladder.level(Price(price)), level, "{price} / {tick}");
+                }
             }
         }
     }
