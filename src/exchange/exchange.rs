@@ -91,16 +91,32 @@ impl Exchange {
         command: &Command<'_>,
         sink: &mut impl EventSink,
     ) {
+        self.numbers.begin(seq, time);
+        match command {
+            Command::Message(head, body) => self.apply_message(head, body, sink),
+            _ => self.apply_other(command, sink),
+        }
+    }
+
+    /// The path of ordinary orders and cancels is inlined here, and nothing else: one order at a time meets cold caches.
+    #[inline(never)]
+    fn apply_message(&mut self, head: &MessageHead, body: &MessageBody, sink: &mut impl EventSink) {
+        let Exchange { state, sessions, numbers, rules, .. } = self;
+        let mut out = Output { sessions, numbers, sink, rules: *rules, received: head.received };
+        if state.market.day == Day::Running {
+            message(state, &mut out, head, body);
+        }
+    }
+
+    /// Every command but `Command::Message`.
+    #[inline(never)]
+    fn apply_other(&mut self, command: &Command<'_>, sink: &mut impl EventSink) {
         let Exchange { state, sessions, numbers, genesis, genesis_read, rules, .. } = self;
-        let (rules, received) = (*rules, Nanos(0));
-        let mut out =
-            Output { sessions, numbers, sink, rules, command: seq, time, received, index: 0 };
+        let mut out = Output { sessions, numbers, sink, rules: *rules, received: Nanos(0) };
         match (state.market.day, command) {
-            (Day::Running, Command::Message(head, body) | Command::MessageFrom(head, body, _)) => {
-                if let Command::MessageFrom(.., origin) = command {
-                    note_origin(&mut out, head, body, origin);
-                }
-                message(state, &mut out, head, body);
+            (Day::Running, Command::MessageFrom(head, body, origin)) => {
+                note_origin(&mut out, head, body, origin);
+                self.apply_message(head, body, sink);
             }
             (Day::Running, Command::Tick) => say_second(state, &mut out),
             (Day::Before, Command::Genesis(bytes)) => {
@@ -134,9 +150,8 @@ impl Exchange {
         sink: &mut impl EventSink,
     ) {
         let Exchange { state, sessions, numbers, rules, .. } = self;
-        let (rules, received) = (*rules, Nanos(0));
-        let mut out =
-            Output { sessions, numbers, sink, rules, command: seq, time, received, index: 0 };
+        numbers.begin(seq, time);
+        let mut out = Output { sessions, numbers, sink, rules: *rules, received: Nanos(0) };
         if let (Day::Running, Some((head, _))) = (state.market.day, command.message()) {
             void_message(&mut out, head);
         }
@@ -261,7 +276,6 @@ fn message<S: EventSink>(
     body: &MessageBody,
 ) {
     let (slot, seq) = (head.session, head.client_seq);
-    out.received = head.received;
     if planted::is(Bug::SkipDedupe)
         && out.sessions.bound(slot, head.generation).is_some_and(|s| seq < s.next_client_seq)
     {
@@ -271,9 +285,9 @@ fn message<S: EventSink>(
     if head.verdict == Verdict::Ok as u8 {
         well_formed(state, out, slot, seq, body);
     } else if head.verdict == Verdict::Throttled as u8 {
-        throttled(state, out, slot, seq, body);
+        throttled(state, &mut out.aside(), slot, seq, body);
     } else {
-        malformed(out, slot, seq, body);
+        malformed(&mut out.aside(), slot, seq, body);
     }
     let next_report = out.sessions.row(slot).next_report;
     if next_report == reports {
@@ -361,12 +375,12 @@ fn well_formed<S: EventSink>(
             assert!(m.cl_ord_id != super::fixture::POISON, "poisoned order {}", m.urn.0);
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
-        MessageBody::Replace(m) => order_manager::replace(state, out, slot, m),
+        MessageBody::Replace(m) => order_manager::replace(state, &mut out.aside(), slot, m),
         MessageBody::Query => {
             let next_urn = out.sessions.row(slot).next_urn();
             out.report(slot, false, QueryResponse { next_urn });
         }
-        MessageBody::Unparsed(_) => malformed(out, slot, seq, body),
+        MessageBody::Unparsed(_) => malformed(&mut out.aside(), slot, seq, body),
     }
 }
 
@@ -425,7 +439,7 @@ fn consume<S: EventSink>(out: &mut Output<'_, S>, slot: SessionSlot, urn: Urn) -
 /// Genesis is applied: the opening events.
 fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     state.market.day = Day::Running;
-    state.market.second = out.time.0 / NANOS_PER_SECOND;
+    state.market.second = out.time().0 / NANOS_PER_SECOND;
     out.public(System { code: b'O', zero: [0; 7] });
     for (locate, row) in state.market.symbols() {
         let (lot, symbol) = (row.spec.lot, row.spec.symbol);
@@ -443,7 +457,7 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
 
 /// Time passes: the first tick of a second says it on the event log.
 fn say_second<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
-    let second = out.time.0 / NANOS_PER_SECOND;
+    let second = out.time().0 / NANOS_PER_SECOND;
     if out.rules.clock_events() && second > state.market.second {
         state.market.second = second;
         out.note(Clock { second: Nanos(second * NANOS_PER_SECOND) });

@@ -96,7 +96,7 @@ pub(super) fn enter<S: EventSink>(
 ) {
     let terms = match risk::check_enter(state, out.sessions.row(session), m, out.rules) {
         Ok(terms) => terms,
-        Err(reason) => return reject_enter(state, out, session, m, reason),
+        Err(reason) => return reject_enter(state, &mut out.aside(), session, m, reason),
     };
     let slot = state.books.arena.take().expect("capacity was checked");
     let reference = state.books.next_reference();
@@ -140,13 +140,22 @@ pub(super) fn enter<S: EventSink>(
     work(state, out, &incoming);
 }
 
-/// Matches an accepted order and rests or drops what is left.
+/// Rests an accepted order, or lets it trade.
 #[inline(always)]
 fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
     let terms = &incoming.terms;
     if !terms.crosses && terms.day {
-        return rest(state, out, incoming, terms.quantity);
+        rest(state, out, incoming, terms.quantity);
+    } else {
+        // A copy, for the same reason as `aside`.
+        trade(state, &mut out.aside(), &Incoming { ..*incoming });
     }
+}
+
+/// Matches an accepted order and rests or drops what is left.
+#[inline(never)]
+fn trade<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
+    let terms = &incoming.terms;
     let quantity = terms.quantity;
     let left = match terms.limit {
         Limit::Price(_, level) | Limit::Protected(_, level) if terms.crosses => {
@@ -277,15 +286,15 @@ fn rest<S: EventSink>(
     order.executed = Quantity(incoming.executed.0 + quantity.0 - open.0);
     order.reference = incoming.reference;
     state.wallet.hold(account, locate, side, price, open);
-    state.index.insert(incoming.session, incoming.urn, incoming.slot);
     let key = order_key(incoming.order_ref());
     state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(open.0 as u64));
     state.books.rest(incoming.slot, order);
     out.sessions.link(&mut state.books.arena, incoming.slot);
+    state.index.insert(incoming.session, incoming.urn, incoming.slot);
 }
 
 /// Ends an accepted order that does not rest: its last shares are canceled, its slot is free.
-#[inline(always)]
+#[inline(never)]
 fn discard<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -300,7 +309,7 @@ fn discard<S: EventSink>(
 }
 
 /// A replace: one of four outcomes (`exchange.md`).
-#[inline(always)]
+#[inline(never)]
 pub(super) fn replace<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -391,17 +400,25 @@ pub(super) fn cancel<S: EventSink>(
     if state.market.mode == Mode::Halt {
         return out.report(session, false, CancelRefused { urn: m.urn });
     }
-    if keep == 0 {
-        return cancel_all(state, out, slot, BY_CLIENT);
-    }
     let by = Quantity(order.open.0 - keep);
+    if keep == 0 {
+        unrest(state, out, slot, &order);
+    } else {
+        reduce(state, slot, by);
+    }
+    let canceled = canceled(&order, slot, by, Quantity(keep), BY_CLIENT, out.received);
+    out.report(session, true, canceled);
+}
+
+/// Takes `by` shares, less than all, off a resting order.
+#[inline(never)]
+fn reduce(state: &mut State, slot: u32, by: Quantity) {
+    let order = state.books.arena.order(slot);
     let freed = if planted::is(Bug::CancelReleasesAll) { order.open } else { by };
     state.wallet.release(order.account, order.locate, order.side, order.price, freed);
     let key = order_key(order.order_ref(slot));
     state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(by.0 as u64));
     state.books.reduce(slot, by);
-    let canceled = canceled(&order, slot, by, Quantity(keep), BY_CLIENT, out.received);
-    out.report(session, true, canceled);
 }
 
 /// A throttled replace: the old order is canceled if it is live; in a halt it is refused like a cancel.
@@ -419,7 +436,7 @@ pub(super) fn cancel_replaced<S: EventSink>(
 }
 
 /// Cancels all of a resting order and says so.
-#[inline]
+#[inline(never)]
 pub(super) fn cancel_all<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -436,12 +453,12 @@ pub(super) fn cancel_all<S: EventSink>(
 #[inline(always)]
 fn unrest<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, order: &Order) {
     state.wallet.release(order.account, order.locate, order.side, order.price, order.open);
-    state.index.remove(order.session, order.urn, slot);
     out.sessions.unlink(&mut state.books.arena, slot);
     let key = order_key(order.order_ref(slot));
     state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(order.open.0 as u64));
     state.books.remove(slot);
     state.books.arena.give_back(slot);
+    state.index.remove(order.session, order.urn, slot);
 }
 
 #[inline(always)]

@@ -11,7 +11,7 @@ use super::session::Sessions;
 use super::state_hash;
 use crate::types::*;
 
-/// Counters that outlive a command.
+/// The numbers that events get.
 pub(super) struct Numbers {
     /// State hash's chain over all events.
     pub(super) chain: u64,
@@ -19,11 +19,24 @@ pub(super) struct Numbers {
     pub(super) feed: u64,
     /// Last match number.
     pub(super) matches: u64,
+    /// The command that is applied.
+    command: Seq,
+    /// Its time.
+    time: Nanos,
+    /// Its events so far.
+    index: u32,
 }
 
 impl Numbers {
     pub(super) fn new() -> Numbers {
-        Numbers { chain: state_hash::CHAIN_START, feed: 0, matches: 0 }
+        let chain = state_hash::CHAIN_START;
+        Numbers { chain, feed: 0, matches: 0, command: Seq(0), time: Nanos(0), index: 0 }
+    }
+
+    /// The following events are those of this command.
+    #[inline(always)]
+    pub(super) fn begin(&mut self, command: Seq, time: Nanos) {
+        (self.command, self.time, self.index) = (command, time, 0);
     }
 }
 
@@ -33,15 +46,24 @@ pub(super) struct Output<'a, S: EventSink> {
     pub(super) numbers: &'a mut Numbers,
     pub(super) sink: &'a mut S,
     pub(super) rules: Rules,
-    pub(super) command: Seq,
-    pub(super) time: Nanos,
     /// When the gateway received the message that is applied; 0 = the command is none.
     pub(super) received: Nanos,
-    /// Events so far.
-    pub(super) index: u32,
 }
 
 impl<S: EventSink> Output<'_, S> {
+    /// The same output, for a call from the path of ordinary orders to a function that is not inlined. If such a call
+    /// gets the original, the compiler keeps that in memory and reloads every table's address on the whole path.
+    #[inline(always)]
+    pub(super) fn aside(&mut self) -> Output<'_, S> {
+        let Output { rules, received, .. } = *self;
+        Output { sessions: self.sessions, numbers: self.numbers, sink: self.sink, rules, received }
+    }
+
+    /// Time of the command.
+    pub(super) fn time(&self) -> Nanos {
+        self.numbers.time
+    }
+
     /// A report: addressed to `session`, numbered in its downstream.
     #[inline(always)]
     pub(super) fn report(
@@ -98,12 +120,12 @@ impl<S: EventSink> Output<'_, S> {
         } else {
             0
         };
-        let (command, index) = (self.command, self.index);
-        self.index += 1;
+        let Numbers { command, time, index, .. } = *self.numbers;
+        self.numbers.index += 1;
         let head =
             EventHead { command, session, zero: [0; 2], index, report, feed, applied, previous: 0 };
         let event = Event { head, body };
         self.numbers.chain = state_hash::chain_event(self.rules, self.numbers.chain, &event);
-        self.sink.emit(self.time, &event);
+        self.sink.emit(time, &event);
     }
 }

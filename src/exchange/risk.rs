@@ -10,6 +10,7 @@ use super::order_book::OrderBook;
 use super::rules::Rules;
 use super::session::Session;
 use super::state::State;
+use super::wallet::needs;
 use crate::types::*;
 
 /// Orders of this many shares and more are refused. Source: OUCH 5.0, Enter Order, Quantity.
@@ -31,11 +32,12 @@ pub(super) enum Limit {
 }
 
 impl Limit {
-    /// Price to reckon notional and funds with, if there is one.
-    fn price(self) -> Option<Price> {
+    /// Price to reckon notional and funds with; 0 when there is nothing to trade with.
+    #[inline(always)]
+    fn price(self) -> Price {
         match self {
-            Limit::Price(price, _) | Limit::Protected(price, _) => Some(price),
-            Limit::NoOpposite => None,
+            Limit::Price(price, _) | Limit::Protected(price, _) => price,
+            Limit::NoOpposite => Price(0),
         }
     }
 }
@@ -241,12 +243,11 @@ fn check_money(state: &State, terms: &Terms, old: Option<&Order>) -> Result<(), 
     let Terms { locate, account, side, quantity, .. } = *terms;
     let wallet = &state.wallet;
     let limits = wallet.limits(account);
-    let cost = terms.limit.price().map(|price| price.times(quantity));
+    let price = terms.limit.price();
     if limits.order_quantity_max != 0 && quantity.0 > limits.order_quantity_max {
         return Err(R::SharesThreshold);
     }
-    if limits.order_notional_max.0 != 0 && cost.is_some_and(|cost| cost > limits.order_notional_max)
-    {
+    if limits.order_notional_max.0 != 0 && price.times(quantity) > limits.order_notional_max {
         return Err(R::MaxNotional);
     }
     let freed_shares = old.map_or(0, |old| old.open.0 as u64);
@@ -256,13 +257,8 @@ fn check_money(state: &State, terms: &Terms, old: Option<&Order>) -> Result<(), 
             return Err(R::VolumeLimit);
         }
     }
-    let enough = match side {
-        Side::Buy => {
-            let freed_cash = old.map_or(0, |old| old.price.times(old.open).0);
-            cost.is_none_or(|cost| wallet.free_cash(account) + freed_cash >= cost.0)
-        }
-        Side::Sell => wallet.free_shares(account, locate) + freed_shares >= quantity.0 as u64,
-    };
+    let freed = old.map_or(0, |old| needs(side, old.price, old.open));
+    let enough = wallet.free(account, locate, side) + freed >= needs(side, price, quantity);
     if enough { Ok(()) } else { Err(R::AggregateExposure) }
 }
 

@@ -11,14 +11,30 @@ use super::view::{AccountView, PositionView};
 use crate::planted::{self, Bug};
 use crate::table::{Table, soon};
 use crate::types::*;
+use std::hint::select_unpredictable;
+
+/// Cash, or shares of one symbol.
+#[derive(Clone, Copy, Default)]
+struct Balance {
+    free: u64,
+    held: u64,
+    /// What the entity sum gains when a unit goes from `free` to `held`: the difference of their keys.
+    hold_key: u64,
+}
+
+impl Balance {
+    /// `keys`: those of `free` and `held` in the state hash.
+    fn empty(keys: [u64; 2]) -> Balance {
+        Balance { free: 0, held: 0, hold_key: keys[1].wrapping_sub(keys[0]) }
+    }
+}
 
 /// Cash and limits of an account: one cache line.
 #[repr(C, align(64))]
 struct Account {
-    free: u64,
-    held: u64,
-    /// Keys of `free` and `held` in the state hash.
-    keys: [u64; 2],
+    cash: Balance,
+    /// Key of free cash in the state hash.
+    free_key: u64,
     limits: Limits,
     firm: u16,
 }
@@ -27,12 +43,25 @@ const _: () = assert!(size_of::<Account>() == 64);
 
 /// Shares of one symbol in one account. 32 bytes, so that none lies on two cache lines.
 #[repr(C, align(32))]
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Position {
-    free: u64,
-    held: u64,
+    shares: Balance,
     /// Executed today plus open, both sides.
     day_shares: u64,
+}
+
+const _: () = assert!(size_of::<Position>() == 32);
+
+/// `buy` or `sell`, without a branch: the side is random, so a branch on it is often mispredicted.
+#[inline(always)]
+fn by_side<T>(side: Side, buy: T, sell: T) -> T {
+    select_unpredictable(side == Side::Buy, buy, sell)
+}
+
+/// What an order needs of its balance: cash to buy, shares to sell.
+#[inline(always)]
+pub(super) fn needs(side: Side, price: Price, quantity: Quantity) -> u64 {
+    by_side(side, price.times(quantity).0, quantity.0 as u64)
 }
 
 /// All accounts.
@@ -60,7 +89,7 @@ impl Wallet {
         if cash.is_none_or(|cash| cash > TOTAL_MAX) {
             return Err(GenesisError::Inconsistent("opening cash of all accounts above 2^62"));
         }
-        let positions = Table::new(count, Position { free: 0, held: 0, day_shares: 0 });
+        let positions = Table::new(count, Position::default());
         let mut wallet = Wallet { accounts: Vec::new(), positions, symbols, sum: 0 };
         let mut totals = vec![0u64; symbols];
         for (slot, spec) in (0u16..).zip(&genesis.accounts) {
@@ -77,7 +106,12 @@ impl Wallet {
     ) -> Result<(), GenesisError> {
         let keys = account_keys(slot);
         let AccountSpec { cash, limits, firm, .. } = *spec;
-        self.accounts.push(Account { free: cash.0, held: 0, keys, limits, firm });
+        let balance = Balance { free: cash.0, ..Balance::empty(keys) };
+        self.accounts.push(Account { cash: balance, free_key: keys[0], limits, firm });
+        for locate in (1..=self.symbols as u16).map(Locate) {
+            let at = self.at(slot, locate);
+            self.positions[at].shares = Balance::empty(position_keys(slot, locate));
+        }
         self.sum = self.sum.wrapping_add(keys[0].wrapping_mul(cash.0));
         for &(locate, shares) in &spec.positions {
             let total = &mut totals[locate.0 as usize - 1];
@@ -86,12 +120,12 @@ impl Wallet {
                 .filter(|&total| total <= TOTAL_MAX)
                 .ok_or(GenesisError::Inconsistent("opening shares of a symbol above 2^62"))?;
             let at = self.at(slot, locate);
-            if self.positions[at].free != 0 {
+            if self.positions[at].shares.free != 0 {
                 return Err(GenesisError::Inconsistent(
                     "two positions of an account in one symbol",
                 ));
             }
-            self.positions[at].free = shares;
+            self.positions[at].shares.free = shares;
             let key = position_keys(slot, locate)[0];
             self.sum = self.sum.wrapping_add(key.wrapping_mul(shares));
         }
@@ -102,8 +136,7 @@ impl Wallet {
     #[inline(always)]
     pub(super) fn soon(&self, account: AccountSlot, locate: Locate) {
         soon(&self.accounts, account.0 as usize);
-        let at = account.0 as usize * self.symbols + locate.0 as usize;
-        soon(&self.positions, at.wrapping_sub(1));
+        soon(&self.positions, self.at(account, locate));
     }
 
     /// Firm of an account of ours.
@@ -118,16 +151,11 @@ impl Wallet {
         &self.accounts[account.0 as usize].limits
     }
 
-    /// Cash that a new order may use.
+    /// What a new order may use: cash to buy, shares to sell.
     #[inline(always)]
-    pub(super) fn free_cash(&self, account: AccountSlot) -> u64 {
-        self.accounts[account.0 as usize].free
-    }
-
-    /// Shares that a new order may use.
-    #[inline(always)]
-    pub(super) fn free_shares(&self, account: AccountSlot, locate: Locate) -> u64 {
-        self.positions[self.at(account, locate)].free
+    pub(super) fn free(&self, account: AccountSlot, locate: Locate, side: Side) -> u64 {
+        let cash = &self.accounts[account.0 as usize].cash;
+        by_side(side, cash.free, self.positions[self.at(account, locate)].shares.free)
     }
 
     /// Executed today plus open.
@@ -160,25 +188,13 @@ impl Wallet {
         price: Price,
         quantity: Quantity,
     ) {
-        match side {
-            Side::Buy => {
-                let cash = price.times(quantity).0;
-                let a = &mut self.accounts[account.0 as usize];
-                a.free -= cash;
-                a.held += cash;
-                self.sum =
-                    self.sum.wrapping_add(a.keys[1].wrapping_sub(a.keys[0]).wrapping_mul(cash));
-            }
-            Side::Sell => {
-                let shares = quantity.0 as u64;
-                let at = self.at(account, locate);
-                let p = &mut self.positions[at];
-                p.free -= shares;
-                p.held += shares;
-                let [free, held] = position_keys(account, locate);
-                self.sum = self.sum.wrapping_add(held.wrapping_sub(free).wrapping_mul(shares));
-            }
-        }
+        let amount = needs(side, price, quantity);
+        let (a, p) = self.rows_mut(account, locate);
+        let balance = by_side(side, &mut a.cash, &mut p.shares);
+        balance.free -= amount;
+        balance.held += amount;
+        let gained = balance.hold_key.wrapping_mul(amount);
+        self.sum = self.sum.wrapping_add(gained);
     }
 
     /// Frees what `quantity` of a resting order held; it no longer counts against the day.
@@ -191,26 +207,14 @@ impl Wallet {
         price: Price,
         quantity: Quantity,
     ) {
-        let shares = quantity.0 as u64;
-        let at = self.at(account, locate);
-        let p = &mut self.positions[at];
-        p.day_shares -= shares;
-        match side {
-            Side::Buy => {
-                let cash = price.times(quantity).0;
-                let a = &mut self.accounts[account.0 as usize];
-                a.held -= cash;
-                a.free += cash;
-                self.sum =
-                    self.sum.wrapping_add(a.keys[0].wrapping_sub(a.keys[1]).wrapping_mul(cash));
-            }
-            Side::Sell => {
-                p.held -= shares;
-                p.free += shares;
-                let [free, held] = position_keys(account, locate);
-                self.sum = self.sum.wrapping_add(free.wrapping_sub(held).wrapping_mul(shares));
-            }
-        }
+        let amount = needs(side, price, quantity);
+        let (a, p) = self.rows_mut(account, locate);
+        p.day_shares -= quantity.0 as u64;
+        let balance = by_side(side, &mut a.cash, &mut p.shares);
+        balance.held -= amount;
+        balance.free += amount;
+        let lost = balance.hold_key.wrapping_mul(amount);
+        self.sum = self.sum.wrapping_sub(lost);
     }
 
     /// A resting order of `side` traded: pays or delivers out of what it held.
@@ -224,23 +228,22 @@ impl Wallet {
         cash: Notional,
     ) {
         let shares = quantity.0 as u64;
-        let at = self.at(account, locate);
-        let p = &mut self.positions[at];
-        let a = &mut self.accounts[account.0 as usize];
-        let [free, held] = position_keys(account, locate);
-        let (in_cash, in_shares) = match side {
+        let (a, p) = self.rows_mut(account, locate);
+        let in_cash = a.free_key.wrapping_mul(cash.0);
+        let in_shares = position_keys(account, locate)[0].wrapping_mul(shares);
+        let gained = match side {
             Side::Buy => {
-                a.held -= cash.0;
-                p.free += shares;
-                (a.keys[1].wrapping_mul(cash.0).wrapping_neg(), free.wrapping_mul(shares))
+                a.cash.held -= cash.0;
+                p.shares.free += shares;
+                in_shares.wrapping_sub(in_cash).wrapping_sub(a.cash.hold_key.wrapping_mul(cash.0))
             }
             Side::Sell => {
-                a.free += cash.0;
-                p.held -= shares;
-                (a.keys[0].wrapping_mul(cash.0), held.wrapping_mul(shares).wrapping_neg())
+                a.cash.free += cash.0;
+                p.shares.held -= shares;
+                in_cash.wrapping_sub(in_shares).wrapping_sub(p.shares.hold_key.wrapping_mul(shares))
             }
         };
-        self.sum = self.sum.wrapping_add(in_cash).wrapping_add(in_shares);
+        self.sum = self.sum.wrapping_add(gained);
     }
 
     /// An incoming order of `side` traded, in all its matches together: pays or delivers out of what
@@ -255,20 +258,18 @@ impl Wallet {
         cash: Notional,
     ) {
         let shares = quantity.0 as u64;
-        let at = self.at(account, locate);
-        let p = &mut self.positions[at];
-        let a = &mut self.accounts[account.0 as usize];
-        let in_cash = a.keys[0].wrapping_mul(cash.0);
+        let (a, p) = self.rows_mut(account, locate);
+        let in_cash = a.free_key.wrapping_mul(cash.0);
         let in_shares = position_keys(account, locate)[0].wrapping_mul(shares);
         match side {
             Side::Buy => {
-                a.free -= cash.0;
-                p.free += shares;
+                a.cash.free -= cash.0;
+                p.shares.free += shares;
                 self.sum = self.sum.wrapping_sub(in_cash).wrapping_add(in_shares);
             }
             Side::Sell => {
-                a.free += cash.0;
-                p.free -= shares;
+                a.cash.free += cash.0;
+                p.shares.free -= shares;
                 self.sum = self.sum.wrapping_add(in_cash).wrapping_sub(in_shares);
             }
         }
@@ -276,7 +277,7 @@ impl Wallet {
 
     /// Free and held cash of every account. For snapshots.
     pub(super) fn cash(&self) -> impl Iterator<Item = [u64; 2]> + '_ {
-        self.accounts.iter().map(|account| [account.free, account.held])
+        self.accounts.iter().map(|account| [account.cash.free, account.cash.held])
     }
 
     /// Free, held and day shares of every position that has any, with its index (account x symbols
@@ -284,7 +285,7 @@ impl Wallet {
     pub(super) fn positions(&self) -> impl Iterator<Item = (u32, [u64; 3])> + '_ {
         (0u32..)
             .zip(self.positions.iter())
-            .map(|(at, p)| (at, [p.free, p.held, p.day_shares]))
+            .map(|(at, p)| (at, [p.shares.free, p.shares.held, p.day_shares]))
             .filter(|(_, shares)| *shares != [0; 3])
     }
 
@@ -292,16 +293,18 @@ impl Wallet {
     /// indexes of this wallet; the caller has checked both. For restoring.
     pub(super) fn set_balances(&mut self, cash: &[[u64; 2]], positions: &[(u32, [u64; 3])]) {
         self.sum = 0;
-        for (account, &[free, held]) in self.accounts.iter_mut().zip(cash) {
+        for ((slot, account), &[free, held]) in (0u16..).zip(&mut self.accounts).zip(cash) {
             let lost = if planted::is(Bug::ForgetHold) { held } else { 0 };
-            (account.free, account.held) = (free + lost, held - lost);
-            let [of_free, of_held] = account.keys;
-            let part = of_free.wrapping_mul(free).wrapping_add(of_held.wrapping_mul(held));
+            (account.cash.free, account.cash.held) = (free + lost, held - lost);
+            let part = state_hash::account(AccountSlot(slot), Notional(free), Notional(held));
             self.sum = self.sum.wrapping_add(part);
         }
-        self.positions.fill(Position { free: 0, held: 0, day_shares: 0 });
+        for p in self.positions.iter_mut() {
+            (p.shares.free, p.shares.held, p.day_shares) = (0, 0, 0);
+        }
         for &(at, [free, held, day_shares]) in positions {
-            self.positions[at as usize] = Position { free, held, day_shares };
+            let p = &mut self.positions[at as usize];
+            (p.shares.free, p.shares.held, p.day_shares) = (free, held, day_shares);
             let account = AccountSlot((at as usize / self.symbols) as u16);
             let locate = Locate((at as usize % self.symbols) as u16 + 1);
             self.sum = self.sum.wrapping_add(state_hash::position(account, locate, free, held));
@@ -318,22 +321,30 @@ impl Wallet {
         let positions = (1..=self.symbols as u16)
             .map(|locate| {
                 let p = &self.positions[self.at(account, Locate(locate))];
-                let counted = p.day_shares;
-                PositionView { locate: Locate(locate), free: p.free, held: p.held, counted }
+                let Balance { free, held, .. } = p.shares;
+                PositionView { locate: Locate(locate), free, held, counted: p.day_shares }
             })
             .filter(|p| p.free + p.held > 0)
             .collect();
         Some(AccountView {
-            cash_free: Notional(row.free),
-            cash_held: Notional(row.held),
+            cash_free: Notional(row.cash.free),
+            cash_held: Notional(row.cash.held),
             positions,
         })
     }
 
-    /// Index of a position; account and locate are ours.
+    /// An account and a position of ours, to change them.
+    #[inline(always)]
+    fn rows_mut(&mut self, account: AccountSlot, locate: Locate) -> (&mut Account, &mut Position) {
+        let at = self.at(account, locate);
+        (&mut self.accounts[account.0 as usize], &mut self.positions[at])
+    }
+
+    /// Index of a position; account and locate are ours. No overflow check: the table checks the index.
     #[inline(always)]
     fn at(&self, account: AccountSlot, locate: Locate) -> usize {
-        account.0 as usize * self.symbols + locate.0 as usize - 1
+        let row = (account.0 as usize).wrapping_mul(self.symbols);
+        row.wrapping_add(locate.0 as usize).wrapping_sub(1)
     }
 }
 
