@@ -172,7 +172,7 @@ macro_rules! layout {
             pub const FIRST: usize = layout!(@first $size $($first)?);
 
             /// Writes the structure at the start of `out` (at least `SIZE` bytes, else panics).
-            #[inline]
+            #[inline(always)]
             pub fn put(&self, out: &mut [u8]) {
                 let out: &mut [u8; $size] =
                     (&mut out[..$size]).try_into().expect("slice of SIZE bytes");

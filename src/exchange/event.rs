@@ -472,7 +472,7 @@ macro_rules! events {
 
         $(
             impl From<$name> for EventBody {
-                #[inline]
+                #[inline(always)]
                 fn from(body: $name) -> EventBody {
                     EventBody::$name(body)
                 }
@@ -481,7 +481,7 @@ macro_rules! events {
 
         impl EventBody {
             /// Record kind in the event log.
-            #[inline]
+            #[inline(always)]
             pub fn kind(&self) -> u16 {
                 match self { $( EventBody::$name(_) => $number, )* }
             }
@@ -499,6 +499,22 @@ macro_rules! events {
             #[doc(hidden)]
             pub fn fields(&self) -> crate::layout::Fields {
                 match self { $( EventBody::$name(b) => b.fields(), )* }
+            }
+
+            /// Calls `with` on the bytes of the record, `long` as in [`Rules::long_records`], padded with zeros to whole
+            /// words. Each kind has its own call, so that an inlined `with` knows their number.
+            #[inline(always)]
+            pub(super) fn with_words<R>(&self, long: bool, with: impl Fn(&[[u8; 8]]) -> R) -> R {
+                match self { $( EventBody::$name(b) => {
+                    let mut words = [[0; 8]; $name::SIZE.div_ceil(8)];
+                    b.put(words.as_flattened_mut());
+                    if long || $name::FIRST == $name::SIZE {
+                        with(&words)
+                    } else {
+                        words.as_flattened_mut()[$name::FIRST..].fill(0);
+                        with(&words[..$name::FIRST.div_ceil(8)])
+                    }
+                } )* }
             }
 
             #[inline]

@@ -81,6 +81,13 @@ impl Rules {
     pub fn long_ids(self) -> bool {
         self.at_least(3)
     }
+
+    /// The state hash's chain takes the words of an event one pair after the other, all with one key. Before, each
+    /// word had a key of its own, and the products were combined in further steps.
+    #[inline(always)]
+    pub fn serial_chain(self) -> bool {
+        self.at_least(3)
+    }
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@
 //! Not a cryptographic hash: it finds faults, not forgers.
 
 use super::command::Mode;
-use super::event::{Event, EventBody};
+use super::event::Event;
 use super::rules::Rules;
 use crate::types::*;
 
@@ -49,78 +49,75 @@ pub fn mix(a: u64, b: u64) -> u64 {
 /// leaves 0) and every byte that the body has in a record of a day with these rules.
 #[inline(always)]
 pub fn chain_event(rules: Rules, chain: u64, event: &Event) -> u64 {
+    if rules.serial_chain() {
+        serial_chain(chain, event)
+    } else {
+        rarely();
+        keyed_chain(rules, chain, event)
+    }
+}
+
+/// Makes the compiler put the caller's branch out of the way of the usual code.
+#[cold]
+#[inline(always)]
+fn rarely() {}
+
+/// One multiplication for two words. Each product is a factor of the next one, so the place of a word counts, and a
+/// change of one word is mixed before another word could make up for it.
+#[inline(always)]
+fn serial_chain(chain: u64, event: &Event) -> u64 {
+    let step = |mixed: u64, a: u64, b: u64| mix(mixed ^ a, b ^ KEYS[6]);
     let head = &event.head;
-    let address =
-        head.session.0 as u64 | (event.body.kind() as u64) << 16 | (head.index as u64) << 32;
-    let a = mix(head.command.0 ^ KEYS[0], address ^ KEYS[1]);
+    let mixed = step(step(chain, head.command.0, address(event)), head.report, head.feed);
+    let mixed = event.body.with_words(
+        true,
+        #[inline(always)]
+        |body| {
+            let mut mixed = step(mixed, head.applied, word(body, 0));
+            for pair in 0..body.len() / 2 {
+                mixed = step(mixed, word(body, 2 * pair + 1), word(body, 2 * pair + 2));
+            }
+            mixed
+        },
+    );
+    // A word that equals the key makes a product 0. That must not erase the events before.
+    chain.wrapping_add(mixed)
+}
+
+/// The chain of days before [`Rules::serial_chain`].
+#[inline(always)]
+fn keyed_chain(rules: Rules, chain: u64, event: &Event) -> u64 {
+    let body = event.body.with_words(
+        rules.long_records(),
+        #[inline(always)]
+        |body| {
+            let mut sum = 0u64;
+            for pair in 0..body.len().div_ceil(2) {
+                let (low, high) = (word(body, 2 * pair), word(body, 2 * pair + 1));
+                let product = mix(low ^ KEYS[6 + 2 * pair], high ^ KEYS[7 + 2 * pair]);
+                sum = sum.rotate_left(9).wrapping_add(product);
+            }
+            sum
+        },
+    );
+    let head = &event.head;
+    let a = mix(head.command.0 ^ KEYS[0], address(event) ^ KEYS[1]);
     let b = mix(head.report ^ KEYS[2], head.feed ^ KEYS[3]);
-    let c = mix(head.applied ^ KEYS[4], fold_body(rules, &event.body) ^ KEYS[5]);
-    // The products do not wait for each other; only this line waits for the chain.
+    let c = mix(head.applied ^ KEYS[4], body ^ KEYS[5]);
     mix(chain.rotate_left(23) ^ a ^ b.rotate_left(21) ^ c.rotate_left(42), KEYS[6])
 }
 
-/// One word from the bytes that a body has in its record.
-macro_rules! fold {
-    ($rules:expr, $body:expr, $ty:ident) => {{
-        const FIRST: usize = super::event::$ty::FIRST;
-        const SIZE: usize = super::event::$ty::SIZE;
-        let mut bytes = [0u8; SIZE.next_multiple_of(16)];
-        $body.put(&mut bytes);
-        if FIRST == SIZE || $rules.long_records() {
-            fold_words(&bytes)
-        } else {
-            let mut first = [0u8; FIRST.next_multiple_of(16)];
-            first[..FIRST].copy_from_slice(&bytes[..FIRST]);
-            fold_words(&first)
-        }
-    }};
+/// Session, kind and index of an event as one word.
+#[inline(always)]
+fn address(event: &Event) -> u64 {
+    let head = &event.head;
+    head.session.0 as u64 | (event.body.kind() as u64) << 16 | (head.index as u64) << 32
 }
 
-/// Bytes taken as little-endian words, the last ones padded with zeros.
+/// A little-endian word of a body; 0 behind its end.
 #[inline(always)]
-fn fold_words<const N: usize>(bytes: &[u8; N]) -> u64 {
-    let mut sum = 0u64;
-    let mut i = 0;
-    while i < N / 16 {
-        let at = i * 16;
-        let low = word(bytes, at);
-        let high = word(bytes, at + 8);
-        sum = sum.rotate_left(9).wrapping_add(mix(low ^ KEYS[6 + 2 * i], high ^ KEYS[7 + 2 * i]));
-        i += 1;
-    }
-    sum
-}
-
-#[inline(always)]
-fn word<const N: usize>(bytes: &[u8; N], at: usize) -> u64 {
-    let mut out = [0; 8];
-    out.copy_from_slice(&bytes[at..at + 8]);
-    u64::from_le_bytes(out)
-}
-
-#[inline(always)]
-fn fold_body(rules: Rules, body: &EventBody) -> u64 {
-    match body {
-        EventBody::System(b) => fold!(rules, b, System),
-        EventBody::Directory(b) => fold!(rules, b, Directory),
-        EventBody::TradingAction(b) => fold!(rules, b, TradingAction),
-        EventBody::SessionMark(b) => fold!(rules, b, SessionMark),
-        EventBody::LoggedIn(b) => fold!(rules, b, LoggedIn),
-        EventBody::SessionEnded(b) => fold!(rules, b, SessionEnded),
-        EventBody::Applied(b) => fold!(rules, b, Applied),
-        EventBody::Accepted(b) => fold!(rules, b, Accepted),
-        EventBody::Executed(b) => fold!(rules, b, Executed),
-        EventBody::Rested(b) => fold!(rules, b, Rested),
-        EventBody::Canceled(b) => fold!(rules, b, Canceled),
-        EventBody::Replaced(b) => fold!(rules, b, Replaced),
-        EventBody::Rejected(b) => fold!(rules, b, Rejected),
-        EventBody::NotApplied(b) => fold!(rules, b, NotApplied),
-        EventBody::QueryResponse(b) => fold!(rules, b, QueryResponse),
-        EventBody::CancelRefused(b) => fold!(rules, b, CancelRefused),
-        EventBody::Clock(b) => fold!(rules, b, Clock),
-        EventBody::ClientId(b) => fold!(rules, b, ClientId),
-        EventBody::KeyName(b) => fold!(rules, b, KeyName),
-    }
+fn word(body: &[[u8; 8]], at: usize) -> u64 {
+    body.get(at).map_or(0, |word| u64::from_le_bytes(*word))
 }
 
 /// Key of an order: a resting order counts `open x order_key(ref)`.
@@ -200,45 +197,138 @@ pub fn finish(chain: u64, entities: u64) -> u64 {
 mod tests {
     use super::super::event::*;
     use super::*;
+    use std::collections::{BTreeMap, BTreeSet};
 
-    fn event() -> Event {
-        Event {
-            head: EventHead {
-                command: Seq(7),
-                session: SessionSlot(1),
-                zero: [0; 2],
-                index: 0,
-                report: 3,
-                feed: 4,
-                applied: 9,
-                previous: 0,
-            },
-            body: NotApplied { from: 1, count: 2 }.into(),
+    /// Where `previous` lies in a payload.
+    const PREVIOUS: std::ops::Range<usize> = 40..48;
+    /// Where the head's `zero` lies.
+    const ZERO: std::ops::Range<usize> = 10..12;
+
+    /// Kind and payload of each kind of event, twice: with bytes that all differ, and with zeros in all but the side.
+    fn records() -> Vec<(u16, Vec<u8>)> {
+        let mut records = Vec::new();
+        for kind in 1.. {
+            let varied = |first| (0..EVENT_BYTES_MAX).map(|at| (at * 37 + first) as u8).collect();
+            let sized =
+                |bytes: Vec<u8>| Some(bytes[..Event::decode(kind, &bytes)?.size()].to_vec());
+            let Some(varied) = (0..256).map(varied).find_map(sized) else { break };
+            let zeros = varied.iter().map(|&byte| Side::from_letter(byte).map_or(0, Side::letter));
+            records.push((kind, zeros.collect()));
+            records.push((kind, varied));
+        }
+        assert!(records.len() >= 2 * 19);
+        records
+    }
+
+    /// Offsets of the bytes that the chain covers.
+    fn covered(payload: &[u8]) -> impl Iterator<Item = usize> + Clone + use<> {
+        (0..payload.len()).filter(|at| !PREVIOUS.contains(at) && !ZERO.contains(at))
+    }
+
+    /// The chains of records, none of which may equal that of another record.
+    #[derive(Default)]
+    struct Seen(BTreeMap<u64, (u16, Vec<u8>)>);
+
+    impl Seen {
+        fn add(&mut self, kind: u16, payload: &[u8], change: impl FnOnce(&mut [u8])) {
+            let mut payload = payload.to_vec();
+            change(&mut payload);
+            // A changed side may be none.
+            let Some(event) = Event::decode(kind, &payload) else { return };
+            payload[PREVIOUS].fill(0);
+            payload[ZERO].fill(0);
+            let chain = chain_event(Rules::NEWEST, CHAIN_START, &event);
+            let record = (kind, payload);
+            assert_eq!(*self.0.entry(chain).or_insert_with(|| record.clone()), record);
         }
     }
 
     #[test]
-    fn the_chain_sees_every_field_but_previous() {
-        let chain_event = |chain, event: &Event| chain_event(Rules::NEWEST, chain, event);
-        let base = chain_event(CHAIN_START, &event());
-        let rows: [fn(&mut Event); 8] = [
-            |e| e.head.command.0 += 1,
-            |e| e.head.session.0 += 1,
-            |e| e.head.index += 1,
-            |e| e.head.report += 1,
-            |e| e.head.feed += 1,
-            |e| e.head.applied += 1,
-            |e| e.body = NotApplied { from: 1, count: 3 }.into(),
-            |e| e.body = QueryResponse { next_urn: 1 }.into(),
-        ];
-        for (i, change) in rows.iter().enumerate() {
-            let mut other = event();
-            change(&mut other);
-            assert_ne!(chain_event(CHAIN_START, &other), base, "row {i}");
+    fn the_chain_sees_the_kind_and_every_bit_but_previous() {
+        let mut seen = Seen::default();
+        for (kind, payload) in records() {
+            seen.add(kind, &payload, |_| {});
+            for at in covered(&payload) {
+                (0..8).for_each(|bit| seen.add(kind, &payload, |bytes| bytes[at] ^= 1 << bit));
+            }
+            let event = Event::decode(kind, &payload).unwrap();
+            let linked = Event { head: EventHead { previous: 5, ..event.head }, ..event };
+            assert_eq!(
+                chain_event(Rules::NEWEST, 1, &linked),
+                chain_event(Rules::NEWEST, 1, &event)
+            );
         }
-        let mut filled = event();
-        filled.head.previous = 5;
-        assert_eq!(chain_event(CHAIN_START, &filled), base);
+    }
+
+    #[test]
+    fn the_chain_sees_swapped_fields() {
+        for (kind, payload) in records() {
+            let mut seen = Seen::default();
+            seen.add(kind, &payload, |_| {});
+            for size in [1, 2, 4, 8] {
+                let fields =
+                    covered(&payload).filter(|at| at % size == 0 && at + size <= payload.len());
+                for (a, b) in pairs(fields) {
+                    seen.add(kind, &payload, |bytes| {
+                        (0..size).for_each(|i| bytes.swap(a + i, b + i))
+                    });
+                }
+            }
+        }
+    }
+
+    /// A sum of words misses what one field gains and another loses, an xor the same bit in two words, and a sum of
+    /// products the highest bit of two words.
+    #[test]
+    fn the_chain_sees_changes_that_make_up_for_each_other() {
+        for (kind, payload) in records() {
+            let mut seen = Seen::default();
+            seen.add(kind, &payload, |_| {});
+            // The lowest and the highest byte of each half of a word.
+            for (a, b) in pairs(covered(&payload).filter(|at| matches!(at % 4, 0 | 3))) {
+                for (to_a, to_b) in [(1, 1), (1, u8::MAX), (u8::MAX, 1), (0x80, 0x80)] {
+                    seen.add(kind, &payload, |bytes| {
+                        bytes[a] = bytes[a].wrapping_add(to_a);
+                        bytes[b] = bytes[b].wrapping_add(to_b);
+                    });
+                }
+            }
+        }
+    }
+
+    fn pairs(of: impl Iterator<Item = usize> + Clone) -> impl Iterator<Item = (usize, usize)> {
+        of.clone().flat_map(move |a| of.clone().filter(move |&b| a < b).map(move |b| (a, b)))
+    }
+
+    #[test]
+    fn the_chain_sees_order_and_number_of_events() {
+        let decode = |(kind, payload): &(u16, Vec<u8>)| Event::decode(*kind, payload).unwrap();
+        let events: Vec<Event> = records().iter().map(decode).collect();
+        let mut longest = vec![CHAIN_START];
+        let mut all = BTreeSet::from([CHAIN_START]);
+        // Every sequence of up to three events.
+        for _ in 0..3 {
+            let next =
+                |chain| events.iter().map(move |event| chain_event(Rules::NEWEST, chain, event));
+            longest = longest.into_iter().flat_map(next).collect();
+            assert!(longest.iter().all(|&chain| all.insert(chain)));
+        }
+    }
+
+    /// Clients choose some of the words, such as their order ids.
+    #[test]
+    fn no_word_of_an_event_erases_the_events_before() {
+        for (kind, payload) in records() {
+            for at in (0..payload.len() - 7).step_by(8) {
+                for word in [KEYS[6], !KEYS[6], 0, u64::MAX] {
+                    let mut payload = payload.clone();
+                    payload[at..at + 8].copy_from_slice(&word.to_le_bytes());
+                    let Some(event) = Event::decode(kind, &payload) else { continue };
+                    let after = |chain| chain_event(Rules::NEWEST, chain, &event);
+                    assert_ne!(after(CHAIN_START), after(CHAIN_START + 1), "{event:?}");
+                }
+            }
+        }
     }
 
     #[test]
