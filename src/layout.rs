@@ -151,6 +151,14 @@ impl Field for Side {
     }
 }
 
+/// `bytes`, at most `N`, and zeros behind them: a record of an older release at today's length.
+#[cold]
+pub(crate) fn padded<const N: usize>(bytes: &[u8]) -> [u8; N] {
+    let mut whole = [0; N];
+    whole[..bytes.len()].copy_from_slice(bytes);
+    whole
+}
+
 /// Writes a structure with `SIZE`, `put`, `get` and `fields` from a table of offset, field and type.
 macro_rules! layout {
     (
@@ -161,6 +169,8 @@ macro_rules! layout {
     ) => {
         $(#[$meta])*
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        // Fields in the record's order: `put` and `get` can then move several at once.
+        #[repr(C)]
         pub struct $name {
             $( $(#[$field_meta])* pub $field: $ty, )*
         }
@@ -186,16 +196,16 @@ macro_rules! layout {
             /// Reads the structure from the start of `bytes`; `None` when too short or when a
             /// field has no such value. Fields that were added later are 0 where the bytes end before
             /// them; bytes behind the structure are ignored.
-            #[inline]
+            #[inline(always)]
             pub fn get(bytes: &[u8]) -> Option<Self> {
-                let mut padded = [0; $size];
-                let bytes: &[u8; $size] = if bytes.len() >= $size {
-                    bytes[..$size].try_into().ok()?
-                } else if Self::FIRST < $size && bytes.len() >= Self::FIRST {
-                    padded[..bytes.len()].copy_from_slice(bytes);
-                    &padded
-                } else {
-                    return None;
+                let padded;
+                let bytes: &[u8; $size] = match bytes.first_chunk() {
+                    Some(whole) => whole,
+                    None if Self::FIRST < $size && bytes.len() >= Self::FIRST => {
+                        padded = $crate::layout::padded(bytes);
+                        &padded
+                    }
+                    None => return None,
                 };
                 let _ = bytes;
                 Some($name {

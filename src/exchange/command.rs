@@ -392,6 +392,25 @@ impl<'a> Command<'a> {
     /// Reads a command from a record; `None` when kind or payload is none of ours.
     #[inline]
     pub fn decode(kind: u16, payload: &'a [u8]) -> Option<Command<'a>> {
+        // Orders and cancels first. Each builds the whole result, so that its fields are copied only once.
+        if kind == kind::MESSAGE {
+            let (head, rest) = (MessageHead::get(payload)?, &payload[MessageHead::SIZE..]);
+            match head.body {
+                body::ENTER => {
+                    return Some(Command::Message(head, MessageBody::Enter(Enter::get(rest)?)));
+                }
+                body::CANCEL => {
+                    return Some(Command::Message(head, MessageBody::Cancel(Cancel::get(rest)?)));
+                }
+                _ => {}
+            }
+        }
+        Command::decode_any(kind, payload)
+    }
+
+    /// [`Command::decode`] for every kind.
+    #[inline(never)]
+    fn decode_any(kind: u16, payload: &'a [u8]) -> Option<Command<'a>> {
         Some(match kind {
             kind::GENESIS => Command::Genesis(payload),
             kind::MESSAGE => {
@@ -435,7 +454,7 @@ impl<'a> Command<'a> {
     }
 
     /// Record kind and length of the payload, bytes.
-    #[inline]
+    #[inline(always)]
     pub fn size(&self) -> (u16, usize) {
         match self {
             Command::Genesis(bytes) => (kind::GENESIS, bytes.len()),
@@ -457,7 +476,7 @@ impl<'a> Command<'a> {
 
     /// Writes the payload, each byte of it once, to the start of `out` (at least the length that
     /// [`Command::size`] says, else panics).
-    #[inline]
+    #[inline(always)]
     pub fn write(&self, out: &mut [u8]) {
         match self {
             Command::Genesis(bytes) => out[..bytes.len()].copy_from_slice(bytes),
@@ -508,7 +527,7 @@ impl MessageBody {
     }
 
     /// Bytes behind the head.
-    #[inline]
+    #[inline(always)]
     fn size(&self) -> usize {
         match self {
             MessageBody::Enter(_) => Enter::SIZE,
@@ -520,7 +539,7 @@ impl MessageBody {
     }
 
     /// Writes it to the start of `out`; its letter, one of [`body`].
-    #[inline]
+    #[inline(always)]
     fn write(&self, out: &mut [u8]) -> u8 {
         match self {
             MessageBody::Enter(m) => {

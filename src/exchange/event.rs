@@ -487,12 +487,10 @@ macro_rules! events {
             }
 
             /// Bytes of the body in a payload of a day with these rules.
-            #[inline]
+            #[inline(always)]
             pub fn size_in(&self, rules: Rules) -> usize {
-                let long = rules.long_records();
-                match self { $( EventBody::$name(_) => {
-                    if long { $name::SIZE } else { $name::FIRST }
-                } )* }
+                const SIZES: &[[u8; 2]] = &[$( [$name::FIRST as u8, $name::SIZE as u8], )*];
+                SIZES[self.kind() as usize - 1][rules.long_records() as usize] as usize
             }
 
             /// All fields, secrets included. Allocates.
@@ -517,14 +515,45 @@ macro_rules! events {
                 } )* }
             }
 
-            #[inline]
-            fn put(&self, out: &mut [u8]) {
-                match self { $( EventBody::$name(b) => b.put(out), )* }
+            /// Writes the body if `out` has room for all of it; false if not.
+            #[inline(always)]
+            fn put(&self, out: &mut [u8]) -> bool {
+                match self { $( EventBody::$name(b) => {
+                    out.get_mut(..$name::SIZE).map(|out| b.put(out)).is_some()
+                } )* }
+            }
+        }
+
+        const _: () = {
+            let mut kind = 0;
+            $(
+                kind += 1;
+                assert!($number == kind, "kinds count from 1");
+                assert!(EventHead::SIZE + $name::SIZE <= EVENT_BYTES_MAX, "body is too long");
+            )*
+        };
+
+        impl Event {
+            /// Reads an event from a record of the event log; `None` when it is none of ours.
+            // Not inlined, and each kind builds the whole result: it is then copied in wide moves. Else the compiler
+            // splits every body at the field boundaries of all kinds, which takes several times as long.
+            #[inline(never)]
+            pub fn decode(kind: u16, payload: &[u8]) -> Option<Event> {
+                Event::decode_with(kind, payload, #[inline(always)] |event| *event)
             }
 
-            #[inline]
-            fn get(kind: u16, bytes: &[u8]) -> Option<EventBody> {
-                match kind { $( $number => $name::get(bytes).map(EventBody::$name), )* _ => None }
+            /// Calls `then` with the event of a record; `None` when it is none of ours. Each kind has its own call, so an
+            /// inlined `then` needs no further `match`, and reads from the record only the fields that it uses.
+            #[inline(always)]
+            pub fn decode_with<R>(kind: u16, payload: &[u8], then: impl FnOnce(&Event) -> R) -> Option<R> {
+                let (head, body) = payload.split_at_checked(EventHead::SIZE)?;
+                match kind {
+                    $( $number => {
+                        let body = EventBody::$name($name::get(body)?);
+                        Some(then(&Event { head: EventHead::get(head)?, body }))
+                    } )*
+                    _ => None,
+                }
             }
         }
     };
@@ -539,9 +568,6 @@ events! {
 /// Longest event payload.
 pub const EVENT_BYTES_MAX: usize = EventHead::SIZE + LoggedIn::SIZE;
 
-// An origin is two events, so that it makes no other event larger.
-const _: () = assert!(ClientId::SIZE <= LoggedIn::SIZE && KeyName::SIZE <= LoggedIn::SIZE);
-
 /// One event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Event {
@@ -553,56 +579,44 @@ pub struct Event {
 
 impl Event {
     /// Bytes of the payload in a day that begins now.
-    #[inline]
+    #[inline(always)]
     pub fn size(&self) -> usize {
         self.size_in(Rules::NEWEST)
     }
 
     /// Bytes of the payload in a day with these rules.
-    #[inline]
+    #[inline(always)]
     pub fn size_in(&self, rules: Rules) -> usize {
         EventHead::SIZE + self.body.size_in(rules)
     }
 
     /// Writes the payload into `out`, which is as long as [`Event::size`] or [`Event::size_in`] says: the
     /// first layout of a record is the beginning of every later one.
-    #[inline]
+    #[inline(always)]
     pub fn encode(&self, out: &mut [u8]) {
-        if out.len() >= self.size() {
-            self.head.put(out);
-            self.body.put(&mut out[EventHead::SIZE..]);
-        } else {
-            self.encode_beginning(out);
+        self.head.put(out);
+        let out = &mut out[EventHead::SIZE..];
+        if !self.body.put(out) {
+            // A copy: a reference would keep the event in memory on the usual way too.
+            Event::encode_beginning(self.body, out);
         }
     }
 
-    /// Of a day of an older core version.
+    /// The body in a day of an older core version.
     #[cold]
-    fn encode_beginning(&self, out: &mut [u8]) {
-        let mut whole = [0; EVENT_BYTES_MAX];
-        self.head.put(&mut whole);
-        self.body.put(&mut whole[EventHead::SIZE..]);
+    fn encode_beginning(body: EventBody, out: &mut [u8]) {
+        let mut whole = [0; EVENT_BYTES_MAX - EventHead::SIZE];
+        body.put(&mut whole);
         out.copy_from_slice(&whole[..out.len()]);
     }
 
     /// True when `payload`, a record of kind `kind` of a day with these rules, is this event, byte for
     /// byte.
-    pub fn is_record(&self, rules: Rules, kind: u16, payload: &[u8]) -> bool {
-        let size = self.size_in(rules);
-        if kind != self.body.kind() || payload.len() != size {
-            return false;
-        }
-        let mut bytes = [0; EVENT_BYTES_MAX];
-        self.encode(&mut bytes[..size]);
-        payload == &bytes[..size]
-    }
-
-    /// Reads an event from a record of the event log; `None` when it is none of ours.
     #[inline]
-    pub fn decode(kind: u16, payload: &[u8]) -> Option<Event> {
-        let head = EventHead::get(payload)?;
-        let body = EventBody::get(kind, payload.get(EventHead::SIZE..)?)?;
-        Some(Event { head, body })
+    pub fn is_record(&self, rules: Rules, kind: u16, payload: &[u8]) -> bool {
+        let mut whole = [0; EVENT_BYTES_MAX];
+        self.encode(&mut whole);
+        kind == self.body.kind() && *payload == whole[..self.size_in(rules)]
     }
 }
 

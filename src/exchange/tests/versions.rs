@@ -45,6 +45,17 @@ fn records_of_the_first_version_keep_their_length() {
             let read = Event::decode(event.body.kind(), bytes).unwrap();
             assert_eq!(read.head, event.head);
             assert!(rules < Rules::NEWEST || read == event, "{read:?}");
+            let kind = event.body.kind();
+            assert!(
+                event.is_record(rules, kind, bytes) && !event.is_record(rules, kind + 1, bytes)
+            );
+            assert!(!event.is_record(rules, kind, &whole));
+            for at in 0..bytes.len() {
+                assert!(!event.is_record(rules, kind, &bytes[..at]), "{at} bytes");
+                bytes[at] ^= 1;
+                assert!(!event.is_record(rules, kind, bytes), "byte {at}");
+                bytes[at] ^= 1;
+            }
         }
     }
     assert_eq!(EventHead::SIZE, 48);
