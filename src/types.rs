@@ -109,7 +109,8 @@ impl Side {
     #[inline]
     pub fn from_letter(letter: u8) -> Option<Side> {
         // By a table: the side is random, so a branch on it is often mispredicted.
-        let side = [Side::Buy, Side::Sell][letter as usize & 1];
+        const SIDES: &[Side] = &[Side::Buy, Side::Sell];
+        let side = SIDES[letter as usize & 1];
         (side.letter() == letter).then_some(side)
     }
 

@@ -6,7 +6,6 @@
 //! state, so exchanges with and without look-ahead are the same.
 
 use super::Exchange;
-use super::arena::NONE;
 use super::command::{Command, FLAG_ACCOUNT, MessageBody};
 use super::order_book::OrderBook;
 use crate::types::*;
@@ -133,9 +132,7 @@ fn third(exchange: &Exchange, touched: &Touched) {
     };
     state.wallet.soon(order.account, order.locate);
     for near in [order.next, order.previous, order.session_next, order.session_previous] {
-        if near != NONE {
-            arena.soon(near);
-        }
+        arena.soon(near);
     }
     if let Some(book) = state.books.book(order.locate) {
         book.soon(order.level);

@@ -207,7 +207,8 @@ impl Arena {
     /// Asks for the line of the order in `slot`, if there is such a slot.
     #[inline(always)]
     pub fn soon(&self, slot: u32) {
-        soon(&self.orders, slot as usize);
+        // Slot 0 for the end of a list, as in `link_mut`.
+        soon(&self.orders, select_unpredictable(slot == NONE, 0, slot) as usize);
     }
 
     /// Panics unless free and used slots add up and no slot is free twice. For tests.

@@ -285,9 +285,9 @@ fn message<S: EventSink>(
     if head.verdict == Verdict::Ok as u8 {
         well_formed(state, out, slot, seq, body);
     } else if head.verdict == Verdict::Throttled as u8 {
-        throttled(state, &mut out.aside(), slot, seq, body);
+        throttled(state, out, slot, seq, body);
     } else {
-        malformed(&mut out.aside(), slot, seq, body);
+        malformed(out, slot, seq, body);
     }
     let next_report = out.sessions.row(slot).next_report;
     if next_report == reports {
@@ -346,15 +346,23 @@ fn take_number<S: EventSink>(out: &mut Output<'_, S>, head: &MessageHead) -> Opt
     if !is_in_reach(seq, next) {
         return None;
     }
-    if seq > next {
-        session.next_client_seq = seq;
-        let count = (seq - next) as u32 + planted::is(Bug::NotAppliedCount) as u32; // at most JUMP_MAX
-        out.report(slot, false, NotApplied { from: next, count });
-    }
-    let session = out.sessions.row_mut(slot);
+    let session = if seq > next {
+        skip_to(out, slot, seq);
+        out.sessions.row_mut(slot)
+    } else {
+        session
+    };
     // Cannot overflow: a command moves it by 65,537 at most, from 1.
     session.next_client_seq = seq + 1;
     Some(session.next_report)
+}
+
+/// Tells a session that its blocks from the next one up to `seq`, which is in reach, are missing.
+#[cold]
+fn skip_to<S: EventSink>(out: &mut Output<'_, S>, slot: SessionSlot, seq: u64) {
+    let from = std::mem::replace(&mut out.sessions.row_mut(slot).next_client_seq, seq);
+    let count = (seq - from) as u32 + planted::is(Bug::NotAppliedCount) as u32; // at most JUMP_MAX
+    out.report(slot, false, NotApplied { from, count });
 }
 
 #[inline(always)]
@@ -375,16 +383,17 @@ fn well_formed<S: EventSink>(
             assert!(m.cl_ord_id != super::fixture::POISON, "poisoned order {}", m.urn.0);
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
-        MessageBody::Replace(m) => order_manager::replace(state, &mut out.aside(), slot, m),
+        MessageBody::Replace(m) => order_manager::replace(state, out, slot, m),
         MessageBody::Query => {
             let next_urn = out.sessions.row(slot).next_urn();
             out.report(slot, false, QueryResponse { next_urn });
         }
-        MessageBody::Unparsed(_) => malformed(&mut out.aside(), slot, seq, body),
+        MessageBody::Unparsed(_) => malformed(out, slot, seq, body),
     }
 }
 
 /// The session's rate is used up (session.md 18).
+#[cold]
 #[inline(never)]
 fn throttled<S: EventSink>(
     state: &mut State,
@@ -408,6 +417,7 @@ fn throttled<S: EventSink>(
 }
 
 /// The block is no message (session.md 10).
+#[cold]
 #[inline(never)]
 fn malformed<S: EventSink>(
     out: &mut Output<'_, S>,

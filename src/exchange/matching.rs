@@ -127,11 +127,12 @@ impl Books {
         self.open_orders += 1;
     }
 
-    /// Takes a resting order out of its book; its line stays until the slot is given back. O(1).
+    /// Takes a resting order out of its book, and frees its slot. O(1).
     #[inline(always)]
     pub(super) fn remove(&mut self, slot: u32) {
         let locate = self.arena.order(slot).locate;
         Self::checked_book(&mut self.books, locate).remove(&mut self.arena, slot);
+        self.arena.give_back(slot);
         self.open_orders -= 1;
     }
 
@@ -155,10 +156,17 @@ impl Books {
     ) -> Quantity {
         let Books { arena, books, open_orders, .. } = self;
         let book = Self::checked_book(books, locate);
-        book.take(arena, side, limit, quantity, |arena, m| {
-            *open_orders -= (m.leaves.0 == 0) as u32;
-            on_match(arena, m);
-        })
+        book.take(
+            arena,
+            side,
+            limit,
+            quantity,
+            #[inline(always)]
+            |arena, m| {
+                *open_orders -= (m.leaves.0 == 0) as u32;
+                on_match(arena, m);
+            },
+        )
     }
 
     /// A bare order: matches, and rests what is left if wanted. O(1) plus O(1) per match.
@@ -197,7 +205,6 @@ impl Books {
             return false;
         }
         self.remove(slot);
-        self.arena.give_back(slot);
         true
     }
 

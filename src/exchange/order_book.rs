@@ -175,6 +175,7 @@ impl OrderBook {
     }
 
     /// True when the pool would give a page for `level`.
+    #[cold]
     #[inline(never)]
     fn pool_has_room(&self, level: u32) -> bool {
         let number = level / PAGE_LEVELS;
@@ -228,11 +229,16 @@ impl OrderBook {
     /// Takes the order in `slot` out of its queue. O(1).
     #[inline(always)]
     pub fn remove(&mut self, arena: &mut Arena, slot: u32) {
-        let Order { side, level, open, .. } = *arena.order(slot);
-        self.take_off(side, level, |queue| {
-            queue.unlink(arena, slot);
-            open
-        });
+        let order = *arena.order(slot);
+        self.take_off(
+            order.side,
+            order.level,
+            #[inline(always)]
+            |queue| {
+                queue.unlink(arena, &order);
+                order.open
+            },
+        );
     }
 
     /// Lowers the open shares of the order in `slot` by `by`, less than all; it keeps its place.
@@ -242,10 +248,15 @@ impl OrderBook {
         assert!(by < order.open, "reduce would empty the order");
         order.open.0 -= by.0;
         let (side, level) = (order.side, order.level);
-        self.take_off(side, level, |queue| {
-            queue.quantity -= by.0 as u64;
-            by
-        });
+        self.take_off(
+            side,
+            level,
+            #[inline(always)]
+            |queue| {
+                queue.quantity -= by.0 as u64;
+                by
+            },
+        );
     }
 
     /// Matches an incoming order of `side` against the other side, best price first, oldest first,
@@ -265,31 +276,38 @@ impl OrderBook {
         while left > 0 && self.crosses(side, limit) {
             let level = self.best[maker_side.index()];
             let price = self.price(level);
-            self.take_off(maker_side, level, |queue| {
-                let before = left;
-                while left > 0 && queue.head != NONE {
-                    let slot = queue.head;
-                    let order = arena.order_mut(slot);
-                    let traded = order.open.0.min(left);
-                    assert!(traded > 0, "order without open shares in a queue");
-                    order.open.0 -= traded;
-                    left -= traded;
-                    let (leaves, next) = (order.open, order.next);
-                    if leaves.0 == 0 {
-                        queue.head = next;
-                        *arena.link_mut(next, |order| &mut order.previous, &mut queue.tail) = NONE;
+            self.take_off(
+                maker_side,
+                level,
+                #[inline(always)]
+                |queue| {
+                    let before = left;
+                    while left > 0 && queue.head != NONE {
+                        let slot = queue.head;
+                        let order = arena.order_mut(slot);
+                        let traded = order.open.0.min(left);
+                        assert!(traded > 0, "order without open shares in a queue");
+                        order.open.0 -= traded;
+                        left -= traded;
+                        let (leaves, next) = (order.open, order.next);
+                        if leaves.0 == 0 {
+                            queue.head = next;
+                            *arena.link_mut(next, |order| &mut order.previous, &mut queue.tail) =
+                                NONE;
+                        }
+                        on_match(arena, Match { slot, price, quantity: Quantity(traded), leaves });
+                        if leaves.0 == 0 {
+                            arena.give_back(slot);
+                        } else if planted::is(Bug::PriorityAfterPartialFill) {
+                            let order = *arena.order(slot);
+                            queue.unlink(arena, &order);
+                            queue.push(arena, slot, order);
+                        }
                     }
-                    on_match(arena, Match { slot, price, quantity: Quantity(traded), leaves });
-                    if leaves.0 == 0 {
-                        arena.give_back(slot);
-                    } else if planted::is(Bug::PriorityAfterPartialFill) {
-                        queue.unlink(arena, slot);
-                        queue.push(arena, slot, *arena.order(slot));
-                    }
-                }
-                queue.quantity -= (before - left) as u64;
-                Quantity(before - left)
-            });
+                    queue.quantity -= (before - left) as u64;
+                    Quantity(before - left)
+                },
+            );
         }
         Quantity(left)
     }

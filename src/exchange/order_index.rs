@@ -121,7 +121,8 @@ impl OrderIndex {
 
     #[inline(always)]
     fn cell(&self, session: SessionSlot, urn: Urn) -> usize {
-        ((session.0 as usize) << (self.window_shift % 64)) | (urn.0 & self.window_mask) as usize
+        ((session.0 as usize) << (self.window_shift % usize::BITS))
+            | (urn.0 & self.window_mask) as usize
     }
 
     #[inline(always)]

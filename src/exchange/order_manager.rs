@@ -96,7 +96,7 @@ pub(super) fn enter<S: EventSink>(
 ) {
     let terms = match risk::check_enter(state, out.sessions.row(session), m, out.rules) {
         Ok(terms) => terms,
-        Err(reason) => return reject_enter(state, &mut out.aside(), session, m, reason),
+        Err(reason) => return reject_enter(state, out, session, m, reason),
     };
     let slot = state.books.arena.take().expect("capacity was checked");
     let reference = state.books.next_reference();
@@ -147,8 +147,8 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Inc
     if !terms.crosses && terms.day {
         rest(state, out, incoming, terms.quantity);
     } else {
-        // A copy, for the same reason as `aside`.
-        trade(state, &mut out.aside(), &Incoming { ..*incoming });
+        // A copy: the original can then stay in registers for the orders that rest.
+        trade(state, out, &Incoming { ..*incoming });
     }
 }
 
@@ -207,51 +207,58 @@ fn execute<S: EventSink>(
     let mut open = quantity;
     let mut price = Price(0);
     let mut paid = Notional(0);
-    let left = books.take(locate, side, level, quantity, |arena, m: Match| {
-        let cash = m.price.times(m.quantity);
-        open.0 -= m.quantity.0;
-        price = m.price;
-        paid.0 += cash.0;
-        let maker = arena.order_mut(m.slot);
-        maker.executed.0 += m.quantity.0;
-        let maker = *maker;
-        let maker_ref = maker.order_ref(m.slot);
-        let key = order_key(maker_ref);
-        *orders_sum = orders_sum.wrapping_sub(key.wrapping_mul(m.quantity.0 as u64));
-        wallet.settle_maker(maker.account, locate, maker.side, m.quantity, cash);
-        if m.leaves.0 == 0 {
-            index.remove(maker.session, maker.urn, m.slot);
-            out.sessions.unlink(arena, m.slot);
-        }
-        let match_number = out.next_match();
-        let maker_executed = Executed {
-            order_ref: maker_ref,
-            match_number,
-            urn: maker.urn,
-            quantity: m.quantity,
-            price: m.price,
-            leaves: m.leaves,
-            locate,
-            account: maker.account,
-            side: maker.side,
-            liquidity: b'A',
-            capacity: stored_capacity(out.rules, maker.capacity),
-            zero: 0,
-            fee: 0,
-        };
-        out.report(maker.session, true, maker_executed);
-        let taker_executed = Executed {
-            order_ref: incoming.order_ref(),
-            urn: incoming.urn,
-            leaves: open,
-            account,
-            side,
-            liquidity: b'R',
-            capacity: stored_capacity(out.rules, incoming.capacity),
-            ..maker_executed
-        };
-        out.report(incoming.session, false, taker_executed);
-    });
+    let left = books.take(
+        locate,
+        side,
+        level,
+        quantity,
+        #[inline(always)]
+        |arena, m: Match| {
+            let cash = m.price.times(m.quantity);
+            open.0 -= m.quantity.0;
+            price = m.price;
+            paid.0 += cash.0;
+            let maker = arena.order_mut(m.slot);
+            maker.executed.0 += m.quantity.0;
+            let maker = *maker;
+            let maker_ref = maker.order_ref(m.slot);
+            let key = order_key(maker_ref);
+            *orders_sum = orders_sum.wrapping_sub(key.wrapping_mul(m.quantity.0 as u64));
+            wallet.settle_maker(maker.account, locate, maker.side, m.quantity, cash);
+            if m.leaves.0 == 0 {
+                index.remove(maker.session, maker.urn, m.slot);
+                out.sessions.unlink(arena, &maker);
+            }
+            let match_number = out.next_match();
+            let maker_executed = Executed {
+                order_ref: maker_ref,
+                match_number,
+                urn: maker.urn,
+                quantity: m.quantity,
+                price: m.price,
+                leaves: m.leaves,
+                locate,
+                account: maker.account,
+                side: maker.side,
+                liquidity: b'A',
+                capacity: stored_capacity(out.rules, maker.capacity),
+                zero: 0,
+                fee: 0,
+            };
+            out.report(maker.session, true, maker_executed);
+            let taker_executed = Executed {
+                order_ref: incoming.order_ref(),
+                urn: incoming.urn,
+                leaves: open,
+                account,
+                side,
+                liquidity: b'R',
+                capacity: stored_capacity(out.rules, incoming.capacity),
+                ..maker_executed
+            };
+            out.report(incoming.session, false, taker_executed);
+        },
+    );
     let traded = Quantity(quantity.0 - left.0);
     if traded.0 > 0 {
         market.note_price(locate, price);
@@ -288,8 +295,8 @@ fn rest<S: EventSink>(
     state.wallet.hold(account, locate, side, price, open);
     let key = order_key(incoming.order_ref());
     state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(open.0 as u64));
+    out.sessions.link(&mut state.books.arena, incoming.slot, &mut order);
     state.books.rest(incoming.slot, order);
-    out.sessions.link(&mut state.books.arena, incoming.slot);
     state.index.insert(incoming.session, incoming.urn, incoming.slot);
 }
 
@@ -453,11 +460,10 @@ pub(super) fn cancel_all<S: EventSink>(
 #[inline(always)]
 fn unrest<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, order: &Order) {
     state.wallet.release(order.account, order.locate, order.side, order.price, order.open);
-    out.sessions.unlink(&mut state.books.arena, slot);
+    out.sessions.unlink(&mut state.books.arena, order);
     let key = order_key(order.order_ref(slot));
     state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(order.open.0 as u64));
     state.books.remove(slot);
-    state.books.arena.give_back(slot);
     state.index.remove(order.session, order.urn, slot);
 }
 
@@ -489,6 +495,7 @@ fn canceled(
 }
 
 /// Refuses a new order whose reference is consumed by it.
+#[cold]
 #[inline(never)]
 pub(super) fn reject_enter<S: EventSink>(
     state: &State,
@@ -519,6 +526,7 @@ pub(super) fn reject_enter<S: EventSink>(
 }
 
 /// Refuses a replace of the live order `old`, which stays; the new reference is consumed.
+#[cold]
 #[inline(never)]
 fn reject_replace<S: EventSink>(
     state: &State,

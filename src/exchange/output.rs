@@ -51,14 +51,6 @@ pub(super) struct Output<'a, S: EventSink> {
 }
 
 impl<S: EventSink> Output<'_, S> {
-    /// The same output, for a call from the path of ordinary orders to a function that is not inlined. If such a call
-    /// gets the original, the compiler keeps that in memory and reloads every table's address on the whole path.
-    #[inline(always)]
-    pub(super) fn aside(&mut self) -> Output<'_, S> {
-        let Output { rules, received, .. } = *self;
-        Output { sessions: self.sessions, numbers: self.numbers, sink: self.sink, rules, received }
-    }
-
     /// Time of the command.
     pub(super) fn time(&self) -> Nanos {
         self.numbers.time

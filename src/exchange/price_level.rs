@@ -40,10 +40,10 @@ impl Level {
         *arena.order_mut(slot) = Order { previous: tail, next: NONE, ..order };
     }
 
-    /// Takes `slot` out, wherever it stands. O(1).
+    /// Takes an order out, wherever it stands; `order` is a copy of it. O(1).
     #[inline(always)]
-    pub(super) fn unlink(&mut self, arena: &mut Arena, slot: u32) {
-        let Order { previous, next, open, .. } = *arena.order(slot);
+    pub(super) fn unlink(&mut self, arena: &mut Arena, order: &Order) {
+        let Order { previous, next, open, .. } = *order;
         self.quantity -= open.0 as u64;
         *arena.link_mut(previous, |order| &mut order.next, &mut self.head) = next;
         *arena.link_mut(next, |order| &mut order.previous, &mut self.tail) = previous;
@@ -265,7 +265,8 @@ mod tests {
                 level.push(&mut arena, slot, order);
             }
             assert_eq!((level.head, level.tail, level.quantity), (0, 2, 6));
-            level.unlink(&mut arena, out);
+            let order = *arena.order(out);
+            level.unlink(&mut arena, &order);
             assert_eq!(level.quantity, 6 - (out as u64 + 1));
             let mut left = Vec::new();
             let mut slot = level.head;

@@ -4,7 +4,7 @@
 //! Consumes logins and message heads; produces the numbers that stand in event heads. Must not know
 //! addresses' meaning, keys or time-outs: the gateway and the timer decide those.
 
-use super::arena::{Arena, NONE};
+use super::arena::{Arena, NONE, Order};
 use super::genesis::SessionSpec;
 use super::state_hash::{self, SessionState};
 use super::view::SessionView;
@@ -143,23 +143,19 @@ impl Sessions {
         self.get(slot).map_or(NONE, |session| session.youngest)
     }
 
-    /// Adds a resting order as the youngest of its session. O(1).
+    /// Makes `order` the youngest of its session. The caller then writes it into `slot`. O(1).
     #[inline(always)]
-    pub(super) fn link(&mut self, arena: &mut Arena, slot: u32) {
-        let session = &mut self.rows[arena.order(slot).session.0 as usize];
-        let youngest = session.youngest;
-        session.youngest = slot;
+    pub(super) fn link(&mut self, arena: &mut Arena, slot: u32, order: &mut Order) {
+        let session = &mut self.rows[order.session.0 as usize];
+        let youngest = std::mem::replace(&mut session.youngest, slot);
         session.open_orders += 1;
-        let order = arena.order_mut(slot);
-        order.session_previous = youngest;
-        order.session_next = NONE;
+        (order.session_previous, order.session_next) = (youngest, NONE);
         *arena.link_mut(youngest, |order| &mut order.session_next, &mut session.oldest) = slot;
     }
 
-    /// Takes an order out of its session's list. O(1).
+    /// Takes an order out of its session's list; `order` is a copy of it. O(1).
     #[inline(always)]
-    pub(super) fn unlink(&mut self, arena: &mut Arena, slot: u32) {
-        let order = arena.order(slot);
+    pub(super) fn unlink(&mut self, arena: &mut Arena, order: &Order) {
         let (previous, next) = (order.session_previous, order.session_next);
         let session = &mut self.rows[order.session.0 as usize];
         session.open_orders -= 1;

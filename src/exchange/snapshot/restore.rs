@@ -335,7 +335,7 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
 }
 
 /// Puts an order into its book, the index and its session's list.
-fn place(exchange: &mut Exchange, slot: u32, order: Order) -> Result<(), RestoreError> {
+fn place(exchange: &mut Exchange, slot: u32, mut order: Order) -> Result<(), RestoreError> {
     let Exchange { state, sessions, .. } = exchange;
     let Order { session, urn, locate, level, open, .. } = order;
     if state.index.get(&state.books.arena, session, urn).is_some() {
@@ -347,8 +347,8 @@ fn place(exchange: &mut Exchange, slot: u32, order: Order) -> Result<(), Restore
     state.index.insert(session, urn, slot);
     let part = state_hash::order(order.order_ref(slot), open);
     state.orders_sum = state.orders_sum.wrapping_add(part);
+    sessions.link(&mut state.books.arena, slot, &mut order);
     state.books.rest(slot, order);
-    sessions.link(&mut state.books.arena, slot);
     Ok(())
 }
 
