@@ -1,14 +1,21 @@
 //! The Internet checksum: one's complement sum of 16-bit words. Source: RFC 1071.
 
 /// Adds the words of `bytes` to a running sum; an odd last byte counts as the high half of a word.
-/// A sum holds 65535 bytes without overflow.
+/// The sum grows by less than 2^16.
 #[inline]
 pub(super) fn sum(bytes: &[u8], start: u32) -> u32 {
-    let words = bytes.chunks_exact(2);
-    let odd = words.remainder().first().map_or(0, |&byte| u32::from(byte) << 8);
-    words.fold(start.wrapping_add(odd), |sum, word| {
-        sum.wrapping_add(u32::from(u16::from_be_bytes([word[0], word[1]])))
-    })
+    // Eight bytes at a time, in little-endian order: that swaps the two bytes of the result (RFC 1071, 2 B and 2 C).
+    let (words, rest) = bytes.as_chunks::<8>();
+    let last = match bytes.last_chunk::<8>() {
+        Some(last) => u64::from_le_bytes(*last) >> 8 >> (56 - 8 * rest.len()),
+        None => rest.iter().rev().fold(0, |word, &byte| word << 8 | u64::from(byte)),
+    };
+    let add = |sum: u128, word: &[u8; 8]| sum.wrapping_add(u64::from_le_bytes(*word).into());
+    let wide = words.iter().fold(last.into(), add);
+    let (long, carry) = (wide as u64).overflowing_add((wide >> 64) as u64);
+    let long = long.wrapping_add(carry.into());
+    let (short, carry) = (long as u32).overflowing_add((long >> 32) as u32);
+    start.wrapping_add(fold(short.wrapping_add(carry.into())).swap_bytes().into())
 }
 
 /// The running sum as 16 bits.
@@ -36,5 +43,18 @@ mod tests {
         assert_eq!(fold(sum(&bytes[..7], 0)), fold(sum(&bytes, 0) - 0xf7));
         assert_eq!(fold(sum(&[], 0)), 0);
         assert_eq!(fold(sum(&vec![0xff; 65534], 0xffff)), 0xffff);
+    }
+
+    #[test]
+    fn every_length_gives_the_sum_of_its_16_bit_words() {
+        let mixed: Vec<u8> = (0..200u32).map(|i| (i * i * 37 + 11) as u8).collect();
+        for bytes in [mixed, vec![0xff; 200], vec![0; 200]] {
+            for len in 0..bytes.len() {
+                let word =
+                    |two: &[u8]| u32::from(two[0]) << 8 | u32::from(*two.get(1).unwrap_or(&0));
+                let plain: u32 = bytes[..len].chunks(2).map(word).sum();
+                assert_eq!(fold(sum(&bytes[..len], 0)), fold(plain), "length {len}");
+            }
+        }
     }
 }

@@ -114,7 +114,7 @@ impl Parser {
         if fold(sum(ip, 0)) != 0xffff {
             return Err(Refused::IpChecksum);
         }
-        let source_mac = MacAddress([6, 7, 8, 9, 10, 11].map(|i| ethernet[i]));
+        let source_mac = mac(&ethernet[6..]);
         let source = Ipv4Addr::new(ip[12], ip[13], ip[14], ip[15]);
         if source_mac.is_multicast() || !may_send(source) {
             return Err(Refused::Source);
@@ -129,7 +129,7 @@ impl Parser {
         let destination = Ipv4Addr::new(ip[16], ip[17], ip[18], ip[19]);
         Ok(Datagram {
             source_mac,
-            destination_mac: MacAddress([0, 1, 2, 3, 4, 5].map(|i| ethernet[i])),
+            destination_mac: mac(ethernet),
             vlan,
             source: SocketAddrV4::new(source, u16::from_be_bytes([udp[0], udp[1]])),
             destination: SocketAddrV4::new(destination, u16::from_be_bytes([udp[2], udp[3]])),
@@ -137,6 +137,12 @@ impl Parser {
             payload,
         })
     }
+}
+
+/// The address that `bytes` begin with.
+#[inline]
+fn mac(bytes: &[u8]) -> MacAddress {
+    MacAddress(bytes.first_chunk().copied().unwrap_or_default())
 }
 
 /// Whether an address can be a sender's on a wire; the kernel drops the others as martians.

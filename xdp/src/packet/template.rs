@@ -113,7 +113,9 @@ impl Template {
         } else {
             frame[..HEADERS_BYTES_MAX].copy_from_slice(&self.headers);
         }
-        frame[end..].fill(0);
+        if end < length {
+            frame[end..].fill(0);
+        }
         let ip_checksum = !fold(self.ip_sum + u32::from(total));
         frame[ip_at + 2..ip_at + 4].copy_from_slice(&total.to_be_bytes());
         frame[ip_at + 10..ip_at + 12].copy_from_slice(&ip_checksum.to_be_bytes());
