@@ -49,6 +49,21 @@ macro_rules! each {
     };
 }
 
+/// As `each!`, but AF_XDP is tested first, and the code of the other ports stays out of the caller's.
+macro_rules! xdp_first {
+    ($any:expr, $port:ident => $do:expr) => {
+        match $any {
+            AnyPort::Xdp($port) => $do,
+            other => apart(move || each!(other, $port => $do)),
+        }
+    };
+}
+
+#[inline(never)]
+fn apart<R>(work: impl FnOnce() -> R) -> R {
+    work()
+}
+
 impl AnyPort {
     /// A second handle on the same endpoint with buffers of its own.
     pub fn try_clone(&self) -> std::io::Result<AnyPort> {
@@ -67,15 +82,15 @@ impl AnyPort {
 impl Port for AnyPort {
     #[inline]
     fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
-        each!(self, port => port.receive(on_datagram))
+        xdp_first!(self, port => port.receive(on_datagram))
     }
     #[inline]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
-        each!(self, port => port.send(to, fill))
+        xdp_first!(self, port => port.send(to, fill))
     }
     #[inline]
     fn flush(&mut self) {
-        each!(self, port => port.flush())
+        xdp_first!(self, port => port.flush())
     }
     #[inline]
     fn local(&self) -> SocketAddrV4 {

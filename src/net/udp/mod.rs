@@ -125,6 +125,12 @@ impl UdpPort {
     pub fn queued(&self) -> usize {
         self.outgoing.queued()
     }
+
+    #[inline(never)]
+    fn send_queued(&mut self) {
+        let UdpPort { socket, outgoing, .. } = self;
+        outgoing.flush(|messages, first, count| messages.send(socket.as_fd(), first, count));
+    }
 }
 
 impl Port for UdpPort {
@@ -170,8 +176,9 @@ impl Port for UdpPort {
 
     #[inline]
     fn flush(&mut self) {
-        let UdpPort { socket, outgoing, .. } = self;
-        outgoing.flush(|messages, first, count| messages.send(socket.as_fd(), first, count));
+        if self.outgoing.queued() > 0 {
+            self.send_queued();
+        }
     }
 
     #[inline]

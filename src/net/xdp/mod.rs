@@ -37,8 +37,8 @@ use super::udp::UdpPort;
 use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Frame, MacAddress, Umem};
 use beside::{Beside, epoll};
-use lanes::Lanes;
-use neighbours::{NeighbourTable, Peers};
+use lanes::{Lanes, PORT_FRAMES};
+use neighbours::{NeighbourTable, Peers, unpack};
 use nic::NicShared;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -47,6 +47,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Templates kept per port: one for each destination that it talks to at a time.
 const TEMPLATES: usize = 256;
+/// Bytes of a frame before its payload: the headers of Ethernet without a tag, IPv4 and UDP.
+const PAYLOAD_AT: usize = 14 + 20 + 8;
 
 /// Why there is no AF_XDP path.
 #[derive(Debug, thiserror::Error)]
@@ -88,9 +90,19 @@ pub enum XdpError {
     TooManyPorts,
 }
 
+/// The headers for one destination.
+#[derive(Clone)]
+struct Headers {
+    /// IP address and port.
+    to: u64,
+    /// Ethernet address as [`NeighbourTable::find`] gives it; 0 for a group.
+    mac: u64,
+    template: Template,
+}
+
 /// Headers by destination: a small cache, where one takes the place of another.
 struct Templates {
-    places: Box<[Option<(SocketAddrV4, MacAddress, Template)>]>,
+    places: Box<[Option<Headers>]>,
     own_mac: MacAddress,
     own: SocketAddrV4,
     ttl: u8,
@@ -114,26 +126,30 @@ impl Templates {
         neighbours: &NeighbourTable,
         peers: Peers,
     ) -> Option<&Template> {
-        let mac = match to.ip().is_multicast() {
-            true => MacAddress::of_group(*to.ip())?,
-            false => neighbours.find(*to.ip(), peers)?,
-        };
-        let key = u32::from(*to.ip()) ^ u32::from(to.port()) << 16;
-        let at = (key.wrapping_mul(0x9E37_79B9) >> 24) as usize % TEMPLATES;
-        let place = &mut self.places[at];
-        if !matches!(place, Some((known, its_mac, _)) if *known == to && *its_mac == mac) {
-            let address = Address {
-                source_mac: self.own_mac,
-                destination_mac: mac,
-                source: self.own,
-                destination: to,
-                vlan: None,
-                ttl: self.ttl,
-                traffic_class: 0,
-            };
-            *place = Some((to, mac, Template::new(&address, UdpChecksum::Full)));
+        let mac = if to.ip().is_multicast() { 0 } else { neighbours.find(*to.ip(), peers)? };
+        let (ip, port) = (u32::from(*to.ip()), u32::from(to.port()));
+        let at = ((ip ^ port << 16).wrapping_mul(0x9E37_79B9) >> 24) as usize % TEMPLATES;
+        let key = u64::from(ip) << 16 | u64::from(port);
+        if !matches!(&self.places[at], Some(known) if known.to == key && known.mac == mac) {
+            self.places[at] = Some(Headers { to: key, mac, template: self.make(to, mac) });
         }
-        place.as_ref().map(|(_, _, template)| template)
+        self.places[at].as_ref().map(|headers| &headers.template)
+    }
+
+    #[cold]
+    fn make(&self, to: SocketAddrV4, mac: u64) -> Template {
+        let address = Address {
+            source_mac: self.own_mac,
+            destination_mac: MacAddress::of_group(*to.ip()).unwrap_or(unpack(mac)),
+            source: self.own,
+            destination: to,
+            vlan: None,
+            ttl: self.ttl,
+            traffic_class: 0,
+        };
+        let template = Template::new(&address, UdpChecksum::Full);
+        assert_eq!(template.payload_at(), PAYLOAD_AT);
+        template
     }
 }
 
@@ -143,8 +159,8 @@ pub struct XdpPort {
     umem: Umem,
     lanes: Lanes,
     lane: usize,
-    /// Reserved, and then there was nothing to send.
-    kept: Option<Frame>,
+    /// Frames to write into. The last one came back last, so it is likely in the cache.
+    empty: Vec<Frame>,
     templates: Templates,
     peers: Peers,
     kernel: CapturedPort<UdpPort>,
@@ -153,7 +169,7 @@ pub struct XdpPort {
     had_frames: bool,
     poll_fd: Option<Arc<OwnedFd>>,
     dropped: u64,
-    /// Takes what cannot be sent, so that whoever fills in sees no difference.
+    /// Takes a datagram for which there is no frame, so that whoever fills in sees no difference.
     scratch: Box<[u8; DATAGRAM_BYTES_MAX]>,
     /// The duties, when this port is the thread's own.
     duties: Option<Box<(Receive, Transmit)>>,
@@ -189,7 +205,7 @@ impl XdpPort {
             shared,
             lanes,
             lane,
-            kept: None,
+            empty: Vec::with_capacity(PORT_FRAMES),
             templates: Templates { places, own_mac, own: local, ttl },
             peers: Peers::Known,
             kernel,
@@ -251,6 +267,59 @@ impl XdpPort {
         count
     }
 
+    /// Takes the frames that the transmitting duty has given back.
+    #[inline]
+    fn take_empty(&mut self) {
+        while let Some(frame) = self.lanes.empty.pop() {
+            self.empty.push(frame); // within its capacity: the port has no more
+        }
+    }
+
+    /// Where the next datagram is written: into the last empty frame, or into `scratch` if there is none.
+    #[inline]
+    fn buffer(&mut self) -> &mut [u8] {
+        if self.empty.is_empty() {
+            self.take_empty();
+        }
+        match self.empty.last_mut() {
+            Some(frame) => &mut self.umem.buffer(frame)[PAYLOAD_AT..][..DATAGRAM_BYTES_MAX],
+            None => &mut self.scratch[..],
+        }
+    }
+
+    /// Sends the first `length` bytes of [`XdpPort::buffer`]. One copy of the code serves all senders.
+    #[inline(never)]
+    fn post(&mut self, to: SocketAddrV4, length: usize) {
+        assert!(length <= DATAGRAM_BYTES_MAX, "{length} bytes claimed");
+        let XdpPort {
+            shared, umem, lanes, empty, templates, peers, kernel, dropped, scratch, ..
+        } = self;
+        let template = templates.find(to, &shared.table, *peers);
+        if length == 0 {
+            return;
+        }
+        let Some(mut frame) = empty.pop() else {
+            match template {
+                Some(_) => *dropped += 1,
+                None => send_through_kernel(kernel, to, &scratch[..length]),
+            }
+            return;
+        };
+        let buffer = umem.buffer(&mut frame);
+        // The kernel sends a longer one in fragments, as it does for ordinary sockets.
+        let fits = PAYLOAD_AT + length <= shared.interface.frame_max() as usize;
+        match template.filter(|_| fits).and_then(|template| template.finish(buffer, length)) {
+            // As many places as frames.
+            Some(bytes) => {
+                *dropped += u64::from(lanes.written.push((frame, bytes as u16)).is_err())
+            }
+            None => {
+                send_through_kernel(kernel, to, &buffer[PAYLOAD_AT..][..length]);
+                empty.push(frame);
+            }
+        }
+    }
+
     /// What waits in the kernel's socket; seldom anything.
     #[cold]
     fn receive_through_kernel(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
@@ -263,6 +332,14 @@ impl XdpPort {
         }
         received
     }
+}
+
+#[cold]
+fn send_through_kernel(kernel: &mut CapturedPort<UdpPort>, to: SocketAddrV4, payload: &[u8]) {
+    kernel.send(to, |out| {
+        out[..payload.len()].copy_from_slice(payload);
+        payload.len()
+    });
 }
 
 impl Port for XdpPort {
@@ -293,40 +370,8 @@ impl Port for XdpPort {
 
     #[inline]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
-        let XdpPort {
-            shared, umem, lanes, kept, templates, peers, kernel, dropped, scratch, ..
-        } = self;
-        let Some(template) = templates.find(to, &shared.table, *peers) else {
-            return kernel.send(to, fill);
-        };
-        let Some(mut frame) = kept.take().or_else(|| lanes.empty.pop()) else {
-            if fill(&mut scratch[..]) > 0 {
-                *dropped += 1;
-            }
-            return;
-        };
-        let buffer = umem.buffer(&mut frame);
-        let at = template.payload_at();
-        let length = fill(&mut buffer[at..at + DATAGRAM_BYTES_MAX]);
-        assert!(length <= DATAGRAM_BYTES_MAX, "{length} bytes claimed");
-        if at + length > shared.interface.frame_max() as usize {
-            // The kernel sends it in fragments, as it does for ordinary sockets.
-            let payload = &buffer[at..at + length];
-            kernel.send(to, |out| {
-                out[..length].copy_from_slice(payload);
-                length
-            });
-            *kept = Some(frame);
-            return;
-        }
-        // A chunk is longer than any datagram with its headers.
-        match template.finish(buffer, length).filter(|_| length > 0) {
-            None => *kept = Some(frame),
-            // As many places as frames.
-            Some(bytes) => {
-                *dropped += u64::from(lanes.written.push((frame, bytes as u16)).is_err())
-            }
-        }
+        let length = fill(self.buffer());
+        self.post(to, length);
     }
 
     #[inline]
@@ -338,6 +383,7 @@ impl Port for XdpPort {
         if let Some(duties) = &mut self.duties {
             duties.1.duty_cycle(crate::types::Nanos(0));
         }
+        self.take_empty();
     }
 
     #[inline]

@@ -82,10 +82,10 @@ impl NeighbourTable {
         &self.rows[(ip.wrapping_mul(0x9E37_79B9) >> 25) as usize]
     }
 
-    /// Ethernet address of `ip`; `None`, and it is looked for, when it is not known. `None`, too, when the kernel has
+    /// Ethernet address of `ip`, packed; `None`, and it is looked for, when it is not known. `None`, too, when the kernel has
     /// to send the datagrams, in fragments.
     #[inline]
-    pub(super) fn find(&self, ip: Ipv4Addr, peers: Peers) -> Option<MacAddress> {
+    pub(super) fn find(&self, ip: Ipv4Addr, peers: Peers) -> Option<u64> {
         let key = u32::from(ip);
         for place in self.row(key) {
             if place.ip.load(Ordering::Acquire) == key {
@@ -95,7 +95,7 @@ impl NeighbourTable {
                 if !place.used.load(Ordering::Relaxed) {
                     place.used.store(true, Ordering::Relaxed);
                 }
-                return (mac != 0 && same).then(|| unpack(mac));
+                return (mac != 0 && same).then_some(mac);
             }
         }
         self.want(key, peers);
@@ -225,12 +225,12 @@ mod tests {
         assert_eq!((find(ip), wanted(&table)), (None, 1));
         let mac = MacAddress([2, 0, 0, 0, 0, 7]);
         table.row(u32::from(ip))[0].mac.store(pack(mac), Ordering::Relaxed);
-        assert_eq!(find(ip), Some(mac));
+        assert_eq!(find(ip), Some(pack(mac)));
         for host in 0..100_000u32 {
             find(Ipv4Addr::from(0x0A01_0000 + host));
         }
         assert!(wanted(&table) <= ROWS * WAYS);
-        assert_eq!(find(ip), Some(mac));
+        assert_eq!(find(ip), Some(pack(mac)));
         for _ in 0..=ROUNDS_MAX {
             table.without_answer(&table.row(u32::from(ip))[0]);
         }

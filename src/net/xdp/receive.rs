@@ -115,8 +115,10 @@ impl Agent for Receive {
         }
         let mut taken = 0;
         for queue in 0..self.rx.len() {
-            taken += self.deliver(queue, now);
+            // What the cycle before has taken: these stores go to lines that the kernel reads on another CPU, and no order
+            // should wait for them.
             self.rx[queue].publish();
+            taken += self.deliver(queue, now);
         }
         if taken > 0 {
             for endpoint in &mut self.endpoints {
