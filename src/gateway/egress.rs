@@ -211,6 +211,9 @@ impl<P: Port, C: Clock> Egress<P, C> {
         {
             done += 1;
             self.read = record.seq;
+            if self.table.note_ordinary(&record, None) {
+                continue;
+            }
             match Event::decode(record.kind, record.payload) {
                 Some(event) => self.table.note(&event, record.time, None),
                 None => self.counters.undecodable.add(1),
@@ -238,27 +241,32 @@ impl<P: Port, C: Clock> Egress<P, C> {
             };
             done += 1;
             self.read = record.seq;
-            let time = record.time;
-            let Some(event) = Event::decode(record.kind, record.payload) else {
-                self.counters.undecodable.add(1);
-                continue;
-            };
-            // What a binding has still to get goes out before the binding changes.
-            let changes = matches!(event.body, EventBody::LoggedIn(_) | EventBody::SessionEnded(_));
-            if changes && !planted::is(Bug::HeldBack) {
-                self.send_live(event.head.session, now);
-            }
-            self.table.note(&event, time, Some(now));
-            match event.body {
-                EventBody::LoggedIn(_) => self.send_login(event.head.session, now),
-                EventBody::SessionEnded(_) | EventBody::Applied(_) => {
-                    self.table.schedule(event.head.session, now)
-                }
-                _ => {}
+            if !self.table.note_ordinary(&record, Some(now)) {
+                let (event, time) = (Event::decode(record.kind, record.payload), record.time);
+                self.follow_any(event.as_ref(), time, now);
             }
         }
         self.counters.events.add(done as u64);
         done
+    }
+
+    /// Takes any event, also one that changes a session; `None` = a record that is none of ours.
+    #[cold]
+    fn follow_any(&mut self, event: Option<&Event>, time: Nanos, now: Nanos) {
+        let Some(event) = event else { return self.counters.undecodable.add(1) };
+        // What a binding has still to get goes out before the binding changes.
+        let changes = matches!(event.body, EventBody::LoggedIn(_) | EventBody::SessionEnded(_));
+        if changes && !planted::is(Bug::HeldBack) {
+            self.send_live(event.head.session, now);
+        }
+        self.table.note(event, time, Some(now));
+        match event.body {
+            EventBody::LoggedIn(_) => self.send_login(event.head.session, now),
+            EventBody::SessionEnded(_) | EventBody::Applied(_) => {
+                self.table.schedule(event.head.session, now)
+            }
+            _ => {}
+        }
     }
 
     /// A to the new address, J 'B' to the one it displaced.
@@ -275,6 +283,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.table.schedule(slot, now);
     }
 
+    #[inline(never)]
     fn take_asks(&mut self, now: Nanos) -> usize {
         let mut done = 0;
         while done < ASKS {
@@ -346,6 +355,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// Serves sessions that are due, from where the last cycle stopped.
+    #[inline(never)]
     fn scan(&mut self, now: Nanos) -> usize {
         let (mut sent, mut served) = (0, 0);
         let sessions = self.table.clients.len();
@@ -367,6 +377,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         sent
     }
 
+    #[inline(never)]
     fn send_timed(&mut self, index: usize, now: Nanos) -> usize {
         let client = &mut self.table.clients[index];
         let due = client.take_due(now);
@@ -407,9 +418,13 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
         let mut done = self.follow_events(now);
         let drained = done < BATCH;
         self.send_dirty(now);
-        done += self.take_asks(now);
+        if !self.asks.is_empty() {
+            done += self.take_asks(now);
+        }
         done += self.send_due(now);
-        done += self.replay();
+        if !self.table.replaying.is_empty() {
+            done += self.replay();
+        }
         // Also without work: what the host had no room for goes now.
         self.port.flush();
         if done > 0 {

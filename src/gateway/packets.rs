@@ -41,7 +41,11 @@ pub(super) fn send_reports(
     let mut next = from;
     port.send(client.address, |out| {
         let mut packet = PacketBuilder::new(&mut *out, client.name, from);
-        while next < end && packet.push_bytes(memory.get(slot, next)) {
+        while next < end {
+            let (len, report) = memory.get(slot, next);
+            if !packet.push_first(len, report) {
+                break;
+            }
             next += 1;
         }
         let len = packet.finish();

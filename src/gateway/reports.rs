@@ -2,6 +2,7 @@
 //!
 //! One allocation at construction; a report overwrites the one `kept` numbers before it. Bytes only.
 
+use crate::table::soon_at;
 use crate::types::*;
 use crate::wire::ouch::OUTBOUND_BYTES_MAX;
 
@@ -34,11 +35,13 @@ impl ReportMemory {
 
     #[inline]
     fn start(&self, slot: SessionSlot, number: u64) -> usize {
-        (slot.0 as usize * self.kept + (number as usize & (self.kept - 1))) * STRIDE
+        // Wrapping saves the checks: every use checks the bounds.
+        let first = (slot.0 as usize).wrapping_mul(self.kept);
+        first.wrapping_add(number as usize & self.kept.wrapping_sub(1)).wrapping_mul(STRIDE)
     }
 
     /// Stores report `number`; `fill` writes it and returns its length.
-    #[inline]
+    #[inline(always)]
     pub(super) fn put(
         &mut self,
         slot: SessionSlot,
@@ -50,14 +53,19 @@ impl ReportMemory {
         let len = fill(&mut place[1..]);
         debug_assert!(len < STRIDE);
         place[0] = len as u8;
+        // These lines were last written thousands of reports ago.
+        let ahead = place.as_ptr().wrapping_add(3 * STRIDE);
+        soon_at(ahead);
+        soon_at(ahead.wrapping_add(64));
     }
 
-    /// Report `number`, one of the last `kept` that were stored (the caller knows).
-    #[inline]
-    pub(super) fn get(&self, slot: SessionSlot, number: u64) -> &[u8] {
-        let start = self.start(slot, number);
-        let len = self.bytes[start] as usize;
-        &self.bytes[start + 1..start + 1 + len]
+    /// Report `number`, one of the last `kept` that were stored (the caller knows): its length, and the place that it
+    /// begins.
+    #[inline(always)]
+    pub(super) fn get(&self, slot: SessionSlot, number: u64) -> (usize, &[u8; STRIDE - 1]) {
+        let place = self.bytes[self.start(slot, number)..].first_chunk::<STRIDE>();
+        let [len, report @ ..] = place.expect("places are whole");
+        (usize::from(*len), report)
     }
 }
 
@@ -75,8 +83,9 @@ mod tests {
             });
         }
         for number in 3..=6u64 {
-            assert_eq!(memory.get(SessionSlot(1), number), vec![number as u8; number as usize]);
+            let (len, place) = memory.get(SessionSlot(1), number);
+            assert_eq!(place[..len], vec![number as u8; number as usize]);
         }
-        assert_eq!(memory.get(SessionSlot(0), 3), b"");
+        assert_eq!(memory.get(SessionSlot(0), 3).0, 0);
     }
 }

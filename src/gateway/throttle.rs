@@ -40,7 +40,11 @@ impl Bucket {
     /// Takes `n` tokens, or none when fewer are there. Call [`Bucket::pass`] first.
     #[inline]
     pub fn take(&mut self, n: u64) -> bool {
-        let wanted = n as u128 * TOKEN;
+        self.take_billionths(n as u128 * TOKEN)
+    }
+
+    #[inline]
+    fn take_billionths(&mut self, wanted: u128) -> bool {
         let enough = self.level >= wanted;
         if enough {
             self.level -= wanted;
@@ -51,7 +55,7 @@ impl Bucket {
     /// Takes `n` tokens, or all of a full bucket that never holds as many. Call [`Bucket::pass`] first.
     #[inline]
     pub fn take_up_to_burst(&mut self, n: u64) -> bool {
-        self.take(n.min((self.capacity / TOKEN) as u64))
+        self.take_billionths((n as u128 * TOKEN).min(self.capacity))
     }
 
     /// Makes the bucket full, and adds `extra` tokens above its burst. Those do not come back.

@@ -8,19 +8,21 @@ use crate::types::*;
 use crate::wire::mold;
 use crate::wire::ouch::{self, Appendage, Inbound, Outbound};
 
-/// What a block says, and whether it is well-formed (session.md 8, 10). `version_1`: by the rules of a day of core
-/// version 1.
-#[inline]
-pub(super) fn body_of(block: &[u8], version_1: bool) -> (Verdict, MessageBody) {
-    let decoded = match version_1 {
-        false => ouch::decode_inbound(block),
-        true => ouch::decode_inbound_v1(block),
-    };
-    match decoded {
-        Ok(Inbound::Enter(m)) => (Verdict::Ok, MessageBody::Enter(enter(&m))),
-        Ok(Inbound::Replace(m)) => (
-            Verdict::Ok,
-            MessageBody::Replace(command::Replace {
+/// Calls `then` with what a well-formed block says (session.md 8, 10); `None` for any other block. `version_1`: by the
+/// rules of a day of core version 1. Each kind of message has its own call of `then`.
+#[inline(always)]
+pub(super) fn with_body<R>(
+    block: &[u8],
+    version_1: bool,
+    then: impl FnOnce(MessageBody) -> R,
+) -> Option<R> {
+    ouch::decode_with(
+        block,
+        !version_1,
+        #[inline(always)]
+        |message| match message {
+            Inbound::Enter(m) => then(MessageBody::Enter(enter(&m))),
+            Inbound::Replace(m) => then(MessageBody::Replace(command::Replace {
                 old_urn: m.old_urn,
                 urn: m.urn,
                 quantity: m.quantity,
@@ -31,13 +33,21 @@ pub(super) fn body_of(block: &[u8], version_1: bool) -> (Verdict, MessageBody) {
                 price: m.price,
                 cl_ord_id: m.cl_ord_id,
                 zero_tail: [0; 2],
-            }),
-        ),
-        Ok(Inbound::Cancel(m)) => {
-            (Verdict::Ok, MessageBody::Cancel(command::Cancel { urn: m.urn, quantity: m.quantity }))
-        }
-        Ok(Inbound::Query) => (Verdict::Ok, MessageBody::Query),
-        Err(_) => {
+            })),
+            Inbound::Cancel(m) => {
+                then(MessageBody::Cancel(command::Cancel { urn: m.urn, quantity: m.quantity }))
+            }
+            Inbound::Query => then(MessageBody::Query),
+        },
+    )
+    .ok()
+}
+
+/// What any block says, and whether it is well-formed.
+pub(super) fn body_of(block: &[u8], version_1: bool) -> (Verdict, MessageBody) {
+    match with_body(block, version_1, |body| body) {
+        Some(body) => (Verdict::Ok, body),
+        None => {
             let fields = ouch::malformed_fields(block);
             let unparsed = Unparsed {
                 letter: fields.letter,
@@ -63,7 +73,7 @@ pub(super) fn body_and_origin_of(
     Some((verdict, body, origin))
 }
 
-#[inline]
+#[inline(always)]
 fn enter(m: &ouch::Enter) -> command::Enter {
     let Appendage { account, min_quantity } = m.appendage;
     let flag = |present: bool, flag: u8| if present { flag } else { 0 };
@@ -89,7 +99,7 @@ fn enter(m: &ouch::Enter) -> command::Enter {
 
 /// The report that an event is to its session; `timestamp` in ns since midnight. `None` for events
 /// that are no report (the table in `event.rs`).
-#[inline]
+#[inline(always)]
 pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
     Some(match &event.body {
         EventBody::SessionMark(m) => {
@@ -178,7 +188,7 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
 /// Writes `report`, which [`report_of`] made of `event`, as it goes to its session: with why a replace was
 /// refused, which [`Outbound`] has no place for. Returns the length, at most `OUTBOUND_BYTES_MAX`, which
 /// `out` must have.
-#[inline]
+#[inline(always)]
 pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize {
     let len = report.encode(out);
     match &event.body {

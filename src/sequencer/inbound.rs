@@ -119,7 +119,7 @@ struct CommandLog {
 
 impl CommandLog {
     /// Appends a payload of `len` bytes that `fill` writes; `received` = when a message was received.
-    #[inline]
+    #[inline(always)]
     fn append(
         &mut self,
         (kind, len): (u16, usize),
@@ -247,7 +247,7 @@ impl Inbound {
 
     /// Takes up to `BATCH` commands from ring `index`, out of the ring straight into the log; false =
     /// the log is full, and the command that found it so stays in its ring.
-    #[inline]
+    #[inline(never)]
     fn drain(&mut self, index: usize, now: Nanos, done: &mut usize) -> bool {
         for _ in 0..BATCH {
             let log = &mut self.log;
@@ -269,15 +269,21 @@ impl Inbound {
 impl Commands for Inbound {
     const NAME: &'static str = "gateway_sequencer";
 
-    #[inline]
+    #[inline(always)]
     fn has_room(&self) -> bool {
-        self.own < OWN_BATCH && self.log.writer.room() >= record_bytes(COMMAND_BYTES_MAX) as u64
+        self.own < OWN_BATCH && self.log.writer.has_room(record_bytes(COMMAND_BYTES_MAX))
     }
 
-    #[inline]
+    #[inline(always)]
     fn put(&mut self, command: &Command<'_>, now: Nanos) -> bool {
         let received = command.message().map(|(head, _)| head.received);
-        let appended = self.log.append(command.size(), received, now, |out| command.write(out));
+        let appended = self.log.append(
+            command.size(),
+            received,
+            now,
+            #[inline(always)]
+            |out| command.write(out),
+        );
         if appended.is_err() {
             // A login or logoff: nobody asks for room before those.
             self.log.counters.log_full.add(1);
@@ -300,13 +306,15 @@ impl Agent for Inbound {
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         let mut done = 0;
         let rings = self.rings.len();
-        for step in 0..rings {
-            let index = (self.turn + step) % rings;
-            if !self.drain(index, now, &mut done) {
+        let after = |index: usize| if index + 1 < rings { index + 1 } else { 0 };
+        let mut index = self.turn;
+        for _ in 0..rings {
+            if !self.rings[index].is_empty() && !self.drain(index, now, &mut done) {
                 break;
             }
+            index = after(index);
         }
-        self.turn = if rings == 0 { 0 } else { (self.turn + 1) % rings };
+        self.turn = after(self.turn);
         self.policy.advance(&self.control, LogIndex::Command);
         done
     }

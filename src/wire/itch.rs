@@ -329,7 +329,7 @@ pub enum ItchError {
     Value,
 }
 
-#[inline]
+#[inline(always)]
 fn put_prefix(letter: u8, prefix: &Prefix) -> PrefixBytes {
     let [_, _, timestamp @ ..] = prefix.timestamp.to_be_bytes();
     PrefixBytes {
@@ -368,7 +368,7 @@ impl Message {
     }
 
     /// Bytes that [`Message::encode`] writes, at most [`MESSAGE_BYTES_MAX`].
-    #[inline]
+    #[inline(always)]
     pub fn size(&self) -> usize {
         match self {
             Message::System(_) => SystemBytes::SIZE,
@@ -385,7 +385,7 @@ impl Message {
 
     /// Writes the message at the start of `out` (at least [`Message::size`] bytes, else panics);
     /// returns its length.
-    #[inline]
+    #[inline(always)]
     pub fn encode(&self, out: &mut [u8]) -> usize {
         match self {
             Message::System(m) => {

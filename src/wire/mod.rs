@@ -47,7 +47,7 @@ macro_rules! wire_bytes {
             const SIZE: usize = $size;
 
             /// Writes the bytes at the start of `out`; panics when it is shorter.
-            #[inline]
+            #[inline(always)]
             fn put(&self, out: &mut [u8]) -> usize {
                 out[..$size].copy_from_slice(zerocopy::IntoBytes::as_bytes(self));
                 $size

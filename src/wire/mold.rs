@@ -253,6 +253,23 @@ impl<B: AsRef<[u8]> + AsMut<[u8]>> PacketBuilder<B> {
         self.push(block.len(), |out| out.copy_from_slice(block))
     }
 
+    /// Adds the first `len` of `bytes` as one block; false when it does not fit. Where the buffer has room it copies all
+    /// `N` bytes, which takes a few moves and no call. Those behind the block are no part of the packet.
+    #[inline(always)]
+    pub(crate) fn push_first<const N: usize>(&mut self, len: usize, bytes: &[u8; N]) -> bool {
+        let (block, start) = (&bytes[..len], self.len + LENGTH_BYTES);
+        if !self.fits(len) {
+            return false;
+        }
+        match self.buffer.as_mut()[start..].first_chunk_mut() {
+            Some(out) => {
+                *out = *bytes;
+                self.push(len, |_| {})
+            }
+            None => self.push_bytes(block),
+        }
+    }
+
     /// Blocks so far.
     #[inline]
     pub fn count(&self) -> u16 {

@@ -612,7 +612,9 @@ pub fn credentials_mark(gateway_key: &Key, key: &Key, sources: &[u8]) -> [u8; 4]
 /// Compares two tokens in constant time.
 #[inline]
 pub fn same_token(a: &Token, b: &Token) -> bool {
-    a.0.ct_eq(&b.0).into()
+    // One `ct_eq`: on the arrays it makes a call for each byte.
+    let differing = a.0.iter().zip(&b.0).fold(0, |bits, (a, b)| bits | (a ^ b));
+    differing.ct_eq(&0).into()
 }
 
 /// Name of a session's downstream, and of a feed: 6 characters (blanks kept), incarnation (`A`

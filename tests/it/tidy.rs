@@ -44,6 +44,7 @@ const TABLE: &[(&str, &[&str])] = &[
             "net",
             "wire",
             "store",
+            "table",
             "exchange::data",
             // Where both share a thread, ingress drives the inbound sequencer: its commands' fields
             // are written into the log's record and nowhere before.

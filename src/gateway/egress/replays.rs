@@ -60,6 +60,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// Sends up to `REPLAY_PACKETS` packets, the sessions in turn.
+    #[inline(never)]
     pub(super) fn replay(&mut self) -> usize {
         let mut sent = 0;
         while sent < REPLAY_PACKETS {

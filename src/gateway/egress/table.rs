@@ -5,7 +5,7 @@
 
 use super::BATCH;
 use crate::board::{Binding, SessionBoard};
-use crate::exchange::event::{Event, EventBody, LoggedIn, NO_SESSION};
+use crate::exchange::event::{Event, EventBody, EventHead, LoggedIn};
 use crate::gateway::GatewayConfig;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
@@ -13,6 +13,7 @@ use crate::gateway::reports::ReportMemory;
 use crate::gateway::tokens::Tokens;
 use crate::gateway::translate::{encode_report, report_of};
 use crate::planted::{self, Bug};
+use crate::store::Record;
 use crate::types::*;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -71,29 +72,97 @@ impl Table {
         }
     }
 
-    /// Takes one event into the tables. `live`: the time of this cycle, or `None` in recovery.
-    #[inline]
-    pub(super) fn note(&mut self, event: &Event, time: Nanos, live: Option<Nanos>) {
-        let slot = event.head.session;
-        if slot == NO_SESSION {
-            return;
-        }
-        let Some(client) = self.clients.get_mut(slot.0 as usize) else { return };
-        let moved = event.head.applied > client.applied;
-        client.applied = client.applied.max(event.head.applied);
-        if event.head.report != 0 {
-            let timestamp = time.since(self.midnight);
-            if let Some(report) = report_of(event, timestamp) {
-                self.memory.put(slot, event.head.report, |out| encode_report(event, &report, out));
-                client.next_report = event.head.report + 1;
-                if client.bound && live.is_some() && !client.dirty {
-                    client.dirty = true;
-                    self.dirty.push_back(slot);
+    /// Takes the event of `record` into the tables, if it is an ordinary one: of ours, and not about a session itself.
+    /// False: nothing was done, and it is for [`Table::note`]. `live` as there.
+    #[inline(always)]
+    pub(super) fn note_ordinary(&mut self, record: &Record<'_>, live: Option<Nanos>) -> bool {
+        let kept = Event::decode_with(
+            record.kind,
+            record.payload,
+            #[cfg_attr(not(debug_assertions), inline(always))]
+            |event| {
+                use EventBody::{Applied, LoggedIn, SessionEnded, SessionMark};
+                match event.body {
+                    LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
+                    _ => Some(self.keep_report(event, record.time)),
                 }
+            },
+        );
+        let (Some(Some(is_kept)), Some(head)) = (kept, EventHead::get(record.payload)) else {
+            return false;
+        };
+        self.advance(&head, is_kept, live, |_| {});
+        true
+    }
+
+    /// Takes any event into the tables. `live`: the time of this cycle, or `None` in recovery.
+    #[inline(never)]
+    pub(super) fn note(&mut self, event: &Event, time: Nanos, live: Option<Nanos>) {
+        let is_kept = self.keep_report(event, time);
+        self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
+    }
+
+    /// Puts the report that `event` is into memory; false if it is none.
+    #[inline(always)]
+    fn keep_report(&mut self, event: &Event, time: Nanos) -> bool {
+        let EventHead { session, report: number, .. } = event.head;
+        if number == 0 || usize::from(session.0) >= self.clients.len() {
+            return false;
+        }
+        let Some(report) = report_of(event, time.since(self.midnight)) else { return false };
+        self.memory.put(
+            session,
+            number,
+            #[inline(always)]
+            |out| encode_report(event, &report, out),
+        );
+        true
+    }
+
+    /// Moves the numbers of the event's session, calls `between`, and moves the session's deadlines. `is_kept`: the event
+    /// is a report in memory.
+    #[inline(always)]
+    fn advance(
+        &mut self,
+        head: &EventHead,
+        is_kept: bool,
+        live: Option<Nanos>,
+        between: impl FnOnce(&mut Table),
+    ) {
+        let slot = head.session;
+        // `NO_SESSION` is beyond every table.
+        let Some(client) = self.clients.get_mut(slot.0 as usize) else { return };
+        let moved = head.applied > client.applied;
+        client.applied = client.applied.max(head.applied);
+        if is_kept {
+            client.next_report = head.report + 1;
+            if client.bound && live.is_some() && !client.dirty {
+                client.dirty = true;
+                self.dirty.push_back(slot);
             }
         }
         // Numbers before bindings: whoever sees a binding sees at least its numbers.
         self.board.advance(slot, client.applied, client.next_report);
+        between(self);
+        let Some(now) = live else { return };
+        let client = &mut self.clients[slot.0 as usize];
+        if moved {
+            client.applied_moved(now);
+        }
+        if head.report != 0
+            && client.bound
+            && self.measured.last() != Some(&head.command)
+            && self.measured.len() < BATCH
+        {
+            self.measured.push(head.command);
+        }
+        self.next_deadline = self.next_deadline.min(client.deadline());
+    }
+
+    /// What an event says about its session itself, which exists.
+    fn note_session(&mut self, event: &Event, live: Option<Nanos>) {
+        let slot = event.head.session;
+        let client = &mut self.clients[slot.0 as usize];
         match &event.body {
             EventBody::LoggedIn(login) => {
                 let login = self.tokens.complete(slot, login);
@@ -129,18 +198,6 @@ impl Table {
                 }
             }
             _ => {}
-        }
-        if let Some(now) = live {
-            if moved {
-                client.applied_moved(now);
-            }
-            if event.head.report != 0 && client.bound {
-                let command = event.head.command;
-                if self.measured.last() != Some(&command) && self.measured.len() < BATCH {
-                    self.measured.push(command);
-                }
-            }
-            self.next_deadline = self.next_deadline.min(client.deadline());
         }
     }
 

@@ -6,7 +6,7 @@
 use super::{FLIGHT_NS, IngressState};
 use crate::exchange::command::{Command, Logoff, MessageHead, Verdict};
 use crate::gateway::asks::Ask;
-use crate::gateway::translate::{body_and_origin_of, body_of};
+use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
 use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
 use crate::sequencer::Commands;
 use crate::types::*;
@@ -105,48 +105,72 @@ impl<C: Commands> IngressState<C> {
             },
             taken => taken,
         };
-        let session = &mut self.sessions[slot.0 as usize];
-        let generation = session.binding.generation;
-        let blocks = Blocks::of_parsed(bytes, header.count);
-        for (at, block) in (0..header.count).zip(blocks).skip(skip as usize) {
+        let generation = self.sessions[slot.0 as usize].binding.generation;
+        let version_1 = self.logged_tokens.is_some();
+        let mut blocks = Blocks::of_parsed(bytes, header.count);
+        if skip > 0 {
+            blocks.nth(usize::from(skip) - 1);
+        }
+        for (at, block) in (skip..header.count).zip(blocks) {
             if !self.commands.has_room() {
                 return Turn::NoRoom(at);
             }
-            let version_1 = self.logged_tokens.is_some();
-            let (mut verdict, mut body) = body_of(block, version_1);
-            let mut origin = None;
-            if verdict == Verdict::Malformed
-                && let Some(found) = body_and_origin_of(block, version_1)
-            {
-                // The logs of an older day have no place for it. The order is the same without it.
-                (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));
-            }
-            if !session.throttle.admit_block() {
-                verdict = Verdict::Throttled;
-            }
-            match verdict {
-                Verdict::Ok => {}
-                Verdict::Malformed => self.counters.malformed_messages.add(1),
-                Verdict::Throttled => self.counters.throttled_messages.add(1),
-            }
             let client_seq = header.sequence.saturating_add(u64::from(at));
+            let session = &mut self.sessions[slot.0 as usize];
+            let is_throttled = !session.throttle.admit_block();
+            session.pending.push(client_seq);
             let head = MessageHead {
                 session: slot,
-                verdict: verdict as u8,
+                verdict: Verdict::Ok as u8,
                 body: 0, // written with the body
                 generation,
                 client_seq,
                 received,
             };
-            let put = match &origin {
-                None => self.commands.put(&Command::Message(head, body), now),
-                Some(origin) => self.commands.put(&Command::MessageFrom(head, body, origin), now),
+            let commands = &mut self.commands;
+            let plain = match is_throttled {
+                false => with_body(
+                    block,
+                    version_1,
+                    #[cfg_attr(not(debug_assertions), inline(always))]
+                    |body| commands.put(&Command::Message(head, body), now),
+                ),
+                true => None,
             };
+            let put = plain.unwrap_or_else(|| self.put_any(head, block, is_throttled, now));
             debug_assert!(put, "there was room");
-            session.pending.push(client_seq);
             self.counters.messages.add(1);
         }
         Turn::Done
+    }
+
+    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, or has an origin. False = no
+    /// room.
+    #[inline(never)]
+    fn put_any(&mut self, head: MessageHead, block: &[u8], is_throttled: bool, now: Nanos) -> bool {
+        let version_1 = self.logged_tokens.is_some();
+        let (mut verdict, mut body) = body_of(block, version_1);
+        let mut origin = None;
+        if verdict == Verdict::Malformed
+            && let Some(found) = body_and_origin_of(block, version_1)
+        {
+            // The logs of an older day have no place for it. The order is the same without it.
+            (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));
+        }
+        if is_throttled {
+            verdict = Verdict::Throttled;
+        }
+        match verdict {
+            Verdict::Ok => {}
+            Verdict::Malformed => self.counters.malformed_messages.add(1),
+            Verdict::Throttled => self.counters.throttled_messages.add(1),
+        }
+        let head = MessageHead { verdict: verdict as u8, ..head };
+        let command = match &origin {
+            None => Command::Message(head, body),
+            Some(origin) => Command::MessageFrom(head, body, origin),
+        };
+        self.commands.put(&command, now)
     }
 
     /// Whether blocks of this datagram are sequenced, and how many duplicates stand before them;

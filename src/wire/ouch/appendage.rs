@@ -108,7 +108,7 @@ impl Appendage {
 
     /// Writes u16 length and tags (in the order of their numbers) at the start of `out`; returns
     /// the bytes written, at most 14.
-    #[inline]
+    #[inline(always)]
     pub(super) fn put(&self, out: &mut [u8]) -> usize {
         let len = self.tag_bytes();
         out[..2].copy_from_slice(&(len as u16).to_be_bytes());
@@ -129,12 +129,20 @@ impl Appendage {
     /// Reads what follows a message's fixed part: nothing at all, or u16 length and exactly so
     /// many bytes of tags. `offered`: the message takes the offered tags; else every tag is
     /// unsupported on it. `defaults`: tags that state what holds anyway are passed over.
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(
         bytes: &[u8],
         offered: bool,
         defaults: bool,
     ) -> Result<Appendage, InboundError> {
+        match bytes {
+            [] | [0, 0] => Ok(Appendage::default()),
+            _ => Appendage::get_tags(bytes, offered, defaults),
+        }
+    }
+
+    #[inline(never)]
+    fn get_tags(bytes: &[u8], offered: bool, defaults: bool) -> Result<Appendage, InboundError> {
         let mut appendage = Appendage::default();
         // A bit for each number that was found.
         let mut found_before = 0u32;

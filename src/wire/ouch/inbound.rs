@@ -185,21 +185,22 @@ impl std::error::Error for InboundError {}
 /// Reads one block of a client. O(tags); the order of the checks is type, length, appendage.
 #[inline]
 pub fn decode_inbound(block: &[u8]) -> Result<Inbound, InboundError> {
-    decode(block, true)
+    decode_with(block, true, |message| message)
 }
 
-/// As [`decode_inbound`] for days of core version 1: a tag that is not offered is refused there, whatever it says.
-pub(crate) fn decode_inbound_v1(block: &[u8]) -> Result<Inbound, InboundError> {
-    decode(block, false)
-}
-
-#[inline]
-fn decode(block: &[u8], defaults: bool) -> Result<Inbound, InboundError> {
+/// As [`decode_inbound`], but calls `then` with the message. Each kind has its own call, so an inlined `then` needs no
+/// further `match`. Without `defaults`, as in days of core version 1, a tag that is not offered is refused whatever it says.
+#[inline(always)]
+pub(crate) fn decode_with<R>(
+    block: &[u8],
+    defaults: bool,
+    then: impl FnOnce(Inbound) -> R,
+) -> Result<R, InboundError> {
     match block.first() {
         None => Err(InboundError::Empty),
         Some(b'O') => {
             let (m, rest) = EnterBytes::get(block).ok_or(InboundError::Length)?;
-            Ok(Inbound::Enter(Enter {
+            Ok(then(Inbound::Enter(Enter {
                 urn: Urn(m.urn.get()),
                 side: m.side,
                 quantity: Quantity(m.quantity.get()),
@@ -212,12 +213,12 @@ fn decode(block: &[u8], defaults: bool) -> Result<Inbound, InboundError> {
                 cross: m.cross,
                 cl_ord_id: m.cl_ord_id,
                 appendage: Appendage::get(rest, true, defaults)?,
-            }))
+            })))
         }
         Some(b'U') => {
             let (m, rest) = ReplaceBytes::get(block).ok_or(InboundError::Length)?;
             Appendage::get(rest, false, defaults)?;
-            Ok(Inbound::Replace(Replace {
+            Ok(then(Inbound::Replace(Replace {
                 old_urn: Urn(m.old_urn.get()),
                 urn: Urn(m.urn.get()),
                 quantity: Quantity(m.quantity.get()),
@@ -226,19 +227,19 @@ fn decode(block: &[u8], defaults: bool) -> Result<Inbound, InboundError> {
                 display: m.display,
                 iso: m.iso,
                 cl_ord_id: m.cl_ord_id,
-            }))
+            })))
         }
         Some(b'X') => {
             let (m, rest) = CancelBytes::get(block).ok_or(InboundError::Length)?;
             Appendage::get(rest, false, defaults)?;
-            Ok(Inbound::Cancel(Cancel {
+            Ok(then(Inbound::Cancel(Cancel {
                 urn: Urn(m.urn.get()),
                 quantity: Quantity(m.quantity.get()),
-            }))
+            })))
         }
         Some(b'Q') => {
             Appendage::get(block.get(1..).unwrap_or_default(), false, defaults)?;
-            Ok(Inbound::Query)
+            Ok(then(Inbound::Query))
         }
         Some(&letter) => Err(InboundError::UnknownType(letter)),
     }

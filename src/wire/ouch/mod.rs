@@ -12,7 +12,7 @@ mod outbound;
 mod refused_replace;
 
 pub use appendage::{Appendage, TAGS, Tag, tag_name};
-pub(crate) use inbound::decode_inbound_v1;
+pub(crate) use inbound::decode_with;
 pub use inbound::{
     Cancel, Enter, INBOUND_BYTES_MAX, Inbound, InboundError, Malformed, Replace, decode_inbound,
     malformed_fields,

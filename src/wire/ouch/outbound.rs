@@ -336,7 +336,7 @@ impl Outbound {
 
     /// Writes the report at the start of `out` (at least [`Outbound::size`] bytes, else panics);
     /// returns its length.
-    #[inline]
+    #[inline(always)]
     pub fn encode(&self, out: &mut [u8]) -> usize {
         match self {
             Outbound::SystemEvent(m) => {
