@@ -14,7 +14,7 @@ const ADDED: u8 = b'A';
 /// The message of an event that has a feed number; `None` for an event that says nothing on the
 /// feed. `time` is the record's, `midnight` the one before the day begins (Genesis). The table
 /// stands at the head of `exchange::event`.
-#[inline]
+#[inline(always)]
 pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
     let prefix = |locate: Locate| Prefix {
         locate,

@@ -97,7 +97,7 @@ impl<P: Port> Lines<P> {
     /// Queues the same bytes on both lines; which goes first alternates, so that neither line is
     /// systematically faster. With two ports each is flushed per packet to keep that order on the
     /// wire; with one the kernel gets the whole cycle in one call.
-    #[inline]
+    #[inline(never)]
     fn send(&mut self, bytes: &[u8]) {
         let fill = |out: &mut [u8]| {
             out[..bytes.len()].copy_from_slice(bytes);
@@ -311,26 +311,30 @@ impl<P: Port> Publisher<P> {
                 continue;
             }
             assert_eq!(head.feed, packet.next(), "feed numbers leave no gap");
-            let (message, is_last) = message_of(&record, config.midnight);
             let first = packet.first();
             let was_empty = packet.is_empty();
-            packet.push(
-                head.command,
-                message.size(),
-                |out| {
-                    message.encode(out);
+            *ended |= with_message(
+                &record,
+                config.midnight,
+                #[cfg_attr(not(debug_assertions), inline(always))]
+                |message| {
+                    packet.push(
+                        head.command,
+                        message.size(),
+                        #[inline(always)]
+                        |out| _ = message.encode(out),
+                        &mut send,
+                    );
+                    if let Some(recent) = recent {
+                        recent.push(head.command, message);
+                    }
                 },
-                &mut send,
             );
             if let Some(progress) = progress
                 && (was_empty || packet.first() != first)
             {
                 progress.packet_begins();
             }
-            if let Some(recent) = recent {
-                recent.push(head.command, message);
-            }
-            *ended |= is_last;
         }
         (RECORDS_PER_CYCLE, false)
     }
@@ -363,13 +367,23 @@ impl<P: Port> Publisher<P> {
     }
 }
 
-/// The message of a record that has a feed number, and whether it is the day's last.
+/// Calls `then` with the message of a record that has a feed number; returns whether it is the day's last. Each kind of
+/// event has its own call of `then`.
 #[inline(always)]
-fn message_of(record: &Record<'_>, midnight: Nanos) -> (Message, bool) {
-    let event = Event::decode(record.kind, record.payload).expect("an event of ours");
-    let message = feed::message(&event, record.time, midnight)
-        .expect("an event with a feed number says something");
-    (message, matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES))
+fn with_message(record: &Record<'_>, midnight: Nanos, then: impl FnOnce(Message)) -> bool {
+    let is_last = Event::decode_with(
+        record.kind,
+        record.payload,
+        #[cfg_attr(not(debug_assertions), inline(always))]
+        |event| {
+            then(
+                feed::message(event, record.time, midnight)
+                    .expect("an event with a feed number says something"),
+            );
+            matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES)
+        },
+    );
+    is_last.expect("an event of ours")
 }
 
 impl<P: Port> Agent for Publisher<P> {

@@ -68,7 +68,7 @@ impl FeedPacket {
 
     /// Adds the next message, `len` bytes (at most 1,378) that `fill` writes. Calls `send` with
     /// whole packets that must leave first.
-    #[inline]
+    #[inline(always)]
     pub fn push(
         &mut self,
         command: Seq,
@@ -111,6 +111,7 @@ impl FeedPacket {
     }
 
     /// Sends the commands before the current one, or, when it fills the packet alone, all of it.
+    #[cold]
     fn make_room(&mut self, send: &mut impl FnMut(&[u8])) {
         if self.before_count == 0 {
             self.send_part(self.count, self.len, send);

@@ -3,7 +3,7 @@
 //! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`] messages in
 //! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
 
-use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, message_of};
+use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, with_message};
 use crate::exchange::event::EventHead;
 use crate::net::Port;
 use crate::store::ReadError;
@@ -57,9 +57,8 @@ impl<P: Port> Publisher<P> {
                     return Ok(read);
                 }
                 assert_eq!(head.feed, self.packet.next(), "feed numbers leave no gap");
-                let (message, is_last) = message_of(&record, self.config.midnight);
-                recent.push(head.command, message);
-                self.ended |= is_last;
+                let keep = |message| recent.push(head.command, message);
+                self.ended |= with_message(&record, self.config.midnight, keep);
                 self.packet.restart(head.feed + 1);
             }
             if let Some(progress) = &mut self.progress {
