@@ -194,24 +194,30 @@ impl Outbound {
         true
     }
 
-    #[inline]
-    fn link(&self, event: &mut Event) {
-        if event.head.report != 0 {
-            let slot = event.head.session.0 as usize;
-            event.head.previous = self.previous.get(slot).copied().unwrap_or(0);
+    /// `event` with the position of its session's previous report.
+    #[inline(always)]
+    fn linked(&self, event: &Event) -> Event {
+        let mut head = event.head;
+        if head.report != 0 {
+            head.previous = self.previous.get(head.session.0 as usize).copied().unwrap_or(0);
         }
+        Event { head, body: event.body }
     }
 
-    #[inline]
-    fn append(&mut self, time: Nanos, event: &Event) -> bool {
-        let mut event = *event;
-        self.link(&mut event);
-        let size = event.size_in(self.rules);
-        let appended =
-            self.writer.append(event.body.kind(), 0, time, self.term, size, |out: &mut [u8]| {
-                event.encode(out)
-            });
-        match appended {
+    /// Appends the first `size` bytes of `event`; false = the log has no room.
+    #[inline(always)]
+    fn append(&mut self, time: Nanos, event: &Event, size: usize) -> bool {
+        let event = self.linked(event);
+        let kind = event.body.kind();
+        match self.writer.append(
+            kind,
+            0,
+            time,
+            self.term,
+            size,
+            #[inline(always)]
+            |out| event.encode(out),
+        ) {
             Ok(appended) => {
                 if event.head.report != 0 {
                     let slot = event.head.session.0 as usize;
@@ -228,9 +234,29 @@ impl Outbound {
         }
     }
 
+    /// As [`Outbound::append`], with the size that the day's rules give, and not inlined.
+    #[inline(never)]
+    fn append_any(&mut self, time: Nanos, event: &Event) -> bool {
+        self.append(time, event, event.size_in(self.rules))
+    }
+
+    /// [`EventSink::emit`] in all cases: at a start, in a day with short records, and when the log has no room.
+    #[inline(never)]
+    fn emit_any(&mut self, time: Nanos, event: &Event) {
+        if self.existing.is_some() && self.compare(time, &mut self.linked(event)) {
+            return;
+        }
+        if !self.spill.is_empty() || !self.append_any(time, event) {
+            // A command cannot be taken back half-way, so its events wait in memory and the engine
+            // applies nothing more until they are in the log.
+            self.spill.push_back(Spilled { time, event: *event });
+            self.counters.spilled.add(1);
+        }
+    }
+
     fn drain_spill(&mut self) {
         while let Some(first) = self.spill.pop_front() {
-            if !self.append(first.time, &first.event) {
+            if !self.append_any(first.time, &first.event) {
                 self.spill.push_front(first);
                 return;
             }
@@ -240,20 +266,14 @@ impl Outbound {
 }
 
 impl EventSink for Outbound {
-    #[inline]
+    /// Inlined where the event's kind is known, so that its fields go from registers into the log.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn emit(&mut self, time: Nanos, event: &Event) {
-        if self.existing.is_some() {
-            let mut linked = *event;
-            self.link(&mut linked);
-            if self.compare(time, &mut linked) {
-                return;
-            }
-        }
-        if !self.spill.is_empty() || !self.append(time, event) {
-            // A command cannot be taken back half-way, so its events wait in memory and the engine
-            // applies nothing more until they are in the log.
-            self.spill.push_back(Spilled { time, event: *event });
-            self.counters.spilled.add(1);
+        let is_plain =
+            self.existing.is_none() && self.spill.is_empty() && self.rules.long_records();
+        if !(is_plain && self.append(time, event, event.size())) {
+            // A copy: a reference to the original would keep that in memory on the short way too.
+            self.emit_any(time, &Event { head: event.head, body: event.body });
         }
     }
 }

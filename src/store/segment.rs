@@ -277,18 +277,23 @@ impl Segment {
         unsafe {
             let at = base.add(offset);
             let length = AtomicU32::from_ptr(at.add(Header::LEN).cast::<u32>());
-            publish::record(length, header.len.to_le(), || {
-                at.add(Header::SEQ).cast::<u64>().write(header.seq.to_le());
-                at.add(Header::TIME).cast::<u64>().write(header.time.to_le());
-                // As one word: the checksum would wait for three narrow stores.
-                let rest = u64::from(header.term)
-                    | u64::from(header.kind) << 32
-                    | u64::from(header.flags) << 48;
-                at.add(Header::TERM).cast::<u64>().write(rest.to_le());
-                let covered =
-                    std::slice::from_raw_parts(at.add(Header::SEQ), header.checked_bytes());
-                at.add(Header::CHECKSUM).cast::<u32>().write(checksum(covered).to_le());
-            });
+            publish::record(
+                length,
+                header.len.to_le(),
+                #[inline(always)]
+                || {
+                    at.add(Header::SEQ).cast::<u64>().write(header.seq.to_le());
+                    at.add(Header::TIME).cast::<u64>().write(header.time.to_le());
+                    // As one word: the checksum would wait for three narrow stores.
+                    let rest = u64::from(header.term)
+                        | u64::from(header.kind) << 32
+                        | u64::from(header.flags) << 48;
+                    at.add(Header::TERM).cast::<u64>().write(rest.to_le());
+                    let covered =
+                        std::slice::from_raw_parts(at.add(Header::SEQ), header.checked_bytes());
+                    at.add(Header::CHECKSUM).cast::<u32>().write(checksum(covered).to_le());
+                },
+            );
         }
     }
 
