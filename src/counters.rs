@@ -155,12 +155,9 @@ impl Distribution {
 
     #[inline]
     fn index(ns: u64) -> usize {
-        if ns < SUBS as u64 {
-            return ns as usize;
-        }
-        let power = 63 - ns.leading_zeros();
-        let sub = (ns >> (power - SUB_BITS)) as usize & (SUBS - 1);
-        (power - SUB_BITS + 1) as usize * SUBS + sub
+        // Values below 2 * SUBS are their own index. Above, each power of two adds SUBS buckets.
+        let shift = (ns | SUBS as u64).ilog2() - SUB_BITS;
+        shift as usize * SUBS + (ns >> shift) as usize
     }
 
     /// Largest value of a bucket.

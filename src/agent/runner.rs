@@ -104,10 +104,12 @@ impl RunnerCounters {
 }
 
 /// One writer per counter: a load and a store are enough, and cheaper than a locked add.
+#[inline]
 fn add(counter: &AtomicU64, by: u64) {
     counter.store(counter.load(Ordering::Relaxed).wrapping_add(by), Ordering::Relaxed);
 }
 
+#[inline]
 fn raise(counter: &AtomicU64, to: u64) {
     if to > counter.load(Ordering::Relaxed) {
         counter.store(to, Ordering::Relaxed);
@@ -141,6 +143,8 @@ pub struct Runner {
     counters: Arc<RunnerCounters>,
     stages: Arc<Stages>,
     watch: Stopwatch,
+    /// Each agent that has worked in this cycle: its index, and the stopwatch's ticks behind it.
+    worked: Vec<(usize, u64)>,
     parking: Parking,
     /// Index of the agent that runs now: tells whose panic it was.
     current: usize,
@@ -160,6 +164,7 @@ impl Runner {
         let stages = Stages::new(agents.iter().map(|agent| (agent.name(), CYCLE_BUDGET_NS)));
         Runner {
             name: name.into(),
+            worked: Vec::with_capacity(agents.len()),
             agents,
             counters: Arc::new(RunnerCounters::default()),
             stages,
@@ -297,27 +302,38 @@ impl Runner {
     #[inline]
     fn cycle(&mut self, now: Nanos) -> usize {
         let begun = self.watch.ticks();
-        let (mut work, mut last) = (0, begun);
-        let last_agent = self.agents.len().saturating_sub(1);
+        let mut work = 0usize;
         for (index, agent) in self.agents.iter_mut().enumerate() {
             self.current = index;
             let done = agent.duty_cycle(now);
-            if done == 0 {
-                continue;
+            if done > 0 {
+                work = work.wrapping_add(done);
+                self.worked.push((index, self.watch.ticks()));
             }
-            // One who worked alone had nothing before it that an order waited for.
-            if self.options.stages && index == last_agent && work > 0 {
-                self.stages.record_before_last(self.watch.ns(last.saturating_sub(begun)));
-            }
-            work += done;
-            let end = self.watch.ticks();
-            self.stages.record(index, self.watch.ns(end.saturating_sub(last)));
-            last = end;
         }
-        if self.options.stages && work > 0 {
-            self.stages.record_cycle(self.watch.ns(last.saturating_sub(begun)));
+        if work > 0 {
+            self.record(begun);
         }
         work
+    }
+
+    /// Records the times of a busy cycle. Behind its last agent, so that no order waits for it.
+    #[inline(never)]
+    fn record(&mut self, begun: u64) {
+        let ns = |from: u64, to: u64| self.watch.ns(to.saturating_sub(from));
+        let mut last = begun;
+        for (turn, &(index, end)) in self.worked.iter().enumerate() {
+            // One who worked alone had nothing before it that an order waited for.
+            if self.options.stages && index + 1 == self.agents.len() && turn > 0 {
+                self.stages.record_before_last(ns(begun, last));
+            }
+            self.stages.record(index, ns(last, end));
+            last = end;
+        }
+        if self.options.stages {
+            self.stages.record_cycle(ns(begun, last));
+        }
+        self.worked.clear();
     }
 
     #[cold]

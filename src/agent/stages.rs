@@ -67,9 +67,7 @@ impl Stages {
         }
         let duty = &self.agents[index];
         duty.took.record(ns);
-        if ns > duty.budget_ns {
-            duty.overruns.add(1);
-        }
+        duty.overruns.add(u64::from(ns > duty.budget_ns));
     }
 
     /// A busy cycle took `ns`; 0 as in [`Stages::record`].

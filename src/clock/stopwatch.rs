@@ -7,8 +7,9 @@
 use super::{Clock, SystemClock};
 use crate::types::Nanos;
 
-/// Both readings of an adjustment lie so close together, in ticks; otherwise the thread lost its CPU between them.
-const APART_MAX: u64 = 10_000;
+/// The readings around a look at the clock may lie this share of the measured ticks apart: one in so many. Otherwise the
+/// thread lost its CPU between them.
+const APART_SHARE: u64 = 100;
 
 /// Measures durations. A reading takes 6 to 10 ns; [`SystemClock::now`] takes 20 to 25 (measured 2026-12, virtual
 /// machine).
@@ -41,14 +42,16 @@ impl Stopwatch {
 
     /// Learns how long a tick is, better each time. Cold: call it every 10 ms or so.
     pub fn adjust(&mut self) {
-        let before = self.ticks();
-        let now = self.clock.now();
-        if self.ticks().wrapping_sub(before) > APART_MAX {
-            return;
-        }
+        let look = |_| {
+            let (before, now) = (self.ticks(), self.clock.now());
+            (self.ticks().wrapping_sub(before), now, before)
+        };
+        // Every later adjustment depends on the first look, so that is the quickest of three.
+        let tries = if self.begun.is_none() { 3 } else { 1 };
+        let Some((apart, now, before)) = (0..tries).map(look).min() else { return };
         let (since, ticks) = *self.begun.get_or_insert((now, before));
         let (ns, ticks) = (now.since(since), before.saturating_sub(ticks));
-        if ns > 0 && ticks > 0 {
+        if ns > 0 && apart < ticks / APART_SHARE {
             self.tick = u64::try_from((u128::from(ns) << 32) / u128::from(ticks)).unwrap_or(0);
         }
     }
