@@ -272,8 +272,8 @@ impl OrderBook {
         mut on_match: impl FnMut(&mut Arena, Match),
     ) -> Quantity {
         let maker_side = side.opposite();
-        let mut left = quantity.0;
-        while left > 0 && self.crosses(side, limit) {
+        let mut left = quantity;
+        while left.0 > 0 && self.crosses(side, limit) {
             let level = self.best[maker_side.index()];
             let price = self.price(level);
             self.take_off(
@@ -281,35 +281,13 @@ impl OrderBook {
                 level,
                 #[inline(always)]
                 |queue| {
-                    let before = left;
-                    while left > 0 && queue.head != NONE {
-                        let slot = queue.head;
-                        let order = arena.order_mut(slot);
-                        let traded = order.open.0.min(left);
-                        assert!(traded > 0, "order without open shares in a queue");
-                        order.open.0 -= traded;
-                        left -= traded;
-                        let (leaves, next) = (order.open, order.next);
-                        if leaves.0 == 0 {
-                            queue.head = next;
-                            *arena.link_mut(next, |order| &mut order.previous, &mut queue.tail) =
-                                NONE;
-                        }
-                        on_match(arena, Match { slot, price, quantity: Quantity(traded), leaves });
-                        if leaves.0 == 0 {
-                            arena.give_back(slot);
-                        } else if planted::is(Bug::PriorityAfterPartialFill) {
-                            let order = *arena.order(slot);
-                            queue.unlink(arena, &order);
-                            queue.push(arena, slot, order);
-                        }
-                    }
-                    queue.quantity -= (before - left) as u64;
-                    Quantity(before - left)
+                    let traded = match_level(queue, arena, price, left, &mut on_match);
+                    left.0 -= traded.0;
+                    traded
                 },
             );
         }
-        Quantity(left)
+        left
     }
 
     /// True when at least `quantity` shares rest for an incoming order of `side` with `limit` (inside the band).
@@ -491,6 +469,42 @@ impl OrderBook {
         }
         orders
     }
+}
+
+/// Matches up to `quantity` shares against the orders of one level, oldest first; returns the shares traded.
+#[inline(always)]
+fn match_level(
+    queue: &mut Level,
+    arena: &mut Arena,
+    price: Price,
+    quantity: Quantity,
+    on_match: &mut impl FnMut(&mut Arena, Match),
+) -> Quantity {
+    let mut left = quantity.0;
+    while left > 0 && queue.head != NONE {
+        let slot = queue.head;
+        let order = arena.order_mut(slot);
+        let traded = order.open.0.min(left);
+        assert!(traded > 0, "order without open shares in a queue");
+        order.open.0 -= traded;
+        left -= traded;
+        let (leaves, next) = (order.open, order.next);
+        if leaves.0 == 0 {
+            queue.head = next;
+            *arena.link_mut(next, |order| &mut order.previous, &mut queue.tail) = NONE;
+        }
+        on_match(arena, Match { slot, price, quantity: Quantity(traded), leaves });
+        if leaves.0 == 0 {
+            arena.give_back(slot);
+        } else if planted::is(Bug::PriorityAfterPartialFill) {
+            let order = *arena.order(slot);
+            queue.unlink(arena, &order);
+            queue.push(arena, slot, order);
+        }
+    }
+    let traded = quantity.0 - left;
+    queue.quantity -= traded as u64;
+    Quantity(traded)
 }
 
 /// Slots of a queue, oldest first.
