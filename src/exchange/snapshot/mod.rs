@@ -11,6 +11,7 @@ mod restore;
 mod tests;
 
 use super::Exchange;
+use super::ahead::DISTANCE;
 use super::arena::Order;
 use super::genesis::GenesisError;
 use super::market::Day;
@@ -78,16 +79,15 @@ const TAIL_BYTES: usize = 16;
 
 /// A sum over bytes that sees each of them and its place.
 fn fold(bytes: &[u8]) -> u64 {
-    let mut sum = bytes.len() as u64;
-    for chunk in bytes.chunks(8) {
-        let mut word = [0; 8];
-        word[..chunk.len()].copy_from_slice(chunk);
-        sum = mix(
-            sum.rotate_left(23) ^ u64::from_le_bytes(word) ^ 0x9E37_79B9_7F4A_7C15,
-            0xD6E8_FEB8_6659_FD93,
-        );
-    }
-    sum
+    let step = |sum: u64, word: &[u8; 8]| {
+        let mixed = sum.rotate_left(23) ^ u64::from_le_bytes(*word) ^ 0x9E37_79B9_7F4A_7C15;
+        mix(mixed, 0xD6E8_FEB8_6659_FD93)
+    };
+    let (words, rest) = bytes.as_chunks::<8>();
+    let sum = words.iter().fold(bytes.len() as u64, step);
+    let mut last = [0; 8];
+    last[..rest.len()].copy_from_slice(rest);
+    if rest.is_empty() { sum } else { step(sum, &last) }
 }
 
 impl Exchange {
@@ -164,7 +164,10 @@ impl Exchange {
             out.put_u32_le(*at);
             shares.iter().for_each(|&count| out.put_u64_le(count));
         }
-        for &slot in &orders {
+        out.reserve(orders.len() * ORDER_BYTES + listed.len() * size_of::<u32>() + TAIL_BYTES);
+        for (at, &slot) in orders.iter().enumerate() {
+            // In this order the slots are far apart, and each would be a wait for memory.
+            state.books.arena.soon(orders.get(at + DISTANCE).copied().unwrap_or(slot));
             put_order(out, slot, state.books.arena.order(slot));
         }
         for &slot in listed {
@@ -178,11 +181,12 @@ impl Exchange {
     /// and every session's list has it too.
     fn orders_by_reference(&self) -> Vec<u32> {
         let arena = &self.state.books.arena;
-        let mut orders: Vec<(u32, u32)> = (0..arena.slots())
-            .filter_map(|slot| arena.get(slot).map(|order| (order.reference, slot)))
-            .collect();
+        // Reference and slot in one word, which sorts faster than a pair.
+        let key = |slot| Some(u64::from(arena.get(slot)?.reference) << 32 | u64::from(slot));
+        let mut orders = Vec::with_capacity(self.open_orders() as usize);
+        orders.extend((0..arena.slots()).filter_map(key));
         orders.sort_unstable();
-        orders.into_iter().map(|(_, slot)| slot).collect()
+        orders.into_iter().map(|key| key as u32).collect()
     }
 }
 
@@ -199,17 +203,19 @@ fn split_free(free: &[u32], slots: u32) -> (&[u32], u32) {
 }
 
 fn put_order(out: &mut Vec<u8>, slot: u32, order: &Order) {
-    out.put_u32_le(slot);
-    out.put_u32_le(order.reference);
-    out.put_u32_le(order.price.0);
-    out.put_u32_le(order.open.0);
-    out.put_u32_le(order.executed.0);
-    out.put_u32_le(order.urn.0);
-    out.put_u16_le(order.session.0);
-    out.put_u16_le(order.account.0);
-    out.put_u16_le(order.locate.0);
-    out.put_u8(order.side.letter());
-    out.put_u8(order.capacity);
-    out.put_u8(order.cross);
-    out.put_slice(&[0; 3]);
+    let mut bytes = [0; ORDER_BYTES];
+    let mut rest = &mut bytes[..];
+    rest.put_u32_le(slot);
+    rest.put_u32_le(order.reference);
+    rest.put_u32_le(order.price.0);
+    rest.put_u32_le(order.open.0);
+    rest.put_u32_le(order.executed.0);
+    rest.put_u32_le(order.urn.0);
+    rest.put_u16_le(order.session.0);
+    rest.put_u16_le(order.account.0);
+    rest.put_u16_le(order.locate.0);
+    rest.put_u8(order.side.letter());
+    rest.put_u8(order.capacity);
+    rest.put_u8(order.cross);
+    out.extend_from_slice(&bytes);
 }
