@@ -8,10 +8,11 @@
 //! that no snapshot on a disk is ahead of the logs beside it. Must not know sockets or agents.
 
 use crate::agent::Agent;
-use crate::applier::{Applier, NoExchange, Step, Unreadable, read_genesis};
+use crate::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis};
 use crate::counters::counters;
 use crate::exchange::Exchange;
 use crate::exchange::event::{Event, EventSink};
+use crate::exchange::rules::Rules;
 use crate::snapshot::{self, Reach, Refusal, Snapshot, Trail};
 use crate::store::{Control, DayView, LogIndex, ReadError, Reader, Storage, StoreError};
 use crate::types::*;
@@ -85,10 +86,10 @@ pub struct Shadow {
     control: Option<Arc<Control>>,
     segment_bytes: u64,
     applier: Applier,
-    commands: Reader,
-    events: Reader,
-    follow: Follow,
-    reach: [Reach; 2],
+    commands: Coming,
+    /// The last command that was applied.
+    reach: Reach,
+    events: Comparer,
     every_ns: u64,
     every_commands: u64,
     /// When the next snapshot is due; `None` until the first cycle.
@@ -109,15 +110,63 @@ pub struct Shadow {
     counters: Arc<ShadowCounters>,
 }
 
-/// Events made and not yet found in the log, and where those found stand.
-struct Follow {
-    made: VecDeque<(Nanos, Event)>,
+/// Compares the events that the shadow makes with the event log.
+struct Comparer {
+    log: Reader,
+    rules: Rules,
+    /// Events that were made before the log had them.
+    waiting: VecDeque<(Nanos, Event)>,
+    /// The last event that was found, and the positions of those that readers want again.
+    reach: Reach,
     trail: Trail,
+    fault: Option<ShadowError>,
 }
 
-impl EventSink for Follow {
+impl Comparer {
+    /// True when the log's next record is `event`. False when the log has none yet, or after a fault.
+    fn find(&mut self, time: Nanos, event: &Event) -> bool {
+        let record = match self.log.next() {
+            Ok(Some(record)) => record,
+            Ok(None) => return false,
+            Err(error) => {
+                self.fault = Some(error.into());
+                return false;
+            }
+        };
+        let mut event = *event;
+        if event.head.report != 0 {
+            let slot = event.head.session.0 as usize;
+            event.head.previous = self.trail.sessions.get(slot).map_or(0, |s| s.position);
+        }
+        if record.time != time || !event.is_record(self.rules, record.kind, record.payload) {
+            let (event, command) = (record.seq.0, event.head.command.0);
+            self.fault = Some(ShadowError::Diverged { event, command });
+            return false;
+        }
+        self.reach.move_to(&record);
+        self.trail.note(&event, record.position);
+        true
+    }
+
+    /// Compares the events that wait; true when none is left.
+    #[inline]
+    fn is_level(&mut self) -> Result<bool, ShadowError> {
+        while self.fault.is_none()
+            && let Some(&(time, event)) = self.waiting.front()
+            && self.find(time, &event)
+        {
+            self.waiting.pop_front();
+        }
+        self.fault.take().map_or(Ok(self.waiting.is_empty()), Err)
+    }
+}
+
+impl EventSink for Comparer {
+    #[inline]
     fn emit(&mut self, time: Nanos, event: &Event) {
-        self.made.push_back((time, *event));
+        if !(self.waiting.is_empty() && self.find(time, event)) {
+            self.waiting.push_back((time, *event));
+        }
     }
 }
 
@@ -159,6 +208,14 @@ impl Shadow {
                 (exchange, trail, reach, Seq(0))
             }
         };
+        let events = Comparer {
+            log: events,
+            rules: exchange.rules(),
+            waiting: VecDeque::with_capacity(4_096),
+            reach: reach[1],
+            trail,
+            fault: None,
+        };
         let applier = Applier::beside(exchange, logs[0]).map_err(ShadowError::Guard)?;
         let counters: Arc<ShadowCounters> = Arc::default();
         counters.snapshot_seq.set(written.0);
@@ -168,10 +225,9 @@ impl Shadow {
             control: view.control().cloned(),
             segment_bytes: logs[0].options().segment_bytes,
             applier,
-            commands,
+            commands: Coming::new(commands),
+            reach: reach[0],
             events,
-            follow: Follow { made: VecDeque::with_capacity(4_096), trail },
-            reach,
             every_ns,
             every_commands: EVERY_COMMANDS,
             due: None,
@@ -204,7 +260,7 @@ impl Shadow {
 
     /// Last command done.
     pub fn applied(&self) -> Seq {
-        self.reach[0].seq
+        self.reach.seq
     }
 
     /// The exchange, to look at.
@@ -251,46 +307,18 @@ impl Shadow {
         }
     }
 
-    /// Compares what was made with what the log has; true when nothing is left to compare.
-    fn compare(&mut self) -> Result<bool, ShadowError> {
-        while let Some((time, event)) = self.follow.made.front() {
-            let Some(record) = self.events.next()? else { return Ok(false) };
-            let mut event = *event;
-            if event.head.report != 0 {
-                let slot = event.head.session.0 as usize;
-                event.head.previous =
-                    self.follow.trail.sessions.get(slot).map_or(0, |s| s.position);
-            }
-            let rules = self.applier.exchange().rules();
-            if record.time != *time || !event.is_record(rules, record.kind, record.payload) {
-                let (event, command) = (record.seq.0, event.head.command.0);
-                return Err(ShadowError::Diverged { event, command });
-            }
-            let (seq, start, time) = (record.seq, record.position, record.time);
-            let checksum = crc32c::crc32c(record.payload);
-            let end = self.events.position();
-            self.reach[1] = Reach { seq, start, end, time, checksum, ..self.reach[1] };
-            self.follow.trail.note(&event, start);
-            self.follow.made.pop_front();
-            self.counters.events.add(1);
-        }
-        Ok(true)
-    }
-
     /// Does what is committed; the commands done. It stops at the command that ends the day: later ones change nothing,
     /// and a start takes that command's number from the last snapshot for the closing balances.
     fn work(&mut self) -> Result<usize, ShadowError> {
         let mut done = 0;
-        while self.compare()? && done < BATCH && !self.exchange().day_over() {
-            let Some(record) = self.commands.next()? else { break };
-            let (seq, start, time) = (record.seq, record.position, record.time);
-            if self.applier.apply(&record, &mut self.follow)? == Step::Stands {
-                self.commands.seek(start);
+        while self.events.is_level()? && done < BATCH && !self.exchange().day_over() {
+            let Some(record) = self.commands.next(self.applier.exchange())? else { break };
+            if self.applier.apply(&record, &mut self.events)? == Step::Stands {
+                let position = record.position;
+                self.commands.seek(position);
                 break;
             }
-            let checksum = crc32c::crc32c(record.payload);
-            let end = self.commands.position();
-            self.reach[0] = Reach { seq, start, end, time, checksum, ..self.reach[0] };
+            self.reach.move_to(&record);
             done += 1;
         }
         self.counters.commands.add(done as u64);
@@ -303,9 +331,9 @@ impl Shadow {
         self.exchange().save(&mut exchange);
         Snapshot {
             core_version: self.exchange().rules().version(),
-            reach: self.reach,
+            reach: [self.reach, self.events.reach],
             state_hash: self.exchange().state_hash(),
-            trail: self.follow.trail.clone(),
+            trail: self.events.trail.clone(),
             exchange,
         }
     }
@@ -332,11 +360,11 @@ impl Shadow {
     fn save(&mut self, now: Nanos) -> usize {
         let over = self.exchange().day_over();
         let due = *self.due.get_or_insert(now.plus(self.every_ns));
-        let changed = self.applied() > self.written && self.reach[1].seq.0 > 0;
+        let changed = self.applied() > self.written && self.events.reach.seq.0 > 0;
         let many = self.applied().0 - self.tried.0 >= self.every_commands;
         // The last one of the day does not wait for its time, but it does for a disk that took none.
         let last = over && !self.failed;
-        let ready = self.follow.made.is_empty() && changed && (now >= due || many || last);
+        let ready = self.events.waiting.is_empty() && changed && (now >= due || many || last);
         if self.waiting.is_none() && ready {
             self.waiting = Some(self.take());
             self.tried = self.applied();
@@ -381,7 +409,10 @@ impl Agent for Shadow {
         if self.fault.is_some() {
             return 0;
         }
-        match self.work() {
+        let compared = self.events.reach.seq;
+        let worked = self.work();
+        self.counters.events.add(self.events.reach.seq.0 - compared.0);
+        match worked {
             Ok(done) => {
                 self.catch_up(done, now);
                 done + self.save(now)

@@ -89,6 +89,12 @@ impl Coming {
         Ok(Some(Record { seq, time, term, kind, flags, payload, position }))
     }
 
+    /// Goes back to the record at `position`. What was read ahead is forgotten.
+    pub fn seek(&mut self, position: u64) {
+        self.count = 0;
+        self.reader.seek(position);
+    }
+
     /// Record `seq` again, if the log has it. What was read ahead is forgotten: for a process that ends.
     pub fn again(&mut self, seq: Seq) -> Result<Option<Record<'_>>, ReadError> {
         self.count = 0;

@@ -17,6 +17,7 @@ pub use file::{KEPT, Snapshot, SnapshotError, list, name_of, prune, read, write}
 pub use start::{Loaded, Refusal, load, set_aside};
 pub use trail::{FEED_STRIDE, REPORT_STRIDE, SessionTrail, Trail};
 
+use crate::store::{Record, checksum, record_bytes};
 use crate::types::*;
 
 /// A log up to a record, and what proves that a log found later is that one.
@@ -34,4 +35,14 @@ pub struct Reach {
     pub time: Nanos,
     /// CRC32C of its payload.
     pub checksum: u32,
+}
+
+impl Reach {
+    /// Makes `record` the last one covered.
+    #[inline]
+    pub(crate) fn move_to(&mut self, record: &Record<'_>) {
+        let Record { seq, time, payload, position: start, .. } = *record;
+        let end = start + record_bytes(payload.len()) as u64;
+        *self = Reach { seq, start, end, time, checksum: checksum(payload), ..*self };
+    }
 }

@@ -48,6 +48,7 @@ pub use follower::{Followed, Follower, Lag, Start, UpTo};
 pub use hot::memory_free_bytes;
 pub use preparer::Preparer;
 pub use reader::Reader;
+pub(crate) use record::checksum;
 pub use record::{HEADER_BYTES, KIND_PAD, RECORD_ALIGN, RECORD_BYTES_MAX, Record, record_bytes};
 pub use recovery::{Cut, Place, Recovered};
 pub use retire::{Retired, retire_ended_days};
