@@ -1,7 +1,7 @@
-//! `rialto replay` on a day of the standard streams, beside the same command of another release.
+//! `rialto replay` and `rialto shadow` on a day of the standard streams, beside the same commands of another release.
 //!
-//! Writes a day's command log from a stream, then times whole processes on it, in turn. Both must come to the same
-//! state hash.
+//! Writes a day's logs from a stream, then times whole processes on it, in turn. All that read the same day must come
+//! to the same state hash. An older release cannot read a day of the newest rules, so the stream is written twice.
 
 use crate::scope::core::{Core, opening, time_of};
 use crate::stream::generate::generate;
@@ -9,14 +9,18 @@ use crate::stream::preset::Preset;
 use crate::stream::reference::Plan;
 use clap::Args;
 use rialto::agent::Agent;
+use rialto::board::EngineStatus;
 use rialto::clock::{Clock, SystemClock};
+use rialto::engine::Engine;
 use rialto::exchange::command::Command;
-use rialto::store::{
-    AppendError, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, StoreError, files,
-};
+use rialto::exchange::rules::CORE_VERSION;
+use rialto::sequencer::Outbound;
+use rialto::snapshot;
+use rialto::store::{AppendError, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, files};
 use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 #[derive(Args)]
@@ -30,59 +34,99 @@ pub struct ReplayArgs {
     /// Program of another release to time in turn with it
     #[arg(long, value_name = "FILE")]
     against: Option<PathBuf>,
-    /// Core version of the day: one that both programs know
-    #[arg(long, value_name = "N", default_value_t = 1)]
+    /// Core version of the day that both programs read: 2 is the newest of rialto 0.2. `--program` also reads a day
+    /// of this release's core version
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=i64::from(CORE_VERSION)))]
     core_version: u16,
-    /// How often each program replays the day
+    /// How often each command is timed
     #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
-    /// Where the day is written: about 600 MB [default: the directory for temporary files]
+    /// Where the days are written: about 1.5 GB each [default: the directory for temporary files]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
+/// A command that is timed: its name, and a function that runs it with a program on a day and returns the state hash.
+type Task = (&'static str, fn(&Path, &Path) -> Result<u64, String>);
+const TASKS: [Task; 2] = [("replay", replay), ("shadow", shadow)];
+
+/// A program on a day of one core version.
+struct Row {
+    program: PathBuf,
+    core_version: u16,
+    /// Processor time of each task in each round, seconds.
+    seconds: [Vec<f64>; TASKS.len()],
+}
+
 pub fn run(args: &ReplayArgs) -> Result<(), String> {
-    let beside = || std::env::current_exe().ok()?.parent().map(|dir| dir.join("rialto"));
-    let program = args.program.clone().or_else(beside).ok_or("--program: which one?")?;
-    let programs: Vec<PathBuf> =
-        [Some(program), args.against.clone()].into_iter().flatten().collect();
-    if let Some(missing) = programs.iter().find(|program| !program.is_file()) {
-        return Err(format!("{}: no such program; build it first", missing.display()));
-    }
+    let mut rows = rows(args)?;
     let root = args.dir.clone().unwrap_or_else(std::env::temp_dir);
     let scratch =
         tempfile::TempDir::new_in(&root).map_err(|e| format!("{}: {e}", root.display()))?;
     let plan = Plan::of(generate(&args.preset.recipe()));
-    let day = write_day(scratch.path(), &plan, args.core_version).map_err(|e| e.to_string())?;
     eprintln!("{}: {} orders and changes", args.preset.name(), plan.stream.steps.len());
+    // By core version: the day, and the state hash of the first task that ran on it.
+    let mut days: BTreeMap<u16, (PathBuf, Option<u64>)> = BTreeMap::new();
+    for version in BTreeSet::from_iter(rows.iter().map(|row| row.core_version)) {
+        let day = write_day(&scratch.path().join(version.to_string()), &plan, version);
+        days.insert(version, (day.map_err(|e| e.to_string())?, None));
+    }
 
-    let mut times: Vec<Vec<Duration>> = vec![Vec::new(); programs.len()];
-    let mut hash: Option<Value> = None;
-    for round in 0..args.rounds.max(1) {
-        for at in 0..programs.len() {
-            let at = (at + round) % programs.len();
-            let (took, state) = replay(&programs[at], &day)?;
-            let same = hash.get_or_insert_with(|| state.clone()) == &state;
-            if !same {
-                return Err(format!("{} comes to another state: {state}", programs[at].display()));
+    // Round 0 is not counted: it brings the logs into the page cache.
+    for round in 0..=args.rounds.max(1) {
+        for (index, (name, task)) in TASKS.into_iter().enumerate() {
+            for turn in 0..rows.len() {
+                let at = (round + turn) % rows.len();
+                let Row { program, core_version, seconds } = &mut rows[at];
+                let (day, known) = days.get_mut(core_version).expect("each row has its day");
+                let before = children_time();
+                let hash = task(program, day)
+                    .map_err(|e| format!("{} {name} {}: {e}", program.display(), day.display()))?;
+                seconds[index]
+                    .extend((round > 0).then(|| (children_time() - before).as_secs_f64()));
+                if *known.get_or_insert(hash) != hash {
+                    let program = program.display();
+                    return Err(format!("{program} {name} comes to another state: {hash:016x}"));
+                }
             }
-            times[at].push(took);
         }
     }
-    let seconds = |took: &Duration| took.as_secs_f64();
-    for (program, times) in programs.iter().zip(&times) {
-        let each = median(times.iter().map(seconds));
-        let rate = plan.stream.steps.len() as f64 / each / 1e6;
-        println!(
-            "{:<50} {each:6.2} s of processor time, {rate:5.2} M commands/s",
-            program.display()
-        );
-    }
-    if let [own, other] = &times[..] {
-        let quotients = other.iter().zip(own).map(|(other, own)| seconds(other) / seconds(own));
-        println!("{:.2} times as fast (median over {} rounds)", median(quotients), own.len());
-    }
+    tell(&rows, args.against.is_some(), plan.stream.steps.len());
     Ok(())
+}
+
+/// The own program on a day of its newest rules and on the older day, then the other program on the older day.
+fn rows(args: &ReplayArgs) -> Result<Vec<Row>, String> {
+    let beside = || std::env::current_exe().ok()?.parent().map(|dir| dir.join("rialto"));
+    let own = args.program.clone().or_else(beside).ok_or("--program: which one?")?;
+    let mut rows = vec![(own.clone(), CORE_VERSION), (own, args.core_version)];
+    rows.dedup();
+    rows.extend(args.against.clone().map(|other| (other, args.core_version)));
+    let row = |(program, core_version): (PathBuf, u16)| match program.is_file() {
+        true => Ok(Row { program, core_version, seconds: Default::default() }),
+        false => Err(format!("{}: no such program; build it first", program.display())),
+    };
+    rows.into_iter().map(row).collect()
+}
+
+/// `compares`: the last row is that of `--against`.
+fn tell(rows: &[Row], compares: bool, commands: usize) {
+    println!("processor time of the whole process; medians of {} rounds", rows[0].seconds[0].len());
+    for (index, (name, _)) in TASKS.into_iter().enumerate() {
+        for (at, Row { program, core_version, seconds }) in rows.iter().enumerate() {
+            let each = median(seconds[index].iter().copied());
+            let rate = commands as f64 / each / 1e6;
+            print!("{name}  core version {core_version} {each:6.2} s {rate:5.2} M commands/s");
+            match rows[at + 1..].last().filter(|_| compares) {
+                Some(other) => {
+                    let pairs = other.seconds[index].iter().zip(&seconds[index]);
+                    print!("  {:.2} times as fast", median(pairs.map(|(other, own)| other / own)));
+                }
+                None => print!("{:20}", ""),
+            }
+            println!("  {}", program.display());
+        }
+    }
 }
 
 fn median(values: impl Iterator<Item = f64>) -> f64 {
@@ -91,19 +135,32 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
-/// Processor time of one replay and the state it came to.
-fn replay(program: &Path, day: &Path) -> Result<(Duration, Value), String> {
-    let before = children_time();
-    let output = std::process::Command::new(program)
-        .args(["replay", "--json"])
-        .arg(day)
-        .stderr(Stdio::null())
-        .output()
-        .map_err(|e| format!("{}: {e}", program.display()))?;
-    let took = children_time() - before;
-    let state: Value = serde_json::from_slice(&output.stdout)
-        .map_err(|e| format!("{} replay {}: {e}", program.display(), day.display()))?;
-    Ok((took, state["state_hash"].clone()))
+/// Reads the command log and applies it.
+fn replay(program: &Path, day: &Path) -> Result<u64, String> {
+    let state = output(program, ["replay", "--json"], day)?;
+    let state: Value = serde_json::from_slice(&state).map_err(|e| e.to_string())?;
+    let hash = state["state_hash"].as_str().and_then(|hex| u64::from_str_radix(hex, 16).ok());
+    hash.ok_or_else(|| format!("no state hash in {state}"))
+}
+
+/// Also compares each event with the event log, and writes snapshots. They are removed, so the next shadow begins at
+/// Genesis again.
+fn shadow(program: &Path, day: &Path) -> Result<u64, String> {
+    output(program, ["shadow", "--once"], day)?;
+    let found = snapshot::list(&*files(), day).map_err(|e| e.to_string())?;
+    let paths = Vec::from_iter(found.into_iter().map(|seq| day.join(snapshot::name_of(seq))));
+    let newest = snapshot::read(&*files(), paths.first().ok_or("no snapshot was written")?);
+    paths.iter().try_for_each(std::fs::remove_file).map_err(|e| e.to_string())?;
+    Ok(newest.map_err(|e| e.to_string())?.state_hash)
+}
+
+/// What the program prints. Err: it cannot be started, or what it said when it failed.
+fn output(program: &Path, words: [&str; 2], day: &Path) -> Result<Vec<u8>, String> {
+    let output = std::process::Command::new(program).args(words).arg(day).output();
+    match output.map_err(|e| e.to_string())? {
+        output if output.status.success() => Ok(output.stdout),
+        output => Err(String::from_utf8_lossy(&output.stderr).trim_end().into()),
+    }
 }
 
 /// Processor time of all children that have ended: unlike the clock on the wall it does not count the time that
@@ -120,8 +177,8 @@ fn children_time() -> Duration {
 }
 
 /// A day that was stopped in good order: its directory.
-fn write_day(dir: &Path, plan: &Plan, core_version: u16) -> Result<PathBuf, StoreError> {
-    use crate::measure::Engine;
+fn write_day(dir: &Path, plan: &Plan, core_version: u16) -> Result<PathBuf, Box<dyn Error>> {
+    use crate::measure::Engine as _;
     let spec = DaySpec {
         storage: files(),
         segment_bytes: 64 << 20,
@@ -135,7 +192,7 @@ fn write_day(dir: &Path, plan: &Plan, core_version: u16) -> Result<PathBuf, Stor
         writers.push(day.log(log).writer(&day.log(log).recover()?)?);
     }
     let mut archiver = day.archiver(ArchiverOptions::AT_ONCE)?;
-    let (_, opening) = opening(plan, core_version);
+    let (genesis, opening) = opening(plan, core_version);
     let stream = Core::translate(plan);
     for command in opening.iter().chain(&stream) {
         let (kind, len) = command.size();
@@ -149,6 +206,15 @@ fn write_day(dir: &Path, plan: &Plan, core_version: u16) -> Result<PathBuf, Stor
         }
         CommitPolicy::Memory.advance(day.control(), LogIndex::Command);
     }
+    let events = writers.pop().expect("one for each log");
+    let existing = day.log(LogIndex::Event).reader_unbounded()?;
+    let outbound =
+        Outbound::new(events, existing, day.control().clone(), 1, genesis.sessions.len());
+    let make_room = || {
+        archiver.duty_cycle(clock.now());
+        day.control().archive_failed().or(day.control().archive_waits()).is_none()
+    };
+    Engine::start(day.log(LogIndex::Command).reader()?, outbound, EngineStatus::new(), make_room)?;
     drop((archiver, writers));
     assert!(day.seal()?, "everything is archived");
     let found = day.dir().to_path_buf();
