@@ -17,7 +17,7 @@ use nodes::{Load, Site, Trial};
 
 #[derive(Args)]
 pub struct ClusterArgs {
-    /// Rounds for the round trip; each measures every row
+    /// Rounds for the round trip or for `--catch-up`; each measures every row
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
     /// Orders per second while the round trip is measured
@@ -32,6 +32,9 @@ pub struct ClusterArgs {
     /// Only check in one short round that every order is answered
     #[arg(long)]
     quick: bool,
+    /// Measure instead how fast a new copy fetches and applies a day of so many orders
+    #[arg(long, value_name = "ORDERS", conflicts_with_all = ["quick", "json"], value_parser = clap::value_parser!(u64).range(100_000..=30_000_000))]
+    catch_up: Option<u64>,
     #[command(flatten)]
     common: CommonArgs,
 }
@@ -98,6 +101,10 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
     let mut all = Vec::new();
     for hosts in [None].into_iter().chain(bridge.ok().map(Some)) {
         let site = Site { place: Place::around(hosts)?, plan: &plan, follower_cpus };
+        if let Some(orders) = args.catch_up {
+            catch_up(orders, args.rounds, &site)?;
+            continue;
+        }
         let rows = measure(args, &site)?;
         tell(args, &site, &rows);
         all.extend(ROWS.iter().zip(&rows).map(|(name, row)| as_json(*name, row, &rows)));
@@ -106,6 +113,22 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
     conditions["followers_share_cpu"] = follower_cpus.is_none().into();
     (conditions["rate"], conditions["packed"]) = (args.rate.into(), args.packed.into());
     write_json(args.common.json.as_deref(), &json!({ "rows": all, "conditions": conditions }))
+}
+
+/// Prints the commands a second of a copy that begins `orders` behind one voter, in each round.
+fn catch_up(orders: u64, rounds: u32, site: &Site) -> Result<(), String> {
+    let ms = orders * 1_000 / RATE_AIM;
+    let load = Load { rate: RATE_AIM, packed: 25, ms, patience_ns: PATIENCE_NS };
+    for _ in 0..rounds {
+        let (commands, ns) = site.catch_up(load)?;
+        println!(
+            "over {}: a copy fetched and applied {commands} commands in {:.2} s, {:.2} M commands/s",
+            site.network(),
+            ns as f64 / 1e9,
+            commands as f64 * 1e3 / ns as f64
+        );
+    }
+    Ok(())
 }
 
 /// Err: most orders at the low rate were not accepted, or with `--quick` any.
@@ -150,7 +173,7 @@ fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
 
 fn tell(args: &ClusterArgs, site: &Site, rows: &[Row; 3]) {
     let us = |ns: f64| format!("{:.1}", ns / 1_000.0);
-    let network = if site.place.wire.is_some() { "veth and a bridge" } else { "loopback" };
+    let network = site.network();
     let line = |name: &str, cells: [&str; 8]| {
         println!("{name:<10}{}", String::from_iter(cells.map(|cell| format!("{cell:>11}"))));
     };

@@ -3,11 +3,13 @@
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::RawFd;
+use std::time::Duration;
 
-use rialto::clock::SystemClock;
+use rialto::clock::{Clock, SystemClock};
 use rialto::host::wire::{Bridge, Side};
 use rialto::net::xdp::PathWish;
 use rialto::net::{Port, UdpPort};
+use rialto::store::{DayView, LogIndex};
 
 use crate::wire::client::{Client, Outcome, SILENCE_NS};
 use crate::wire::login;
@@ -22,6 +24,8 @@ const ELECTION_MS: u64 = 500;
 const LOG: &str = "nodes.log";
 /// Status files of a leader that are read until it has all its followers: 30 s.
 const LOOKS_MAX: usize = 75;
+/// A copy that has not caught up after so long is an error.
+const CATCH_UP_NS_MAX: u64 = 60_000_000_000;
 
 /// Where the trials take place.
 pub struct Site<'a> {
@@ -70,6 +74,11 @@ struct Used {
 }
 
 impl Site<'_> {
+    /// What connects the nodes, in words.
+    pub fn network(&self) -> &'static str {
+        if self.place.wire.is_some() { "veth and a bridge" } else { "loopback" }
+    }
+
     /// Host 0 is the client's.
     fn host(&self, n: usize) -> Option<&Side> {
         self.place.wire.as_ref().map(|bridge| &bridge.hosts[n])
@@ -81,14 +90,53 @@ impl Site<'_> {
 
     /// Runs `load` on a new cluster of so many voters; 0 = a venue without a cluster. After an error it prints the nodes' log.
     pub fn trial(&self, voters: usize, load: Load) -> Result<Trial, String> {
-        check_interrupt()?;
-        let log = || std::fs::read_to_string(self.place.dir.join(LOG)).unwrap_or_default();
-        self.run(voters, load).inspect_err(|_| eprint!("{}", log()))
+        self.with_log(|| {
+            let settings = self.configure(voters, voters.max(1))?;
+            let mut nodes = self.start(&settings)?;
+            let trial = self.run(&mut nodes, settings[0].gateway, load)?;
+            nodes.into_iter().try_for_each(Venue::stop)?;
+            Ok(trial)
+        })
     }
 
-    fn run(&self, voters: usize, load: Load) -> Result<Trial, String> {
-        let (mut nodes, gateway) = self.start(voters)?;
-        let running = &mut nodes;
+    /// Runs `load` on one voter, then starts a copy with an empty directory. Returns the commands that the copy lacked
+    /// when it had its day, and the time until it had fetched and applied them, ns.
+    pub fn catch_up(&self, load: Load) -> Result<(u64, u64), String> {
+        self.with_log(|| {
+            let settings = self.configure(1, 2)?;
+            let mut nodes = self.start(&settings[..1])?;
+            self.run(&mut nodes, settings[0].gateway, load)?;
+            let [commands, events] = last_records(&nodes[0])?;
+            let mut copy = self.spawn(2, &settings[1])?;
+            copy.wait_ready()?;
+            let clock = SystemClock::new();
+            let (begun, [had, _]) = (clock.now(), last_records(&copy)?);
+            while last_records(&copy)?[1] < events {
+                check_interrupt()?;
+                if clock.now().since(begun) > CATCH_UP_NS_MAX {
+                    return Err("the copy has not caught up after 60 s".into());
+                }
+                std::thread::sleep(Duration::from_millis(10));
+            }
+            let took_ns = clock.now().since(begun);
+            nodes.insert(0, copy);
+            nodes.into_iter().try_for_each(Venue::stop)?;
+            Ok((commands.saturating_sub(had), took_ns))
+        })
+    }
+
+    fn with_log<T>(&self, run: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+        check_interrupt()?;
+        let log = || std::fs::read_to_string(self.place.dir.join(LOG)).unwrap_or_default();
+        run().inspect_err(|_| eprint!("{}", log()))
+    }
+
+    fn run(
+        &self,
+        running: &mut [Venue],
+        gateway: SocketAddrV4,
+        load: Load,
+    ) -> Result<Trial, String> {
         let client = move || {
             self.host(0).map(enter).transpose()?;
             take_cpu(self.plan.cpus.client, self.plan.cpus.fifo)?;
@@ -103,17 +151,15 @@ impl Site<'_> {
             self.send(port, &mut || {}, gateway, running, load)
         };
         let trial = std::thread::scope(|scope| scope.spawn(client).join());
-        let trial = trial.unwrap_or_else(|_| Err("the client panicked".into()))?;
-        nodes.into_iter().try_for_each(Venue::stop)?;
-        Ok(trial)
+        trial.unwrap_or_else(|_| Err("the client panicked".into()))
     }
 
-    /// The nodes, once the first one leads all others, and its gateway.
-    fn start(&self, voters: usize) -> Result<(Vec<Venue>, SocketAddrV4), String> {
+    /// Writes the configurations of `nodes` new nodes. The first `voters` of them vote.
+    fn configure(&self, voters: usize, nodes: usize) -> Result<Vec<Setting>, String> {
         let Site { place, plan, follower_cpus } = self;
         place.clear()?;
         place.settle()?;
-        let (ids, first_port) = (1..=voters.max(1), free_ports(12)?);
+        let (ids, first_port) = (1..=nodes, free_ports(12)?);
         let address = |id: usize, n: u16| {
             SocketAddrV4::new(self.ip(id), first_port + 4 * (id as u16 - 1) + n)
         };
@@ -125,9 +171,10 @@ impl Site<'_> {
                 repair_server(gateway)
             )
         };
-        let (members, list) = (String::from_iter(ids.clone().map(member)), Vec::from_iter(ids));
-        let mut nodes = Vec::new();
-        for &id in &list {
+        let (members, list) =
+            (String::from_iter(ids.clone().map(member)), Vec::from_iter(1..=voters));
+        let mut settings = Vec::new();
+        for id in ids {
             let cluster = format!(
                 "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {list:?}\n\
                  election_ms = {ELECTION_MS}\n{members}",
@@ -149,17 +196,29 @@ impl Site<'_> {
             };
             let (dir, hot) = (place.dir.join(id.to_string()), place.hot.join(id.to_string()));
             configure(&dir, &hot, self.ip(0), &setting)?;
-            let log = File::options().create(true).append(true).open(place.dir.join(LOG));
-            let log = log.map_err(|e| format!("create {LOG} in {}: {e}", place.dir.display()))?;
-            nodes.push(Venue::spawn(&dir, self.host(id), &setting, log.into())?);
+            settings.push(setting);
         }
+        Ok(settings)
+    }
+
+    fn spawn(&self, id: usize, setting: &Setting) -> Result<Venue, String> {
+        let dir = &self.place.dir;
+        let log = File::options().create(true).append(true).open(dir.join(LOG));
+        let log = log.map_err(|e| format!("create {LOG} in {}: {e}", dir.display()))?;
+        Venue::spawn(&dir.join(id.to_string()), self.host(id), setting, log.into())
+    }
+
+    /// The voters, once the first one leads all others.
+    fn start(&self, settings: &[Setting]) -> Result<Vec<Venue>, String> {
+        let spawned = (1..).zip(settings).map(|(id, setting)| self.spawn(id, setting));
+        let (mut nodes, voters) = (spawned.collect::<Result<Vec<_>, _>>()?, settings.len());
         nodes.iter_mut().try_for_each(Venue::wait_ready)?;
         let level = if voters == 3 { "full" } else { "no-spare" };
         for _ in 0..LOOKS_MAX {
             check_interrupt()?;
             let cluster = nodes[0].status()?.1.cluster;
             if cluster.is_none_or(|node| node.leader == Some(1) && node.level == level) {
-                return Ok((nodes, address(1, 0)));
+                return Ok(nodes);
             }
         }
         Err(format!("node 1 of {voters} does not lead at level {level}"))
@@ -197,6 +256,13 @@ impl Site<'_> {
         let costs = used(nodes)?.into_iter().zip(quiet.into_iter().zip(before)).map(cost).collect();
         Ok(Trial { out, costs, path: nodes[0].path.clone() })
     }
+}
+
+/// The numbers of the last command and the last event that a node has committed.
+fn last_records(node: &Venue) -> Result<[u64; 2], String> {
+    let view = DayView::open(&node.status.with_file_name("")).map_err(|e| e.to_string())?;
+    let last = |log| view.last(log).map(|seq| seq.0).map_err(|e| e.to_string());
+    Ok([last(LogIndex::Command)?, last(LogIndex::Event)?])
 }
 
 /// Waits for the next status file of each node, and reads its CPU time at that moment.
