@@ -114,14 +114,14 @@ impl Applier {
         if self.stands_before.is_some() && self.stands(record) {
             return Ok(Step::Stands);
         }
-        let Some(command) = Command::decode(record.kind, record.payload) else {
+        let Some(command) = &Command::decode(record.kind, record.payload) else {
             return Err(self.unreadable(record));
         };
         if self.voids.contains(record.seq) {
-            self.exchange.apply_void(record.seq, record.time, &command, sink);
+            self.exchange.apply_void(record.seq, record.time, command, sink);
             return Ok(Step::Void);
         }
-        self.exchange.apply(record.seq, record.time, &command, sink);
+        self.exchange.apply(record.seq, record.time, command, sink);
         Ok(Step::Applied)
     }
 

@@ -125,7 +125,7 @@ pub fn replay(
             break;
         }
         (seq, time) = (record.seq, record.time);
-        if let Some(fault) = sink.fault.take() {
+        if let Some(fault) = sink.fault {
             return Err(fault);
         }
         if seq.0.is_multiple_of(1 << 20) {
@@ -177,14 +177,22 @@ fn found(record: &Record<'_>) -> String {
 }
 
 impl<F: FnMut(Nanos, &Event)> EventSink for Checker<'_, F> {
+    #[inline(always)]
     fn emit(&mut self, time: Nanos, event: &Event) {
         self.made += 1;
         self.feed = self.feed.max(event.head.feed);
         (self.on_event)(time, event);
-        let Some(log) = self.log.as_mut() else { return };
-        if self.fault.is_some() {
-            return;
+        if self.log.is_some() {
+            self.compare(time, event);
         }
+    }
+}
+
+impl<F> Checker<'_, F> {
+    /// Compares `event` with the log's next record, up to the first difference.
+    #[inline(never)]
+    fn compare(&mut self, time: Nanos, event: &Event) {
+        let (Some(log), None) = (&mut self.log, &self.fault) else { return };
         match log.next() {
             Err(e) => self.fault = Some(e.into()),
             Ok(None) => self.log = None,

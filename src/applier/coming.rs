@@ -17,10 +17,10 @@ const ALWAYS: bool = cfg!(debug_assertions);
 pub struct Coming {
     reader: Reader,
     ahead: Ahead,
-    /// Records that were read ahead, from `first` on.
-    kept: Vec<Kept>,
-    first: usize,
-    count: usize,
+    /// A ring of the records that were read ahead. `read` were put into it, and `taken` were handed out; both wrap.
+    kept: Box<[Kept; DISTANCE]>,
+    read: usize,
+    taken: usize,
 }
 
 /// A record's copy: the log's own bytes are lent until the next one is read.
@@ -38,7 +38,7 @@ impl Coming {
     /// Reads on where `reader` stands. Allocates; later only for Genesis, the one command that is longer than
     /// [`COMMAND_BYTES_MAX`].
     pub fn new(reader: Reader) -> Coming {
-        let kept = || Kept {
+        let kept = |_| Kept {
             seq: Seq(0),
             time: Nanos(0),
             term: 0,
@@ -47,57 +47,61 @@ impl Coming {
             position: 0,
             payload: Vec::with_capacity(COMMAND_BYTES_MAX),
         };
-        let kept = std::iter::repeat_with(kept).take(DISTANCE).collect();
-        Coming { reader, ahead: Ahead::default(), kept, first: 0, count: 0 }
+        let kept = Box::new(std::array::from_fn(kept));
+        Coming { reader, ahead: Ahead::default(), kept, read: 0, taken: 0 }
     }
 
     /// The next record to apply to `exchange`, `None` when there is none now. O(1).
-    #[inline]
+    #[inline(always)]
     pub fn next(&mut self, exchange: &Exchange) -> Result<Option<Record<'_>>, ReadError> {
-        if self.count == 0 && !ALWAYS && exchange.open_orders() < RESTING_MIN {
+        if ALWAYS || exchange.open_orders() >= RESTING_MIN {
+            self.read_ahead(exchange)?;
+        } else if self.read == self.taken {
             return self.reader.next();
         }
-        self.next_kept(exchange)
-    }
-
-    fn next_kept(&mut self, exchange: &Exchange) -> Result<Option<Record<'_>>, ReadError> {
-        while self.count < DISTANCE {
-            let record = match self.reader.next() {
-                Ok(Some(record)) => record,
-                Ok(None) => break,
-                // First those before it; then the reader finds the same again.
-                Err(_) if self.count > 0 => break,
-                Err(error) => return Err(error),
-            };
-            if let Some(command) = Command::decode(record.kind, record.payload) {
-                self.ahead.tell(exchange, &command);
-            }
-            let kept = &mut self.kept[(self.first + self.count) % DISTANCE];
-            let Record { seq, time, term, kind, flags, payload, position } = record;
-            kept.payload.clear();
-            kept.payload.extend_from_slice(payload);
-            (kept.seq, kept.time, kept.term, kept.kind) = (seq, time, term, kind);
-            (kept.flags, kept.position) = (flags, position);
-            self.count += 1;
-        }
-        if self.count == 0 {
+        if self.read == self.taken {
             return Ok(None);
         }
-        let Kept { seq, time, term, kind, flags, position, ref payload } = self.kept[self.first];
-        self.first = (self.first + 1) % DISTANCE;
-        self.count -= 1;
+        let kept = &self.kept[self.taken % DISTANCE];
+        let Kept { seq, time, term, kind, flags, position, ref payload } = *kept;
+        self.taken = self.taken.wrapping_add(1);
         Ok(Some(Record { seq, time, term, kind, flags, payload, position }))
+    }
+
+    /// Fills the ring, as far as the log has records.
+    #[inline(never)]
+    fn read_ahead(&mut self, exchange: &Exchange) -> Result<(), ReadError> {
+        while self.read != self.taken.wrapping_add(DISTANCE) {
+            let Record { seq, time, term, kind, flags, payload, position } =
+                match self.reader.next() {
+                    Ok(Some(record)) => record,
+                    Ok(None) => break,
+                    // First those before it; then the reader finds the same again.
+                    Err(_) if self.read != self.taken => break,
+                    Err(error) => return Err(error),
+                };
+            let kept = &mut self.kept[self.read % DISTANCE];
+            (kept.seq, kept.time, kept.term, kept.kind) = (seq, time, term, kind);
+            (kept.flags, kept.position) = (flags, position);
+            kept.payload.clear();
+            kept.payload.extend_from_slice(payload);
+            self.read = self.read.wrapping_add(1);
+            if let Some(command) = &Command::decode(kind, payload) {
+                self.ahead.tell(exchange, command);
+            }
+        }
+        Ok(())
     }
 
     /// Goes back to the record at `position`. What was read ahead is forgotten.
     pub fn seek(&mut self, position: u64) {
-        self.count = 0;
+        self.taken = self.read;
         self.reader.seek(position);
     }
 
     /// Record `seq` again, if the log has it. What was read ahead is forgotten: for a process that ends.
     pub fn again(&mut self, seq: Seq) -> Result<Option<Record<'_>>, ReadError> {
-        self.count = 0;
+        self.taken = self.read;
         if self.reader.seek_seq(seq)? { self.reader.next() } else { Ok(None) }
     }
 }
@@ -133,6 +137,9 @@ mod tests {
             assert!(coming.next(&exchange).unwrap().is_none());
         }
         assert_eq!(coming.again(Seq(3)).unwrap().unwrap().payload[0], 3);
+        let fourth = coming.next(&exchange).unwrap().unwrap().position;
+        coming.seek(fourth);
+        assert_eq!(coming.next(&exchange).unwrap().unwrap().seq, Seq(4));
 
         // The reader stands before a record that is none.
         let position = writer.append(7, 0, Nanos(5), 1, 8, |_| {}).unwrap().position;
