@@ -127,9 +127,12 @@ impl Reader {
             return Ok(None);
         }
         // Nearly every record: whole, with the expected number, in the segment of the one before.
-        if let Some(Source::Hot(segment)) = &self.source
-            && self.source_index == self.index
-            && let Ok(header) = segment.header(self.offset, self.check)
+        if self.source_index == self.index
+            && let Some(header) = match &self.source {
+                Some(Source::Hot(segment)) => segment.header(self.offset, self.check).ok(),
+                Some(Source::Archived(window)) => window.whole(self.offset),
+                None => None,
+            }
             && header.seq == self.expected
             && header.seq != 0
             && header.kind != KIND_PAD

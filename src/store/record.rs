@@ -62,6 +62,7 @@ impl Header {
     pub(super) const FLAGS: usize = 30;
 
     /// What the first 32 of `bytes` say, which nobody writes any more. Panics when there are fewer.
+    #[inline(always)]
     pub(super) fn decode(bytes: &[u8]) -> Header {
         let bytes = &bytes[..HEADER_BYTES];
         let word = |at: usize| {

@@ -4,7 +4,7 @@
 //! or a file that somebody cut short, would kill the process with SIGBUS, where a read fails with an error.
 //! A piece grows while records are read one after the other, and is small where they are looked up.
 
-use super::record::{HEADER_BYTES, Header, RECORD_ALIGN, checksum};
+use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, check_header, file_name};
 use super::{Damage, LogOptions, OpenMode, StorageFile, StoreError};
 use crate::planted::{self, Bug};
@@ -52,6 +52,18 @@ impl Window {
         window.load(0, SEGMENT_HEADER_BYTES)?;
         check_header(window.slice(0, SEGMENT_HEADER_BYTES), options, index, &window.path)?;
         Ok(Some(window))
+    }
+
+    /// Header of the record at `offset`, if all of it is in the piece and passes every check. `None`: ask
+    /// [`Window::header`], which reads the file and names what is wrong.
+    #[inline(always)]
+    pub(super) fn whole(&self, offset: usize) -> Option<Header> {
+        let rest = self.piece.get(offset.checked_sub(self.start)?..self.filled)?;
+        let header = Header::decode(rest.first_chunk::<HEADER_BYTES>()?);
+        let covered = rest.get(Header::SEQ..header.len as usize)?;
+        let is_placed = offset >= SEGMENT_HEADER_BYTES && offset.is_multiple_of(RECORD_ALIGN);
+        let is_record = header.len as usize >= HEADER_BYTES && header.kind != KIND_PAD;
+        (is_placed && is_record && checksum(covered) == header.checksum).then_some(header)
     }
 
     /// Header of the record at `offset`, which was read whole; its checksum is always checked, as a disk
