@@ -121,6 +121,10 @@ impl RecoveredDay {
         let Some(command) = self.guard.crash().map(|crash| crash.command) else { return Ok(()) };
         let log = self.day.log(LogIndex::Event);
         let mut reader = log.reader_unbounded()?;
+        // A snapshot is kept only if it ends before that command.
+        if let Some(events) = self.snapshot.as_ref().map(Loaded::events) {
+            reader.seek_record(events.end, Seq(events.seq.0 + 1));
+        }
         let first = loop {
             let Some(record) = reader.next()? else { return Ok(()) };
             let event = Event::decode(record.kind, record.payload);
