@@ -426,6 +426,27 @@ fn many_commands_bring_a_snapshot_before_its_time() {
     assert!(shadow.written() > first);
 }
 
+#[test]
+fn a_shadow_that_is_ahead_of_the_engine_waits_for_its_events() {
+    let mut world = World::new(61, "memory");
+    world.login(0);
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    world.follow(&mut shadow);
+    let level = shadow.applied();
+    world.offer(3);
+    (0..3).for_each(|_| world.cycle_without_engine());
+    shadow.want_snapshot();
+    (0..3).for_each(|_| _ = shadow.duty_cycle(world.now()));
+    assert_eq!(shadow.applied().0, level.0 + 1, "it applies one command, and lacks its events");
+    assert_eq!(shadow.written(), Seq(0));
+    world.follow(&mut shadow);
+    assert!(shadow.fault().is_none() && shadow.written().0 >= level.0 + 3);
+    assert_eq!(Seq(shadow.counters().events.get()), world.view().last(LogIndex::Event).unwrap());
+    world.kill();
+    world.start();
+    assert_eq!(world.venue().facts.snapshot, shadow.written());
+}
+
 /// The event log says what no command made: an alarm, and no snapshot of it.
 #[test]
 fn a_divergence_is_an_alarm_and_ends_the_snapshots() {

@@ -155,6 +155,23 @@ impl World {
         self.host.cycle()
     }
 
+    /// A cycle that commits commands and makes no events.
+    pub fn cycle_without_engine(&mut self) {
+        let now = self.now();
+        let agents = self.host.process.iter_mut().flat_map(|venue| &mut venue.agents);
+        for placed in agents.filter(|placed| placed.name != rialto::config::AgentName::Engine) {
+            placed.agent.duty_cycle(now);
+        }
+    }
+
+    /// Client 0 sends `count` offers, and no agent runs.
+    pub fn offer(&mut self, count: u32) {
+        for _ in 0..count {
+            self.urn[0] += 1;
+            self.clients[0].send(&[&sell(self.urn[0], 3_000_000)]);
+        }
+    }
+
     pub fn run(&mut self, ns: u64) {
         let end = self.now().plus(ns);
         while self.now() < end {
