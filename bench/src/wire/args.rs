@@ -35,6 +35,29 @@ pub struct CommonArgs {
     venue: Option<PathBuf>,
 }
 
+/// Rounds with `--against`, as `replay` has them.
+pub const AGAINST_ROUNDS: u32 = 5;
+
+#[derive(Args)]
+pub struct AgainstArgs {
+    /// Program of another release to measure in turn with the venue
+    #[arg(long, value_name = "FILE")]
+    against: Option<PathBuf>,
+}
+
+impl AgainstArgs {
+    /// `plan` with the other program, if there is one. Err: it is not a file.
+    pub fn plan(&self, plan: &Plan) -> Result<Option<Plan>, String> {
+        match &self.against {
+            None => Ok(None),
+            Some(path) if path.is_file() => {
+                Ok(Some(Plan { program: path.clone(), ..plan.clone() }))
+            }
+            Some(path) => Err(format!("--against: {} is not a file", path.display())),
+        }
+    }
+}
+
 fn rung(text: &str) -> Result<PathWish, String> {
     match text.parse::<PathWish>()? {
         wish if wish.allows_udp() => Err("must be a path with AF_XDP".into()),
@@ -51,7 +74,8 @@ impl CommonArgs {
             None => venue_program()?,
         };
         let cpus = Cpus { server: self.server_cpu, client: self.client_cpu, fifo: self.fifo };
-        Ok(Plan { program, path: self.path, cpus, sessions: self.sessions & !1, parts })
+        let sessions = self.sessions & !1;
+        Ok(Plan { program, path: self.path, cpus, sessions, parts, keeps_timeline: false })
     }
 }
 

@@ -25,6 +25,7 @@ fn style(row: Row) -> (&'static str, f64, &'static str) {
         Row::VenueKernel => ("#d97706", 2.0, ""),
         Row::VenueKernelClient => ("#5ab4e5", 2.0, ""),
         Row::VenueXdp => ("#0b5cad", 3.0, ""),
+        Row::Against => ("#8250df", 2.0, ""),
     }
 }
 
@@ -96,7 +97,7 @@ pub fn draw(results: &Results, verdicts: &[Verdict], conditions: &[String]) -> S
     let what = "Time from when an order was due until its answer was found by the client, over veth. \
                 Same orders in every row; lower is better.";
     svg.text((MARGIN - 16.0, 78.0), what, (14.0, 400), GREY, Anchor::Start);
-    legend(&mut svg, 108.0);
+    legend(&mut svg, results, 108.0);
 
     panel(&mut svg, results, 0, big, true);
     let right =
@@ -120,14 +121,18 @@ pub fn draw(results: &Results, verdicts: &[Verdict], conditions: &[String]) -> S
     svg.finish()
 }
 
-fn legend(svg: &mut Svg, y: f64) {
+fn legend(svg: &mut Svg, results: &Results, mut y: f64) {
     let mut x = MARGIN - 16.0;
-    for row in Row::ALL {
+    for row in results.rows() {
         let (colour, width, dash) = style(row);
-        svg.path(&[(x, y - 4.0), (x + 26.0, y - 4.0)], colour, width, dash);
         let text = format!("{}  {}", row.letter(), row.title());
+        let room = 44.0 + 6.45 * text.len() as f64;
+        if x + room > WIDTH {
+            (x, y) = (MARGIN - 16.0, y + 18.0);
+        }
+        svg.path(&[(x, y - 4.0), (x + 26.0, y - 4.0)], colour, width, dash);
         svg.text((x + 33.0, y), &text, (12.5, 400), INK, Anchor::Start);
-        x += 44.0 + 6.45 * text.len() as f64;
+        x += room;
     }
 }
 
@@ -241,7 +246,7 @@ fn table(svg: &mut Svg, results: &Results, part: usize, area: Area) {
     let mut y = area.y + 24.0;
     svg.rect(
         (area.x + 10.0, area.y + 6.0),
-        (352.0, 24.0 + 18.0 * Row::ALL.len() as f64),
+        (352.0, 24.0 + 18.0 * results.rows().count() as f64),
         "#ffffff",
     );
     let heads = ["p50", "p99", "p99.9", "p50 × c", "p99 × c"];

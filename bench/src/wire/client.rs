@@ -13,6 +13,7 @@ use std::net::SocketAddrV4;
 
 use super::flow::{Flow, Message};
 use super::place::check_interrupt;
+use super::timeline::{Order, Timeline};
 
 /// Orders of a session that may be without an answer before the oldest is given up.
 const REFERENCES: usize = 8_192;
@@ -49,6 +50,8 @@ pub struct Outcome {
     pub not_applied: u64,
     /// From the first order's due time to the last answer.
     pub elapsed_ns: u64,
+    /// Each order by itself, after [`Client::keep_timeline`]. [`Outcome::add`] leaves it out.
+    pub timeline: Option<Box<Timeline>>,
 }
 
 impl Outcome {
@@ -63,6 +66,25 @@ impl Outcome {
             executed: 0,
             not_applied: 0,
             elapsed_ns: 0,
+            timeline: None,
+        }
+    }
+
+    /// An order that was `due` is answered or given up.
+    #[inline]
+    fn record(&mut self, due: Nanos, now: Nanos) {
+        let latency_ns = now.since(due).max(1);
+        self.latency.saturating_record(latency_ns);
+        if let Some(timeline) = &mut self.timeline {
+            timeline.orders.push(Order { due: due.0, latency_ns });
+        }
+    }
+
+    /// The client has read its clock.
+    #[inline]
+    fn look(&mut self, now: Nanos) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.look(now);
         }
     }
 
@@ -149,6 +171,11 @@ impl<P: Port> Client<P> {
         Client { port, server, clock, seats, turn, waiting, out: Outcome::new(), last_answer }
     }
 
+    /// The next [`Client::open_loop`], of at most `orders`, has an [`Outcome::timeline`].
+    pub fn keep_timeline(&mut self, orders: usize) {
+        self.out.timeline = Some(Box::new(Timeline::new(orders, &self.clock)));
+    }
+
     /// What came about since the last call.
     fn take_outcome(&mut self) -> Outcome {
         std::mem::replace(&mut self.out, Outcome::new())
@@ -175,7 +202,7 @@ impl<P: Port> Client<P> {
                 if slot.0 != 0 {
                     // Thousands were answered or sent behind it: it will not be answered.
                     out.unanswered += 1;
-                    out.latency.saturating_record(due.since(*slot));
+                    out.record(*slot, due);
                     *waiting -= 1;
                 }
                 *slot = due;
@@ -202,6 +229,7 @@ impl<P: Port> Client<P> {
             }
             let Some(seat) = seats.get_mut(session_of(&session)) else { return };
             let now = clock.now();
+            out.look(now);
             for block in blocks {
                 let Some((urn, cancels)) = answer(block) else {
                     match block.first() {
@@ -215,7 +243,7 @@ impl<P: Port> Client<P> {
                 if slot.0 == 0 {
                     continue;
                 }
-                out.latency.saturating_record(now.since(*slot).max(1));
+                out.record(*slot, now);
                 out.rejected += u64::from(block.first() == Some(&b'J'));
                 *slot = Nanos(0);
                 *waiting -= 1;
@@ -230,7 +258,7 @@ impl<P: Port> Client<P> {
         for slot in self.seats.iter_mut().flat_map(|s| s.due.iter_mut().flatten()) {
             if slot.0 != 0 {
                 self.out.unanswered += 1;
-                self.out.latency.saturating_record(now.since(*slot));
+                self.out.record(*slot, now);
                 *slot = Nanos(0);
             }
         }
@@ -279,10 +307,14 @@ impl<P: Port> Client<P> {
         loop {
             check_interrupt()?;
             let now = self.clock.now();
+            self.out.look(now);
             let mut burst = 0;
             while next <= now && sent < datagrams && burst < BURST_MAX {
                 self.send(packed, next, Flow::next);
                 self.out.lateness.saturating_record(now.since(next).max(1));
+                if let Some(timeline) = &mut self.out.timeline {
+                    timeline.send(next, now);
+                }
                 sent += 1;
                 burst += 1;
                 next = due(sent);
@@ -298,6 +330,9 @@ impl<P: Port> Client<P> {
             }
         }
         self.give_up();
+        if let Some(timeline) = &mut self.out.timeline {
+            timeline.finish(&self.clock);
+        }
         self.out.elapsed_ns = self.last_answer.since(start);
         Ok(self.take_outcome())
     }

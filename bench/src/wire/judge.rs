@@ -1,5 +1,5 @@
-//! Targets, and whether they were held. Times are judged with one order in flight; what rates do to
-//! them is told and shown.
+//! Targets, and whether they were held. Times are judged with one order in flight and at the highest packed rate; what
+//! other rates do to them is told and shown.
 
 use super::results::{BEFORE_KICK, Quantile, Results};
 use super::rows::Row;
@@ -19,6 +19,16 @@ const TO_FLOOR: [f64; 2] = [1.3, 1.6];
 const KERNEL_TO_XDP: f64 = 1.5;
 /// Longest residence inside until the kick begins, p50 and p99, ns.
 const RESIDENCE_NS: [f64; 2] = [1_500.0, 4_000.0];
+/// Most that this residence may take of the other program's, at p50.
+const TO_AGAINST: f64 = 0.5;
+/// Most that the venue may take of the floor's p50 with packed orders, at the highest rate.
+const PACKED_TO_FLOOR: f64 = 1.4;
+
+/// Held if `value` is `limit` or more; NaN is not.
+pub fn at_least(what: &str, value: f64, limit: f64) -> Verdict {
+    let text = format!("{what} {} of at least {}", short(value), short(limit));
+    Verdict { held: Some(value >= limit), text }
+}
 
 fn at_most(what: &str, value: f64, limit: f64, unit: &str) -> Verdict {
     let text = format!("{what} {} of at most {}{unit}", short(value), short(limit));
@@ -39,13 +49,20 @@ pub fn verdicts(results: &Results) -> Vec<Verdict> {
         all.push(at_most(&format!("{} of f / c:", quantile.name()), value, limit, ""));
     }
     let value = ratio(Row::VenueKernel, Row::VenueXdp, Quantile::P50);
-    let limit = KERNEL_TO_XDP;
-    let text = format!("p50 of d / f: {} of at least {}", short(value), short(limit));
-    all.push(Verdict { held: Some(value >= limit), text });
+    all.push(at_least("p50 of d / f:", value, KERNEL_TO_XDP));
     for (quantile, limit) in [Quantile::P50, Quantile::P99].into_iter().zip(RESIDENCE_NS) {
         let name = quantile.name();
         let residence = results.stage(BEFORE_KICK, |t| quantile.of(t)).unwrap_or(f64::NAN);
         all.push(at_most(&format!("{name} inside, before the kick:"), residence, limit, " ns"));
+    }
+    if results.cell(Row::Against, 0).is_some() {
+        let value = results.stage_against(BEFORE_KICK).map_or(f64::NAN, |(_, ratio)| ratio);
+        all.push(at_most("p50 inside, before the kick, f / g:", value, TO_AGAINST, ""));
+    }
+    let packed = results.parts.iter().enumerate().filter(|(_, part)| part.packed > 1);
+    if let Some((index, part)) = packed.max_by_key(|(_, part)| part.rate) {
+        let value = results.ratio(Row::VenueXdp, Row::Floor, index, Quantile::P50);
+        all.push(at_most(&format!("p50 of f / c, {}:", part.name()), value, PACKED_TO_FLOOR, ""));
     }
     let parts = 0..results.parts.len();
     let lossy: Vec<String> = parts

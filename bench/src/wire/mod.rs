@@ -21,12 +21,15 @@ mod place;
 mod raw;
 mod results;
 mod rows;
+mod search;
 pub mod steady;
 pub mod subscribers;
 pub mod sustain;
 mod svg;
 mod switches;
 mod text;
+mod timeline;
+mod undisturbed;
 mod venue;
 
 use std::io::Write;
@@ -36,16 +39,16 @@ use std::process::Command;
 use clap::Args;
 use serde_json::{Value, json};
 
-use args::CommonArgs;
+use args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
 use place::{Place, check_interrupt};
 use results::Results;
 use rows::{Part, Plan, Row};
 
 #[derive(Args)]
 pub struct WireArgs {
-    /// Rounds; each measures every row
-    #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u32).range(1..=1_000))]
-    rounds: u32,
+    /// Rounds; each measures every row [default: 15; with --against 5]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    rounds: Option<u32>,
     /// Only check in two short rounds that every order is answered; do not judge the latency
     #[arg(long)]
     quick: bool,
@@ -58,6 +61,8 @@ pub struct WireArgs {
     /// Measure only these rows, given as letters such as "df", and row c
     #[arg(long, default_value = "abcdef")]
     rows: String,
+    #[command(flatten)]
+    against: AgainstArgs,
     #[command(flatten)]
     common: CommonArgs,
 }
@@ -75,13 +80,16 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
         parts.extend(RATES.map(|rate| Part { rate, packed, ms: rate_ms }));
     }
     let plan = args.common.plan(parts)?;
-    let rounds = if args.quick { 2 } else { args.rounds };
-    let results = measure(&plan, rounds, &args.rows)?;
+    let against = args.against.plan(&plan)?;
+    let usual = if against.is_some() { AGAINST_ROUNDS } else { 15 };
+    let rounds = if args.quick { 2 } else { args.rounds.unwrap_or(usual) };
+    let results = measure(&plan, against.as_ref(), rounds, &args.rows)?;
     let mut verdicts = judge::verdicts(&results);
     if args.quick {
         verdicts = verdicts.into_iter().map(judge::Verdict::unjudged).collect();
     }
-    let conditions = conditions(&plan, &results, rounds);
+    let mut conditions = conditions(&plan, &results, rounds);
+    conditions["against"] = against.map(|plan| plan.program.display().to_string()).into();
     text::print(&results, &verdicts, &conditions);
     if let Some(dir) = &args.hgrm {
         write_percentiles(dir, &results)?;
@@ -107,13 +115,19 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
     check(&results)
 }
 
-/// Every round of every row.
-fn measure(plan: &Plan, rounds: u32, rows: &str) -> Result<Results, String> {
+/// Every round of every row; with `against` also of rows f and g.
+fn measure(
+    plan: &Plan,
+    against: Option<&Plan>,
+    rounds: u32,
+    rows: &str,
+) -> Result<Results, String> {
     let place = Place::make()?;
     let mut results = Results::new(&plan.parts);
     for round in 0..rounds {
-        for group in groups(round, rows) {
+        for group in groups(round, rows, against.is_some()) {
             check_interrupt()?;
+            let plan = against.filter(|_| group == [Row::Against]).unwrap_or(plan);
             for run in rows::round(&place, plan, &group)? {
                 results.take(run);
             }
@@ -168,9 +182,10 @@ fn conditions(plan: &Plan, results: &Results, rounds: u32) -> Value {
 }
 
 /// Servers of a round, and the rows that each has; another one begins in each round, so that none is
-/// always the first on a warm or cold host.
-fn groups(round: u32, rows: &str) -> Vec<Vec<Row>> {
-    let wanted = |row: &Row| *row == Row::Floor || rows.contains(row.letter());
+/// always the first on a warm or cold host. Row g comes before and after row f in turn.
+fn groups(round: u32, rows: &str, against: bool) -> Vec<Vec<Row>> {
+    let needed = |row: Row| row == Row::Floor || (against && row == Row::VenueXdp);
+    let wanted = |row: &Row| needed(*row) || rows.contains(row.letter());
     let mut groups: Vec<Vec<Row>> = [
         &[Row::BlockingEcho][..],
         &[Row::SpinningEcho],
@@ -184,6 +199,9 @@ fn groups(round: u32, rows: &str) -> Vec<Vec<Row>> {
     groups.retain(|group: &Vec<Row>| !group.is_empty());
     let first = round as usize % groups.len();
     groups.rotate_left(first);
+    if against && let Some(at) = groups.iter().position(|group| group[0] == Row::VenueXdp) {
+        groups.insert(at + round as usize % 2, vec![Row::Against]);
+    }
     groups
 }
 
@@ -234,5 +252,21 @@ fn write_json(file: Option<&Path>, value: &Value) -> Result<(), String> {
         Some(path) => {
             std::fs::write(path, text).map_err(|e| format!("write {}: {e}", path.display()))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_other_program_is_measured_next_to_the_venue() {
+        let letters = |round, rows, against| -> String {
+            groups(round, rows, against).concat().iter().map(|row| row.letter()).collect()
+        };
+        assert_eq!(letters(0, "abcdefg", false), "abcdfe");
+        assert_eq!(letters(0, "abcdef", true), "abcdgfe");
+        assert_eq!(letters(1, "abcdef", true), "bcdfega");
+        assert_eq!(letters(0, "c", true), "cgf");
     }
 }

@@ -34,11 +34,13 @@ pub struct Occupied {
     /// Longest time without the thread that serves, however many others shared it.
     longest_gap_ns: u64,
     window_ns: u64,
+    /// The thread that serves; 0 of several rounds.
+    pub serves: u32,
 }
 
 impl Occupied {
-    /// From `turns` within `window`; `threads` are the server's. Who had the CPU for most of the time is the
-    /// thread that serves.
+    /// From `turns` within `window`; `threads` are the server's. The one of them that had the CPU
+    /// longest is the thread that serves.
     pub fn of(turns: &[Turn], window: [u64; 2], threads: &[(u32, String)]) -> Occupied {
         let inside =
             || turns.iter().filter(|turn| turn.from >= window[0] && turn.until <= window[1]);
@@ -50,8 +52,9 @@ impl Occupied {
             sum.longest_ns = sum.longest_ns.max(ns);
             sum.long += u64::from(ns > TURN_NS);
         }
-        let serves =
-            by_thread.iter().max_by_key(|(_, sum)| sum.total_ns).map_or(0, |(thread, _)| *thread);
+        let own =
+            by_thread.iter().filter(|(thread, _)| threads.iter().any(|own| own.0 == **thread));
+        let serves = own.max_by_key(|(_, sum)| sum.total_ns).map_or(0, |(thread, _)| *thread);
         by_thread.remove(&serves);
         let (mut gap, mut longest_gap_ns) = (0, 0);
         for turn in inside() {
@@ -65,7 +68,7 @@ impl Occupied {
             let known = by_name.entry(name).or_default();
             known.add(&Sum { is_own: own.is_some(), ..sum });
         }
-        Occupied { by_name, longest_gap_ns, window_ns: window[1] - window[0] }
+        Occupied { by_name, longest_gap_ns, window_ns: window[1] - window[0], serves }
     }
 
     /// All rounds as one.
@@ -161,7 +164,7 @@ mod tests {
 
     #[test]
     fn others_are_told_apart_from_who_serves() {
-        let turn = |thread, from, until| Turn { thread, from, until };
+        let turn = |thread, from, until| Turn { thread, from, until, is_preempted: true };
         let turns = [
             turn(9, 0, 50),
             turn(5, 50, 1_000),

@@ -36,8 +36,8 @@ pub struct Results {
     cells: Vec<Vec<Option<Cell>>>,
     /// By row: the way that the server's datagrams took.
     pub paths: Vec<String>,
-    /// By round: what the venue of row f said behind the part with one order in flight.
-    statuses: Vec<Status>,
+    /// By row and round: what the venue said behind the part with one order in flight.
+    statuses: Vec<Vec<Status>>,
 }
 
 /// p50 or p99.
@@ -79,22 +79,25 @@ impl Results {
             parts: parts.to_vec(),
             cells: Row::ALL.iter().map(|_| row()).collect(),
             paths: vec![String::new(); Row::ALL.len()],
-            statuses: Vec::new(),
+            statuses: Row::ALL.iter().map(|_| Vec::new()).collect(),
         }
     }
 
     /// Takes one run in; rounds must come in their order.
     pub fn take(&mut self, run: Run) {
         self.paths[run.row.index()] = run.path;
-        if let Some([first, _]) = run.status.filter(|_| run.row == Row::VenueXdp) {
-            self.statuses.push(first);
-        }
+        self.statuses[run.row.index()].extend(run.status.map(|[first, _]| first));
         for (cell, outcome) in self.cells[run.row.index()].iter_mut().zip(run.outcomes) {
             let at = |q| outcome.latency.value_at_quantile(q) as f64;
             let cell = cell.get_or_insert_with(|| Cell { all: Outcome::new(), rounds: Vec::new() });
             cell.rounds.push([at(0.5), at(0.99)]);
             cell.all.add(&outcome);
         }
+    }
+
+    /// The rows that were measured.
+    pub fn rows(&self) -> impl Iterator<Item = Row> {
+        Row::ALL.into_iter().filter(|row| self.cell(*row, 0).is_some())
     }
 
     /// One row in one part.
@@ -118,13 +121,24 @@ impl Results {
         self.told(|status| status.stages_ns.get(stage).map(&figure))
     }
 
+    /// The p50 of a stage in row g, ns, and row f's as a multiple of it in the same round; medians over the rounds.
+    /// `None` when one of the two says nothing of it.
+    pub fn stage_against(&self, stage: &str) -> Option<(f64, f64)> {
+        let p50 = |status: &Status| Some(status.stages_ns.get(stage)?.p50 as f64);
+        let [own, other] = [Row::VenueXdp, Row::Against].map(|row| &self.statuses[row.index()]);
+        let round = |(own, other)| Some((p50(other)?, p50(own)? / p50(other)?));
+        let (times, ratios): (Vec<_>, Vec<_>) = own.iter().zip(other).filter_map(round).unzip();
+        (!times.is_empty()).then(|| (median(times), median(ratios)))
+    }
+
     /// As [`Results::stage`] for what the venue calls inside: datagram received to report written.
     pub fn inside(&self, figure: impl Fn(&Percentiles) -> u64) -> Option<f64> {
         self.told(|status| Some(figure(&status.inside_ns)))
     }
 
     fn told(&self, figure: impl Fn(&Status) -> Option<u64>) -> Option<f64> {
-        let values: Vec<f64> = self.statuses.iter().filter_map(figure).map(|n| n as f64).collect();
+        let statuses = self.statuses[Row::VenueXdp.index()].iter();
+        let values: Vec<f64> = statuses.filter_map(figure).map(|n| n as f64).collect();
         (!values.is_empty()).then(|| median(values))
     }
 
@@ -173,14 +187,15 @@ impl Results {
         rows.into()
     }
 
-    /// `"ratios"` of the JSON: each row to the floor, and d to f.
+    /// `"ratios"` of the JSON: each row to the floor, d to f, and f to g.
     pub fn ratios_json(&self) -> Value {
         let mut ratios = Vec::new();
         let round = |x: f64| (x * 1_000.0).round() / 1_000.0;
         for (index, part) in self.parts.iter().enumerate() {
             let to_floor = Row::ALL.iter().map(|row| (*row, Row::Floor));
-            for (row, to) in to_floor.chain([(Row::VenueKernel, Row::VenueXdp)]) {
-                if row == to || self.cell(row, index).is_none() {
+            let further = [(Row::VenueKernel, Row::VenueXdp), (Row::VenueXdp, Row::Against)];
+            for (row, to) in to_floor.chain(further) {
+                if row == to || self.cell(row, index).and(self.cell(to, index)).is_none() {
                     continue;
                 }
                 ratios.push(json!({
@@ -201,10 +216,14 @@ impl Results {
         for stage in STAGES.iter().chain([&RESIDENCE, &BEFORE_KICK]) {
             let of = |figure: fn(&Percentiles) -> u64| self.stage(stage, figure).map(f64::round);
             if let Some(p50) = of(|t| t.p50) {
-                let figures = json!({
+                let mut figures = json!({
                     "p50": p50, "p90": of(|t| t.p90), "p99": of(|t| t.p99), "p999": of(|t| t.p999),
                     "max": of(|t| t.max), "samples": of(|t| t.samples),
                 });
+                if let Some((p50, ratio)) = self.stage_against(stage) {
+                    figures["against_p50"] = p50.round().into();
+                    figures["p50_to_against"] = ratio.into();
+                }
                 stages.insert((*stage).into(), figures);
             }
         }
@@ -233,6 +252,7 @@ mod tests {
             status: None,
             windows: Vec::new(),
             threads: Vec::new(),
+            client_thread: 0,
             stolen_ms: 0,
         }
     }

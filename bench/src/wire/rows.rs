@@ -19,7 +19,7 @@ use super::flow::Flow;
 use super::place::{Cpus, Place, take_cpu};
 use super::raw::Floor;
 use super::steady::STEADY_RATE;
-use super::switches::{monotonic_ns, stolen_ms, threads};
+use super::switches::{monotonic_ns, stolen_ms, this_thread, threads};
 use super::venue::{Setting, Venue};
 use super::{echo, login, raw};
 
@@ -54,17 +54,20 @@ pub enum Row {
     VenueKernelClient,
     /// f
     VenueXdp,
+    /// g: as f, with the program of `--against`
+    Against,
 }
 
 impl Row {
     /// In their order.
-    pub const ALL: [Row; 6] = [
+    pub const ALL: [Row; 7] = [
         Row::BlockingEcho,
         Row::SpinningEcho,
         Row::Floor,
         Row::VenueKernel,
         Row::VenueKernelClient,
         Row::VenueXdp,
+        Row::Against,
     ];
 
     /// Index in [`Row::ALL`].
@@ -74,7 +77,7 @@ impl Row {
 
     /// Its letter.
     pub fn letter(self) -> char {
-        ['a', 'b', 'c', 'd', 'e', 'f'][self.index()]
+        ['a', 'b', 'c', 'd', 'e', 'f', 'g'][self.index()]
     }
 
     /// What it is, in some words.
@@ -86,11 +89,12 @@ impl Row {
             "rialto, kernel UDP",
             "rialto, AF_XDP; kernel client",
             "rialto, AF_XDP; AF_XDP client",
+            "--against, as f",
         ][self.index()]
     }
 
     fn client_is_xdp(self) -> bool {
-        matches!(self, Row::Floor | Row::VenueXdp)
+        matches!(self, Row::Floor | Row::VenueXdp | Row::Against)
     }
 }
 
@@ -138,6 +142,8 @@ pub struct Plan {
     pub sessions: u32,
     /// Parts in their order.
     pub parts: Vec<Part>,
+    /// Parts with a schedule have an [`Outcome::timeline`].
+    pub keeps_timeline: bool,
 }
 
 /// One round of one row.
@@ -154,6 +160,8 @@ pub struct Run {
     pub windows: Vec<[u64; 2]>,
     /// Number and name of each thread of the server's process.
     pub threads: Vec<(u32, String)>,
+    /// Number of the client's thread.
+    pub client_thread: u32,
     /// What a hypervisor kept from the CPUs during the parts, all CPUs together, ms.
     pub stolen_ms: u64,
 }
@@ -354,6 +362,9 @@ fn parts<P: Port>(
             0 => client.one_in_flight(part.ms * 1_000_000, part.patience_ns()),
             rate => {
                 let orders = rate * part.ms / 1_000;
+                if plan.keeps_timeline {
+                    client.keep_timeline(orders as usize + part.packed);
+                }
                 client.open_loop(rate, part.packed, orders, part.patience_ns())?
             }
         });
@@ -367,7 +378,9 @@ fn parts<P: Port>(
     let stolen_ms = stolen_ms() - stolen;
     let server = venue.as_ref().map_or(std::process::id(), |(venue, _)| venue.pid());
     let (path, threads) = (String::new(), threads(server));
-    let mut run = Run { row, outcomes, path, status: None, windows, threads, stolen_ms };
+    let client_thread = this_thread();
+    let mut run =
+        Run { row, outcomes, path, status: None, windows, threads, client_thread, stolen_ms };
     if let (Some((venue, _)), Some(first)) = (venue, first_status) {
         run.path = venue.path.clone();
         run.status = Some([first, venue.status()?.1]);

@@ -4,16 +4,19 @@
 //! exchange was meanwhile: whether it or the generator is the limit.
 
 use clap::Args;
+use hdrhistogram::Histogram;
 use rialto::clock::SystemClock;
 use rialto::status::Status;
 use rialto::types::Nanos;
 use serde_json::{Map, Value, json};
 
 use super::again::Again;
-use super::args::CommonArgs;
+use super::args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
 use super::client::{Client, Outcome, SILENCE_NS};
 use super::place::{Place, check_interrupt, take_cpu};
-use super::rows::{Either, Plan, Row, enter, gateway, setting, with_port};
+use super::results::median;
+use super::rows::{self, Either, Part, Plan, Row, enter, gateway, setting, with_port};
+use super::search::{Highest, Server, Tried};
 use super::venue::{Setting, Venue, cpu_ns};
 use super::{chart, login, write_json};
 
@@ -26,17 +29,23 @@ pub struct SustainArgs {
     /// Orders per datagram, with --rate
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=28))]
     packed: u64,
-    /// Length in seconds, with --rate
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    seconds: u64,
-    /// Find the highest sustained rate, with one and with several orders per datagram; each try
-    /// takes --seconds
+    /// Length in seconds, with --rate, and of each try of --search [default: 10; 1 for --search
+    /// with --against]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    seconds: Option<u64>,
+    /// Find the highest sustained rate of the venue and of a bare echo, with one and with several
+    /// orders per datagram
     #[arg(long, conflicts_with = "rate")]
     search: bool,
     /// With snapshots; then kill the venue and start it again: prints what the day took, and how long
     /// the restart
     #[arg(long, conflicts_with = "search")]
     restart: bool,
+    /// How often everything is measured [default: 1; with --against 5]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    rounds: Option<u32>,
+    #[command(flatten)]
+    against: AgainstArgs,
     #[command(flatten)]
     common: CommonArgs,
 }
@@ -50,7 +59,7 @@ struct Goal {
 }
 
 /// The exchange's thread, between two looks.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Default, Debug)]
 struct Share {
     /// Part of the time that went into cycles without work.
     idle: f64,
@@ -62,8 +71,10 @@ struct Share {
 
 /// What came of a goal.
 struct Held {
+    server: Server,
     goal: Goal,
     out: Outcome,
+    /// Zeros for the echo.
     share: Share,
     path: String,
     /// CPU time of each thread of the exchange, ms.
@@ -76,12 +87,32 @@ struct Held {
 
 /// A goal that is told counts as held when this share of the rate was answered in time.
 const REACHED: f64 = 0.99;
-/// Packing of the search.
+/// Packing of the second default goal.
 const PACKED: usize = 25;
+/// The generator does not keep its schedule if it sends half of the datagrams later than this, ns. One that keeps it
+/// is late by less than a microsecond at p50.
+const BEHIND_NS: u64 = 1_000_000;
 
 impl Held {
     fn is_held(&self) -> bool {
         self.out.sent >= self.goal.rate * self.goal.seconds && holds(&self.out, self.goal.rate)
+    }
+
+    fn tried(&self) -> Tried {
+        match self.is_held() {
+            true => Tried::Held,
+            false if self.out.lateness.value_at_quantile(0.5) > BEHIND_NS => Tried::GeneratorFailed,
+            false => Tried::ServerFailed,
+        }
+    }
+
+    /// What came of it, in a few words.
+    fn word(&self) -> &'static str {
+        match self.tried() {
+            Tried::Held => "held",
+            Tried::ServerFailed => "NOT held",
+            Tried::GeneratorFailed => "NOT held: the generator is the limit",
+        }
     }
 }
 
@@ -92,77 +123,103 @@ pub fn holds(out: &Outcome, rate: u64) -> bool {
 
 pub fn run(args: &SustainArgs) -> Result<(), String> {
     let plan = args.common.plan(Vec::new())?;
+    let against = args.against.plan(&plan)?;
+    let rounds = args.rounds.unwrap_or(if against.is_some() { AGAINST_ROUNDS } else { 1 });
+    let seconds = args.seconds.unwrap_or(if args.search && against.is_some() { 1 } else { 10 });
     let place = Place::make()?;
+    let try_on = |server, goal| {
+        let held = match (server, &against) {
+            (Server::Echo, _) => try_echo(&place, &plan, goal),
+            (Server::Against, Some(against)) => try_goal(&place, against, goal, args.restart),
+            _ => try_goal(&place, &plan, goal, args.restart),
+        };
+        held.map(|held| Held { server, ..held })
+    };
+    let mut whole =
+        json!({ "against": against.as_ref().map(|plan| plan.program.display().to_string()) });
     let mut all = Vec::new();
     if args.search {
-        for packed in [1, PACKED] {
-            all.extend(search(&place, &plan, packed, args.seconds)?);
-        }
+        let highest = Highest::search(rounds, against.is_some(), |server, packed, rate| {
+            let held = try_on(server, Goal { rate, packed, seconds })?;
+            tell_try(&held);
+            let tried = held.tried();
+            all.push(held);
+            Ok(tried)
+        })?;
+        highest.tell();
+        whole["search"] = highest.as_json();
     } else {
         let goals = match args.rate {
-            Some(rate) => {
-                vec![Goal { rate, packed: args.packed as usize, seconds: args.seconds }]
-            }
+            Some(rate) => vec![Goal { rate, packed: args.packed as usize, seconds }],
             None => vec![
                 Goal { rate: 215_000, packed: 1, seconds: 30 },
                 Goal { rate: 1_000_000, packed: PACKED, seconds: 10 },
             ],
         };
+        let mut servers = vec![Server::Venue];
+        servers.extend(against.as_ref().map(|_| Server::Against));
+        let mut ratios = Vec::new();
         for goal in goals {
-            let held = try_goal(&place, &plan, goal, args.restart)?;
-            tell(&held);
-            all.push(held);
+            let first = all.len();
+            for _ in 0..rounds {
+                for server in &servers {
+                    let held = try_on(*server, goal)?;
+                    tell(&held);
+                    all.push(held);
+                }
+                servers.reverse();
+            }
+            ratios.extend(against.as_ref().map(|_| tell_ratios(goal, &all[first..])));
         }
+        whole["ratios"] = ratios.into();
     }
-    let goals: Vec<Value> = all.iter().map(as_json).collect();
-    let conditions = crate::host::conditions(Some(plan.cpus.client), 1);
-    write_json(args.common.json.as_deref(), &json!({ "goals": goals, "conditions": conditions }))?;
-    let missed = all.iter().filter(|held| !held.is_held()).count();
+    let of = |server| all.iter().filter(move |held| held.server == server);
+    whole["goals"] = of(Server::Venue).map(as_json).collect();
+    whole["goals_against"] = of(Server::Against).map(as_json).collect();
+    whole["goals_echo"] = of(Server::Echo).map(as_json).collect();
+    whole["conditions"] = crate::host::conditions(Some(plan.cpus.client), rounds as usize);
+    write_json(args.common.json.as_deref(), &whole)?;
+    let missed = of(Server::Venue).filter(|held| !held.is_held()).count();
     match args.search || missed == 0 {
         true => Ok(()),
-        false => Err(format!("{missed} of {} rates did not hold", all.len())),
+        false => Err(format!("{missed} of {} rates did not hold", of(Server::Venue).count())),
     }
 }
 
-/// Every try of a search.
-fn search(place: &Place, plan: &Plan, packed: usize, seconds: u64) -> Result<Vec<Held>, String> {
-    let mut tried = Vec::new();
-    let rate = highest(100_000 * if packed == 1 { 1 } else { 5 }, |rate| {
-        let held = try_goal(place, plan, Goal { rate, packed, seconds }, false)?;
-        tell(&held);
-        let is_held = held.is_held();
-        tried.push(held);
-        Ok(is_held)
-    })?;
-    println!("highest that held, {packed} per datagram: {rate} orders/s");
-    Ok(tried)
-}
-
-/// The highest rate that `holds`, to 5%; 0 if not even 1,000 a second do. Goes up from `first` by a quarter until a rate
-/// does not hold, then halves the distance.
-pub fn highest(
-    first: u64,
-    mut holds: impl FnMut(u64) -> Result<bool, String>,
-) -> Result<u64, String> {
-    let (mut low, mut high, mut rate) = (0, None, first);
-    for _ in 0..24 {
-        if holds(rate)? {
-            low = rate
-        } else {
-            high = Some(rate)
-        }
-        rate = match high {
-            None => rate * 5 / 4,
-            Some(high) if high - low > (high / 20).max(1_000) => (low + high) / 2,
-            Some(_) => break,
+/// Prints the venue's latencies as multiples of the other program's in the same round, medians over the `rounds` of one
+/// goal. Returns them as JSON.
+fn tell_ratios(goal: Goal, rounds: &[Held]) -> Value {
+    let [p50, p99] = [0.5, 0.99].map(|quantile| {
+        let of = |server| {
+            let rounds = rounds.iter().filter(move |held| held.server == server);
+            rounds.map(move |held| held.out.latency.value_at_quantile(quantile) as f64)
         };
-    }
-    Ok(low)
+        median(of(Server::Venue).zip(of(Server::Against)).map(|(own, other)| own / other).collect())
+    });
+    let Goal { rate, packed, .. } = goal;
+    println!(
+        "{rate} orders/s, {packed} per datagram, rialto / against: p50 {p50:.2}, p99 {p99:.2} \
+         (median over {} rounds)",
+        rounds.len() / 2
+    );
+    json!({ "rate": rate, "packed": packed, "p50": p50, "p99": p99 })
+}
+
+/// One goal on the bare echo.
+fn try_echo(place: &Place, plan: &Plan, goal: Goal) -> Result<Held, String> {
+    check_interrupt()?;
+    let parts = vec![Part { rate: goal.rate, packed: goal.packed, ms: goal.seconds * 1_000 }];
+    let run = rows::round(place, &Plan { parts, ..plan.clone() }, &[Row::Floor])?.pop();
+    let (out, path) =
+        run.and_then(|mut run| Some((run.outcomes.pop()?, run.path))).ok_or("no run")?;
+    let (share, cpu_ms, faults) = Default::default();
+    Ok(Held { server: Server::Echo, goal, out, share, path, cpu_ms, faults, again: None })
 }
 
 /// One goal on a fresh venue, which is killed and started `again` if asked.
 fn try_goal(place: &Place, plan: &Plan, goal: Goal, again: bool) -> Result<Held, String> {
     check_interrupt()?;
+    place.settle()?;
     let setting = Setting { snapshots: again, ..setting(place, plan, plan.path) };
     let mut venue = Venue::start(place, &setting)?;
     let venue_ref = &mut venue;
@@ -215,7 +272,8 @@ fn load(
         })
         .collect();
     let (share, faults) = (Share::between(&quiet, &last), faults(&last.1));
-    Ok(Held { goal, out, share, path: String::new(), cpu_ms, faults, again: None })
+    let (server, path) = (Server::Venue, String::new());
+    Ok(Held { server, goal, out, share, path, cpu_ms, faults, again: None })
 }
 
 /// The thread that orders pass.
@@ -259,6 +317,31 @@ fn faults(status: &Status) -> Vec<(String, u64)> {
     all
 }
 
+/// One try of a search, in one line.
+fn tell_try(held: &Held) {
+    let Held { server, goal, out, share, .. } = held;
+    let p50 = |times: &Histogram<u64>| chart::time(times.value_at_quantile(0.5) as f64);
+    print!(
+        "{:<7} {:>2} per datagram, {:>8} orders/s: {}; answered {:.0}/s, {} unanswered, p50 {}, \
+         sent late by {}",
+        server.name(),
+        goal.packed,
+        goal.rate,
+        held.word(),
+        out.rate(),
+        out.unanswered,
+        p50(&out.latency),
+        p50(&out.lateness)
+    );
+    if *server != Server::Echo {
+        print!(", idle {:.0}%", share.idle * 100.0);
+    }
+    for (name, count) in &held.faults {
+        print!(", {name} = {count}");
+    }
+    println!();
+}
+
 fn tell(held: &Held) {
     let Held { goal, out, share, .. } = held;
     let at = |q| chart::time(out.latency.value_at_quantile(q) as f64);
@@ -268,11 +351,12 @@ fn tell(held: &Held) {
         packed => format!("{packed} per datagram"),
     };
     println!(
-        "{} orders/s, {how}, {} s over {}: {}",
+        "{}{} orders/s, {how}, {} s over {}: {}",
+        if held.server == Server::Against { "against: " } else { "" },
         goal.rate,
         goal.seconds,
         held.path,
-        if held.is_held() { "held" } else { "NOT held" }
+        held.word()
     );
     println!(
         "  {} sent, {} unanswered, {} rejected, {} not applied, {} executions; answered {:.0}/s",
@@ -325,6 +409,7 @@ fn as_json(held: &Held) -> Value {
         "packed": goal.packed,
         "seconds": goal.seconds,
         "held": held.is_held(),
+        "limited_by_generator": held.tried() == Tried::GeneratorFailed,
         "path": held.path,
         "p50": out.latency.value_at_quantile(0.5),
         "p90": out.latency.value_at_quantile(0.9),

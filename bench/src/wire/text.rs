@@ -13,21 +13,26 @@ pub fn print(results: &Results, verdicts: &[Verdict], conditions: &Value) {
     for index in 0..results.parts.len() {
         table(results, index);
     }
-    eprintln!("\ninside the venue, one order in flight, ns      p50      p99    p99.9      max");
+    let against = results.cell(Row::Against, 0).map_or("", |_| "    g p50    f / g");
+    eprintln!(
+        "\ninside the venue, one order in flight, ns        p50      p99    p99.9      max{against}"
+    );
     let mut missing = true;
     for stage in STAGES.iter().chain([&BEFORE_KICK, &RESIDENCE]) {
         let of = |figure: fn(&Percentiles) -> u64| results.stage(stage, figure);
         let figures = [of(|t| t.p50), of(|t| t.p99), of(|t| t.p999), of(|t| t.max)];
         if let [Some(p50), Some(p99), Some(p999), Some(max)] = figures {
             missing = false;
-            eprintln!("  {stage:<40} {p50:8.0} {p99:8.0} {p999:8.0} {max:8.0}");
+            let against = results.stage_against(stage);
+            let against = against.map_or(String::new(), |(ns, x)| format!(" {ns:8.0} {x:8.2}"));
+            eprintln!("  {stage:<42} {p50:8.0} {p99:8.0} {p999:8.0} {max:8.0}{against}");
         }
     }
     if missing {
         eprintln!("  this venue does not measure its stages: status.json has no stages_ns");
     }
     if let (Some(p50), Some(p99)) = (results.inside(|t| t.p50), results.inside(|t| t.p99)) {
-        eprintln!("  {:<40} {p50:8.0} {p99:8.0}", "received to report written, no kick");
+        eprintln!("  {:<42} {p50:8.0} {p99:8.0}", "received to report written, no kick");
     }
     if let Some(text) = super::chart::whereabouts(results) {
         eprintln!("  {text}");
@@ -70,6 +75,11 @@ fn table(results: &Results, index: usize) {
             ratio(Quantile::P50),
             ratio(Quantile::P99)
         );
+        if row == Row::Against {
+            let [p50, p99] =
+                [Quantile::P50, Quantile::P99].map(|q| results.ratio(Row::VenueXdp, row, index, q));
+            eprint!("  f / g {p50:.2} {p99:.2}");
+        }
         if all.unanswered + all.rejected > 0 {
             let (lost, sent) = (all.unanswered, all.sent);
             eprint!("  {lost} of {sent} unanswered, {} rejected", all.rejected);

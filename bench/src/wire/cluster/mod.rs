@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::args::CommonArgs;
 use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
-use super::{sustain, write_json};
+use super::{search, sustain, write_json};
 use nodes::{Load, Site, Trial};
 
 #[derive(Args)]
@@ -152,7 +152,7 @@ fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
         eprintln!("round {round} of {rounds}");
     }
     for ((voters, name), row) in ROWS.into_iter().zip(&mut rows).filter(|_| !args.quick) {
-        sustain::highest(RATE_AIM, |rate| {
+        search::highest(RATE_AIM, |rate| {
             let load = Load { rate, packed: args.packed as usize, ms, patience_ns: SILENCE_NS };
             let trial = site.trial(voters, load)?;
             let is_held = sustain::holds(&trial.out, rate);
