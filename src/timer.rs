@@ -18,6 +18,7 @@ use crate::planted::{self, Bug};
 use crate::ring::Producer;
 use crate::store::{Control, LogIndex};
 use crate::types::*;
+use std::ops::Range;
 use std::sync::Arc;
 
 counters! {
@@ -38,6 +39,11 @@ counters! {
 pub const TICK_NS: u64 = 100_000_000;
 /// Time between two looks at the sessions: a fiftieth of the shortest dead time.
 const SCAN_NS: u64 = 20_000_000;
+/// Sessions that one cycle looks at: all 3,844 at once would hold an order up for tens of microseconds. A thread that
+/// sleeps between its cycles looks at one more for each [`SCAN_SESSION_NS`] since the last, so at all within a
+/// millisecond.
+const SCAN_SESSIONS: usize = 64;
+const SCAN_SESSION_NS: u64 = 256;
 /// A command whose effect does not show after this long is pushed again; of Mode and Continue the next one
 /// waits for the last, however long.
 const RETRY_NS: u64 = 200_000_000;
@@ -70,6 +76,8 @@ pub struct Timer {
     end_reached: Option<Nanos>,
     next_tick: Nanos,
     next_scan: Nanos,
+    /// Slots that the scan under way has still to look at.
+    unscanned: Range<usize>,
     last_cycle: Nanos,
     /// Since when the exchange has been reachable: silence before it does not count.
     reachable_since: Nanos,
@@ -103,6 +111,7 @@ impl Timer {
             end_reached: None,
             next_tick: Nanos(0),
             next_scan: Nanos(0),
+            unscanned: 0..0,
             last_cycle: Nanos(0),
             reachable_since: Nanos(0),
             phase_pushed: None,
@@ -147,7 +156,7 @@ impl Timer {
         }
         (self.phase_pushed, self.end_pushed, self.end_reached) = (None, None, None);
         self.downs.fill((0, Nanos(0)));
-        (self.next_tick, self.next_scan) = (now, now);
+        (self.next_tick, self.next_scan, self.unscanned) = (now, now, 0..0);
         (self.reachable_since, self.last_cycle) = (now, now);
     }
 
@@ -236,12 +245,15 @@ impl Timer {
         1
     }
 
-    fn end_silent_sessions(&mut self, now: Nanos) -> usize {
+    /// Goes on with the scan; the cycle before was `elapsed_ns` ago.
+    fn end_silent_sessions(&mut self, now: Nanos, elapsed_ns: u64) -> usize {
         if self.board.is_link_down() {
             self.reachable_since = now;
         }
         let mut pushed = 0;
-        for index in 0..self.downs.len() {
+        let most = SCAN_SESSIONS.saturating_add((elapsed_ns / SCAN_SESSION_NS) as usize);
+        for _ in 0..most {
+            let Some(index) = self.unscanned.next() else { break };
             let slot = SessionSlot(index as u16);
             let (_, binding) = self.board.binding(slot);
             if !binding.bound && !binding.withdrawn {
@@ -260,6 +272,7 @@ impl Timer {
             let generation = binding.generation;
             let down = SessionDown { session: slot, zero: [0; 2], generation };
             if !self.push(&Command::SessionDown(down)) {
+                self.unscanned = 0..0;
                 break;
             }
             self.downs[index] = (generation, now);
@@ -279,7 +292,8 @@ impl Agent for Timer {
         if self.status.halted_before().is_some() {
             return 0;
         }
-        let deaf = now.since(self.last_cycle).max(now.since(self.board.last_listened()));
+        let elapsed_ns = now.since(self.last_cycle);
+        let deaf = elapsed_ns.max(now.since(self.board.last_listened()));
         if deaf >= STALL_NS {
             // First cycle, or this process did not run: clients could not be heard meanwhile.
             self.counters.stalls.add((self.reachable_since != self.last_cycle) as u64);
@@ -306,7 +320,11 @@ impl Agent for Timer {
         }
         if now >= self.next_scan {
             self.next_scan = now.plus(SCAN_NS);
-            done += self.end_silent_sessions(now) + self.change_phase(now) + self.change_mode();
+            self.unscanned = 0..self.downs.len();
+            done += self.end_silent_sessions(now, elapsed_ns);
+            done += self.change_phase(now) + self.change_mode();
+        } else if !self.unscanned.is_empty() {
+            done += self.end_silent_sessions(now, elapsed_ns);
         }
         done
     }
@@ -507,6 +525,30 @@ mod tests {
         assert_eq!(only(kind::SESSION_DOWN, &b.run(0, 100)), [0]);
         b.board.bind(SessionSlot(1), &Binding { withdrawn: false, ..binding });
         assert_eq!(only(kind::SESSION_DOWN, &b.run(100, 1_000)), [0u64; 0]);
+    }
+
+    #[test]
+    fn many_sessions_are_looked_at_in_several_short_cycles_or_after_one_sleep() {
+        // Cycles in which the first and the last of 1,000 sessions are ended.
+        for (cycle_ns, ended) in [(100, [0, 15]), (10_000, [0, 9]), (MS, [0, 0])] {
+            let (producer, mut ring) = ring(64);
+            let (board, status) = (SessionBoard::new(1_000), EngineStatus::new());
+            status.set_phase(Phase::Open);
+            let mut timer = Timer::new(producer, board.clone(), status, Schedule::OpenAtOnce);
+            timer.duty_cycle(START);
+            timer.duty_cycle(START.plus(SCAN_NS - cycle_ns));
+            let withdrawn = Binding { withdrawn: true, generation: 3, ..Binding::NONE };
+            board.bind(SessionSlot(0), &withdrawn);
+            board.bind(SessionSlot(999), &withdrawn);
+            let mut seen = Vec::new();
+            for cycle in 0..19 {
+                timer.duty_cycle(START.plus(SCAN_NS + cycle * cycle_ns));
+                while let Some(kind) = ring.pop(|kind, _| kind) {
+                    seen.push((cycle, kind));
+                }
+            }
+            assert_eq!(only(kind::SESSION_DOWN, &seen), ended, "cycles of {cycle_ns} ns");
+        }
     }
 
     #[test]
