@@ -6,7 +6,7 @@
 //! it, or apply it as void. The only agent that may name the exchange; it must not know sockets, sessions
 //! or files.
 
-use crate::agent::Agent;
+use crate::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use crate::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis};
 use crate::board::EngineStatus;
 use crate::counters::counters;
@@ -34,6 +34,10 @@ counters! {
 /// Most commands applied in one duty cycle. The budget of a cycle is 50 us; a full batch, which only a backlog gives, can
 /// take longer and then counts as an overrun.
 pub const BATCH: usize = 256;
+
+/// Time between two state hashes, for each session: 10 ms up to 200 sessions, 0.2 s with 3,844. The hash takes up to
+/// 10 ns for each, so it holds up one order in 5,000 however many they are.
+const HASH_SESSION_NS: u64 = 50_000;
 
 /// Why the engine cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -73,6 +77,8 @@ pub struct Engine {
     guard: Guard,
     /// Command that is inside `apply`, 0 = none.
     applying: u64,
+    /// Housekeeping shows no new state hash before this.
+    next_hash: Nanos,
 }
 
 impl Engine {
@@ -142,8 +148,9 @@ impl Engine {
         let stands_before = guard.halted_before().and(guard.crash().cloned());
         let applier = Applier::new(exchange, guard.voids().clone(), stands_before);
         let (commands, counters) = (Coming::new(commands), Arc::default());
+        let (applying, next_hash) = (0, Nanos(0));
         let mut engine =
-            Engine { applier, commands, outbound, status, counters, guard, applying: 0 };
+            Engine { applier, commands, outbound, status, counters, guard, applying, next_hash };
         engine.recover_or_die(last, make_room)?;
         Ok(engine)
     }
@@ -305,9 +312,13 @@ impl Agent for Engine {
         }
     }
 
-    fn housekeeping(&mut self, _now: Nanos) {
-        if self.status.state_hash().0 != self.status.applied() {
+    fn housekeeping(&mut self, now: Nanos) {
+        // The hash of a day that is over is stored with it: that one does not wait.
+        let is_due = now >= self.next_hash || self.status.day_over().is_some();
+        if is_due && self.status.state_hash().0 != self.status.applied() {
             self.publish_hash();
+            let interval_ns = self.exchange().genesis().sessions.len() as u64 * HASH_SESSION_NS;
+            self.next_hash = now.plus(interval_ns.saturating_sub(HOUSEKEEPING_INTERVAL_NS));
         }
     }
 }
