@@ -5,6 +5,7 @@
 //! writer of the [`SessionBoard`]. Order in a poll: reports, heartbeat, K, end; then replays. Must
 //! not know how an event came about, and counts nothing itself: all numbers are the exchange's.
 
+mod deadlines;
 mod replays;
 #[cfg_attr(not(feature = "cli"), allow(dead_code))]
 mod standby;
@@ -55,10 +56,7 @@ counters! {
 const BATCH: usize = 256;
 /// Asks taken per duty cycle at most: one receive burst.
 const ASKS: usize = 64;
-/// Deadlines of sessions are looked at no more often than this; a heartbeat may be so much late, and a
-/// few cycles more where many are due.
-const SCAN_NS: u64 = 50_000;
-/// Of those that are due, so many are served in one cycle, and one in 32 sessions: sessions that once
+/// Of the sessions that are due, so many are served in one cycle, and one in 32 sessions: sessions that once
 /// came due together do so again every millisecond, and their frames in one hand-over to the NIC would
 /// hold up an order for 20 us (16 sessions).
 const TIMED_PER_CYCLE: usize = 2;
@@ -199,7 +197,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.table.dirty.clear();
         self.table.urgent.clear();
         self.table.measured.clear();
-        self.table.next_deadline = now;
+        self.table.deadlines.note_all(now);
         Ok(count)
     }
 
@@ -314,7 +312,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
 
     /// Reports of one session that were not sent yet, to who is bound.
     fn send_live(&mut self, slot: SessionSlot, now: Nanos) {
-        let Table { clients, memory, next_deadline, .. } = &mut self.table;
+        let Table { clients, memory, deadlines, .. } = &mut self.table;
         let Some(client) = clients.get_mut(slot.0 as usize) else { return };
         if !client.bound || client.next_live >= client.next_report {
             return;
@@ -327,7 +325,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.counters.report_packets.add(1);
         }
         client.reports_sent(now);
-        *next_deadline = (*next_deadline).min(client.deadline());
+        deadlines.note(slot.0 as usize, client.deadline());
     }
 
     fn send_dirty(&mut self, now: Nanos) {
@@ -344,36 +342,27 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.table.clients[slot.0 as usize].urgent = false;
             sent += self.send_timed(slot.0 as usize, now);
         }
-        if self.table.scan == 0 {
-            if now < self.table.next_deadline || now < self.table.not_before {
-                return sent;
-            }
-            self.table.not_before = now.plus(SCAN_NS);
-            self.table.next_deadline = Nanos(u64::MAX);
+        if self.table.deadlines.is_scanning(now) {
+            sent += self.scan(now);
         }
-        sent + self.scan(now)
+        sent
     }
 
     /// Serves sessions that are due, from where the last cycle stopped.
     #[inline(never)]
     fn scan(&mut self, now: Nanos) -> usize {
         let (mut sent, mut served) = (0, 0);
-        let sessions = self.table.clients.len();
-        let most = TIMED_PER_CYCLE + sessions / 32;
-        for index in self.table.scan..sessions {
-            if self.table.clients[index].deadline() <= now {
-                if served == most {
-                    self.table.scan = index;
-                    return sent;
-                }
-                served += 1;
-                sent += self.send_timed(index, now);
+        let most = TIMED_PER_CYCLE + self.table.clients.len() / 32;
+        loop {
+            let Table { clients, deadlines, .. } = &mut self.table;
+            let Some(index) = deadlines.next_due(now, |at| clients[at].deadline()) else { break };
+            if served == most {
+                deadlines.postpone(index);
+                break;
             }
-            // Sessions already passed may get a nearer deadline meanwhile: whoever gives it sees to that.
-            let deadline = self.table.clients[index].deadline();
-            self.table.next_deadline = self.table.next_deadline.min(deadline);
+            served += 1;
+            sent += self.send_timed(index, now);
         }
-        self.table.scan = 0;
         sent
     }
 

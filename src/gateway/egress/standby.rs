@@ -22,7 +22,6 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.recover(now)?;
         let table = &mut self.table;
         table.epoch = epoch;
-        (table.scan, table.not_before) = (0, now);
         table.ending = table.board.day_over();
         table.board.forget_end_told();
         if let Some(behind) = &mut self.behind {

@@ -4,6 +4,7 @@
 //! be served. Sends nothing.
 
 use super::BATCH;
+use super::deadlines::Deadlines;
 use crate::board::{Binding, SessionBoard};
 use crate::exchange::event::{Event, EventBody, EventHead, LoggedIn};
 use crate::gateway::GatewayConfig;
@@ -25,11 +26,7 @@ pub(super) struct Table {
     credentials: Credentials,
     pub(super) clients: Box<[Client]>,
     pub(super) memory: ReportMemory,
-    /// Earliest deadline of all sessions, or earlier.
-    pub(super) next_deadline: Nanos,
-    pub(super) not_before: Nanos,
-    /// Where the scan of the sessions goes on; 0 = none is under way.
-    pub(super) scan: usize,
+    pub(super) deadlines: Deadlines,
     /// Sessions with reports to send in this cycle, in the order of their first ones: whose message came first
     /// is answered first.
     pub(super) dirty: VecDeque<SessionSlot>,
@@ -58,9 +55,7 @@ impl Table {
             credentials: Credentials::new(config),
             clients: clients.collect(),
             memory: ReportMemory::new(sessions, kept),
-            next_deadline: Nanos(u64::MAX),
-            not_before: Nanos(0),
-            scan: 0,
+            deadlines: Deadlines::new(sessions),
             dirty: VecDeque::with_capacity(sessions),
             urgent: VecDeque::with_capacity(sessions),
             replaying: VecDeque::with_capacity(sessions),
@@ -156,7 +151,7 @@ impl Table {
         {
             self.measured.push(head.command);
         }
-        self.next_deadline = self.next_deadline.min(client.deadline());
+        self.deadlines.note(slot.0 as usize, client.deadline());
     }
 
     /// What an event says about its session itself, which exists.
@@ -214,7 +209,7 @@ impl Table {
     pub(super) fn schedule(&mut self, slot: SessionSlot, now: Nanos) {
         if let Some(client) = self.clients.get_mut(slot.0 as usize) {
             let deadline = client.deadline();
-            self.next_deadline = self.next_deadline.min(deadline);
+            self.deadlines.note(slot.0 as usize, deadline);
             if deadline <= now && !client.urgent {
                 client.urgent = true;
                 self.urgent.push_back(slot);
