@@ -164,7 +164,7 @@ impl Exchange {
             out.put_u32_le(*at);
             shares.iter().for_each(|&count| out.put_u64_le(count));
         }
-        out.reserve(orders.len() * ORDER_BYTES + listed.len() * size_of::<u32>() + TAIL_BYTES);
+        out.reserve(orders.len() * ORDER_BYTES + size_of_val(listed) + TAIL_BYTES);
         for (at, &slot) in orders.iter().enumerate() {
             // In this order the slots are far apart, and each would be a wait for memory.
             state.books.arena.soon(orders.get(at + DISTANCE).copied().unwrap_or(slot));
