@@ -173,6 +173,13 @@ impl<T: Copy> Producer<T> {
         count
     }
 
+    /// The entry that was pushed at `index`, or since then in its place.
+    #[inline]
+    pub(crate) fn pushed(&self, index: u32) -> T {
+        // SAFETY: the entry lies within the ring, which begins as zeros, and only this end writes entries.
+        unsafe { self.shared.entry(index).read() }
+    }
+
     /// Published entries that the kernel has not read yet.
     #[inline]
     pub(crate) fn unread(&mut self) -> u32 {
@@ -245,6 +252,12 @@ impl<T: Copy> Consumer<T> {
         let value = unsafe { self.shared.entry(self.consumed).read() };
         self.consumed = self.consumed.wrapping_add(1);
         Some(value)
+    }
+
+    /// Index and address of the entry that comes next. It is the kernel's until [`Consumer::pop`] finds it.
+    #[inline]
+    pub(crate) fn coming(&self) -> (u32, *const T) {
+        (self.consumed, self.shared.entry(self.consumed).as_ptr())
     }
 
     /// Gives the slots of popped entries back to the kernel.

@@ -197,6 +197,13 @@ impl Umem {
         u64::from(frame.index) * u64::from(self.inner.frame_size) + u64::from(frame.offset)
     }
 
+    /// Where the kernel puts a frame that it receives into the chunk at `address`. Not checked: for prefetches only.
+    #[inline]
+    pub(crate) fn received_at(&self, address: u64) -> *const u8 {
+        let chunk = self.inner.memory.start().as_ptr().wrapping_add(address as usize);
+        chunk.wrapping_add(XDP_PACKET_HEADROOM as usize)
+    }
+
     /// The frame whose chunk holds `address`, window empty; None when there is no such chunk.
     /// The caller must have got the address from the kernel, once.
     #[inline]

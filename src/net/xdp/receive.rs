@@ -120,7 +120,9 @@ impl Agent for Receive {
             self.rx[queue].publish();
             taken += self.deliver(queue, now);
         }
-        if taken > 0 {
+        if taken == 0 {
+            self.rx.iter().for_each(Rx::prefetch);
+        } else {
             for endpoint in &mut self.endpoints {
                 if let (true, Some(bell)) = (std::mem::take(&mut endpoint.has_new), &endpoint.bell)
                 {

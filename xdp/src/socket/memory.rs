@@ -9,6 +9,7 @@ use std::os::unix::net::UnixDatagram;
 use std::sync::Arc;
 
 use super::{Copying, Rx, Shared, Socket, SocketConfig, Tx};
+use crate::abi::XDP_PACKET_HEADROOM;
 use crate::device::Interface;
 use crate::error::{Error, Result};
 use crate::ring::{Consumer, Producer, pair};
@@ -65,13 +66,15 @@ impl Socket {
 }
 
 impl MemoryCard {
-    /// A frame arrives: `write` gets its chunk, and returns the frame's length in bytes. False: the socket has no
+    /// A frame arrives: `write` gets its place, and returns the frame's length in bytes. False: the socket has no
     /// empty frame, and `write` was not called.
     pub fn deliver(&mut self, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
         let Some(addr) = self.fill.pop() else { return false };
         self.fill.publish();
         let Some(mut frame) = self.umem.frame(addr) else { return false };
-        let len = u32::try_from(write(self.umem.buffer(&mut frame))).unwrap_or(u32::MAX);
+        let len = write(&mut self.umem.buffer(&mut frame)[XDP_PACKET_HEADROOM as usize..]);
+        let (addr, len) =
+            (addr + u64::from(XDP_PACKET_HEADROOM), u32::try_from(len).unwrap_or(u32::MAX));
         let is_pushed = self.rx.push(libc::xdp_desc { addr, len, options: 0 });
         self.rx.publish();
         is_pushed

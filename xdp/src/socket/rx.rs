@@ -65,6 +65,9 @@ impl Rx {
             }
         }
         self.publish();
+        if count == 0 {
+            self.prefetch();
+        }
         count
     }
 
@@ -108,6 +111,19 @@ impl Rx {
         // Under preferred busy polling nothing arrives unless somebody polls.
         if self.shared.busy_poll && self.ring.available() == 0 {
             self.wake();
+        }
+    }
+
+    /// For a poll that has found nothing: asks the processor for the next descriptor and the beginning of its frame.
+    /// Another CPU or the card writes frame, descriptor and index, and a reader that waits for the index alone then has
+    /// three cache misses in a row. The frame is a guess: the kernel mostly takes them in the order of the fill ring. The
+    /// first call for a frame can take as long as a TLB miss, so do not call it before work.
+    #[inline]
+    pub fn prefetch(&self) {
+        let (index, descriptor) = self.ring.coming();
+        let frame = self.shared.umem.received_at(self.fill.pushed(index));
+        for line in [descriptor.cast(), frame, frame.wrapping_add(64)] {
+            sys::prefetch(line);
         }
     }
 
