@@ -66,10 +66,11 @@ fn rarely() {}
 /// change of one word is mixed before another word could make up for it.
 #[inline(always)]
 fn serial_chain(chain: u64, event: &Event) -> u64 {
-    let step = |mixed: u64, a: u64, b: u64| mix(mixed ^ a, b ^ KEYS[6]);
+    // A client can choose a word that equals the key, which makes the product 0. The sum keeps what came before.
+    let step = |mixed: u64, a: u64, b: u64| mixed.wrapping_add(mix(mixed ^ a, b ^ KEYS[6]));
     let head = &event.head;
     let mixed = step(step(chain, head.command.0, address(event)), head.report, head.feed);
-    let mixed = event.body.with_words(
+    event.body.with_words(
         true,
         #[inline(always)]
         |body| {
@@ -79,9 +80,7 @@ fn serial_chain(chain: u64, event: &Event) -> u64 {
             }
             mixed
         },
-    );
-    // A word that equals the key makes a product 0. That must not erase the events before.
-    chain.wrapping_add(mixed)
+    )
 }
 
 /// The chain of days before [`Rules::serial_chain`].
@@ -328,6 +327,29 @@ mod tests {
                     assert_ne!(after(CHAIN_START), after(CHAIN_START + 1), "{event:?}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn a_client_order_id_cannot_hide_the_fields_before_it() {
+        let (kind, payload) = records().swap_remove(2 * 7 + 1);
+        for chosen in [KEYS[6], !KEYS[6]] {
+            let mut chains = BTreeSet::new();
+            for quantity in 1..=3 {
+                let Event { head, body: EventBody::Accepted(mut accepted) } =
+                    Event::decode(kind, &payload).unwrap()
+                else {
+                    panic!("kind {kind} is not Accepted")
+                };
+                accepted.cl_ord_id.0[..8].copy_from_slice(&chosen.to_le_bytes());
+                accepted.quantity = Quantity(quantity);
+                chains.insert(chain_event(
+                    Rules::NEWEST,
+                    1,
+                    &Event { head, body: accepted.into() },
+                ));
+            }
+            assert_eq!(chains.len(), 3);
         }
     }
 

@@ -13,7 +13,7 @@ use crate::types::*;
 /// What the formula makes of `sample`, by core version from 1 on. A released one never changes: snapshots
 /// and event logs of its days would be none of this program's.
 const SAMPLES: [u64; CORE_VERSION as usize] =
-    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x9752_f458_06e1_64e9];
+    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x772c_e863_3231_ca08];
 
 /// The formula is the one that each core version has.
 pub fn judge(faults: &mut Faults) {
