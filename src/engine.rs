@@ -35,8 +35,8 @@ counters! {
 /// take longer and then counts as an overrun.
 pub const BATCH: usize = 256;
 
-/// Time between two state hashes, for each session: 10 ms up to 200 sessions, 0.2 s with 3,844. The hash takes up to
-/// 10 ns for each, so it holds up one order in 5,000 however many they are.
+/// Time between two state hashes, for each session: every housekeeping up to 400 sessions, 0.2 s with 3,844. The hash
+/// takes up to 10 ns for each, so it holds up at most one order in 2,500. The status' count of open orders is as old.
 const HASH_SESSION_NS: u64 = 50_000;
 
 /// Why the engine cannot start.

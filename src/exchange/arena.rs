@@ -204,7 +204,7 @@ impl Arena {
         self.orders.get(slot as usize).filter(|order| order.open.0 > 0)
     }
 
-    /// Asks for the line of the order in `slot`, if there is such a slot.
+    /// Asks for the line of the order in `slot`, which may be any number.
     #[inline(always)]
     pub fn soon(&self, slot: u32) {
         // Slot 0 for the end of a list, as in `link_mut`.

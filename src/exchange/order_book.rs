@@ -375,6 +375,7 @@ impl OrderBook {
         let number = self.page_number(level);
         let page = &mut self.pages[self.table[number as usize] as usize];
         let shares = change(page.level_mut(level)).0 as u64;
+        debug_assert!(page.level(level).head != NONE || page.level(level).quantity == 0);
         *page.block_mut(side, level) -= shares;
         *self.map[side.index()].shares_mut(number) -= shares;
         let best = &mut self.best[side.index()];
@@ -518,5 +519,5 @@ fn queue(arena: &Arena, head: u32) -> impl Iterator<Item = u32> + '_ {
 fn better(side: Side, a: u32, b: u32) -> bool {
     // Inverted bits reverse the order. A branch on the side would often be mispredicted.
     let invert = (side.index() as u32).wrapping_neg();
-    a ^ invert > b ^ invert
+    (a ^ invert) > (b ^ invert)
 }

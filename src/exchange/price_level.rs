@@ -65,10 +65,10 @@ struct Block {
 pub(super) struct Page {
     /// By offset / 64, then by side: both sides of a price are on one cache line.
     blocks: [[Block; 2]; 8],
+    /// The levels. Right behind the blocks, so that none lies on two cache lines.
+    levels: [Level; PAGE_LEVELS as usize],
     /// One bit per block with orders, by side.
     summary: [u8; 2],
-    /// The levels.
-    levels: [Level; PAGE_LEVELS as usize],
 }
 
 impl Page {

@@ -340,7 +340,7 @@ impl Wallet {
         (&mut self.accounts[account.0 as usize], &mut self.positions[at])
     }
 
-    /// Index of a position; account and locate are ours. No overflow check: the table checks the index.
+    /// Index of a position. Callers have checked account and locate, so it cannot overflow.
     #[inline(always)]
     fn at(&self, account: AccountSlot, locate: Locate) -> usize {
         let row = (account.0 as usize).wrapping_mul(self.symbols);
