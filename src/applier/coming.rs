@@ -11,12 +11,14 @@ use crate::store::{ReadError, Reader, Record};
 use crate::types::*;
 
 /// Builds for tests read ahead however few orders rest, so that all of them go this way.
-const ALWAYS: bool = cfg!(debug_assertions);
+const AHEAD_FROM: u32 = if cfg!(debug_assertions) { 0 } else { RESTING_MIN };
 
 /// Reads a command log for whoever applies it.
 pub struct Coming {
     reader: Reader,
     ahead: Ahead,
+    /// It reads ahead while at least so many orders rest.
+    ahead_from: u32,
     /// A ring of the records that were read ahead. `read` were put into it, and `taken` were handed out; both wrap.
     kept: Box<[Kept; DISTANCE]>,
     read: usize,
@@ -48,13 +50,13 @@ impl Coming {
             payload: Vec::with_capacity(COMMAND_BYTES_MAX),
         };
         let kept = Box::new(std::array::from_fn(kept));
-        Coming { reader, ahead: Ahead::default(), kept, read: 0, taken: 0 }
+        Coming { reader, ahead: Ahead::default(), ahead_from: AHEAD_FROM, kept, read: 0, taken: 0 }
     }
 
     /// The next record to apply to `exchange`, `None` when there is none now. O(1).
     #[inline(always)]
     pub fn next(&mut self, exchange: &Exchange) -> Result<Option<Record<'_>>, ReadError> {
-        if ALWAYS || exchange.open_orders() >= RESTING_MIN {
+        if exchange.open_orders() >= self.ahead_from {
             self.read_ahead(exchange)?;
         } else if self.read == self.taken {
             return self.reader.next();
@@ -136,6 +138,20 @@ mod tests {
             }
             assert!(coming.next(&exchange).unwrap().is_none());
         }
+        // The book crosses the threshold in both directions, with a full ring and with one that is partly taken.
+        for _ in 0..5 * DISTANCE {
+            writer.append(7, 3, Nanos(5), 1, 40, |_| {}).unwrap();
+        }
+        for (ahead_from, count) in
+            [(0, 1), (1, DISTANCE + 3), (0, 2), (1, 5), (0, 1), (1, 4 * DISTANCE - 12)]
+        {
+            coming.ahead_from = ahead_from;
+            for _ in 0..count {
+                expected += 1;
+                assert_eq!(coming.next(&exchange).unwrap().unwrap().seq, Seq(expected));
+            }
+        }
+        assert!(coming.next(&exchange).unwrap().is_none());
         assert_eq!(coming.again(Seq(3)).unwrap().unwrap().payload[0], 3);
         let fourth = coming.next(&exchange).unwrap().unwrap().position;
         coming.seek(fourth);
