@@ -54,7 +54,7 @@ enum Command {
     /// Drives the whole order path on one thread over a card in memory; times it, or counts its
     /// instructions and compares them with the budget
     Path(wire::path::PathArgs),
-    /// Times `rialto replay` on a day with a million resting orders, also beside another release
+    /// Times `rialto replay` and the shadow on a day with a million resting orders, also beside another release
     Replay(replay::ReplayArgs),
     /// Writes a stream file
     Stream(StreamArgs),

@@ -3,7 +3,7 @@
 //! The library's `Broker` repeats what is not answered and keeps what it sent; here both would hide
 //! what is to be seen. Consumes a port, produces [`Seat`]s. Source: session.md, Login.
 
-use rialto::clock::{Clock, SystemClock};
+use rialto::clock::Clock;
 use rialto::net::Port;
 use rialto::types::{SessionName, User};
 use rialto::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PacketBuilder};
@@ -34,7 +34,7 @@ pub fn key(session: u32) -> [u8; 32] {
 pub fn seats<P: Port>(
     port: &mut P,
     gateway: SocketAddrV4,
-    clock: &SystemClock,
+    clock: &impl Clock,
     sessions: u32,
     mut errand: impl FnMut(),
 ) -> Result<Vec<Seat>, String> {
@@ -50,7 +50,7 @@ pub fn seats<P: Port>(
 fn log_in<P: Port>(
     port: &mut P,
     gateway: SocketAddrV4,
-    clock: &SystemClock,
+    clock: &impl Clock,
     session: u32,
     errand: &mut impl FnMut(),
 ) -> Result<Accepted, String> {

@@ -181,7 +181,14 @@ impl Highest {
     pub fn verdicts(&self) -> Vec<Verdict> {
         let aim = |(to, packed, limit): (Server, usize, f64)| {
             let what = format!("highest rate, {packed} per datagram, rialto / {}:", to.name());
-            Some(at_least(&what, self.ratio(to, packed)?, limit))
+            let mut verdict = at_least(&what, self.ratio(to, packed)?, limit);
+            // The other server may be able to do more, so the true ratio may be lower.
+            let other = self.series(to, packed)?;
+            if verdict.held == Some(true) && 2 * other.generator_limited > other.rates.len() {
+                verdict.held = None;
+                verdict.text += ", but the generator limited the other server";
+            }
+            Some(verdict)
         };
         let aims = [(Server::Against, PACKED, TO_AGAINST), (Server::Echo, 1, TO_ECHO)];
         aims.into_iter().filter_map(aim).collect()

@@ -160,6 +160,8 @@ impl Nic {
         let (socket, card) = Socket::in_memory(&interface, &umem, &config)?;
         let nic = Nic::over(vec![socket], interface, Mode::NativeZeroCopy, destinations)?;
         nic.shared.table.know(peer.0, peer.1);
+        // Nothing comes through the kernel, so no errand need run, and no duty looks in its place.
+        nic.shared.looked.store(u64::MAX, Ordering::Relaxed);
         Ok((nic, card))
     }
 

@@ -4,6 +4,7 @@
 
 use std::fmt::Write;
 use std::path::Path;
+use std::process::Command;
 
 use super::count::Count;
 
@@ -12,11 +13,14 @@ const TOLERANCE: f64 = 0.02;
 const HEAD: &str = "\
 # Instructions for each order, command or idle cycle: README.md, \"The path\".
 # `rialto-bench path --instructions --write` writes this file. A commit that raises a count says why.
+# The counts are those of x86-64 and one compiler:
 ";
 
 /// Makes `counts` the budget.
 pub fn write(path: &Path, counts: &[Count]) -> Result<(), String> {
-    let mut text = HEAD.to_string();
+    let rustc = Command::new("rustc").arg("--version").output().map(|said| said.stdout);
+    let rustc = String::from_utf8_lossy(rustc.as_deref().unwrap_or(b"not known"));
+    let mut text = format!("{HEAD}# {}\n", rustc.trim());
     for Count { name, instructions } in counts {
         let _ = writeln!(text, "{name:<26} {instructions:>9.3}");
     }

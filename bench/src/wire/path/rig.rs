@@ -10,7 +10,7 @@ use std::sync::Arc;
 use af_xdp::packet::{Address, Parser, Template, UdpChecksum};
 use af_xdp::{MacAddress, MemoryCard};
 use rialto::agent::{Agent, Runner, RunnerOptions};
-use rialto::clock::{Clock, SystemClock};
+use rialto::clock::{Clock, ManualClock, SystemClock};
 use rialto::config::{AgentName, Config};
 use rialto::gateway::Entropy;
 use rialto::net::xdp::{Nic, PathWish};
@@ -132,7 +132,10 @@ impl Rig {
             // The exchange has an event for each new second.
             now: Nanos(clock.now().0.next_multiple_of(SECOND_NS)),
         };
-        let seats = seats(&mut link, GATEWAY, &clock, SESSIONS, || {})?;
+        // A login is signed with the time, which must be near the venue's however slowly this runs.
+        let clients = ManualClock::new(link.now);
+        let seats =
+            seats(&mut link, GATEWAY, &clients, SESSIONS, || _ = clients.advance(1_000_000))?;
         let (tally, _day, _dirs) = (Tally::default(), assembly.day, [data, hot]);
         let mut rig = Rig { link, seats, turn: 0, tally, background, _day, _dirs };
         // Slowly enough for the runner to have done its housekeeping several times.
