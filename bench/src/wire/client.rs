@@ -13,6 +13,7 @@ use std::net::SocketAddrV4;
 
 use super::flow::{Flow, Message};
 use super::place::check_interrupt;
+use super::switches::stolen_ms;
 use super::timeline::{Order, Timeline};
 
 /// Orders of a session that may be without an answer before the oldest is given up.
@@ -50,6 +51,8 @@ pub struct Outcome {
     pub not_applied: u64,
     /// From the first order's due time to the last answer.
     pub elapsed_ns: u64,
+    /// Time that the hypervisor kept from this machine's CPUs during a schedule, ms.
+    pub stolen_ms: u64,
     /// Each order by itself, after [`Client::keep_timeline`]. [`Outcome::add`] leaves it out.
     pub timeline: Option<Box<Timeline>>,
 }
@@ -66,6 +69,7 @@ impl Outcome {
             executed: 0,
             not_applied: 0,
             elapsed_ns: 0,
+            stolen_ms: 0,
             timeline: None,
         }
     }
@@ -104,6 +108,7 @@ impl Outcome {
         self.executed += other.executed;
         self.not_applied += other.not_applied;
         self.elapsed_ns += other.elapsed_ns;
+        self.stolen_ms += other.stolen_ms;
     }
 }
 
@@ -300,6 +305,7 @@ impl<P: Port> Client<P> {
     ) -> Result<Outcome, String> {
         let datagrams = orders.div_ceil(packed as u64);
         let step = u128::from(packed as u64) * 1_000_000_000;
+        let stolen = stolen_ms();
         let start = self.clock.now().plus(1_000_000);
         let due = |i: u64| start.plus((u128::from(i) * step / u128::from(rate)) as u64);
         self.last_answer = start;
@@ -334,6 +340,7 @@ impl<P: Port> Client<P> {
             timeline.finish(&self.clock);
         }
         self.out.elapsed_ns = self.last_answer.since(start);
+        self.out.stolen_ms = stolen_ms().saturating_sub(stolen);
         Ok(self.take_outcome())
     }
 

@@ -92,6 +92,10 @@ const PACKED: usize = 25;
 /// The generator does not keep its schedule if it sends half of the datagrams later than this, ns. One that keeps it
 /// is late by less than a microsecond at p50.
 const BEHIND_NS: u64 = 1_000_000;
+/// A try of the search that fails while the hypervisor takes so many ms of each second says little about the server. It is
+/// repeated, so often at most.
+const STOLEN_MS: u64 = 80;
+const REPEATS_MAX: u32 = 3;
 
 impl Held {
     fn is_held(&self) -> bool {
@@ -140,11 +144,20 @@ pub fn run(args: &SustainArgs) -> Result<(), String> {
     let mut all = Vec::new();
     if args.search {
         let highest = Highest::search(rounds, against.is_some(), |server, packed, rate| {
-            let held = try_on(server, Goal { rate, packed, seconds })?;
-            tell_try(&held);
-            let tried = held.tried();
-            all.push(held);
-            Ok(tried)
+            let mut repeats = 0..REPEATS_MAX;
+            loop {
+                let held = try_on(server, Goal { rate, packed, seconds })?;
+                tell_try(&held);
+                let (tried, stolen_ms) = (held.tried(), held.out.stolen_ms);
+                all.push(held);
+                if tried == Tried::Held
+                    || stolen_ms < STOLEN_MS * seconds
+                    || repeats.next().is_none()
+                {
+                    return Ok(tried);
+                }
+                println!("  the hypervisor took {stolen_ms} ms: trying again");
+            }
         })?;
         highest.tell();
         whole["search"] = highest.as_json();
