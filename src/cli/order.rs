@@ -281,7 +281,7 @@ fn parse_account(text: &str) -> Result<AccountName, String> {
 }
 
 fn parse_id(text: &str) -> Result<ClOrdId, String> {
-    ClOrdId::new(text).ok_or_else(|| "must be at most 14 characters".into())
+    ClOrdId::new(text).ok_or_else(|| "must be at most 14 characters of printable ASCII".into())
 }
 
 fn parse_user(text: &str) -> Result<User, String> {

@@ -31,7 +31,7 @@ pub struct Arguments {
     /// Seconds between snapshots; without new commands there is none
     #[arg(long, default_value_t = 15, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     every_seconds: u64,
-    /// Write one snapshot after the last command that is in the log now, and exit
+    /// Write one snapshot after the last command that is in the log now, or that ended the day, and exit
     #[arg(long)]
     once: bool,
     /// Exit when this process is no longer the parent

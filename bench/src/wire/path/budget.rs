@@ -19,7 +19,8 @@ const HEAD: &str = "\
 /// Makes `counts` the budget.
 pub fn write(path: &Path, counts: &[Count]) -> Result<(), String> {
     let rustc = Command::new("rustc").arg("--version").output().map(|said| said.stdout);
-    let rustc = String::from_utf8_lossy(rustc.as_deref().unwrap_or(b"not known"));
+    let rustc =
+        String::from_utf8_lossy(rustc.as_deref().unwrap_or(b"not known: no rustc was on the PATH"));
     let mut text = format!("{HEAD}# {}\n", rustc.trim());
     for Count { name, instructions } in counts {
         let _ = writeln!(text, "{name:<26} {instructions:>9.3}");
@@ -78,7 +79,7 @@ fn compare(budget: &[Count], counts: &[Count]) -> (String, Vec<String>) {
         let _ = writeln!(table, "{name:<26} {now:>9.1} {allowed:>9.1} {percent:>+7.1}%{note}");
         if change > TOLERANCE {
             faults
-                .push(format!("{name} takes {now:.1}, which is {percent:.1}% above {allowed:.1}"));
+                .push(format!("{name} takes {now:.3}, which is {percent:.1}% above {allowed:.3}"));
         }
     }
     let unused = budget.iter().filter(|b| counts.iter().all(|count| count.name != b.name));
@@ -100,7 +101,7 @@ mod tests {
         assert_eq!(faults("core 400\nengine/batch 1019.9"), [""; 0]);
         assert_eq!(
             faults("core 800\nengine/batch 1021"),
-            ["engine/batch takes 1021.0, which is 2.1% above 1000.0"]
+            ["engine/batch takes 1021.000, which is 2.1% above 1000.000"]
         );
         assert_eq!(
             faults("core 800\nmotor/batch 1"),
