@@ -24,6 +24,8 @@ pub struct Intake {
     sequenced: BTreeSet<(Nanos, u16, u64)>,
     /// Of each login the highest client sequences of the log, ascending, and when they were received.
     highest: BTreeMap<(u16, u32), VecDeque<(u64, Nanos)>>,
+    /// Once the log has EndOfDay: the highest client sequence of each login before it.
+    at_end: Option<BTreeMap<(u16, u32), u64>>,
 }
 
 impl Intake {
@@ -37,7 +39,14 @@ impl Intake {
     /// way is dropped.
     pub fn sequenced(&mut self, seq: u64, head: &MessageHead, faults: &mut Faults) {
         self.sequenced.insert((head.received, head.session.0, head.client_seq));
-        let highest = self.highest.entry((head.session.0, head.generation)).or_default();
+        let login = (head.session.0, head.generation);
+        let highest = self.highest.entry(login).or_default();
+        // Messages behind EndOfDay are ignored. So a start does not know their numbers, and takes them again.
+        if let Some(at_end) = &self.at_end
+            && at_end.get(&login).is_none_or(|last| *last < head.client_seq)
+        {
+            highest.retain(|(sequence, _)| *sequence < head.client_seq);
+        }
         if let Some((before, _)) = highest.back().filter(|last| last.0 >= head.client_seq) {
             faults
                 .add("a repeat reached the log", format!("command {seq}: {head:?} after {before}"));
@@ -46,6 +55,12 @@ impl Intake {
             highest.pop_front();
         }
         highest.push_back((head.client_seq, head.received));
+    }
+
+    /// The log has EndOfDay.
+    pub fn day_ends(&mut self) {
+        let last = self.highest.iter().filter_map(|(login, all)| Some((*login, all.back()?.0)));
+        self.at_end.get_or_insert_with(|| last.collect());
     }
 
     /// A number at or above this one was taken before, under the same login.
@@ -125,6 +140,19 @@ mod tests {
         intake.sequenced(2, &message(7, 10), &mut faults);
         assert!(faults.found.is_empty());
         intake.sequenced(3, &message(8, 10), &mut faults);
+        assert_eq!(faults.found[0].rule, "a repeat reached the log");
+    }
+
+    #[test]
+    fn only_a_number_that_came_after_the_days_end_may_come_again() {
+        let (mut intake, mut faults) = (Intake::default(), Faults::default());
+        intake.sequenced(1, &message(1, 9), &mut faults);
+        intake.day_ends();
+        for (seq, number) in [(3, 10), (4, 11), (5, 10)] {
+            intake.sequenced(seq, &message(seq, number), &mut faults);
+        }
+        assert!(faults.found.is_empty());
+        intake.sequenced(6, &message(6, 9), &mut faults);
         assert_eq!(faults.found[0].rule, "a repeat reached the log");
     }
 

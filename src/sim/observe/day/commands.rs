@@ -43,6 +43,9 @@ impl DayWatch {
         faults: &mut Faults,
     ) {
         self.hours.on_command(seq, time, command, faults);
+        if matches!(command, Command::EndOfDay) {
+            self.intake.day_ends();
+        }
         self.causes.push(command.message().map(|(head, _)| (head.session, head.client_seq)));
         match command {
             Command::Message(head, body) | Command::MessageFrom(head, body, _) => {
