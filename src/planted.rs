@@ -61,6 +61,12 @@ bugs! {
         FeedChangesAtRestart: "publisher: messages sent again after a restart carry another time",
         NeighbourRepaired: "retransmitter: a request is answered with the message behind the one asked for",
         RepairCostsHalf: "retransmitter: an answer costs half its bytes",
+        TransferTwice: "acts: a deposit with an id that was used is booked again",
+        OwnApproval: "acts: who asked for a deed may approve it",
+        BlockKeepsLogins: "acts: the sessions of a blocked firm stay logged in",
+        SweepSkipsOne: "exchange: a mass cancel loses the order at which its step ended",
+        SnapshotForgetsRequest: "snapshot: a request that waits for its second person is forgotten",
+        PreventionKeepsHold: "wallet: shares that self-match prevention takes off an incoming order still count for the day",
         SessionDownEarly: "timer: a session is dead after half its dead time",
     }
     /// Those that the world of a cluster must find.

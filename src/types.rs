@@ -298,6 +298,12 @@ impl CancelCode {
     /// The order's time in force is over: a day order at the end of the day. Days of core version 1 say
     /// [`CancelReason::Closed`].
     pub const TIMEOUT: CancelCode = CancelCode(b'T');
+    /// An operator or the firm's risk officer canceled it.
+    pub const SUPERVISORY: CancelCode = CancelCode(b'S');
+    /// It would have traded with an order of its own firm.
+    pub const SELF_MATCH: CancelCode = CancelCode(b'Q');
+    /// A post-only order would have traded.
+    pub const POST_ONLY: CancelCode = CancelCode(b'G');
 }
 
 impl From<CancelReason> for CancelCode {

@@ -40,6 +40,7 @@ impl Config {
                 true => self.openings.clone(),
                 false => Vec::new(),
             },
+            admin: Default::default(),
         };
         self.set_bands(&mut genesis, |_, _| None);
         genesis

@@ -92,7 +92,7 @@ fn first(exchange: &Exchange, command: &Command<'_>) -> Touched {
             state.index.soon(session, m.urn);
             Touched { old_urn: m.urn, ..touched }
         }
-        MessageBody::Query | MessageBody::Unparsed(_) => touched,
+        _ => touched,
     }
 }
 

@@ -50,6 +50,8 @@ pub struct Order {
     pub(super) session_previous: u32,
     /// Cross letter, echoed by a replace.
     pub cross: u8,
+    /// Post-only and self-match prevention, as in an order's flags; a replace keeps them.
+    pub(super) options: u8,
 }
 
 const _: () = assert!(size_of::<Order>() == 64 && align_of::<Order>() == 64);
@@ -74,6 +76,7 @@ impl Order {
             session_next: NONE,
             session_previous: NONE,
             cross: b'N',
+            options: 0,
         }
     }
 

@@ -4,6 +4,7 @@
 //! sequence number and time stand in the record's header, not here. Must not know sockets, OUCH
 //! bytes or files: the gateway translates, the sequencer copies the payload without reading it.
 
+use super::act::{Act, Prevention};
 use crate::types::*;
 use zerocopy::{FromBytes, IntoBytes};
 
@@ -31,6 +32,8 @@ pub mod kind {
     pub const END_OF_DAY: u16 = 10;
     /// What the whole exchange takes changes.
     pub const MODE: u16 = 11;
+    /// An act of an operator. From core version 3 on.
+    pub const ACT: u16 = 12;
 }
 
 /// The gateway's verdict on a block (session.md 8).
@@ -73,6 +76,10 @@ pub mod body {
     pub const CANCEL: u8 = b'X';
     /// Account query; nothing follows.
     pub const QUERY: u8 = b'Q';
+    /// [`super::MassCancel`] follows. From core version 3 on.
+    pub const MASS_CANCEL: u8 = b'C';
+    /// [`super::SwitchEntry`] follows. From core version 3 on.
+    pub const SWITCH_ENTRY: u8 = b'D';
     /// [`super::Unparsed`] follows.
     pub const UNPARSED: u8 = b'?';
     /// Added to a letter: an [`Origin`](crate::types::Origin) follows the body, 128 bytes. From core version 3 on.
@@ -108,7 +115,7 @@ layout! {
         50 iso: u8,
         /// Cross letter, unchecked.
         51 cross: u8,
-        /// Tags present: [`FLAG_ACCOUNT`], [`FLAG_MIN_QUANTITY`].
+        /// Its tags: [`FLAG_ACCOUNT`], [`FLAG_MIN_QUANTITY`], [`FLAG_POST_ONLY`], [`FLAGS_PREVENTION`].
         52 flags: u8,
         /// Zero.
         53 zero: [u8; 3],
@@ -119,6 +126,26 @@ layout! {
 pub const FLAG_ACCOUNT: u8 = 1;
 /// The message carried tag 3 (MinQty).
 pub const FLAG_MIN_QUANTITY: u8 = 2;
+/// The order must not trade on entry (tag 12). From core version 3 on.
+pub const FLAG_POST_ONLY: u8 = 4;
+/// The three bits of an order's [`Prevention`] (tag 29); 0 = its firm's default. From core version 3 on.
+pub const FLAGS_PREVENTION: u8 = 7 << 3;
+/// The flags that a resting order keeps.
+pub(super) const FLAGS_OPTIONS: u8 = FLAG_POST_ONLY | FLAGS_PREVENTION;
+
+impl Prevention {
+    /// As bits of an order's flags.
+    #[inline]
+    pub fn flags(self) -> u8 {
+        (self as u8) << 3
+    }
+
+    /// What an order with these flags asks for; `None` = its firm's default.
+    #[inline]
+    pub fn of_flags(flags: u8) -> Option<Prevention> {
+        Prevention::from_byte((flags & FLAGS_PREVENTION) >> 3)
+    }
+}
 
 layout! {
     /// Replace (OUCH U).
@@ -153,6 +180,36 @@ layout! {
         0 urn: Urn,
         /// Executed in the whole chain plus the open quantity that shall stay; 0 = nothing.
         4 quantity: Quantity,
+    }
+}
+
+layout! {
+    /// Mass cancel (OUCH C): the session's orders that rest now.
+    pub struct MassCancel: 20 {
+        /// Client's reference of this request; it is consumed.
+        0 urn: Urn,
+        /// Only those of this account; blank or the firm's name = of all accounts.
+        4 firm: AccountName,
+        /// Only those of this symbol; blank = of all symbols.
+        8 symbol: Symbol,
+        /// Only those of this side letter, unchecked; 0 = of both sides.
+        16 side: u8,
+        /// Zero.
+        17 zero: [u8; 3],
+    }
+}
+
+layout! {
+    /// Disable or enable order entry (OUCH D, E), until the day ends.
+    pub struct SwitchEntry: 12 {
+        /// Client's reference of this request; it is consumed.
+        0 urn: Urn,
+        /// An account, for all sessions; blank or the firm's name = this session, for all accounts.
+        4 firm: AccountName,
+        /// 1 enables, 0 disables.
+        8 enable: u8,
+        /// Zero.
+        9 zero: [u8; 3],
     }
 }
 
@@ -350,6 +407,10 @@ pub enum MessageBody {
     Cancel(Cancel),
     /// Account query.
     Query,
+    /// Mass cancel.
+    MassCancel(MassCancel),
+    /// Disable or enable order entry.
+    SwitchEntry(SwitchEntry),
     /// Not a message.
     Unparsed(Unparsed),
 }
@@ -381,12 +442,14 @@ pub enum Command<'a> {
     EndOfDay,
     /// [`kind::MODE`].
     Mode(Mode),
+    /// [`kind::ACT`]: the bytes of an [`Act`].
+    Act(&'a [u8; Act::SIZE]),
 }
 
-/// Longest payload of a command without an origin, but Genesis.
+/// Longest payload of a command without an origin, but Genesis and acts.
 pub const PLAIN_COMMAND_BYTES_MAX: usize = 80;
 /// Longest payload of any command but Genesis: a ring slot holds it.
-pub const COMMAND_BYTES_MAX: usize = PLAIN_COMMAND_BYTES_MAX + size_of::<Origin>();
+pub const COMMAND_BYTES_MAX: usize = Act::SIZE;
 
 impl<'a> Command<'a> {
     /// Reads a command from a record; `None` when kind or payload is none of ours.
@@ -438,6 +501,7 @@ impl<'a> Command<'a> {
             kind::CONTINUE => Command::Continue,
             kind::END_OF_DAY => Command::EndOfDay,
             kind::MODE => Command::Mode(Mode::from_byte(ModeChange::get(payload)?.mode)?),
+            kind::ACT => Command::Act(payload.first_chunk()?),
             _ => return None,
         })
     }
@@ -471,6 +535,7 @@ impl<'a> Command<'a> {
             Command::Continue => (kind::CONTINUE, 0),
             Command::EndOfDay => (kind::END_OF_DAY, 0),
             Command::Mode(_) => (kind::MODE, ModeChange::SIZE),
+            Command::Act(_) => (kind::ACT, Act::SIZE),
         }
     }
 
@@ -491,6 +556,7 @@ impl<'a> Command<'a> {
             Command::Phase(phase) => PhaseChange { phase: *phase as u8, zero: [0; 7] }.put(out),
             Command::SymbolState(m) => m.put(out),
             Command::Mode(mode) => ModeChange { mode: *mode as u8, zero: [0; 7] }.put(out),
+            Command::Act(bytes) => out[..Act::SIZE].copy_from_slice(*bytes),
             Command::Tick | Command::Continue | Command::EndOfDay => {}
         }
     }
@@ -521,6 +587,8 @@ impl MessageBody {
             body::REPLACE => MessageBody::Replace(Replace::get(bytes)?),
             body::CANCEL => MessageBody::Cancel(Cancel::get(bytes)?),
             body::QUERY => MessageBody::Query,
+            body::MASS_CANCEL => MessageBody::MassCancel(MassCancel::get(bytes)?),
+            body::SWITCH_ENTRY => MessageBody::SwitchEntry(SwitchEntry::get(bytes)?),
             body::UNPARSED => MessageBody::Unparsed(Unparsed::get(bytes)?),
             _ => return None,
         })
@@ -534,6 +602,8 @@ impl MessageBody {
             MessageBody::Replace(_) => Replace::SIZE,
             MessageBody::Cancel(_) => Cancel::SIZE,
             MessageBody::Query => 0,
+            MessageBody::MassCancel(_) => MassCancel::SIZE,
+            MessageBody::SwitchEntry(_) => SwitchEntry::SIZE,
             MessageBody::Unparsed(_) => Unparsed::SIZE,
         }
     }
@@ -555,6 +625,14 @@ impl MessageBody {
                 body::CANCEL
             }
             MessageBody::Query => body::QUERY,
+            MessageBody::MassCancel(m) => {
+                m.put(out);
+                body::MASS_CANCEL
+            }
+            MessageBody::SwitchEntry(m) => {
+                m.put(out);
+                body::SWITCH_ENTRY
+            }
             MessageBody::Unparsed(m) => {
                 m.put(out);
                 body::UNPARSED
@@ -565,3 +643,4 @@ impl MessageBody {
 
 const _: () = assert!(MessageHead::SIZE + Enter::SIZE <= PLAIN_COMMAND_BYTES_MAX);
 const _: () = assert!(Login::SIZE <= PLAIN_COMMAND_BYTES_MAX);
+const _: () = assert!(PLAIN_COMMAND_BYTES_MAX + size_of::<Origin>() <= COMMAND_BYTES_MAX);

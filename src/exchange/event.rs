@@ -21,10 +21,17 @@
 //! | NotApplied | N | - |
 //! | QueryResponse | Q | - |
 //! | CancelRefused | I | - |
+//! | MassCanceled | X | - |
+//! | EntrySwitched | G, K | - |
 //! | Clock, ClientId, KeyName | - | - |
+//! | ActReason, Proposed, Enacted, Acted, Shown, Looked, Swept | - | - |
 //!
 //! Records grow at their end. Days of core version 1 have the first layouts (`first`), and zeros where a
 //! field's text says "from core version 2 on"; a reader takes 0 as "not known".
+
+mod acts;
+
+pub use acts::*;
 
 use super::rules::Rules;
 use crate::types::*;
@@ -147,6 +154,12 @@ pub enum EndedBy {
     Silence = 2,
     /// End of day.
     EndOfDay = 3,
+    /// An operator has disconnected it.
+    Operator = 4,
+    /// Its firm was blocked.
+    Block = 5,
+    /// Its key was replaced.
+    NewKey = 6,
 }
 
 layout! {
@@ -273,9 +286,9 @@ layout! {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum CanceledBy {
-    /// The client: a cancel, or a replace that was refused.
+    /// The client: a cancel, a mass cancel, or a replace that was refused.
     Client = 1,
-    /// The order's own terms: what an immediate or market order could not trade.
+    /// The order's own terms: what an immediate or market order could not trade, or a post-only order that would trade.
     Terms = 2,
     /// The gateway: a replace beyond the session's message rate.
     Throttle = 3,
@@ -283,6 +296,14 @@ pub enum CanceledBy {
     Disconnect = 4,
     /// The end of the day.
     EndOfDay = 5,
+    /// An operator of the venue.
+    Operator = 6,
+    /// The risk officer of its firm.
+    Officer = 7,
+    /// Self-match prevention.
+    Prevention = 8,
+    /// The order had met as many resting orders as `matches_max` allows.
+    MatchLimit = 9,
 }
 
 layout! {
@@ -387,8 +408,10 @@ layout! {
         44 side: u8,
         /// Capacity letter as sent; of a replace that of the order.
         45 capacity: u8,
+        /// [`Barred`], where the reason alone does not name the cause; else 0.
+        46 barred: u8,
         /// Zero.
-        46 zero: [u8; 2],
+        47 zero: u8,
         /// When the gateway received the message.
         48 received: Nanos,
     }
@@ -563,6 +586,8 @@ events! {
     1 System, 2 Directory, 3 TradingAction, 4 SessionMark, 5 LoggedIn, 6 SessionEnded, 7 Applied,
     8 Accepted, 9 Executed, 10 Rested, 11 Canceled, 12 Replaced, 13 Rejected, 14 NotApplied,
     15 QueryResponse, 16 CancelRefused, 17 Clock, 18 ClientId, 19 KeyName,
+    20 ActReason, 21 Proposed, 22 Enacted, 23 Acted, 24 Shown, 25 Looked, 26 Swept,
+    27 MassCanceled, 28 EntrySwitched,
 }
 
 /// Longest event payload.

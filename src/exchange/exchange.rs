@@ -2,22 +2,25 @@
 //!
 //! Consumes commands, hands each to the part that knows it, and keeps nothing of them. Here stand the
 //! session's sequence rules (session.md 8 to 10, 18) and the commands about the day; orders are
-//! `order_manager`'s, mass actions `mass`'s.
+//! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
 
+use super::act::{Act, Journal};
 use super::command::*;
 use super::event::*;
-use super::genesis::{Genesis, GenesisError, StoredGenesis};
-use super::market::{Day, Market, said_of};
+use super::genesis::{Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec};
+use super::market::{Day, Market};
 use super::matching::Books;
 use super::order_index::OrderIndex;
 use super::output::{Numbers, Output};
+use super::roster::{Place, Roster};
 use super::rules::Rules;
 use super::session::{CANCEL_ON_DISCONNECT, Sessions};
 use super::state::State;
 use super::state_hash;
+use super::sweep::{self, Sweeps};
 use super::view::{AccountView, LevelView, OrderView, SessionView};
 use super::wallet::Wallet;
-use super::{mass, order_manager};
+use super::{acts, controls, mass, order_manager};
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -50,28 +53,42 @@ impl Exchange {
         let genesis = stored.genesis();
         let capacities = genesis.capacities;
         let orders_max = capacities.orders_max;
+        let market = Market::new(genesis);
+        let widest = market.roster.symbols.iter().map(|listing| SymbolSpec {
+            price_min: listing.book.0,
+            price_max: listing.book.1,
+            ..listing.spec
+        });
         // One slot more: for the order that is being worked while the venue is full.
-        let books = Books::with_ranges(
-            &genesis.symbols,
+        let mut books = Books::with_ranges(
+            &widest.collect::<Vec<_>>(),
             &genesis.tick_ranges,
             orders_max + 1,
             capacities.price_pages_max,
         );
-        let state = State {
-            market: Market::new(genesis)?,
+        books.reserve(genesis.admin.room.symbols, capacities.price_pages_max.min(SPARE_PAGES_MAX));
+        let mut state = State {
+            market,
             books,
             wallet: Wallet::new(genesis)?,
-            index: OrderIndex::new(genesis.sessions.len(), orders_max, genesis.hash_seed),
+            index: OrderIndex::new(genesis.sessions_max(), orders_max, genesis.hash_seed),
             orders_sum: 0,
             orders_max,
+            journal: Journal::of(genesis),
+            sweeps: Sweeps::new(),
         };
+        let accounts =
+            (0..genesis.accounts.len() as u16).map(|slot| Place::Account(AccountSlot(slot)));
+        for place in accounts.chain((0..genesis.firms.len() as u16).map(Place::Firm)) {
+            controls::refresh(&mut state, place);
+        }
         Ok(Exchange {
             genesis: stored.clone(),
             genesis_read: 0,
             rules: genesis.rules()?,
             prices_known: true,
             state,
-            sessions: Sessions::new(&genesis.sessions),
+            sessions: Sessions::new(&genesis.sessions, genesis.sessions_max()),
             numbers: Numbers::new(),
         })
     }
@@ -127,12 +144,15 @@ impl Exchange {
                     open_day(state, &mut out);
                 }
             }
-            (Day::Running, Command::Login(m)) => login(&mut out, m),
+            (Day::Running, Command::Login(m)) => login(state, &mut out, m),
             (Day::Running, Command::Logoff(m)) => logoff(state, &mut out, m),
             (Day::Running, Command::SessionDown(m)) => session_down(state, &mut out, m),
             (Day::Running, Command::Phase(phase)) => change_phase(state, &mut out, *phase),
             (Day::Running, Command::SymbolState(m)) => symbol_state(state, &mut out, m),
             (Day::Running, Command::Mode(mode)) => change_mode(state, &mut out, *mode),
+            (Day::Running, Command::Act(bytes)) if out.rules.acts() => {
+                acts::act(state, &mut out, &Act::get(*bytes).expect("any bytes are an act"));
+            }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
             (Day::Running | Day::Ending(_), Command::Continue) => mass::go_on(state, &mut out),
             (Day::Before | Day::Ending(_) | Day::Over | Day::Running, _) => {}
@@ -168,8 +188,8 @@ impl Exchange {
     /// `Command::Continue`.
     pub fn continue_wanted(&self) -> bool {
         let market = &self.state.market;
-        matches!(market.day, Day::Ending(_))
-            || (self.sessions.waiting().is_some() && market.mode != Mode::Halt)
+        let waits = self.sessions.waiting().is_some() || !self.state.sweeps.0.is_empty();
+        matches!(market.day, Day::Ending(_)) || (waits && market.mode != Mode::Halt)
     }
 
     /// What the whole exchange takes.
@@ -202,7 +222,17 @@ impl Exchange {
         self.genesis.genesis()
     }
 
-    /// The same with its bytes.
+    /// Symbols, firms, accounts and sessions as they are now.
+    pub fn roster(&self) -> &Roster {
+        &self.state.market.roster
+    }
+
+    /// The day's acts.
+    pub fn journal(&self) -> &Journal {
+        &self.state.journal
+    }
+
+    /// The day's Genesis with its bytes.
     pub fn stored_genesis(&self) -> &StoredGenesis {
         &self.genesis
     }
@@ -307,7 +337,7 @@ fn note_origin<S: EventSink>(
         MessageBody::Enter(m) => m.urn,
         MessageBody::Replace(m) => m.urn,
         MessageBody::Unparsed(m) => m.urn,
-        MessageBody::Cancel(_) | MessageBody::Query => return,
+        _ => return,
     };
     let session = head.session;
     let row = out.sessions.bound(session, head.generation);
@@ -388,7 +418,40 @@ fn well_formed<S: EventSink>(
             let next_urn = out.sessions.row(slot).next_urn();
             out.report(slot, false, QueryResponse { next_urn });
         }
-        MessageBody::Unparsed(_) => malformed(out, slot, seq, body),
+        MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) | MessageBody::Unparsed(_) => {
+            request(state, out, slot, seq, body, false);
+        }
+    }
+}
+
+/// A mass cancel or a switch of order entry. What stops trading also passes when the rate is used up.
+#[cold]
+#[inline(never)]
+fn request<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    slot: SessionSlot,
+    seq: u64,
+    body: &MessageBody,
+    throttled: bool,
+) {
+    let urn = match body {
+        MessageBody::MassCancel(m) if out.rules.acts() => m.urn,
+        MessageBody::SwitchEntry(m) if out.rules.acts() => m.urn,
+        _ => return malformed(out, slot, seq, body),
+    };
+    if !consume(out, slot, urn) {
+        return;
+    }
+    let done = match body {
+        MessageBody::MassCancel(m) => sweep::of_session(state, out, slot, m),
+        MessageBody::SwitchEntry(m) if !throttled || m.enable == 0 => {
+            controls::switch_entry(state, out, slot, m)
+        }
+        _ => Err(RejectReason::PortRate),
+    };
+    if let Err(reason) = done {
+        order_manager::reject_other(out, slot, (urn, ClOrdId::BLANK), reason);
     }
 }
 
@@ -410,6 +473,9 @@ fn throttled<S: EventSink>(
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
         MessageBody::Replace(m) => order_manager::cancel_replaced(state, out, slot, m),
+        MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) => {
+            request(state, out, slot, seq, body, true);
+        }
         MessageBody::Query | MessageBody::Unparsed(_) => {
             out.report(slot, false, NotApplied { from: seq, count: 1 });
         }
@@ -428,7 +494,7 @@ fn malformed<S: EventSink>(
     match body {
         MessageBody::Unparsed(m) if m.has_urn == 1 && matches!(m.letter, b'O' | b'U') => {
             if consume(out, slot, m.urn) {
-                order_manager::reject_unparsed(out, slot, m);
+                order_manager::reject_other(out, slot, (m.urn, m.cl_ord_id), RejectReason::Other);
             }
         }
         _ => out.report(slot, false, NotApplied { from: seq, count: 1 }),
@@ -455,9 +521,8 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
         let (lot, symbol) = (row.spec.lot, row.spec.symbol);
         out.public(Directory { locate, zero: [0; 2], lot, symbol });
     }
-    for (locate, row) in state.market.symbols() {
-        let (reason, symbol) = (Alpha::BLANK, row.spec.symbol);
-        out.public(TradingAction { locate, state: b'T', zero: 0, reason, symbol });
+    for (locate, _) in state.market.symbols() {
+        out.public(state.market.trading_action(locate));
     }
     out.public(System { code: b'S', zero: [0; 7] });
     for slot in 0..out.sessions.count() {
@@ -475,8 +540,10 @@ fn say_second<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
 }
 
 /// A valid login binds its session, and displaces who held it.
-fn login<S: EventSink>(out: &mut Output<'_, S>, m: &Login) {
-    if out.sessions.get(m.session).is_none() {
+fn login<S: EventSink>(state: &State, out: &mut Output<'_, S>, m: &Login) {
+    let firms = &state.market.roster.firms;
+    if out.sessions.get(m.session).is_none_or(|session| firms[usize::from(session.firm)].blocked())
+    {
         return;
     }
     let session = out.sessions.row_mut(m.session);
@@ -541,6 +608,9 @@ fn unbind<S: EventSink>(
 }
 
 fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase: Phase) {
+    if state.market.roster.closed {
+        return;
+    }
     state.market.phase = phase;
     match phase {
         Phase::PreOpen => {}
@@ -560,24 +630,18 @@ fn change_mode<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mode: M
         return;
     }
     state.market.mode = mode;
-    let (letter, reason) = said_of(mode);
-    for (locate, row) in state.market.symbols().filter(|(_, row)| !row.halted) {
-        let symbol = row.spec.symbol;
-        out.public(TradingAction { locate, state: letter, zero: 0, reason, symbol });
+    for (locate, _) in state.market.symbols().filter(|(_, row)| !row.halted) {
+        out.public(state.market.trading_action(locate));
     }
 }
 
 fn symbol_state<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, m: &SymbolState) {
-    if !matches!(m.state, b'H' | b'T') {
+    if !matches!(m.state, b'H' | b'T') || state.market.get(m.locate).is_none() {
         return;
     }
-    let mode = state.market.mode;
-    let Some(row) = state.market.symbol_mut(m.locate) else { return };
-    row.halted = m.state == b'H';
-    let symbol = row.spec.symbol;
+    state.market.set_halt(m.locate, (m.state == b'H').then_some(m.reason));
     // A symbol that is let go trades as far as the exchange does.
-    let (state, reason) =
-        if row.halted || mode == Mode::Normal { (m.state, m.reason) } else { said_of(mode) };
-    let locate = m.locate;
-    out.public(TradingAction { locate, state, zero: 0, reason, symbol });
+    let action = state.market.trading_action(m.locate);
+    let reason = if action.state == b'T' { m.reason } else { action.reason };
+    out.public(TradingAction { reason, ..action });
 }

@@ -57,5 +57,6 @@ pub(crate) fn genesis() -> Genesis {
         tick_ranges: Vec::new(),
         references: Vec::new(),
         openings: Vec::new(),
+        admin: Default::default(),
     }
 }

@@ -4,9 +4,11 @@
 //! first records, and writes those. `replay DIR` needs nothing else. Must not know files or keys: session
 //! keys stay with the gateway and never reach a log.
 
+mod admin;
 mod stored;
 
 pub use super::rules::CORE_VERSION;
+pub use admin::{ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, TRANSFERS_KEPT};
 pub use stored::{GenesisReader, StoredGenesis, begun_by};
 
 use super::rules::Rules;
@@ -130,6 +132,8 @@ pub struct Genesis {
     pub references: Vec<Reference>,
     /// By account, or empty: not known. Empty in core version 1.
     pub openings: Vec<Opening>,
+    /// Room for acts, and what earlier acts have left. Empty before core version 3.
+    pub admin: Administration,
 }
 
 /// The price around which a symbol's band lies.
@@ -190,6 +194,11 @@ impl Genesis {
     /// Feed session name, the same on A, B and repair.
     pub fn feed_session(&self) -> SessionName {
         self.name(self.feed_name)
+    }
+
+    /// The same for a user, also for one that an act has added.
+    pub fn downstream_name_of(&self, user: User) -> SessionName {
+        self.name(user)
     }
 
     fn name(&self, prefix: Alpha<6>) -> SessionName {

@@ -1,11 +1,12 @@
-//! The market: phase, symbols and their rules, names of symbols and accounts.
+//! The market: phase, roster, and what the checks read of each symbol.
 //!
 //! Consumes Genesis, phase and symbol-state commands; produces lookups for the checks. Must not know
 //! orders or money.
 
 use super::command::{Mode, Phase};
-use super::genesis::{Genesis, GenesisError, SymbolSpec};
-use super::names::Names;
+use super::event::TradingAction;
+use super::genesis::{Genesis, SymbolSpec};
+use super::roster::Roster;
 use crate::types::*;
 
 /// Where the day stands.
@@ -27,6 +28,7 @@ pub(super) struct SymbolRow {
     pub(super) spec: SymbolSpec,
     /// Price of the last match of the day, 0 = none.
     pub(super) last: Price,
+    /// By itself or with the market.
     pub(super) halted: bool,
 }
 
@@ -36,7 +38,7 @@ const _: () = assert!(size_of::<SymbolRow>() == 64);
 const OPERATIONS: Alpha<4> = Alpha(*b"O1  ");
 
 /// What the feed says of a symbol that is not halted itself: state and reason.
-pub(super) fn said_of(mode: Mode) -> (u8, Alpha<4>) {
+fn said_of(mode: Mode) -> (u8, Alpha<4>) {
     match mode {
         Mode::Normal => (b'T', Alpha::BLANK),
         Mode::CancelOnly => (b'P', OPERATIONS),
@@ -56,69 +58,64 @@ pub(super) struct Market {
     /// Second of the last Clock event, since 1970 UTC.
     pub(super) second: u64,
     symbols: Vec<SymbolRow>,
-    /// Names by slot.
-    accounts: Vec<AccountName>,
-    symbol_names: Names,
-    account_names: Names,
-}
-
-fn symbol_key(symbol: Symbol) -> u64 {
-    u64::from_le_bytes(symbol.0)
-}
-
-fn account_key(account: AccountName) -> u64 {
-    u32::from_le_bytes(account.0) as u64
+    pub(super) roster: Roster,
 }
 
 impl Market {
-    /// The market before Genesis is applied. Errors on names that are there twice. Allocates.
-    pub(super) fn new(genesis: &Genesis) -> Result<Market, GenesisError> {
-        let seed = genesis.hash_seed;
-        let mut symbol_names = Names::new(genesis.symbols.len(), seed);
-        for (locate, spec) in (1u16..).zip(&genesis.symbols) {
-            if !symbol_names.insert(symbol_key(spec.symbol), locate) {
-                return Err(GenesisError::Inconsistent("two symbols of one name"));
-            }
-        }
-        let mut account_names = Names::new(genesis.accounts.len(), seed);
-        for (slot, spec) in (0u16..).zip(&genesis.accounts) {
-            if !account_names.insert(account_key(spec.name), slot) {
-                return Err(GenesisError::Inconsistent("two accounts of one name"));
-            }
-        }
-        Ok(Market {
+    /// The market before Genesis is applied. Allocates.
+    pub(super) fn new(genesis: &Genesis) -> Market {
+        let mut market = Market {
             day: Day::Before,
             phase: Phase::PreOpen,
             mode: Mode::Normal,
             opened: false,
             closed: false,
             second: 0,
-            symbols: genesis
-                .symbols
-                .iter()
-                .map(|&spec| SymbolRow { spec, last: Price(0), halted: false })
-                .collect(),
-            accounts: genesis.accounts.iter().map(|account| account.name).collect(),
-            symbol_names,
-            account_names,
-        })
+            symbols: Vec::with_capacity(genesis.symbols_max()),
+            roster: Roster::of(genesis),
+        };
+        (1..=genesis.symbols.len() as u16).for_each(|locate| market.refresh(Locate(locate)));
+        market
+    }
+
+    /// Copies what the roster says of a symbol into its row; the next locate gets a row.
+    pub(super) fn refresh(&mut self, locate: Locate) {
+        let (spec, halted) =
+            (self.roster.listing(locate).spec, self.roster.halt_of(locate).is_some());
+        match self.symbol_mut(locate) {
+            Some(row) => (row.spec, row.halted) = (spec, halted),
+            None => self.symbols.push(SymbolRow { spec, last: Price(0), halted }),
+        }
+    }
+
+    /// Halts a symbol of ours with this ITCH reason, or ends its own halt.
+    pub(super) fn set_halt(&mut self, locate: Locate, reason: Option<Alpha<4>>) {
+        self.roster.listing_mut(locate).halt = reason;
+        self.refresh(locate);
+    }
+
+    /// What the feed says of the state of a symbol of ours.
+    pub(super) fn trading_action(&self, locate: Locate) -> TradingAction {
+        let (state, reason) =
+            self.roster.halt_of(locate).map_or(said_of(self.mode), |code| (b'H', code));
+        TradingAction { locate, state, zero: 0, reason, symbol: self.symbol(locate).spec.symbol }
     }
 
     /// Locate of a symbol that a client named.
     #[inline(always)]
     pub(super) fn locate(&self, symbol: Symbol) -> Option<Locate> {
-        self.symbol_names.get(symbol_key(symbol)).map(Locate)
+        self.roster.locate(symbol)
     }
 
     /// Account that a client named.
     #[inline(always)]
     pub(super) fn account(&self, name: AccountName) -> Option<AccountSlot> {
-        self.account_names.get(account_key(name)).map(AccountSlot)
+        self.roster.account(name)
     }
 
     /// Name of an account of ours.
     pub(super) fn account_name(&self, account: AccountSlot) -> AccountName {
-        self.accounts[account.0 as usize]
+        self.roster.accounts[account.0 as usize].name
     }
 
     /// A symbol of ours.
@@ -155,9 +152,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_found_and_doubles_refused() {
+    fn names_are_found() {
         let genesis = fixture::genesis();
-        let market = Market::new(&genesis).unwrap();
+        let market = Market::new(&genesis);
         for (i, spec) in genesis.symbols.iter().enumerate() {
             assert_eq!(market.locate(spec.symbol), Some(Locate(i as u16 + 1)));
         }
@@ -166,11 +163,5 @@ mod tests {
         for (i, spec) in genesis.accounts.iter().enumerate() {
             assert_eq!(market.account(spec.name), Some(AccountSlot(i as u16)));
         }
-        let mut doubled = genesis.clone();
-        doubled.symbols[1].symbol = doubled.symbols[0].symbol;
-        assert!(Market::new(&doubled).is_err());
-        let mut doubled = genesis;
-        doubled.accounts[1].name = doubled.accounts[0].name;
-        assert!(Market::new(&doubled).is_err());
     }
 }

@@ -4,12 +4,14 @@
 //! the sequencer issues while `continue_wanted`. Meanwhile the owner's entry is closed, so the work
 //! only shrinks.
 
+use super::arena::NONE;
 use super::command::{Mode, Phase};
 use super::event::*;
 use super::market::Day;
 use super::order_manager::{Cause, cancel_all};
 use super::output::Output;
 use super::state::State;
+use super::sweep;
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -47,6 +49,8 @@ pub(super) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) 
     while out.sessions.waiting().is_some() {
         out.sessions.waited();
     }
+    state.sweeps.0.clear();
+    out.sessions.swept = NONE;
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
     expire(state, out, 0);
@@ -59,6 +63,9 @@ pub(super) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     }
     if state.market.mode == Mode::Halt {
         return;
+    }
+    if out.sessions.waiting().is_none() {
+        return sweep::go_on(state, out);
     }
     let mut budget = STEP_ORDERS;
     while let Some(session) = out.sessions.waiting() {

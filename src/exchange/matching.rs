@@ -55,6 +55,8 @@ pub struct Books {
     /// Every order.
     pub arena: Arena,
     books: Vec<OrderBook>,
+    /// For symbols that are added during the day.
+    spare: Vec<OrderBook>,
     open_orders: u32,
     references: u32,
 }
@@ -82,7 +84,20 @@ impl Books {
             OrderBook::with_pages(ladder, (s.price_min, s.price_max), price_pages_max, pages)
         });
         let books = books.collect();
-        Books { arena: Arena::new(slots), books, open_orders: 0, references: 0 }
+        Books { arena: Arena::new(slots), books, spare: Vec::new(), open_orders: 0, references: 0 }
+    }
+
+    /// Takes the memory of `count` more books with `pages` pages each.
+    pub(super) fn reserve(&mut self, count: u16, pages: u32) {
+        self.books.reserve_exact(count.into());
+        self.spare = (0..count).map(|_| OrderBook::spare(pages)).collect();
+    }
+
+    /// Makes a reserved book that of the next locate. Does not allocate.
+    pub(super) fn add(&mut self, tick: u32, prices: (Price, Price)) {
+        let mut book = self.spare.pop().expect("the roster had room");
+        book.narrow(tick, prices);
+        self.books.push(book);
     }
 
     /// The book of a symbol.

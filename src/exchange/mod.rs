@@ -11,15 +11,19 @@
 //! [`ahead`] asks for the memory of coming commands, `mass` does what takes more than one command,
 //! `check` proves in tests that all of it fits;
 //! [`snapshot`] is the way out and back in as bytes, [`closing`] what a day leaves to the next one.
+//! `acts` applies what operators do ([`act`], [`roster`], `controls`, `sweep`; their rules: `acts.md`).
 //! [`rules`] names what each core version changed, `sound` which values of [`genesis`] can be a day,
 //! `memory` what the tables take.
 #![forbid(unsafe_code)]
 
+pub mod act;
+mod acts;
 pub mod ahead;
 pub mod arena;
 mod check;
 pub mod closing;
 pub mod command;
+mod controls;
 pub mod event;
 #[allow(clippy::module_inception)] // the file is named after the thing, as the others are
 pub mod exchange;
@@ -39,12 +43,14 @@ mod output;
 mod page_map;
 mod price_level;
 mod risk;
+pub mod roster;
 pub mod rules;
 mod session;
 mod state;
 pub mod snapshot;
 mod sound;
 pub mod state_hash;
+mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod ticks;

@@ -1,6 +1,6 @@
 //! A fixed table from names to small numbers: symbols to locates, account names to slots.
 //!
-//! Filled at start, read per message. Open addressing at a quarter load or less, keyed with the
+//! Filled at start and by acts, read per message. Open addressing at a quarter load or less, keyed with the
 //! day's seed, so a name that a client invents costs a probe or two.
 
 use super::state_hash::mix;
@@ -8,6 +8,7 @@ use super::state_hash::mix;
 /// No value: not in the table.
 const ABSENT: u16 = u16::MAX;
 
+#[derive(Clone)]
 pub(super) struct Names {
     seed: u64,
     mask: usize,

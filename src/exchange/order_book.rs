@@ -10,7 +10,7 @@
 use super::arena::{Arena, NONE, Order};
 use super::page_map::{PageMap, WORD_BYTES};
 use super::price_level::{Level, PAGE_LEVELS, Page};
-use super::ticks::Ladder;
+use super::ticks::{LEVELS_MAX, Ladder};
 use super::view::LevelView;
 use crate::planted::{self, Bug};
 use crate::table::Table;
@@ -127,6 +127,22 @@ impl OrderBook {
             pages,
             map: [PageMap::new(band), PageMap::new(band)],
         }
+    }
+
+    /// A book that [`OrderBook::narrow`] can give any prices, with a pool of `pages` pages.
+    pub(super) fn spare(pages: u32) -> OrderBook {
+        OrderBook::new(1, Price(0), Price(LEVELS_MAX), pages)
+    }
+
+    /// Makes a spare book that of the multiples of `tick` in `price_min..=price_max`. Does not allocate.
+    pub(super) fn narrow(&mut self, tick: u32, (price_min, price_max): (Price, Price)) {
+        self.ladder = Ladder::new(tick, &[]);
+        (self.level_min, self.level_max) =
+            (self.ladder.floor(price_min), self.ladder.floor(price_max));
+        self.first_page = self.level_min / PAGE_LEVELS;
+        let band = self.level_max / PAGE_LEVELS - self.first_page + 1;
+        self.table.truncate(band as usize);
+        self.map.iter_mut().for_each(|map| map.shorten(band));
     }
 
     /// Admitted prices of the symbol, and their levels.

@@ -4,8 +4,11 @@
 //! session lists together, and emits what happened. The order of the steps is the order of the events
 //! in `exchange.md`. Each is O(1) plus O(1) per match.
 
+mod one_by_one;
+
 use super::arena::{Order, order_ref};
-use super::command::{Cancel, Enter, FLAG_ACCOUNT, Mode, Phase, Replace, Unparsed};
+use super::command::{Cancel, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, Mode, Phase, Replace};
+use super::controls::barred;
 use super::event::*;
 use super::order_book::Match;
 use super::output::Output;
@@ -25,6 +28,8 @@ struct Incoming {
     symbol: Symbol,
     capacity: u8,
     cross: u8,
+    /// Its flags, as far as they are [`FLAGS_OPTIONS`].
+    options: u8,
     /// Executed in the chain before it.
     executed: Quantity,
     terms: Terms,
@@ -37,7 +42,7 @@ impl Incoming {
     }
 
     /// Canceled for `decrement` shares that never rested.
-    fn dropped(&self, decrement: Quantity, reason: CancelReason, received: Nanos) -> Canceled {
+    fn dropped(&self, decrement: Quantity, cause: Cause, received: Nanos) -> Canceled {
         Canceled {
             order_ref: self.order_ref(),
             urn: self.urn,
@@ -46,10 +51,10 @@ impl Incoming {
             locate: self.terms.locate,
             account: self.terms.account,
             side: self.terms.side,
-            reason: reason as u8,
+            reason: cause.reason.0,
             was_resting: 0,
             zero: 0,
-            by: CanceledBy::Terms as u8,
+            by: cause.by as u8,
             capacity: self.capacity,
             refused: 0,
             received,
@@ -57,7 +62,7 @@ impl Incoming {
     }
 }
 
-/// Why and by whom a resting order is canceled.
+/// Why and by whom an order is canceled.
 #[derive(Clone, Copy)]
 pub(super) struct Cause {
     pub(super) reason: CancelCode,
@@ -76,6 +81,11 @@ impl Cause {
 const BY_CLIENT: Cause = Cause::new(CancelReason::User, CanceledBy::Client);
 /// The session's rate does not allow a replace.
 const BY_THROTTLE: Cause = Cause::new(CancelReason::System, CanceledBy::Throttle);
+
+/// What an immediate order could not trade.
+const IMMEDIATE: Cause = Cause::new(CancelReason::Immediate, CanceledBy::Terms);
+/// What a market order could not trade.
+const BEYOND_PROTECTION: Cause = Cause::new(CancelReason::Collar, CanceledBy::Terms);
 
 /// Price as entered: 0x7FFFFFFF for a market order.
 #[inline(always)]
@@ -134,6 +144,7 @@ pub(super) fn enter<S: EventSink>(
         symbol: m.symbol,
         capacity: m.capacity,
         cross: m.cross,
+        options: m.flags & FLAGS_OPTIONS,
         executed: Quantity(0),
         terms,
     };
@@ -159,14 +170,32 @@ fn trade<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &In
     let quantity = terms.quantity;
     let left = match terms.limit {
         Limit::Price(_, level) | Limit::Protected(_, level) if terms.crosses => {
+            let special = incoming.options != 0
+                || state.market.roster.matches_max != 0
+                || state.wallet.prevents(terms.account);
+            if special && out.rules.acts() {
+                return one_by_one::trade(state, out, Incoming { ..*incoming }, level);
+            }
             let some_do = planted::is(Bug::FillOrKillInPart);
             if terms.fill_or_kill && !some_do && !available(state, terms, level) {
-                return discard(state, out, incoming, quantity, CancelReason::Immediate);
+                return discard(state, out, incoming, quantity, IMMEDIATE);
             }
-            execute(state, out, incoming, level)
+            execute(state, out, incoming, level, quantity, quantity)
         }
         _ => quantity,
     };
+    finish(state, out, incoming, left);
+}
+
+/// Rests or drops the shares that are `left` after the matches.
+#[inline(always)]
+fn finish<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    incoming: &Incoming,
+    left: Quantity,
+) {
+    let terms = &incoming.terms;
     if left.0 == 0 {
         state.books.arena.give_back(incoming.slot);
     } else if terms.day {
@@ -181,9 +210,9 @@ fn trade<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &In
             zero: 0,
         });
     } else if terms.fill_or_kill || matches!(terms.limit, Limit::Price(..)) {
-        discard(state, out, incoming, left, CancelReason::Immediate);
+        discard(state, out, incoming, left, IMMEDIATE);
     } else {
-        discard(state, out, incoming, left, CancelReason::Collar);
+        discard(state, out, incoming, left, BEYOND_PROTECTION);
     }
 }
 
@@ -194,17 +223,19 @@ fn available(state: &State, terms: &Terms, level: u32) -> bool {
     book.available(terms.side, level, terms.quantity)
 }
 
-/// Matches up to `level`; emits both executions of each match; returns the shares left.
+/// Matches up to `level`, and at most `quantity` of the `open` shares; emits both executions of each match; returns the
+/// shares left.
 #[inline(always)]
 fn execute<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     incoming: &Incoming,
     level: u32,
+    mut open: Quantity,
+    quantity: Quantity,
 ) -> Quantity {
     let State { market, books, wallet, index, orders_sum, .. } = state;
-    let Terms { locate, account, side, quantity, .. } = incoming.terms;
-    let mut open = quantity;
+    let Terms { locate, account, side, .. } = incoming.terms;
     let mut price = Price(0);
     let mut paid = Notional(0);
     let left = books.take(
@@ -227,7 +258,8 @@ fn execute<S: EventSink>(
             wallet.settle_maker(maker.account, locate, maker.side, m.quantity, cash);
             if m.leaves.0 == 0 {
                 index.remove(maker.session, maker.urn, m.slot);
-                out.sessions.unlink(arena, &maker);
+                out.sessions.unlink(arena, m.slot, &maker);
+                wallet.count_order(maker.account, -1);
             }
             let match_number = out.next_match();
             let maker_executed = Executed {
@@ -264,7 +296,7 @@ fn execute<S: EventSink>(
         market.note_price(locate, price);
     }
     wallet.settle_taker(account, locate, side, traded, paid);
-    left
+    open
 }
 
 /// Capacity letter as an execution's record has it: the place held a zero before core version 2.
@@ -290,9 +322,11 @@ fn rest<S: EventSink>(
     order.account = account;
     order.capacity = incoming.capacity;
     order.cross = incoming.cross;
+    order.options = incoming.options;
     order.executed = Quantity(incoming.executed.0 + quantity.0 - open.0);
     order.reference = incoming.reference;
     state.wallet.hold(account, locate, side, price, open);
+    state.wallet.count_order(account, 1);
     let key = order_key(incoming.order_ref());
     state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(open.0 as u64));
     out.sessions.link(&mut state.books.arena, incoming.slot, &mut order);
@@ -307,12 +341,12 @@ fn discard<S: EventSink>(
     out: &mut Output<'_, S>,
     incoming: &Incoming,
     left: Quantity,
-    reason: CancelReason,
+    cause: Cause,
 ) {
     state.wallet.drop_open(incoming.terms.account, incoming.terms.locate, left);
     state.books.arena.give_back(incoming.slot);
     let received = out.received;
-    out.report(incoming.session, false, incoming.dropped(left, reason, received));
+    out.report(incoming.session, false, incoming.dropped(left, cause, received));
 }
 
 /// A replace: one of four outcomes (`exchange.md`).
@@ -328,11 +362,14 @@ pub(super) fn replace<S: EventSink>(
     let Some(old_slot) = live.filter(|_| m.urn > row.last_urn) else { return };
     let old = *state.books.arena.order(old_slot);
     let refused = if row.entry_closed {
-        Some(RejectReason::DestinationClosed)
+        Some(RejectReason::DestinationClosed.into())
     } else if state.market.phase != Phase::Open || state.market.symbol(old.locate).halted {
-        Some(RejectReason::ReplaceNotAllowed)
+        Some(RejectReason::ReplaceNotAllowed.into())
+    } else if let Some(reason) = state.market.mode.refuses() {
+        Some(reason.into())
     } else {
-        state.market.mode.refuses()
+        let disabled = row.disabled || state.wallet.is_disabled(old.account);
+        disabled.then(|| barred(RejectReason::FirmNotAuthorised, Barred::Disabled))
     };
     if let Some(reason) = refused {
         row.last_urn = m.urn;
@@ -384,6 +421,7 @@ pub(super) fn replace<S: EventSink>(
         symbol,
         capacity: old.capacity,
         cross: old.cross,
+        options: old.options,
         executed: old.executed,
         terms,
     };
@@ -407,14 +445,27 @@ pub(super) fn cancel<S: EventSink>(
     if state.market.mode == Mode::Halt {
         return out.report(session, false, CancelRefused { urn: m.urn });
     }
-    let by = Quantity(order.open.0 - keep);
-    if keep == 0 {
-        unrest(state, out, slot, &order);
+    take_off(state, out, slot, &order, Quantity(order.open.0 - keep), BY_CLIENT);
+}
+
+/// Cancels `by` shares of a resting order and says so. `order` is a copy of it.
+#[inline(always)]
+fn take_off<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    slot: u32,
+    order: &Order,
+    by: Quantity,
+    cause: Cause,
+) {
+    let keep = Quantity(order.open.0 - by.0);
+    if keep.0 == 0 {
+        unrest(state, out, slot, order);
     } else {
         reduce(state, slot, by);
     }
-    let canceled = canceled(&order, slot, by, Quantity(keep), BY_CLIENT, out.received);
-    out.report(session, true, canceled);
+    let canceled = canceled(order, slot, by, keep, cause, out.received);
+    out.report(order.session, true, canceled);
 }
 
 /// Takes `by` shares, less than all, off a resting order.
@@ -451,16 +502,15 @@ pub(super) fn cancel_all<S: EventSink>(
     cause: Cause,
 ) {
     let order = *state.books.arena.order(slot);
-    unrest(state, out, slot, &order);
-    let canceled = canceled(&order, slot, order.open, Quantity(0), cause, out.received);
-    out.report(order.session, true, canceled);
+    take_off(state, out, slot, &order, order.open, cause);
 }
 
 /// Takes a resting order out of everything and frees its slot. `order` is a copy of it.
 #[inline(always)]
 fn unrest<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, order: &Order) {
     state.wallet.release(order.account, order.locate, order.side, order.price, order.open);
-    out.sessions.unlink(&mut state.books.arena, order);
+    state.wallet.count_order(order.account, -1);
+    out.sessions.unlink(&mut state.books.arena, slot, order);
     let key = order_key(order.order_ref(slot));
     state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(order.open.0 as u64));
     state.books.remove(slot);
@@ -489,7 +539,7 @@ fn canceled(
         zero: 0,
         by: cause.by as u8,
         capacity: order.capacity,
-        refused: cause.refused.map_or(0, |reason| reason.0),
+        refused: cause.refused.map_or(0, |reason| reason.0 & 0xFF),
         received,
     }
 }
@@ -511,7 +561,7 @@ pub(super) fn reject_enter<S: EventSink>(
     };
     let rejected = Rejected {
         urn: m.urn,
-        reason: reason.0,
+        reason: reason.0 & 0xFF,
         cl_ord_id: m.cl_ord_id,
         price: m.price,
         quantity: m.quantity,
@@ -519,7 +569,8 @@ pub(super) fn reject_enter<S: EventSink>(
         account,
         side: m.side,
         capacity: m.capacity,
-        zero: [0; 2],
+        barred: (reason.0 >> 8) as u8,
+        zero: 0,
         received: out.received,
     };
     out.report(session, false, rejected);
@@ -534,11 +585,11 @@ fn reject_replace<S: EventSink>(
     session: SessionSlot,
     m: &Replace,
     old: &Order,
-    reason: RejectReason,
+    reason: RejectCode,
 ) {
     let rejected = Rejected {
         urn: m.urn,
-        reason: reason as u16,
+        reason: reason.0 & 0xFF,
         cl_ord_id: m.cl_ord_id,
         price: m.price,
         quantity: m.quantity,
@@ -546,30 +597,33 @@ fn reject_replace<S: EventSink>(
         account: state.market.account_name(old.account),
         side: old.side.letter(),
         capacity: old.capacity,
-        zero: [0; 2],
+        barred: (reason.0 >> 8) as u8,
+        zero: 0,
         received: out.received,
     };
     out.report(session, false, rejected);
 }
 
-/// Refuses a block that is no message but had a new reference, which is consumed.
+/// Refuses a block that is no order but had a new reference, which is consumed.
 #[inline(never)]
-pub(super) fn reject_unparsed<S: EventSink>(
+pub(super) fn reject_other<S: EventSink>(
     out: &mut Output<'_, S>,
     session: SessionSlot,
-    m: &Unparsed,
+    (urn, cl_ord_id): (Urn, ClOrdId),
+    reason: RejectReason,
 ) {
     let rejected = Rejected {
-        urn: m.urn,
-        reason: RejectReason::Other as u16,
-        cl_ord_id: m.cl_ord_id,
+        urn,
+        reason: reason as u16,
+        cl_ord_id,
         price: 0,
         quantity: Quantity(0),
         symbol: Symbol::BLANK,
         account: AccountName::BLANK,
         side: 0,
         capacity: 0,
-        zero: [0; 2],
+        barred: 0,
+        zero: 0,
         received: out.received,
     };
     out.report(session, false, rejected);

@@ -56,6 +56,11 @@ impl<S: EventSink> Output<'_, S> {
         self.numbers.time
     }
 
+    /// Number of the command.
+    pub(super) fn command(&self) -> Seq {
+        self.numbers.command
+    }
+
     /// A report: addressed to `session`, numbered in its downstream.
     #[inline(always)]
     pub(super) fn report(

@@ -37,6 +37,11 @@ impl PageMap {
         PageMap { top: 0, middle: [0; 17], words }
     }
 
+    /// An empty map for a band of fewer pages.
+    pub(super) fn shorten(&mut self, pages: u32) {
+        self.words.truncate(pages.div_ceil(64) as usize);
+    }
+
     #[inline(never)]
     pub(super) fn set(&mut self, page: u32) {
         self.words[(page / 64) as usize].pages |= 1 << (page % 64);

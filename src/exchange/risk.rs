@@ -5,6 +5,7 @@
 
 use super::arena::Order;
 use super::command::{self, Enter, Phase, Replace};
+use super::controls;
 use super::genesis::SymbolSpec;
 use super::order_book::OrderBook;
 use super::rules::Rules;
@@ -34,7 +35,7 @@ pub(super) enum Limit {
 impl Limit {
     /// Price to reckon notional and funds with; 0 when there is nothing to trade with.
     #[inline(always)]
-    fn price(self) -> Price {
+    pub(super) fn price(self) -> Price {
         match self {
             Limit::Price(price, _) | Limit::Protected(price, _) => price,
             Limit::NoOpposite => Price(0),
@@ -114,7 +115,11 @@ pub(super) fn check_enter(
     let day = m.tif == DAY;
     let crosses = crosses(book, side, limit);
     let quantity = m.quantity;
-    let terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill, crosses };
+    let mut terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill, crosses };
+    if session.disabled | state.wallet.is_guarded(account) {
+        let Terms { limit, crosses, .. } = controls::check(state, session.disabled, terms, None)?;
+        terms = Terms { limit, crosses, ..terms };
+    }
     check_money(state, &terms, None)?;
     // One slot more than orders_max: an order that cannot rest finds one even in a full venue.
     let full = day && state.books.open_orders() >= state.orders_max;
@@ -152,7 +157,11 @@ pub(super) fn check_replace(
     let limit = check_price(book, spec, side, m.price, m.tif)?;
     let day = m.tif == DAY;
     let crosses = crosses(book, side, limit);
-    let terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses };
+    let mut terms =
+        Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses };
+    if state.wallet.is_guarded(account) {
+        terms = controls::check(state, false, terms, Some(old))?;
+    }
     check_money(state, &terms, Some(old))?;
     if !has_room(state, book, &terms) {
         return Err(R::ProcessingError.into());
@@ -229,7 +238,7 @@ fn protection(book: &OrderBook, spec: &SymbolSpec, side: Side) -> Limit {
 }
 
 #[inline(always)]
-fn crosses(book: &OrderBook, side: Side, limit: Limit) -> bool {
+pub(super) fn crosses(book: &OrderBook, side: Side, limit: Limit) -> bool {
     match limit {
         Limit::Price(_, level) | Limit::Protected(_, level) => book.crosses(side, level),
         Limit::NoOpposite => false,

@@ -82,6 +82,12 @@ impl Rules {
         self.at_least(3)
     }
 
+    /// Acts of operators, mass cancel, the switch of order entry, post-only and self-match prevention exist.
+    #[inline(always)]
+    pub fn acts(self) -> bool {
+        self.at_least(3)
+    }
+
     /// The state hash's chain takes the words of an event one pair after the other, all with one key. Before, each
     /// word had a key of its own, and the products were combined in further steps.
     #[inline(always)]

@@ -42,6 +42,8 @@ pub(super) struct Session {
     pub(super) cancel_on_disconnect: bool,
     /// A mass cancel goes on: Enter and Replace are refused.
     pub(super) entry_closed: bool,
+    /// It has disabled its order entry.
+    pub(super) disabled: bool,
 }
 
 const _: () = assert!(size_of::<Session>() == 64);
@@ -74,31 +76,39 @@ pub(super) struct Sessions {
     rows: Vec<Session>,
     waiting_first: u16,
     waiting_last: u16,
+    /// Slot of the order that the first waiting sweep looks at next, [`NONE`] at the end of a session.
+    pub(super) swept: u32,
 }
 
 impl Sessions {
-    /// Unbound sessions at the start of the day. Allocates.
-    pub(super) fn new(specs: &[SessionSpec]) -> Sessions {
-        let rows = specs
-            .iter()
-            .map(|spec| Session {
-                next_client_seq: 1,
-                next_report: 1,
-                login_time: Nanos(0),
-                generation: 0,
-                last_urn: Urn(0),
-                oldest: NONE,
-                youngest: NONE,
-                open_orders: 0,
-                firm: spec.firm,
-                default_account: spec.default_account,
-                next_waiting: NOBODY,
-                bound: false,
-                cancel_on_disconnect: false,
-                entry_closed: false,
-            })
-            .collect();
-        Sessions { rows, waiting_first: NOBODY, waiting_last: NOBODY }
+    /// Unbound sessions at the start of the day, with room for `most`. Allocates.
+    pub(super) fn new(specs: &[SessionSpec], most: usize) -> Sessions {
+        let rows = Vec::with_capacity(most);
+        let mut sessions =
+            Sessions { rows, waiting_first: NOBODY, waiting_last: NOBODY, swept: NONE };
+        specs.iter().for_each(|spec| sessions.add(spec));
+        sessions
+    }
+
+    /// An unbound session in the next slot.
+    pub(super) fn add(&mut self, spec: &SessionSpec) {
+        self.rows.push(Session {
+            next_client_seq: 1,
+            next_report: 1,
+            login_time: Nanos(0),
+            generation: 0,
+            last_urn: Urn(0),
+            oldest: NONE,
+            youngest: NONE,
+            open_orders: 0,
+            firm: spec.firm,
+            default_account: spec.default_account,
+            next_waiting: NOBODY,
+            bound: false,
+            cancel_on_disconnect: false,
+            entry_closed: false,
+            disabled: false,
+        });
     }
 
     pub(super) fn count(&self) -> u16 {
@@ -153,10 +163,13 @@ impl Sessions {
         *arena.link_mut(youngest, |order| &mut order.session_next, &mut session.oldest) = slot;
     }
 
-    /// Takes an order out of its session's list; `order` is a copy of it. O(1).
+    /// Takes the order in `slot` out of its session's list; `order` is a copy of it. O(1).
     #[inline(always)]
-    pub(super) fn unlink(&mut self, arena: &mut Arena, order: &Order) {
+    pub(super) fn unlink(&mut self, arena: &mut Arena, slot: u32, order: &Order) {
         let (previous, next) = (order.session_previous, order.session_next);
+        if self.swept == slot {
+            self.swept = next;
+        }
         let session = &mut self.rows[order.session.0 as usize];
         session.open_orders -= 1;
         *arena.link_mut(previous, |order| &mut order.session_next, &mut session.oldest) = next;

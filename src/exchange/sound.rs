@@ -4,7 +4,9 @@
 //! exchange. The configuration names file and key of most faults before, and asks here last. Days of core version 1 are
 //! held to what their release checked. O(accounts x positions + symbols), allocates. Must not know configurations.
 
+use super::act::WHOLE;
 use super::genesis::*;
+use super::roster::Roster;
 use super::ticks::{LEVELS_MAX, RANGES_MAX, TickRange};
 use crate::types::*;
 use std::collections::BTreeSet;
@@ -45,7 +47,52 @@ impl Genesis {
         let openings = self.openings.len();
         ensure(openings == 0 || openings == self.accounts.len(), "openings by account")?;
         let later = references.len() + openings + self.tick_ranges.len();
-        ensure(strict || later == 0, "values that core version 1 does not have")
+        ensure(strict || later == 0, "values that core version 1 does not have")?;
+        self.check_admin()
+    }
+
+    fn check_admin(&self) -> Checked {
+        let admin = &self.admin;
+        if *admin == Administration::default() {
+            return Ok(());
+        }
+        ensure(self.rules()?.acts(), "acts before core version 3")?;
+        let (symbols, accounts) = (self.symbols_max(), self.accounts_max());
+        ensure(symbols <= SYMBOLS_MAX, "symbols and spare_symbols are more than 10000")?;
+        let few = accounts <= ACCOUNTS_MAX && self.firms_max() < u16::MAX.into();
+        ensure(few, "accounts and spare_accounts are more than 60000")?;
+        ensure(
+            accounts * symbols <= POSITIONS_MAX,
+            "accounts x symbols with the spare ones above 2^25",
+        )?;
+        ensure(
+            self.sessions_max() <= SESSIONS_MAX,
+            "sessions and spare_sessions are more than 3844",
+        )?;
+        ensure(admin.room.acts <= ACTS_MAX, "acts_max above 50000")?;
+        ensure(admin.transfers.len() <= TRANSFERS_KEPT, "more than 10000 earlier transfers")?;
+        let mut bands = admin.bands.iter().peekable();
+        let all = ladders(&self.symbols, &self.tick_ranges).zip(&self.symbols);
+        for (locate, (ladder, s)) in (1u16..).zip(all) {
+            let Some(band) = bands.next_if(|band| band.locate.0 == locate) else { continue };
+            let (min, max) = (band.price_min, band.price_max);
+            let around = 0 < min.0 && min <= s.price_min && s.price_max <= max && max <= Price::MAX;
+            let on_tick = ladder.level(min).is_some() && ladder.level(max).is_some();
+            let fits =
+                around && on_tick && ladder.floor(max) <= LEVELS_MAX && band.percent <= WHOLE;
+            ensure(fits, "outermost prices of a band")?;
+        }
+        ensure(bands.next().is_none(), "bands by symbol")?;
+        let roster = Roster::of(self);
+        let lengths = [
+            roster.symbols.len(),
+            roster.firms.len(),
+            roster.accounts.len(),
+            roster.sessions.len(),
+        ];
+        let listed =
+            [self.symbols.len(), self.firms.len(), self.accounts.len(), self.sessions.len()];
+        ensure(lengths == listed, "a standing deed adds what Genesis does not list")
     }
 
     fn check_prices(&self) -> Checked {

@@ -4,9 +4,11 @@
 //! Built by `exchange`, changed by `order_manager` and `mass`, read by `risk` and `check`. Holds no
 //! rule of its own.
 
+use super::act::Journal;
 use super::market::Market;
 use super::matching::Books;
 use super::order_index::OrderIndex;
+use super::sweep::Sweeps;
 use super::wallet::Wallet;
 
 /// The state behind every order.
@@ -18,4 +20,6 @@ pub(super) struct State {
     /// Resting orders' part of the entity sum.
     pub(super) orders_sum: u64,
     pub(super) orders_max: u32,
+    pub(super) journal: Journal,
+    pub(super) sweeps: Sweeps,
 }

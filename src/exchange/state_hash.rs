@@ -45,6 +45,19 @@ pub fn mix(a: u64, b: u64) -> u64 {
     product as u64 ^ (product >> 64) as u64
 }
 
+/// A sum over bytes that sees each of them and its place.
+pub(super) fn fold(bytes: &[u8]) -> u64 {
+    let step = |sum: u64, word: &[u8; 8]| {
+        let mixed = sum.rotate_left(23) ^ u64::from_le_bytes(*word) ^ 0x9E37_79B9_7F4A_7C15;
+        mix(mixed, 0xD6E8_FEB8_6659_FD93)
+    };
+    let (words, rest) = bytes.as_chunks::<8>();
+    let sum = words.iter().fold(bytes.len() as u64, step);
+    let mut last = [0; 8];
+    last[..rest.len()].copy_from_slice(rest);
+    if rest.is_empty() { sum } else { step(sum, &last) }
+}
+
 /// The chain after `event`. Covers kind, every field of the head but `previous` (which the exchange
 /// leaves 0) and every byte that the body has in a record of a day with these rules.
 #[inline(always)]

@@ -23,6 +23,7 @@ pub struct TickRange {
 }
 
 /// Admitted prices of one symbol, from 0 on.
+#[derive(Clone, Debug)]
 pub struct Ladder {
     tick: u32,
     /// (2^64 - 1) / `tick`: a multiplication by it is faster than a division.
@@ -31,7 +32,7 @@ pub struct Ladder {
     steps: Box<[Step]>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 struct Step {
     from: u32,
     tick: u32,

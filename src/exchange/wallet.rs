@@ -3,9 +3,10 @@
 //! A resting buy order holds price x open in cash, a resting sell order its open shares. An incoming
 //! order holds nothing while it is worked: nobody sees the state between two commands, so only what
 //! it paid and what rests of it is booked. Consumes checked amounts; keeps the entity sum of the state
-//! hash. Must not know orders, books or sessions. Every operation is O(1).
+//! hash. Must not know orders, books or sessions. Every operation of an order is O(1).
 
 use super::genesis::{AccountSpec, Genesis, GenesisError, Limits, POSITIONS_MAX, TOTAL_MAX};
+use super::roster::Place;
 use super::state_hash::{self, account_keys, position_keys};
 use super::view::{AccountView, PositionView};
 use crate::planted::{self, Bug};
@@ -36,10 +37,28 @@ struct Account {
     /// Key of free cash in the state hash.
     free_key: u64,
     limits: Limits,
+    open_orders: u32,
     firm: u16,
+    /// [`CONTROLLED`] and [`DISABLED`]. With either, its orders need `controls::check`.
+    marks: u8,
 }
 
 const _: () = assert!(size_of::<Account>() == 64);
+
+/// The roster has a control for the account beyond its `limits`.
+const CONTROLLED: u8 = 1;
+/// A session has disabled the account's order entry.
+const DISABLED: u8 = 2;
+
+/// What orders read and count of a firm.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Firm {
+    open_orders: u32,
+    /// Its orders need `controls::check`.
+    pub(super) guarded: bool,
+    /// It has a default for self-match prevention.
+    pub(super) prevents: bool,
+}
 
 /// Shares of one symbol in one account. 32 bytes, so that none lies on two cache lines.
 #[repr(C, align(32))]
@@ -68,6 +87,12 @@ pub(super) fn needs(side: Side, price: Price, quantity: Quantity) -> u64 {
 pub(super) struct Wallet {
     accounts: Vec<Account>,
     positions: Table<Position>,
+    firms: Vec<Firm>,
+    /// `day_shares` of each firm and symbol, over all its accounts.
+    firm_shares: Table<u64>,
+    /// Cash of all accounts, then their shares by locate.
+    totals: Vec<u64>,
+    /// Places for symbols in a row of `positions` and `firm_shares`.
     symbols: usize,
     sum: u64,
 }
@@ -80,41 +105,58 @@ impl Wallet {
 
     /// Opening balances. Allocates and touches.
     pub(super) fn new(genesis: &Genesis) -> Result<Wallet, GenesisError> {
-        let symbols = genesis.symbols.len();
-        let count = genesis.accounts.len() * symbols;
+        let symbols = genesis.symbols_max();
+        let count = genesis.accounts_max() * symbols;
         if count > POSITIONS_MAX {
             return Err(GenesisError::Inconsistent("accounts x symbols above 2^25"));
         }
         let cash = genesis.accounts.iter().try_fold(0u64, |sum, a| sum.checked_add(a.cash.0));
-        if cash.is_none_or(|cash| cash > TOTAL_MAX) {
+        let Some(cash) = cash.filter(|&cash| cash <= TOTAL_MAX) else {
             return Err(GenesisError::Inconsistent("opening cash of all accounts above 2^62"));
-        }
-        let positions = Table::new(count, Position::default());
-        let mut wallet = Wallet { accounts: Vec::new(), positions, symbols, sum: 0 };
-        let mut totals = vec![0u64; symbols];
-        for (slot, spec) in (0u16..).zip(&genesis.accounts) {
-            wallet.open(AccountSlot(slot), spec, &mut totals)?;
+        };
+        let mut wallet = Wallet {
+            accounts: Vec::with_capacity(genesis.accounts_max()),
+            positions: Table::new(count, Position::default()),
+            firms: vec![Firm::default(); genesis.firms_max()],
+            firm_shares: Table::new(genesis.firms_max() * symbols, 0),
+            totals: vec![0; 1 + symbols],
+            symbols,
+            sum: 0,
+        };
+        wallet.totals[0] = cash;
+        for spec in &genesis.accounts {
+            wallet.open(spec)?;
         }
         Ok(wallet)
     }
 
-    fn open(
-        &mut self,
-        slot: AccountSlot,
-        spec: &AccountSpec,
-        totals: &mut [u64],
-    ) -> Result<(), GenesisError> {
+    /// An account of `firm` in the next slot, without cash, shares and limits. O(symbols).
+    pub(super) fn add(&mut self, firm: u16) -> AccountSlot {
+        let slot = AccountSlot(self.accounts.len() as u16);
         let keys = account_keys(slot);
-        let AccountSpec { cash, limits, firm, .. } = *spec;
-        let balance = Balance { free: cash.0, ..Balance::empty(keys) };
-        self.accounts.push(Account { cash: balance, free_key: keys[0], limits, firm });
+        let (cash, limits) = (Balance::empty(keys), Limits::default());
+        self.accounts.push(Account {
+            cash,
+            free_key: keys[0],
+            limits,
+            open_orders: 0,
+            firm,
+            marks: 0,
+        });
         for locate in (1..=self.symbols as u16).map(Locate) {
             let at = self.at(slot, locate);
             self.positions[at].shares = Balance::empty(position_keys(slot, locate));
         }
-        self.sum = self.sum.wrapping_add(keys[0].wrapping_mul(cash.0));
+        slot
+    }
+
+    fn open(&mut self, spec: &AccountSpec) -> Result<(), GenesisError> {
+        let slot = self.add(spec.firm);
+        let account = &mut self.accounts[slot.0 as usize];
+        (account.cash.free, account.limits) = (spec.cash.0, spec.limits);
+        self.sum = self.sum.wrapping_add(account.free_key.wrapping_mul(spec.cash.0));
         for &(locate, shares) in &spec.positions {
-            let total = &mut totals[locate.0 as usize - 1];
+            let total = &mut self.totals[locate.0 as usize];
             *total = total
                 .checked_add(shares)
                 .filter(|&total| total <= TOTAL_MAX)
@@ -151,6 +193,103 @@ impl Wallet {
         &self.accounts[account.0 as usize].limits
     }
 
+    /// True when orders of an account of ours need `controls::check`.
+    #[inline(always)]
+    pub(super) fn is_guarded(&self, account: AccountSlot) -> bool {
+        let account = &self.accounts[account.0 as usize];
+        (account.marks | self.firms[account.firm as usize].guarded as u8) != 0
+    }
+
+    /// True when the firm of an account of ours has a default for self-match prevention.
+    #[inline(always)]
+    pub(super) fn prevents(&self, account: AccountSlot) -> bool {
+        self.firms[self.firm(account) as usize].prevents
+    }
+
+    /// A firm of ours, to mark it.
+    pub(super) fn firm_mut(&mut self, firm: u16) -> &mut Firm {
+        &mut self.firms[firm as usize]
+    }
+
+    /// Sets the limits of an account of ours, and whether the roster has other controls for it.
+    pub(super) fn control(&mut self, account: AccountSlot, limits: Limits, controlled: bool) {
+        let account = &mut self.accounts[account.0 as usize];
+        account.limits = limits;
+        account.marks = account.marks & DISABLED | if controlled { CONTROLLED } else { 0 };
+    }
+
+    /// Disables or enables the order entry of an account of ours.
+    pub(super) fn disable(&mut self, account: AccountSlot, disabled: bool) {
+        let marks = &mut self.accounts[account.0 as usize].marks;
+        *marks = *marks & CONTROLLED | if disabled { DISABLED } else { 0 };
+    }
+
+    pub(super) fn is_disabled(&self, account: AccountSlot) -> bool {
+        self.accounts[account.0 as usize].marks & DISABLED != 0
+    }
+
+    /// Resting orders of a firm or an account.
+    pub(super) fn open_orders(&self, place: Place) -> u32 {
+        match place {
+            Place::Firm(firm) => self.firms[firm as usize].open_orders,
+            Place::Account(account) => self.accounts[account.0 as usize].open_orders,
+            _ => 0,
+        }
+    }
+
+    /// [`Wallet::day_shares`] of a firm or an account.
+    pub(super) fn shares_counted(&self, place: Place, locate: Locate) -> u64 {
+        match place {
+            Place::Firm(firm) => self.firm_shares[self.at(AccountSlot(firm), locate)],
+            Place::Account(account) => self.day_shares(account, locate),
+            _ => 0,
+        }
+    }
+
+    /// An order of the account comes to rest (1), or leaves its book (-1).
+    #[inline(always)]
+    pub(super) fn count_order(&mut self, account: AccountSlot, change: i32) {
+        let account = &mut self.accounts[account.0 as usize];
+        account.open_orders = account.open_orders.wrapping_add_signed(change);
+        let firm = &mut self.firms[account.firm as usize];
+        firm.open_orders = firm.open_orders.wrapping_add_signed(change);
+    }
+
+    /// Follows a change of an account's `day_shares`, whose own arithmetic is checked, for its firm.
+    #[inline(always)]
+    fn count_shares(&mut self, account: AccountSlot, locate: Locate, change: i64) {
+        let at = self.at(AccountSlot(self.firm(account)), locate);
+        self.firm_shares[at] = self.firm_shares[at].wrapping_add_signed(change);
+    }
+
+    /// Free cash of an account of ours, or with a symbol its free shares.
+    pub(super) fn free_of(&self, account: AccountSlot, asset: Option<Locate>) -> u64 {
+        match asset {
+            None => self.accounts[account.0 as usize].cash.free,
+            Some(locate) => self.free(account, locate, Side::Sell),
+        }
+    }
+
+    /// True when all accounts together may have `amount` more cash, or with a symbol shares.
+    pub(super) fn can_take(&self, asset: Option<Locate>, amount: u64) -> bool {
+        amount <= TOTAL_MAX - self.totals[asset.map_or(0, |locate| locate.0 as usize)]
+    }
+
+    /// A deposit, or below 0 a withdrawal, that [`Wallet::can_take`] or [`Wallet::free_of`] allows.
+    pub(super) fn transfer(&mut self, account: AccountSlot, asset: Option<Locate>, amount: i64) {
+        let (balance, key) = match asset {
+            None => (&mut self.accounts[account.0 as usize].cash, account_keys(account)[0]),
+            Some(locate) => {
+                (&mut self.rows_mut(account, locate).1.shares, position_keys(account, locate)[0])
+            }
+        };
+        let moved = |value: u64| value.checked_add_signed(amount).expect("the amount was checked");
+        balance.free = moved(balance.free);
+        let total = &mut self.totals[asset.map_or(0, |locate| locate.0 as usize)];
+        *total = moved(*total);
+        self.sum = self.sum.wrapping_add(key.wrapping_mul(amount as u64));
+    }
+
     /// What a new order may use: cash to buy, shares to sell.
     #[inline(always)]
     pub(super) fn free(&self, account: AccountSlot, locate: Locate, side: Side) -> u64 {
@@ -169,6 +308,7 @@ impl Wallet {
     pub(super) fn accept(&mut self, account: AccountSlot, locate: Locate, quantity: Quantity) {
         let at = self.at(account, locate);
         self.positions[at].day_shares += quantity.0 as u64;
+        self.count_shares(account, locate, quantity.0.into());
     }
 
     /// Shares of an accepted order that will not trade: they no longer count against the day.
@@ -176,6 +316,7 @@ impl Wallet {
     pub(super) fn drop_open(&mut self, account: AccountSlot, locate: Locate, quantity: Quantity) {
         let at = self.at(account, locate);
         self.positions[at].day_shares -= quantity.0 as u64;
+        self.count_shares(account, locate, -i64::from(quantity.0));
     }
 
     /// Holds what an order that rests may cost.
@@ -215,6 +356,7 @@ impl Wallet {
         balance.free += amount;
         let lost = balance.hold_key.wrapping_mul(amount);
         self.sum = self.sum.wrapping_sub(lost);
+        self.count_shares(account, locate, -i64::from(quantity.0));
     }
 
     /// A resting order of `side` traded: pays or delivers out of what it held.
@@ -280,8 +422,8 @@ impl Wallet {
         self.accounts.iter().map(|account| [account.cash.free, account.cash.held])
     }
 
-    /// Free, held and day shares of every position that has any, with its index (account x symbols
-    /// + locate - 1), ascending. For snapshots.
+    /// Free, held and day shares of every position that has any, with its index (account x places
+    /// for symbols + locate - 1), ascending. For snapshots.
     pub(super) fn positions(&self) -> impl Iterator<Item = (u32, [u64; 3])> + '_ {
         (0u32..)
             .zip(self.positions.iter())
@@ -293,6 +435,8 @@ impl Wallet {
     /// indexes of this wallet; the caller has checked both. For restoring.
     pub(super) fn set_balances(&mut self, cash: &[[u64; 2]], positions: &[(u32, [u64; 3])]) {
         self.sum = 0;
+        self.totals.fill(0);
+        self.totals[0] = cash.as_flattened().iter().sum();
         for ((slot, account), &[free, held]) in (0u16..).zip(&mut self.accounts).zip(cash) {
             let lost = if planted::is(Bug::ForgetHold) { held } else { 0 };
             (account.cash.free, account.cash.held) = (free + lost, held - lost);
@@ -308,6 +452,8 @@ impl Wallet {
             let account = AccountSlot((at as usize / self.symbols) as u16);
             let locate = Locate((at as usize % self.symbols) as u16 + 1);
             self.sum = self.sum.wrapping_add(state_hash::position(account, locate, free, held));
+            self.totals[locate.0 as usize] += free + held;
+            self.count_shares(account, locate, day_shares as i64);
         }
     }
 
@@ -340,7 +486,7 @@ impl Wallet {
         (&mut self.accounts[account.0 as usize], &mut self.positions[at])
     }
 
-    /// Index of a position. Callers have checked account and locate, so it cannot overflow.
+    /// Index of a position, or with a firm's index in `firm_shares`. Callers have checked account and locate, so it cannot overflow.
     #[inline(always)]
     fn at(&self, account: AccountSlot, locate: Locate) -> usize {
         let row = (account.0 as usize).wrapping_mul(self.symbols);

@@ -181,7 +181,16 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
         | EventBody::Rested(_)
         | EventBody::Clock(_)
         | EventBody::ClientId(_)
-        | EventBody::KeyName(_) => return None,
+        | EventBody::KeyName(_)
+        | EventBody::ActReason(_)
+        | EventBody::Proposed(_)
+        | EventBody::Enacted(_)
+        | EventBody::Acted(_)
+        | EventBody::Shown(_)
+        | EventBody::Looked(_)
+        | EventBody::Swept(_)
+        | EventBody::MassCanceled(_)
+        | EventBody::EntrySwitched(_) => return None,
     })
 }
 

@@ -93,7 +93,16 @@ pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
         | EventBody::CancelRefused(_)
         | EventBody::Clock(_)
         | EventBody::ClientId(_)
-        | EventBody::KeyName(_) => return None,
+        | EventBody::KeyName(_)
+        | EventBody::ActReason(_)
+        | EventBody::Proposed(_)
+        | EventBody::Enacted(_)
+        | EventBody::Acted(_)
+        | EventBody::Shown(_)
+        | EventBody::Looked(_)
+        | EventBody::Swept(_)
+        | EventBody::MassCanceled(_)
+        | EventBody::EntrySwitched(_) => return None,
     })
 }
 

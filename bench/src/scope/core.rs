@@ -107,6 +107,7 @@ fn genesis(plan: &Plan, core_version: u16) -> Genesis {
         tick_ranges: Vec::new(),
         references: Vec::new(),
         openings: Vec::new(),
+        admin: Default::default(),
     }
 }
 

@@ -60,6 +60,7 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
         Some(Command::Mode(Mode::Normal)) => writeln!(out, "Mode(Normal)")?,
         Some(Command::Mode(Mode::CancelOnly)) => writeln!(out, "Mode(CancelOnly)")?,
         Some(Command::Mode(Mode::Halt)) => writeln!(out, "Mode(Halt)")?,
+        Some(Command::Act(bytes)) => writeln!(out, "{:?}", rialto::exchange::act::Act::get(bytes))?,
     }
     Ok(())
 }
@@ -70,6 +71,8 @@ fn message(head: &MessageHead, body: &MessageBody) -> String {
         MessageBody::Replace(m) => plain(m.fields()),
         MessageBody::Cancel(m) => plain(m.fields()),
         MessageBody::Query => "Query".into(),
+        MessageBody::MassCancel(m) => format!("{m:?}"),
+        MessageBody::SwitchEntry(m) => format!("{m:?}"),
         MessageBody::Unparsed(m) => plain(m.fields()),
     };
     let MessageHead { session, generation, client_seq, verdict, .. } = head;

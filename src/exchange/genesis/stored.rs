@@ -79,6 +79,7 @@ impl Genesis {
                 w.put_u64_le(opening.cash.0);
                 w.put_u32_le(opening.shares);
             }
+            self.admin.encode(&mut w);
             let length = w.len() as u32; // 60,000 accounts with 10,000 positions are 6 GB: refused before
             w[2..6].copy_from_slice(&length.to_le_bytes());
         }
@@ -158,6 +159,10 @@ impl Genesis {
                 openings.push(Opening { cash: Notional(r.u64()?), shares: r.u32()? });
             }
         }
+        let admin = match core_version > 2 && r.0.has_remaining() {
+            true => Administration::decode(&mut r)?,
+            false => Administration::default(),
+        };
         if r.0.has_remaining() {
             return Err(GenesisError::Length);
         }
@@ -176,6 +181,7 @@ impl Genesis {
             tick_ranges,
             references,
             openings,
+            admin,
         };
         genesis.check()?;
         Ok(genesis)
@@ -255,21 +261,21 @@ pub fn begun_by(payload: &[u8]) -> Option<(u16, Option<Alpha<10>>)> {
     Some((core_version, Some(Alpha(r.take().ok()?))))
 }
 
-struct Reader<'a>(&'a [u8]);
+pub(super) struct Reader<'a>(&'a [u8]);
 
 impl Reader<'_> {
-    fn take<const N: usize>(&mut self) -> Result<[u8; N], GenesisError> {
+    pub(super) fn take<const N: usize>(&mut self) -> Result<[u8; N], GenesisError> {
         let mut bytes = [0; N];
         self.0.try_copy_to_slice(&mut bytes)?;
         Ok(bytes)
     }
-    fn u16(&mut self) -> Result<u16, GenesisError> {
+    pub(super) fn u16(&mut self) -> Result<u16, GenesisError> {
         Ok(self.0.try_get_u16_le()?)
     }
-    fn u32(&mut self) -> Result<u32, GenesisError> {
+    pub(super) fn u32(&mut self) -> Result<u32, GenesisError> {
         Ok(self.0.try_get_u32_le()?)
     }
-    fn u64(&mut self) -> Result<u64, GenesisError> {
+    pub(super) fn u64(&mut self) -> Result<u64, GenesisError> {
         Ok(self.0.try_get_u64_le()?)
     }
 }
@@ -283,6 +289,7 @@ impl From<TryGetError> for GenesisError {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::exchange::act::{Deed, Record};
 
     fn sample() -> Genesis {
         Genesis {
@@ -323,13 +330,25 @@ mod tests {
                 configured: Price(12_000),
             }],
             openings: vec![Opening { cash: Notional(5), shares: 6 }],
+            admin: Administration {
+                room: Room { symbols: 1, accounts: 2, sessions: 3, acts: 4 },
+                bands: vec![Band {
+                    locate: Locate(1),
+                    percent: 50_000,
+                    price_min: Price(100),
+                    price_max: Price(20_000_000),
+                }],
+                standing: vec![Record::configured(Deed::Close {})],
+                transfers: vec![[7, 8]],
+            },
         }
     }
 
     /// As days of core version 1 are.
     fn first_version() -> Genesis {
         let (tick_ranges, references, openings) = (vec![], vec![], vec![]);
-        Genesis { core_version: 1, tick_ranges, references, openings, ..sample() }
+        let admin = Administration::default();
+        Genesis { core_version: 1, tick_ranges, references, openings, admin, ..sample() }
     }
 
     #[test]

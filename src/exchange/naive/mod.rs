@@ -372,7 +372,17 @@ impl Naive {
             | EventBody::NotApplied(_)
             | EventBody::QueryResponse(_)
             | EventBody::CancelRefused(_) => (true, false),
-            EventBody::Clock(_) | EventBody::ClientId(_) | EventBody::KeyName(_) => (false, false),
+            EventBody::Clock(_)
+            | EventBody::ClientId(_)
+            | EventBody::KeyName(_)
+            | EventBody::ActReason(_)
+            | EventBody::Proposed(_)
+            | EventBody::Enacted(_)
+            | EventBody::Acted(_)
+            | EventBody::Shown(_)
+            | EventBody::Looked(_)
+            | EventBody::Swept(_) => (false, false),
+            EventBody::MassCanceled(_) | EventBody::EntrySwitched(_) => (true, false),
         };
         let mut head = EventHead {
             command: self.seq,

@@ -142,7 +142,8 @@ impl Naive {
             account: AccountName::BLANK,
             side: 0,
             capacity: 0,
-            zero: [0; 2],
+            barred: 0,
+            zero: 0,
             received: self.received,
         }
     }

@@ -6,6 +6,7 @@
 //! what is written is checked, each length, link and sum, so that damaged bytes are an error and
 //! never another book. Layout: `exchange.md`, Snapshot. Must not know files.
 
+mod acts;
 mod restore;
 #[cfg(test)]
 mod tests;
@@ -16,7 +17,7 @@ use super::arena::Order;
 use super::genesis::GenesisError;
 use super::market::Day;
 use super::rules::Rules;
-use super::state_hash::mix;
+use super::state_hash::fold;
 use bytes::{BufMut, TryGetError};
 
 /// Version of the newest layout. A day keeps the layout of its core version, so that the release before
@@ -77,19 +78,6 @@ const POSITION_BYTES: usize = 28;
 const ORDER_BYTES: usize = 36;
 const TAIL_BYTES: usize = 16;
 
-/// A sum over bytes that sees each of them and its place.
-fn fold(bytes: &[u8]) -> u64 {
-    let step = |sum: u64, word: &[u8; 8]| {
-        let mixed = sum.rotate_left(23) ^ u64::from_le_bytes(*word) ^ 0x9E37_79B9_7F4A_7C15;
-        mix(mixed, 0xD6E8_FEB8_6659_FD93)
-    };
-    let (words, rest) = bytes.as_chunks::<8>();
-    let sum = words.iter().fold(bytes.len() as u64, step);
-    let mut last = [0; 8];
-    last[..rest.len()].copy_from_slice(rest);
-    if rest.is_empty() { sum } else { step(sum, &last) }
-}
-
 impl Exchange {
     /// Appends the whole state to `out`. The same state gives the same bytes on any machine. O(state).
     pub fn save(&self, out: &mut Vec<u8>) {
@@ -129,18 +117,20 @@ impl Exchange {
         out.put_u32_le(listed.len() as u32);
         out.put_u32_le(fresh);
         out.put_u8(market.mode as u8);
-        out.put_slice(&[0; 3]);
+        let of_acts = acts::bytes(self);
+        out.put_slice(&[!of_acts.is_empty() as u8, 0, 0]);
         debug_assert_eq!(out.len() - start, HEAD_BYTES);
+        out.put_slice(&of_acts);
 
         let long = self.rules.long_snapshots();
         if long {
             out.put_u64_le(market.second);
         }
-        for (_, row) in market.symbols() {
+        for (locate, row) in market.symbols() {
             if long {
                 out.put_u32_le(row.last.0);
             }
-            out.put_u8(row.halted as u8);
+            out.put_u8(market.roster.listing(locate).halt.is_some() as u8);
         }
         for slot in 0..sessions.count() {
             let row = sessions.row(crate::types::SessionSlot(slot));
@@ -151,7 +141,7 @@ impl Exchange {
             out.put_u32_le(row.last_urn.0);
             out.put_u8(row.bound as u8);
             out.put_u8(row.cancel_on_disconnect as u8);
-            out.put_u16_le(0);
+            out.put_slice(&[row.disabled as u8, 0]);
         }
         for slot in &waiting {
             out.put_u16_le(slot.0);
@@ -168,7 +158,7 @@ impl Exchange {
         for (at, &slot) in orders.iter().enumerate() {
             // In this order the slots are far apart, and each would be a wait for memory.
             state.books.arena.soon(orders.get(at + DISTANCE).copied().unwrap_or(slot));
-            put_order(out, slot, state.books.arena.order(slot));
+            put_order(out, slot, state.books.arena.order(slot), self.rules);
         }
         for &slot in listed {
             out.put_u32_le(slot);
@@ -202,7 +192,7 @@ fn split_free(free: &[u32], slots: u32) -> (&[u32], u32) {
     (&free[..listed], fresh)
 }
 
-fn put_order(out: &mut Vec<u8>, slot: u32, order: &Order) {
+fn put_order(out: &mut Vec<u8>, slot: u32, order: &Order, rules: Rules) {
     let mut bytes = [0; ORDER_BYTES];
     let mut rest = &mut bytes[..];
     rest.put_u32_le(slot);
@@ -217,5 +207,6 @@ fn put_order(out: &mut Vec<u8>, slot: u32, order: &Order) {
     rest.put_u8(order.side.letter());
     rest.put_u8(order.capacity);
     rest.put_u8(order.cross);
+    rest.put_u8(if rules.acts() { order.options } else { 0 });
     out.extend_from_slice(&bytes);
 }

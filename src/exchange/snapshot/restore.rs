@@ -2,10 +2,10 @@
 
 use super::super::Exchange;
 use super::super::arena::Order;
-use super::super::command::{Mode, Phase};
-use super::super::genesis::StoredGenesis;
+use super::super::command::{FLAGS_OPTIONS, Mode, Phase};
+use super::super::genesis::{StoredGenesis, TOTAL_MAX};
 use super::super::market::Day;
-use super::super::state_hash;
+use super::super::{check, state_hash};
 use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
 use crate::planted::{self, Bug};
@@ -32,6 +32,9 @@ struct Head {
     orders: usize,
     listed: usize,
     fresh: u32,
+    /// Symbols, sessions and accounts.
+    counts: [usize; 3],
+    has_acts: bool,
 }
 
 impl Exchange {
@@ -51,21 +54,28 @@ impl Exchange {
         }
         let mut exchange = Exchange::of_day(genesis)?;
         let head = read_head(&mut bytes, &exchange)?;
-        let genesis = genesis.genesis();
+        if head.has_acts {
+            acts::read(&mut bytes, &mut exchange)?;
+        }
+        let roster = exchange.roster();
+        let [symbols, sessions, accounts] = head.counts;
+        if head.counts != [roster.symbols.len(), roster.sessions.len(), roster.accounts.len()] {
+            return Err(Inconsistent("a count is not that of Genesis"));
+        }
         let (second, price) =
             if rules.long_snapshots() { (SECOND_BYTES, PRICE_BYTES) } else { (0, 0) };
         let counts = [
-            HEAD_BYTES + second,
-            genesis.symbols.len() * (price + 1),
-            genesis.sessions.len() * SESSION_BYTES,
+            second,
+            symbols * (price + 1),
+            sessions * SESSION_BYTES,
             head.waiting * 2,
-            genesis.accounts.len() * CASH_BYTES,
+            accounts * CASH_BYTES,
             head.positions * POSITION_BYTES,
             head.orders * ORDER_BYTES,
             head.listed * 4,
             TAIL_BYTES,
         ];
-        if whole.len() != counts.iter().sum::<usize>() {
+        if bytes.len() != counts.iter().sum::<usize>() {
             return Err(Length);
         }
         read_market(&mut bytes, &head, &mut exchange)?;
@@ -77,6 +87,7 @@ impl Exchange {
         exchange.numbers.matches = bounded(head.matches)?;
         read_orders(&mut bytes, &head, &mut exchange)?;
         check_holds(&exchange, &cash, &positions)?;
+        acts::check(&exchange)?;
         let (built, said) = (exchange.state_hash(), bytes.try_get_u64_le()?);
         if built != said {
             return Err(RestoreError::StateHash { built, said });
@@ -95,16 +106,12 @@ fn read_head(bytes: &mut &[u8], exchange: &Exchange) -> Result<Head, RestoreErro
         [bytes.try_get_u64_le()?, bytes.try_get_u64_le()?, bytes.try_get_u64_le()?];
     let references = bytes.try_get_u32_le()?;
     let [ending, waiting] = [bytes.try_get_u16_le()?, bytes.try_get_u16_le()?];
-    let genesis = exchange.genesis();
-    for count in [genesis.symbols.len(), genesis.sessions.len(), genesis.accounts.len()] {
-        if bytes.try_get_u32_le()? as usize != count {
-            return Err(Inconsistent("a count is not that of Genesis"));
-        }
-    }
     let mut count = || bytes.try_get_u32_le();
+    let counts = [count()?, count()?, count()?].map(|count| count as usize);
     let [positions, orders, listed, fresh] = [count()?, count()?, count()?, count()?];
     let mode = Mode::from_byte(bytes.try_get_u8()?).ok_or(Inconsistent("mode"))?;
-    let zero = bytes.try_get_uint_le(3)?;
+    let has_acts = flag(bytes)?;
+    let zero = bytes.try_get_u16_le()?;
     let slots = exchange.state.books.arena.slots();
     let used = fresh.checked_sub(listed).filter(|_| fresh <= slots);
     if used != Some(orders) || orders > exchange.state.orders_max || zero != 0 {
@@ -132,6 +139,8 @@ fn read_head(bytes: &mut &[u8], exchange: &Exchange) -> Result<Head, RestoreErro
         orders: orders as usize,
         listed: listed as usize,
         fresh,
+        counts,
+        has_acts,
     })
 }
 
@@ -176,15 +185,14 @@ fn read_market(
     if long {
         market.second = bytes.try_get_u64_le()?;
     }
-    for locate in 1..=exchange.genesis().symbols.len() as u16 {
+    for locate in (1..=head.counts[0] as u16).map(Locate) {
         let last = if long { Price(bytes.try_get_u32_le()?) } else { Price(0) };
-        let halted = flag(bytes)?;
-        let row = exchange.state.market.symbol_mut(Locate(locate));
-        let row = row.ok_or(Inconsistent("symbols"))?;
         if last > Price::MAX {
             return Err(Inconsistent("a last price"));
         }
-        (row.last, row.halted) = (last, halted);
+        let reason = market.roster.listing(locate).halt.unwrap_or_default();
+        market.set_halt(locate, flag(bytes)?.then_some(reason));
+        market.note_price(locate, last);
     }
     exchange.prices_known = long || head.matches == 0;
     Ok(())
@@ -205,7 +213,8 @@ fn read_sessions(
         row.last_urn = Urn(bytes.try_get_u32_le()?);
         row.bound = flag(bytes)?;
         row.cancel_on_disconnect = flag(bytes)? && !planted::is(Bug::SnapshotForgetsFlag);
-        if row.next_client_seq == 0 || row.next_report == 0 || bytes.try_get_u16_le()? != 0 {
+        row.disabled = flag(bytes)?;
+        if row.next_client_seq == 0 || row.next_report == 0 || bytes.try_get_u8()? != 0 {
             return Err(Inconsistent("a session"));
         }
     }
@@ -222,29 +231,26 @@ fn read_sessions(
 /// Free and held cash of each account; free, held and day shares of positions by index.
 type Balances = (Vec<[u64; 2]>, Vec<(u32, [u64; 3])>);
 
-/// Balances whose sums are those of Genesis.
+/// Balances whose sums are those of Genesis, with deposits and withdrawals.
 fn read_wallet(
     bytes: &mut &[u8],
     head: &Head,
     exchange: &Exchange,
 ) -> Result<Balances, RestoreError> {
-    let genesis = exchange.genesis();
-    let symbols = genesis.symbols.len();
-    let (mut cash, mut total, mut opening) = (Vec::new(), 0u128, 0u128);
-    for account in &genesis.accounts {
+    let [listed, _, accounts] = head.counts;
+    let symbols = exchange.genesis().symbols_max();
+    let mut rest = check::totals(exchange.genesis(), &exchange.state);
+    if rest.iter().any(|&total| total > TOTAL_MAX.into()) {
+        return Err(Inconsistent("deposits above 2^62"));
+    }
+    let mut cash = Vec::new();
+    for _ in 0..accounts {
         let row = [bytes.try_get_u64_le()?, bytes.try_get_u64_le()?];
-        total += u128::from(row[0]) + u128::from(row[1]);
-        opening += u128::from(account.cash.0);
+        rest[0] -= i128::from(row[0]) + i128::from(row[1]);
         cash.push(row);
     }
-    if total != opening {
+    if rest[0] != 0 {
         return Err(Inconsistent("cash is not that of Genesis"));
-    }
-    let mut rest = vec![0i128; symbols];
-    for account in &genesis.accounts {
-        for &(locate, shares) in &account.positions {
-            rest[locate.0 as usize - 1] += i128::from(shares);
-        }
     }
     let mut positions: Vec<(u32, [u64; 3])> = Vec::with_capacity(head.positions);
     for _ in 0..head.positions {
@@ -252,10 +258,10 @@ fn read_wallet(
         let [free, held, day_shares] =
             [bytes.try_get_u64_le()?, bytes.try_get_u64_le()?, bytes.try_get_u64_le()?];
         let ascending = positions.last().is_none_or(|&(last, _)| last < at);
-        if !ascending || at as usize >= genesis.accounts.len() * symbols {
+        if !ascending || at as usize >= accounts * symbols || at as usize % symbols >= listed {
             return Err(Inconsistent("positions"));
         }
-        rest[at as usize % symbols] -= i128::from(free) + i128::from(held);
+        rest[1 + at as usize % symbols] -= i128::from(free) + i128::from(held);
         positions.push((at, [free, held, bounded(day_shares)?]));
     }
     if rest.iter().any(|&shares| shares != 0) {
@@ -298,7 +304,7 @@ fn read_orders(
     let books = &mut exchange.state.books;
     books.arena.set_free(&listed, head.fresh);
     books.set_references(head.references);
-    let crossed = (1..=exchange.genesis().symbols.len() as u16)
+    let crossed = (1..=head.counts[0] as u16)
         .any(|locate| exchange.state.books.book(Locate(locate)).is_none_or(|b| b.is_crossed()));
     if crossed { Err(Inconsistent("a book is crossed")) } else { Ok(()) }
 }
@@ -314,12 +320,13 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
     let locate = Locate(bytes.try_get_u16_le()?);
     let side = Side::from_letter(bytes.try_get_u8()?).ok_or(Inconsistent("side"))?;
     let [capacity, cross] = [bytes.try_get_u8()?, bytes.try_get_u8()?];
-    if bytes.try_get_u8()? != 0 || bytes.try_get_u16_le()? != 0 {
+    let options = bytes.try_get_u8()?;
+    let known = if exchange.rules.acts() { FLAGS_OPTIONS } else { 0 };
+    if options & !known != 0 || bytes.try_get_u16_le()? != 0 {
         return Err(Inconsistent("an order's last bytes"));
     }
-    let genesis = exchange.genesis();
     let row = exchange.sessions.get(session).ok_or(Inconsistent("session of an order"))?;
-    let firm = genesis.accounts.get(account.0 as usize).map(|a| a.firm);
+    let firm = exchange.roster().accounts.get(account.0 as usize).map(|a| a.firm);
     let book = exchange.state.books.book(locate).ok_or(Inconsistent("symbol of an order"))?;
     let level = book.level_of(price).ok_or(Inconsistent("price of an order"))?;
     // Twice OUCH's largest quantity: adding an execution cannot overflow.
@@ -330,7 +337,7 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
     let mut order = Order::new(locate, side, price, open);
     (order.level, order.executed, order.reference) = (level, executed, reference);
     (order.urn, order.session, order.account) = (urn, session, account);
-    (order.capacity, order.cross) = (capacity, cross);
+    (order.capacity, order.cross, order.options) = (capacity, cross, options);
     Ok(order)
 }
 
@@ -345,6 +352,7 @@ fn place(exchange: &mut Exchange, slot: u32, mut order: Order) -> Result<(), Res
         return Err(Inconsistent("more price pages than Genesis has"));
     }
     state.index.insert(session, urn, slot);
+    state.wallet.count_order(order.account, 1);
     let part = state_hash::order(order.order_ref(slot), open);
     state.orders_sum = state.orders_sum.wrapping_add(part);
     sessions.link(&mut state.books.arena, slot, &mut order);
@@ -359,7 +367,7 @@ fn check_holds(
     positions: &[(u32, [u64; 3])],
 ) -> Result<(), RestoreError> {
     let arena = &exchange.state.books.arena;
-    let symbols = exchange.genesis().symbols.len();
+    let symbols = exchange.genesis().symbols_max();
     let mut cash_held = vec![0u128; cash.len()];
     // Shares held and open, by position; only positions that are in the list may have any.
     let mut shares = vec![(0u64, 0u64); positions.len()];

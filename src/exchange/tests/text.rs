@@ -249,6 +249,17 @@ fn show_body(body: &EventBody) -> String {
         EventBody::CancelRefused(b) => format!("CancelRefused {}", b.urn.0),
         EventBody::ClientId(b) => format!("ClientId {}/{} {:?}", b.session.0, b.urn.0, b.text),
         EventBody::KeyName(b) => format!("KeyName {}/{} {:?}", b.session.0, b.urn.0, b.text),
+        EventBody::ActReason(b) => format!("Why {:?}", b.text),
+        EventBody::Proposed(b) => format!("Proposed {}", b.deed.deed().unwrap()),
+        EventBody::Enacted(b) => format!("Enacted {}", b.deed.deed().unwrap()),
+        EventBody::Acted(b) => format!("Acted {:?}", b.outcome()),
+        EventBody::Shown(b) => {
+            format!("Shown {} {} {} {} {}", b.limit, b.venue, b.own, b.used, b.symbol)
+        }
+        EventBody::Looked(b) => format!("Looked {}", b.refusal),
+        EventBody::Swept(b) => format!("Swept {}", b.count),
+        EventBody::MassCanceled(b) => format!("MassCanceled {} count {}", b.urn.0, b.count),
+        EventBody::EntrySwitched(b) => format!("EntrySwitched {} {}", b.urn.0, b.enable),
         EventBody::Clock(b) => format!("Clock {}", b.second.0 / 1_000_000_000),
     }
 }

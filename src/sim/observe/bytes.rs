@@ -151,7 +151,16 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         | EventBody::Rested(_)
         | EventBody::Clock(_)
         | EventBody::ClientId(_)
-        | EventBody::KeyName(_) => return None,
+        | EventBody::KeyName(_)
+        | EventBody::ActReason(_)
+        | EventBody::Proposed(_)
+        | EventBody::Enacted(_)
+        | EventBody::Acted(_)
+        | EventBody::Shown(_)
+        | EventBody::Looked(_)
+        | EventBody::Swept(_)
+        | EventBody::MassCanceled(_)
+        | EventBody::EntrySwitched(_) => return None,
     };
     Some(bytes.0)
 }

@@ -139,6 +139,7 @@ pub fn draw(kind: Kind, source: &mut impl Source) -> Genesis {
         tick_ranges,
         references: Vec::new(),
         openings: Vec::new(),
+        admin: Default::default(),
     };
     genesis.check().expect("a drawn genesis is consistent");
     genesis

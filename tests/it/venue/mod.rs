@@ -179,6 +179,7 @@ pub fn genesis(sessions: usize) -> Genesis {
         tick_ranges: Vec::new(),
         references: Vec::new(),
         openings: Vec::new(),
+        admin: Default::default(),
     }
 }
 

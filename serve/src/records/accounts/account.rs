@@ -396,7 +396,8 @@ mod tests {
                 account: name,
                 side: b'B',
                 capacity: b'P',
-                zero: [0; 2],
+                barred: 0,
+                zero: 0,
                 received: Nanos(1),
             };
             let event = Event { head, body: EventBody::Rejected(rejected) };

@@ -44,6 +44,7 @@ fn genesis() -> Genesis {
         tick_ranges: Vec::new(),
         references: Vec::new(),
         openings: Vec::new(),
+        admin: Default::default(),
     }
 }
 

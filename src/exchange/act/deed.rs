@@ -1,0 +1,301 @@
+//! Deeds: everything that an act can ask for, and its 80 bytes in a log.
+//!
+//! The bytes are the deed's number, then its fields in their order, then zeros. Deeds name things by name, so they mean
+//! the same on the next day.
+
+use super::values::*;
+use crate::layout::{Field, Value};
+use crate::types::*;
+
+/// A deed as it stands in a log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Packed(pub [u8; Packed::BYTES]);
+
+macro_rules! deeds {
+    ($($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* })*) => {
+        /// What an act asks for. `own` is true in the deeds of a member's risk officer. The exchange sets it and `key`,
+        /// whatever the sender wrote.
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub enum Deed {
+            $( $(#[$meta])* $name { $( $(#[$about])* $field: $ty, )* }, )*
+        }
+
+        $( const _: () = assert!(0 $(+ <$ty as Field>::SIZE)* < Packed::BYTES); )*
+
+        impl Deed {
+            /// Its bytes.
+            pub fn pack(&self) -> Packed {
+                let mut bytes = [0; Packed::BYTES];
+                match *self { $( Deed::$name { $($field,)* } => {
+                    bytes[0] = $number;
+                    let _at = 1;
+                    $(
+                        $field.put(&mut bytes[_at..]);
+                        let _at = _at + <$ty as Field>::SIZE;
+                    )*
+                } )* }
+                Packed(bytes)
+            }
+        }
+
+        impl Packed {
+            /// Bytes of every deed.
+            pub const BYTES: usize = 80;
+
+            /// The deed; `None` for bytes that [`Deed::pack`] does not make.
+            #[inline(never)]
+            pub fn deed(&self) -> Option<Deed> {
+                let deed = match self.0[0] {
+                    $( $number => {
+                        let _at = 1;
+                        $(
+                            let $field = <$ty as Field>::get(&self.0[_at..])?;
+                            let _at = _at + <$ty as Field>::SIZE;
+                        )*
+                        Deed::$name { $($field,)* }
+                    } )*
+                    _ => return None,
+                };
+                (deed.pack() == *self).then_some(deed)
+            }
+        }
+    };
+}
+
+deeds! {
+    /// Refuses new orders and replaces. Cancels still work, and resting orders stay.
+    1 Halt {
+        /// A symbol or the market.
+        target: Target,
+        /// ITCH reason for the feed; may be blank.
+        code: Alpha<4>,
+    }
+    /// Ends a halt.
+    2 Resume {
+        /// A symbol or the market. A symbol that is halted itself stays halted when the market resumes.
+        target: Target,
+    }
+    /// Closes the market for the rest of the day, whatever its hours say.
+    3 Close {}
+    /// Adds a firm.
+    4 AddFirm {
+        /// Its name.
+        firm: FirmName,
+        /// Its limits.
+        bounds: Bounds,
+        /// For its orders that ask for none.
+        prevention: Prevention,
+    }
+    /// Adds an account without cash and shares.
+    5 AddAccount {
+        /// Its name.
+        account: AccountName,
+        /// Its firm.
+        firm: FirmName,
+        /// Its limits.
+        bounds: Bounds,
+        /// False: it cannot trade before `Verify`.
+        verified: bool,
+    }
+    /// Adds a session.
+    6 AddSession {
+        /// Its user.
+        user: User,
+        /// Its firm.
+        firm: FirmName,
+        /// Its default account.
+        account: AccountName,
+        /// Messages per second, at least 1.
+        rate: u32,
+        /// Messages at once, at least 1.
+        burst: u32,
+        /// Sources that may log in.
+        allow: Allow,
+        /// As in `NewKey`.
+        key: u64,
+    }
+    /// Adds a symbol with one tick. Prices are in 1/10,000.
+    7 AddSymbol {
+        /// Its name.
+        symbol: Symbol,
+        /// Price step.
+        tick: u32,
+        /// Order quantities are multiples of this.
+        lot: u32,
+        /// Lowest limit price that any band may have.
+        price_min: Price,
+        /// Highest limit price that any band may have.
+        price_max: Price,
+        /// How far market orders trade from the best opposite price.
+        protection: u32,
+        /// [`Limit::Band`].
+        band: u32,
+        /// [`Limit::Reference`].
+        reference: Price,
+    }
+    /// Marks an account as verified, or as not verified. The record says by whom and when.
+    8 Verify {
+        /// The account.
+        account: AccountName,
+        /// False: it cannot trade.
+        verified: bool,
+    }
+    /// Adds cash or shares to an account.
+    9 Deposit {
+        /// The account.
+        account: AccountName,
+        /// Of the shares; blank for cash.
+        symbol: Symbol,
+        /// Shares, or cash in 1/10,000.
+        amount: u64,
+        /// A second transfer with this id changes nothing.
+        id: TransferId,
+    }
+    /// Takes free cash or free shares from an account.
+    10 Withdraw {
+        /// The account.
+        account: AccountName,
+        /// Of the shares; blank for cash.
+        symbol: Symbol,
+        /// Shares, or cash in 1/10,000.
+        amount: u64,
+        /// A second transfer with this id changes nothing.
+        id: TransferId,
+    }
+    /// The kill switch: ends the sessions of a firm, and refuses its logins.
+    11 Block {
+        /// The firm.
+        firm: FirmName,
+        /// Its orders are canceled, too.
+        cancel: bool,
+        /// The firm stops itself.
+        own: bool,
+    }
+    /// Lets a firm log in again.
+    12 Unblock {
+        /// The firm.
+        firm: FirmName,
+        /// It ends only the firm's own block.
+        own: bool,
+    }
+    /// Cancels the orders that rest now.
+    13 Cancel {
+        /// Whose, or of which symbol.
+        target: Target,
+    }
+    /// Replaces the key of a session, and ends its login.
+    14 NewKey {
+        /// The session.
+        user: User,
+        /// The number from which gateways derive the key: the time of the act, so that none is used twice.
+        key: u64,
+    }
+    /// Ends the login of a session. It may log in again.
+    15 Disconnect {
+        /// The session.
+        user: User,
+    }
+    /// Sets a limit. Resting orders stay.
+    16 SetLimit {
+        /// Whose.
+        target: Target,
+        /// Which.
+        limit: Limit,
+        /// In the limit's unit; 0 removes it.
+        value: u64,
+        /// The member's own limit, which applies beside the venue's.
+        own: bool,
+    }
+    /// Forbids or allows a symbol. Resting orders stay.
+    17 Restrict {
+        /// A firm or an account.
+        target: Target,
+        /// The symbol.
+        symbol: Symbol,
+        /// True forbids it.
+        on: bool,
+        /// The member's own restriction, which applies beside the venue's.
+        own: bool,
+    }
+    /// Sets the self-match prevention of a firm's orders that ask for none.
+    18 SetPrevention {
+        /// The firm.
+        firm: FirmName,
+        /// The default.
+        prevention: Prevention,
+    }
+    /// From the next day on, `old` shares are `new` shares. It replaces an earlier split of the day.
+    19 Split {
+        /// The symbol.
+        symbol: Symbol,
+        /// 1 to 10,000.
+        new: u32,
+        /// 1 to 10,000.
+        old: u32,
+    }
+    /// Who holds the symbol at the close gets cash on the next day. It replaces an earlier dividend of the day.
+    20 Dividend {
+        /// The symbol.
+        symbol: Symbol,
+        /// For each share before any split, in 1/10,000.
+        per_share: Price,
+    }
+    /// The second person agrees.
+    21 Approve {
+        /// Number of the request.
+        request: Seq,
+    }
+    /// Any operator ends a request.
+    22 Decline {
+        /// Number of the request.
+        request: Seq,
+    }
+    /// Asks for limits and their use. It changes nothing and has no record.
+    23 Show {
+        /// Whose.
+        target: Target,
+    }
+}
+
+impl Deed {
+    /// True for what moves money or cannot be undone. What stops trading at once never waits.
+    pub fn needs_second(&self) -> bool {
+        use Deed::*;
+        matches!(
+            self,
+            Close {}
+                | AddFirm { .. }
+                | AddAccount { .. }
+                | AddSession { .. }
+                | AddSymbol { .. }
+                | Deposit { .. }
+                | Withdraw { .. }
+                | Split { .. }
+                | Dividend { .. }
+        )
+    }
+
+    /// True for what stops something: the last places of the journal are kept for these.
+    pub fn stops(&self) -> bool {
+        use Deed::*;
+        matches!(
+            self,
+            Halt { .. } | Block { .. } | Cancel { .. } | NewKey { .. } | Disconnect { .. }
+        )
+    }
+}
+
+impl Field for Packed {
+    const SIZE: usize = Packed::BYTES;
+    #[inline(always)]
+    fn put(self, out: &mut [u8]) {
+        self.0.put(out);
+    }
+    #[inline(always)]
+    fn get(bytes: &[u8]) -> Option<Self> {
+        Field::get(bytes).map(Packed)
+    }
+    fn value(self) -> Value {
+        self.deed().map_or_else(|| self.0.value(), |deed| Value::Text(deed.to_string()))
+    }
+}

@@ -1,0 +1,150 @@
+//! The journal: the records of a day's acts, the requests that wait, and the ids that are used.
+//!
+//! The exchange keeps one. A reader of the event log that pushes what a [`Recorder`] gives it has the same one. Nothing
+//! allocates after [`Journal::of`]. Must not know what a deed does.
+
+use super::super::event::EventBody;
+use super::super::genesis::Genesis;
+use super::super::names::Names;
+use super::super::state_hash::fold;
+use super::*;
+
+/// Requests that wait at most.
+pub const WAITING_MAX: usize = 256;
+
+/// Sums over the id of a deposit or a withdrawal, and over the whole deed; `None` for other deeds. Genesis has these
+/// of earlier days.
+pub fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
+    let (Deed::Deposit { id, .. } | Deed::Withdraw { id, .. }) = deed else { return None };
+    Some([fold(&id.0), fold(&deed.pack().0)])
+}
+
+/// The acts of one day.
+pub struct Journal {
+    records: Vec<Record>,
+    room: usize,
+    /// Operator and id -> index of the record.
+    ids: Names,
+    /// Indexes of the requests that nobody has decided, oldest first.
+    waiting: Vec<u16>,
+    /// Sum over a transfer's id -> index in `transfers`.
+    transfer_ids: Names,
+    /// Sum over the deed, and number of the act; 0 for an earlier day.
+    transfers: Vec<(u64, Seq)>,
+}
+
+fn id_key(by: Operator, id: u64) -> u64 {
+    fold(&by.0) ^ id
+}
+
+impl Journal {
+    /// The empty journal of a day. Allocates room for all its acts.
+    pub fn of(genesis: &Genesis) -> Journal {
+        let (room, earlier) = (usize::from(genesis.admin.room.acts), &genesis.admin.transfers);
+        let mut journal = Journal {
+            records: Vec::with_capacity(room),
+            room,
+            ids: Names::new(room, genesis.hash_seed),
+            waiting: Vec::with_capacity(WAITING_MAX),
+            transfer_ids: Names::new(room + earlier.len(), genesis.hash_seed),
+            transfers: Vec::with_capacity(room + earlier.len()),
+        };
+        earlier.iter().for_each(|&marks| journal.note_transfer(marks, Seq(0)));
+        journal
+    }
+
+    /// All records, oldest first. Those that [`Record::is_done`] are the changes of the day, in their order.
+    pub fn records(&self) -> &[Record] {
+        &self.records
+    }
+
+    /// The record of the act with this id. O(1).
+    pub fn by_id(&self, by: Operator, id: u64) -> Option<&Record> {
+        self.ids.get(id_key(by, id)).map(|at| &self.records[usize::from(at)])
+    }
+
+    /// The requests that can be approved at `now`, oldest first.
+    pub fn waiting(&self, now: Nanos) -> impl Iterator<Item = &Record> {
+        let all = self.waiting.iter().map(|&at| &self.records[usize::from(at)]);
+        all.filter(move |request| now < request.acted.lapses)
+    }
+
+    /// For a transfer whose id is used: whether that was the same deed, and the number of its act. O(1).
+    pub fn earlier_transfer(&self, deed: &Deed) -> Option<(bool, Seq)> {
+        let [id, whole] = transfer_marks(deed)?;
+        let (earlier, number) = self.transfers[usize::from(self.transfer_ids.get(id)?)];
+        Some((earlier == whole, number))
+    }
+
+    /// True when one more act fits. Members share half of the journal, and its last eighth is kept for what an operator
+    /// stops.
+    pub fn has_room(&self, member: bool, stops: bool) -> bool {
+        let eighths = match (member, stops) {
+            (true, false) => 3,
+            (true, true) => 4,
+            (false, false) => 7,
+            (false, true) => 8,
+        };
+        self.records.len() < self.room * eighths / 8
+    }
+
+    /// Adds a record, except one that found the journal full. O([`WAITING_MAX`]).
+    pub fn push(&mut self, record: Record) {
+        let Record { acted, deed, .. } = record;
+        let outcome = acted.outcome();
+        let unrecorded = outcome == Outcome::Refused(Refusal::JournalFull);
+        let at = self.records.len() as u16;
+        if unrecorded
+            || self.records.len() == self.room
+            || !self.ids.insert(id_key(acted.by, acted.id), at)
+        {
+            return;
+        }
+        let records = &self.records;
+        self.waiting.retain(|&at| {
+            let request = &records[usize::from(at)].acted;
+            let decided = request.number == acted.request && outcome != Outcome::Repeated;
+            !decided && acted.time < request.lapses
+        });
+        match (outcome, transfer_marks(&deed)) {
+            (Outcome::Requested, _) => self.waiting.push(at),
+            (Outcome::Done, Some(marks)) => self.note_transfer(marks, acted.number),
+            _ => {}
+        }
+        self.records.push(record);
+    }
+
+    fn note_transfer(&mut self, [id, whole]: [u64; 2], number: Seq) {
+        if self.transfer_ids.insert(id, self.transfers.len() as u16) {
+            self.transfers.push((whole, number));
+        }
+    }
+}
+
+/// Puts the events of an act together again. It holds nothing between two commands.
+#[derive(Default)]
+pub struct Recorder {
+    why: Why,
+    parts: usize,
+    deed: Option<Deed>,
+}
+
+impl Recorder {
+    /// Takes the next event, of any kind; the record when it is complete.
+    pub fn take(&mut self, event: &EventBody) -> Option<Record> {
+        match event {
+            EventBody::ActReason(part) => {
+                *self.why.0.get_mut(self.parts)? = part.text;
+                self.parts += 1;
+            }
+            EventBody::Proposed(m) => self.deed = m.deed.deed(),
+            EventBody::Enacted(m) => self.deed = m.deed.deed(),
+            EventBody::Acted(acted) => {
+                let Recorder { why, deed, .. } = std::mem::take(self);
+                return Some(Record { acted: *acted, deed: deed?, why });
+            }
+            _ => {}
+        }
+        None
+    }
+}

@@ -1,0 +1,150 @@
+//! Deeds as sentences: the command line, the page and the report show the same words.
+
+use super::*;
+use std::fmt::{Display, Formatter, Result};
+
+/// `units` of 1/10,000 with at least `decimals` decimals, and no zeros behind these.
+fn decimal(units: u64, decimals: usize) -> String {
+    let text = money_text(units);
+    let shortest = text.len() - 4 + decimals;
+    text[..text.trim_end_matches('0').len().max(shortest)].trim_end_matches('.').into()
+}
+
+impl Limit {
+    /// A value of this limit as people write it: `5000`, `12.50`, `2.5%`, or `none` for 0.
+    pub fn value_text(self, value: u64) -> String {
+        match self {
+            _ if value == 0 => "none".into(),
+            Limit::OrderNotional | Limit::Reference | Limit::PriceMin | Limit::PriceMax => {
+                decimal(value, 2)
+            }
+            Limit::Collar | Limit::Band => decimal(value, 0) + "%",
+            _ => value.to_string(),
+        }
+    }
+}
+
+impl Display for Target {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Target::Market => write!(f, "the market"),
+            Target::Symbol(name) => write!(f, "{name}"),
+            Target::Firm(name) => write!(f, "firm {name}"),
+            Target::Account(name) => write!(f, "account {name}"),
+            Target::Session(name) => write!(f, "session {name}"),
+        }
+    }
+}
+
+impl Display for Why {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        write!(f, "{}{}", self.0[0].as_str(), self.0[1].as_str())
+    }
+}
+
+impl Display for Allow {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let text = |([a, b, c, d], prefix): ([u8; 4], u8)| format!("{a}.{b}.{c}.{d}/{prefix}");
+        write!(f, "{}", self.networks().map(text).collect::<Vec<_>>().join(" "))
+    }
+}
+
+/// `, order_quantity_max 100` for each limit that is set.
+impl Display for Bounds {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let mut set = Limit::OF_MEMBERS.into_iter().filter(|&limit| self.of(limit) != 0);
+        set.try_for_each(|limit| {
+            write!(f, ", {} {}", limit.text(), limit.value_text(self.of(limit)))
+        })
+    }
+}
+
+/// One line with every value, so that a second person sees what is approved.
+impl Display for Deed {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let price = |price: Price| decimal(price.0.into(), 2);
+        let amount = |symbol: Symbol, amount| match symbol.is_blank() {
+            true => decimal(amount, 2),
+            false => format!("{amount} {symbol}"),
+        };
+        let when = |condition: bool, text| if condition { text } else { "" };
+        match *self {
+            Deed::Halt { target, code } if code.is_blank() => write!(f, "Halt {target}"),
+            Deed::Halt { target, code } => write!(f, "Halt {target} ({code})"),
+            Deed::Resume { target } => write!(f, "Resume {target}"),
+            Deed::Close {} => write!(f, "Close the market"),
+            Deed::AddFirm { firm, bounds, prevention: Prevention::None } => {
+                write!(f, "Add firm {firm}{bounds}")
+            }
+            Deed::AddFirm { firm, bounds, prevention } => {
+                write!(f, "Add firm {firm}{bounds}, self_match {}", prevention.text())
+            }
+            Deed::AddAccount { account, firm, bounds, verified } => {
+                let state = when(!verified, ", not verified");
+                write!(f, "Add account {account} of {firm}{bounds}{state}")
+            }
+            Deed::AddSession { user, firm, account, rate, burst, allow, .. } => write!(
+                f,
+                "Add session {user} of {firm}, account {account}, rate {rate}, burst {burst}, from {allow}"
+            ),
+            Deed::AddSymbol {
+                symbol,
+                tick,
+                lot,
+                price_min,
+                price_max,
+                protection,
+                band,
+                reference,
+            } => {
+                let [tick, min, max, protection] =
+                    [Price(tick), price_min, price_max, Price(protection)].map(price);
+                write!(f, "Add symbol {symbol}, tick {tick}, lot {lot}, prices {min} to {max}")?;
+                write!(f, ", protection {protection}")?;
+                if band != 0 {
+                    write!(f, ", band {}", Limit::Band.value_text(band.into()))?;
+                }
+                if reference.0 != 0 {
+                    write!(f, ", reference {}", price(reference))?;
+                }
+                Ok(())
+            }
+            Deed::Verify { account, verified } => {
+                write!(f, "Mark account {account} as {}verified", when(!verified, "not "))
+            }
+            Deed::Deposit { account, symbol, amount: units, id } => {
+                write!(f, "Deposit {} to account {account} (id {id})", amount(symbol, units))
+            }
+            Deed::Withdraw { account, symbol, amount: units, id } => {
+                write!(f, "Withdraw {} from account {account} (id {id})", amount(symbol, units))
+            }
+            Deed::Block { firm, cancel, .. } => {
+                write!(f, "Block firm {firm}{}", when(cancel, " and cancel its orders"))
+            }
+            Deed::Unblock { firm, .. } => write!(f, "Unblock firm {firm}"),
+            Deed::Cancel { target } => write!(f, "Cancel the orders of {target}"),
+            Deed::NewKey { user, .. } => write!(f, "Replace the key of session {user}"),
+            Deed::Disconnect { user } => write!(f, "Disconnect session {user}"),
+            Deed::SetLimit { target, limit, value, own } => {
+                let (own, value) = (when(own, "own "), limit.value_text(value));
+                write!(f, "Set {own}{} of {target} to {value}", limit.text())
+            }
+            Deed::Restrict { target, symbol, on: true, .. } => {
+                write!(f, "Restrict {symbol} for {target}")
+            }
+            Deed::Restrict { target, symbol, .. } => write!(f, "Allow {symbol} for {target}"),
+            Deed::SetPrevention { firm, prevention } => {
+                write!(f, "Set self_match of firm {firm} to {}", prevention.text())
+            }
+            Deed::Split { symbol, new, old } => {
+                write!(f, "Split {symbol} {new} for {old} on the next day")
+            }
+            Deed::Dividend { symbol, per_share } => {
+                write!(f, "Pay {} for each share of {symbol} on the next day", price(per_share))
+            }
+            Deed::Approve { request } => write!(f, "Approve request {}", request.0),
+            Deed::Decline { request } => write!(f, "Decline request {}", request.0),
+            Deed::Show { target } => write!(f, "Show the limits of {target}"),
+        }
+    }
+}

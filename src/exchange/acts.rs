@@ -1,0 +1,271 @@
+//! Acts: the decision about each one, and what a deed does to sessions, money, books and the feed.
+//!
+//! Consumes act commands; changes roster, journal and the tables that orders read, and emits what happened. The checks
+//! stand in `acts.md`, in this order. Each act is O(1), O(symbols) or O(sessions), plus one step of a mass cancel.
+
+use super::act::*;
+use super::command::Phase;
+use super::event::*;
+use super::output::Output;
+use super::roster::Place;
+use super::session::Sessions;
+use super::state::State;
+use super::sweep::{self, Owner};
+use super::{controls, mass};
+use crate::planted::{self, Bug};
+use crate::types::*;
+
+const NANOS_PER_SECOND: u64 = 1_000_000_000;
+
+/// Applies one act.
+#[cold]
+#[inline(never)]
+pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act: &Act) {
+    let looked = |verdict: Result<(), Refusal>| {
+        let refusal = verdict.err().map_or(0, |refusal| refusal as u8);
+        Looked { id: act.id, by: act.by, refusal, zero: [0; 7] }
+    };
+    let Some(mut deed) = act.deed.deed() else {
+        return out.note(looked(Err(Refusal::Unreadable)));
+    };
+    if let Deed::Show { target } = deed {
+        let place = permits(state, act, &deed).and_then(|()| state.market.roster.place(target));
+        let verdict = place.map(|place| controls::show(state, out, place));
+        return out.note(looked(verdict));
+    }
+    if state.journal.by_id(act.by, act.id).is_some() {
+        return;
+    }
+    if let Deed::Block { own, .. }
+    | Deed::Unblock { own, .. }
+    | Deed::SetLimit { own, .. }
+    | Deed::Restrict { own, .. } = &mut deed
+    {
+        *own = !act.member.is_blank();
+    }
+    set_key(&mut deed, 0);
+    let (number, time) = (out.command(), out.time());
+    let acted = Acted { number, time, id: act.id, by: act.by, member: act.member, ..Acted::NONE };
+    let mut record = Record { acted, deed, why: act.why };
+    let outcome = decide(state, out.sessions, act, &mut record).unwrap_or_else(Outcome::Refused);
+    record.acted = record.acted.with(outcome);
+
+    for text in record.why.0.into_iter().take_while(|part| !part.is_empty()) {
+        out.note(ActReason { text });
+    }
+    if record.is_done() {
+        set_key(&mut record.deed, time.0);
+        out.note(Enacted { deed: record.deed.pack() });
+    } else {
+        out.note(Proposed { deed: record.deed.pack() });
+    }
+    out.note(record.acted);
+    state.journal.push(record);
+    if record.is_done() {
+        follow(state, out.sessions, &record.deed);
+        perform(state, out, &record);
+    }
+}
+
+fn set_key(deed: &mut Deed, number: u64) {
+    if let Deed::NewKey { key, .. } | Deed::AddSession { key, .. } = deed {
+        *key = number;
+    }
+}
+
+fn permits(state: &State, act: &Act, deed: &Deed) -> Result<(), Refusal> {
+    if act.member.is_blank() { Ok(()) } else { state.market.roster.permits(act.member, deed) }
+}
+
+/// The outcome. Puts into `record` the request that it decides or repeats.
+fn decide(
+    state: &State,
+    sessions: &Sessions,
+    act: &Act,
+    record: &mut Record,
+) -> Result<Outcome, Refusal> {
+    let (journal, now) = (&state.journal, record.acted.time);
+    if !journal.has_room(!act.member.is_blank(), record.deed.stops()) {
+        return Err(Refusal::JournalFull);
+    }
+    permits(state, act, &record.deed)?;
+    let mut second = false;
+    if let Deed::Approve { request } | Deed::Decline { request } = record.deed {
+        let mut waiting = journal.waiting(now);
+        let asked =
+            waiting.find(|asked| asked.acted.number == request).ok_or(Refusal::NoRequest)?;
+        let declines = matches!(record.deed, Deed::Decline { .. });
+        if !declines && asked.acted.by == act.by && !planted::is(Bug::OwnApproval) {
+            return Err(Refusal::SamePerson);
+        }
+        (record.acted.asked_by, record.acted.request) = (asked.acted.by, request);
+        record.deed = asked.deed;
+        if record.why.is_empty() {
+            record.why = asked.why;
+        }
+        if declines {
+            return Ok(Outcome::Declined);
+        }
+        second = true;
+    }
+    let deed = record.deed;
+    state.market.roster.judge(&deed)?;
+    match journal.earlier_transfer(&deed) {
+        Some((true, _)) if planted::is(Bug::TransferTwice) => {}
+        Some((true, number)) if !second => {
+            record.acted.request = number;
+            return Ok(Outcome::Repeated);
+        }
+        Some(_) => return Err(Refusal::IdUsed),
+        None => {}
+    }
+    is_possible(state, sessions, record)?;
+    if second || act.lapse_seconds == 0 || !deed.needs_second() {
+        return Ok(Outcome::Done);
+    }
+    if let Some(same) = journal.waiting(now).find(|asked| asked.deed == deed) {
+        record.acted.request = same.acted.number;
+        return Ok(Outcome::Repeated);
+    }
+    if journal.waiting(now).count() >= WAITING_MAX {
+        return Err(Refusal::TooManyRequests);
+    }
+    record.acted.lapses = now.plus(u64::from(act.lapse_seconds) * NANOS_PER_SECOND);
+    Ok(Outcome::Requested)
+}
+
+/// The checks that need more than the roster, which has found the deed's names.
+fn is_possible(state: &State, sessions: &Sessions, record: &Record) -> Result<(), Refusal> {
+    let (good, otherwise) = match record.deed {
+        Deed::Deposit { account, symbol, amount, .. } => {
+            let (_, asset) = asset(state, account, symbol);
+            (state.wallet.can_take(asset, amount), Refusal::TooMuch)
+        }
+        Deed::Withdraw { account, symbol, amount, .. } => {
+            let (account, asset) = asset(state, account, symbol);
+            (state.wallet.free_of(account, asset) >= amount, Refusal::NotEnough)
+        }
+        Deed::Cancel { .. } | Deed::Block { cancel: true, .. } => {
+            (state.sweeps.has_room(&owner(record)), Refusal::TooManyCancels)
+        }
+        Deed::Disconnect { user } => {
+            (sessions.row(session(state, user)).bound, Refusal::NotLoggedIn)
+        }
+        _ => return Ok(()),
+    };
+    if good { Ok(()) } else { Err(otherwise) }
+}
+
+/// Changes the roster by a deed that took effect, and the tables that orders read with it. No events: a snapshot is
+/// restored this way, too.
+pub(super) fn follow(state: &mut State, sessions: &mut Sessions, deed: &Deed) {
+    state.market.roster.apply(deed);
+    let target = match *deed {
+        Deed::AddSymbol { symbol, .. } => {
+            let listing = state.market.roster.symbols.last().expect("it was added");
+            state.books.add(listing.spec.tick, listing.book);
+            Target::Symbol(symbol)
+        }
+        Deed::AddAccount { account, firm, .. } => {
+            state.wallet.add(state.market.roster.firm(firm).expect("the deed was judged"));
+            Target::Account(account)
+        }
+        Deed::AddSession { .. } => {
+            return sessions.add(&state.market.roster.sessions.last().expect("it was added").spec);
+        }
+        Deed::AddFirm { firm, .. } | Deed::SetPrevention { firm, .. } => Target::Firm(firm),
+        Deed::Verify { account, .. } => Target::Account(account),
+        Deed::Halt { target, .. }
+        | Deed::Resume { target }
+        | Deed::SetLimit { target, .. }
+        | Deed::Restrict { target, .. } => target,
+        _ => return,
+    };
+    controls::refresh(state, place(state, target));
+}
+
+/// What a deed does beyond [`follow`].
+fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Record) {
+    match record.deed {
+        Deed::Halt { target, .. } | Deed::Resume { target } => match place(state, target) {
+            Place::Symbol(locate) => out.public(state.market.trading_action(locate)),
+            _ => {
+                for (locate, _) in state.market.symbols() {
+                    if state.market.roster.listing(locate).halt.is_none() {
+                        out.public(state.market.trading_action(locate));
+                    }
+                }
+            }
+        },
+        Deed::Close {} => {
+            state.market.phase = Phase::Closed;
+            mass::say_closed(state, out);
+        }
+        Deed::AddSymbol { symbol, lot, .. } => {
+            let locate = Locate(state.market.roster.symbols.len() as u16);
+            out.public(Directory { locate, zero: [0; 2], lot, symbol });
+            out.public(state.market.trading_action(locate));
+        }
+        Deed::AddSession { user, .. } => {
+            out.report(session(state, user), false, SessionMark { code: b'S', zero: [0; 7] });
+        }
+        Deed::Deposit { account, symbol, amount, .. } => {
+            let (account, asset) = asset(state, account, symbol);
+            state.wallet.transfer(account, asset, amount as i64);
+        }
+        Deed::Withdraw { account, symbol, amount, .. } => {
+            let (account, asset) = asset(state, account, symbol);
+            state.wallet.transfer(account, asset, -(amount as i64));
+        }
+        Deed::Block { firm, cancel, .. } => {
+            let place = place(state, Target::Firm(firm));
+            for slot in (0..out.sessions.count()).map(SessionSlot) {
+                let of_firm = Place::Firm(out.sessions.row(slot).firm) == place;
+                if of_firm && !planted::is(Bug::BlockKeepsLogins) {
+                    throw_out(out, slot, EndedBy::Block);
+                }
+            }
+            if cancel {
+                sweep::of_act(state, out, owner(record), place);
+            }
+        }
+        Deed::Cancel { target } => sweep::of_act(state, out, owner(record), place(state, target)),
+        Deed::NewKey { user, .. } => throw_out(out, session(state, user), EndedBy::NewKey),
+        Deed::Disconnect { user } => throw_out(out, session(state, user), EndedBy::Operator),
+        _ => {}
+    }
+}
+
+/// Ends a session's login, if it has one. Its cancel on disconnect waits for a Continue: a firm may have thousands.
+fn throw_out<S: EventSink>(out: &mut Output<'_, S>, slot: SessionSlot, by: EndedBy) {
+    let session = out.sessions.row_mut(slot);
+    if !std::mem::take(&mut session.bound) {
+        return;
+    }
+    let generation = session.generation;
+    if session.cancel_on_disconnect && session.open_orders > 0 && !session.entry_closed {
+        out.sessions.wait(slot);
+    }
+    out.notice(slot, SessionEnded { generation, by: by as u8, zero: [0; 3] });
+}
+
+fn owner(record: &Record) -> Owner {
+    Owner::Act { number: record.acted.number, member: record.acted.member }
+}
+
+// Names in a deed that `Roster::judge` has passed.
+
+fn place(state: &State, target: Target) -> Place {
+    state.market.roster.place(target).expect("the deed was judged")
+}
+
+fn session(state: &State, user: User) -> SessionSlot {
+    state.market.roster.session(user).expect("the deed was judged")
+}
+
+/// Account and symbol of a transfer; no symbol for cash.
+fn asset(state: &State, account: AccountName, symbol: Symbol) -> (AccountSlot, Option<Locate>) {
+    let roster = &state.market.roster;
+    let locate = roster.locate(symbol).filter(|_| !symbol.is_blank());
+    (roster.account(account).expect("the deed was judged"), locate)
+}

@@ -1,0 +1,117 @@
+//! The part of Genesis that concerns acts: room for what they add, and what they have left on earlier days.
+//!
+//! It stands at the end of Genesis, and only if it is not empty. Layout: `acts.md`.
+
+use super::stored::Reader;
+use super::*;
+use crate::exchange::act::Record;
+use bytes::BufMut;
+
+/// Acts of a day at most.
+pub const ACTS_MAX: u16 = 50_000;
+/// Deposits and withdrawals of earlier days whose ids a day still knows, at most.
+pub const TRANSFERS_KEPT: usize = 10_000;
+/// Price pages of a symbol on the day on which it is added, at most: its memory is taken before anybody knows its band.
+pub const SPARE_PAGES_MAX: u32 = 64;
+
+/// Places for what is added during the day.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Room {
+    /// Symbols.
+    pub symbols: u16,
+    /// Accounts, and as many firms.
+    pub accounts: u16,
+    /// Sessions.
+    pub sessions: u16,
+    /// Acts of all kinds, at most [`ACTS_MAX`].
+    pub acts: u16,
+}
+
+/// How the band of a symbol was made, so that an act can make another one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Band {
+    /// The symbol.
+    pub locate: Locate,
+    /// Distance from its [`Reference`], in 1/10,000 %.
+    pub percent: u32,
+    /// Lowest price of any band: the book begins here.
+    pub price_min: Price,
+    /// Highest price of any band.
+    pub price_max: Price,
+}
+
+/// See the module's head.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Administration {
+    /// Spare places.
+    pub room: Room,
+    /// By locate. The book of a symbol without one has the prices of its [`SymbolSpec`].
+    pub bands: Vec<Band>,
+    /// Deeds that apply from the start, in this order: what the configuration says beyond the other lists of Genesis, and
+    /// acts of earlier days. They add nothing and move nothing.
+    pub standing: Vec<Record>,
+    /// `transfer_marks` of the newest transfers of earlier days, oldest first; at most [`TRANSFERS_KEPT`].
+    pub transfers: Vec<[u64; 2]>,
+}
+
+impl Genesis {
+    /// Symbols that the day may come to have.
+    pub fn symbols_max(&self) -> usize {
+        self.symbols.len() + usize::from(self.admin.room.symbols)
+    }
+
+    /// Firms that the day may come to have.
+    pub fn firms_max(&self) -> usize {
+        self.firms.len() + usize::from(self.admin.room.accounts)
+    }
+
+    /// Accounts that the day may come to have.
+    pub fn accounts_max(&self) -> usize {
+        self.accounts.len() + usize::from(self.admin.room.accounts)
+    }
+
+    /// Sessions that the day may come to have.
+    pub fn sessions_max(&self) -> usize {
+        self.sessions.len() + usize::from(self.admin.room.sessions)
+    }
+}
+
+impl Administration {
+    pub(super) fn encode(&self, w: &mut Vec<u8>) {
+        if *self == Administration::default() {
+            return;
+        }
+        let Room { symbols, accounts, sessions, acts } = self.room;
+        [symbols, accounts, sessions, acts].into_iter().for_each(|count| w.put_u16_le(count));
+        w.put_u16_le(self.bands.len() as u16);
+        for band in &self.bands {
+            w.put_u16_le(band.locate.0);
+            w.put_u32_le(band.percent);
+            w.put_u32_le(band.price_min.0);
+            w.put_u32_le(band.price_max.0);
+        }
+        w.put_u32_le(self.standing.len() as u32);
+        self.standing.iter().for_each(|record| w.put_slice(&record.bytes()));
+        w.put_u16_le(self.transfers.len() as u16);
+        self.transfers.as_flattened().iter().for_each(|&mark| w.put_u64_le(mark));
+    }
+
+    pub(super) fn decode(r: &mut Reader<'_>) -> Result<Administration, GenesisError> {
+        let room =
+            Room { symbols: r.u16()?, accounts: r.u16()?, sessions: r.u16()?, acts: r.u16()? };
+        let mut admin = Administration { room, ..Administration::default() };
+        for _ in 0..r.u16()? {
+            let (locate, percent) = (Locate(r.u16()?), r.u32()?);
+            let (price_min, price_max) = (Price(r.u32()?), Price(r.u32()?));
+            admin.bands.push(Band { locate, percent, price_min, price_max });
+        }
+        for _ in 0..r.u32()? {
+            let record = Record::read(&r.take()?);
+            admin.standing.push(record.ok_or(GenesisError::Inconsistent("an unknown deed"))?);
+        }
+        for _ in 0..r.u16()? {
+            admin.transfers.push([r.u64()?, r.u64()?]);
+        }
+        Ok(admin)
+    }
+}
