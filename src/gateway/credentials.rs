@@ -7,7 +7,13 @@
 use super::{GatewayConfig, Network, SessionConfig};
 use crate::exchange::event::LoggedIn;
 use crate::types::*;
-use crate::wire::session::credentials_mark;
+use crate::wire::session::{Key, credentials_mark, hmac_sha256};
+
+/// Key of a session that an act has added, or whose key it has replaced: HMAC-SHA256 with the gateways' common key over
+/// "session key", user and `number` (8 bytes, big-endian). The logs hold only the number.
+pub fn derived_key(gateway_key: &Key, user: &User, number: u64) -> Key {
+    hmac_sha256(gateway_key, &[b"session key", &user.0, &number.to_be_bytes()])
+}
 
 /// The marks of all sessions as they are configured.
 pub(super) struct Credentials(Box<[[u8; 4]]>);

@@ -32,6 +32,7 @@ use crate::ring::Producer;
 use crate::sequencer::Commands;
 use crate::types::*;
 use crate::wire::mold::{self, Header, Packet};
+use crate::wire::ouch::Defaults;
 use crate::wire::session::{
     FLAG_PACKET_MAC, PACKET_TAG_BYTES, PacketKeys, RefusedCode, open_packet, packet_keys,
     same_token, token_slot,
@@ -103,6 +104,8 @@ struct IngressState<C> {
     logged_tokens: Option<Tokens>,
     /// [`GatewayConfig::long_ids`].
     long_ids: bool,
+    /// Which tags and messages the day takes.
+    defaults: Defaults,
     credentials: Credentials,
     epoch: u32,
     sessions: Box<[Session]>,
@@ -169,6 +172,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             auth: Authenticator::new(config),
             logged_tokens: config.tokens_in_log.then(|| Tokens::new(config)),
             long_ids: config.long_ids,
+            defaults: config.defaults(),
             credentials: Credentials::new(config),
             epoch: config.epoch,
             sessions: sessions.collect(),

@@ -28,18 +28,20 @@ mod reports;
 mod tokens;
 mod translate;
 
+pub use credentials::derived_key;
 pub use egress::{Egress, EgressCounters, EgressLinks, ResumedSession};
 pub use ingress::{Ingress, IngressCounters};
 pub use refusals::{Refusal, Refusals, Why};
 pub use resend::{Resender, ResenderCounters};
 pub use session_auth::Entropy;
-pub use translate::{encode_report, report_of};
+pub use translate::{encode_report, report_of, response_of, write_report};
 
 /// Names until 0.2.
 #[doc(hidden)]
 pub use resend::{self as replay, Replayer, ReplayerCounters};
 
 use crate::types::*;
+use crate::wire::ouch::Defaults;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Reports that egress keeps in memory per session, unless configured otherwise (session.md 15).
@@ -63,6 +65,8 @@ pub struct GatewayConfig {
     pub tokens_in_log: bool,
     /// The day's logs keep the origins of orders: from core version 3 on.
     pub long_ids: bool,
+    /// The day has mass cancel, the switch of order entry, post-only and self-match prevention: from core version 3 on.
+    pub acts: bool,
     /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
     pub epoch: u32,
     /// Midnight of the trading date in the venue's zone: base of OUCH timestamps.
@@ -87,6 +91,7 @@ impl GatewayConfig {
             gateway_key,
             tokens_in_log: false,
             long_ids: true,
+            acts: true,
             epoch: 1,
             midnight,
             sessions: Vec::new(),
@@ -94,6 +99,14 @@ impl GatewayConfig {
             reports_kept: REPORTS_KEPT,
             replay_bytes_per_second: 10_000_000,
             replay_packets_max: 64,
+        }
+    }
+
+    fn defaults(&self) -> Defaults {
+        match (self.tokens_in_log, self.acts) {
+            (true, _) => Defaults::Refused,
+            (false, false) => Defaults::Ignored,
+            (false, true) => Defaults::OfFirm,
         }
     }
 }

@@ -9,7 +9,7 @@
 use super::GatewayConfig;
 use super::asks::{self, Ask, ReplayAsk};
 use super::packets::{DATAGRAM_BYTES, seal};
-use super::translate::{encode_report, report_of};
+use super::translate::write_report;
 use crate::agent::Agent;
 use crate::board::SessionBoard;
 use crate::counters::counters;
@@ -177,9 +177,8 @@ impl<P: Port> Resender<P> {
                 let timestamp = record.time.since(self.midnight);
                 let event = Event::decode(record.kind, record.payload);
                 let Some(event) = event else { break };
-                let Some(report) = report_of(&event, timestamp) else { break };
                 let mut bytes = [0; OUTBOUND_BYTES_MAX];
-                let len = encode_report(&event, &report, &mut bytes);
+                let Some(len) = write_report(&event, timestamp, &mut bytes) else { break };
                 if !packet.push_bytes(&bytes[..len]) {
                     break;
                 }

@@ -2,23 +2,31 @@
 //!
 //! Pure functions; field by field, nothing is checked that the exchange checks.
 
+use crate::exchange::act::Prevention;
 use crate::exchange::command::{self, MessageBody, Unparsed, Verdict};
 use crate::exchange::event::{Event, EventBody};
 use crate::types::*;
 use crate::wire::mold;
-use crate::wire::ouch::{self, Appendage, Inbound, Outbound};
+use crate::wire::ouch::{
+    self, Appendage, Defaults, Inbound, Instructions, Outbound, Request, Response, SelfMatch,
+};
 
-/// Calls `then` with what a well-formed block says (session.md 8, 10); `None` for any other block. `version_1`: by the
-/// rules of a day of core version 1. Each kind of message has its own call of `then`.
+/// More than an order with every tag that is allowed, but its origin.
+const ORDER_BYTES_MAX: usize = 128;
+/// The bits of an order's flags that hold its instructions.
+const INSTRUCTIONS: u8 = command::FLAG_POST_ONLY | command::FLAGS_PREVENTION;
+
+/// Calls `then` with what a well-formed O, U, X or Q says (session.md 8, 10); `None` for any other block, and for an
+/// order with an origin or instructions. Each kind of message has its own call of `then`.
 #[inline(always)]
 pub(super) fn with_body<R>(
     block: &[u8],
-    version_1: bool,
+    defaults: Defaults,
     then: impl FnOnce(MessageBody) -> R,
 ) -> Option<R> {
     ouch::decode_with(
         block,
-        !version_1,
+        defaults,
         #[inline(always)]
         |message| match message {
             Inbound::Enter(m) => then(MessageBody::Enter(enter(&m))),
@@ -44,8 +52,9 @@ pub(super) fn with_body<R>(
 }
 
 /// What any block says, and whether it is well-formed.
-pub(super) fn body_of(block: &[u8], version_1: bool) -> (Verdict, MessageBody) {
-    match with_body(block, version_1, |body| body) {
+pub(super) fn body_of(block: &[u8], defaults: Defaults) -> (Verdict, MessageBody) {
+    let later = || (defaults == Defaults::OfFirm).then(|| later_body(block)).flatten();
+    match with_body(block, defaults, |body| body).or_else(later) {
         Some(body) => (Verdict::Ok, body),
         None => {
             let fields = ouch::malformed_fields(block);
@@ -60,16 +69,69 @@ pub(super) fn body_of(block: &[u8], version_1: bool) -> (Verdict, MessageBody) {
     }
 }
 
-/// The same for a block that [`body_of`] found malformed, if it has the tag of an origin: what it says without that
-/// tag, and the origin.
+/// What a block says that only days from core version 3 on take: a request, or an order with instructions.
+fn later_body(block: &[u8]) -> Option<MessageBody> {
+    let mut bytes = [0; ORDER_BYTES_MAX];
+    if let Some((instructions, plain)) = ouch::split_instructions(block, &mut bytes) {
+        let Ok(Inbound::Enter(m)) = ouch::decode_inbound(plain) else { return None };
+        let order = enter(&m);
+        let flags = order.flags | flags_of(instructions);
+        return Some(MessageBody::Enter(command::Enter { flags, ..order }));
+    }
+    let zero = [0; 3];
+    Some(match Request::decode(block).ok()? {
+        Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side }) => {
+            // In a command 0 means both sides: a letter 0 must stay one that the exchange refuses.
+            let side = side.map_or(0, |letter| if letter == 0 { b'?' } else { letter });
+            MessageBody::MassCancel(command::MassCancel { urn, firm, symbol, side, zero })
+        }
+        Request::SwitchEntry(ouch::SwitchEntry { urn, firm, enable }) => {
+            MessageBody::SwitchEntry(command::SwitchEntry {
+                urn,
+                firm,
+                enable: enable.into(),
+                zero,
+            })
+        }
+    })
+}
+
+fn flags_of(instructions: Instructions) -> u8 {
+    let prevention = instructions.self_match.map(|self_match| match self_match {
+        SelfMatch::None => Prevention::None,
+        SelfMatch::Newest => Prevention::Newest,
+        SelfMatch::Oldest => Prevention::Oldest,
+        SelfMatch::Both => Prevention::Both,
+        SelfMatch::Decrement => Prevention::Decrement,
+    });
+    let post_only = if instructions.post_only { command::FLAG_POST_ONLY } else { 0 };
+    post_only | prevention.map_or(0, Prevention::flags)
+}
+
+/// Adds the instructions in an order's `flags` to its Accepted in `out[..len]`; returns the new length.
+#[cold]
+#[inline(never)]
+fn put_instructions(flags: u8, out: &mut [u8], len: usize) -> usize {
+    let self_match = Prevention::of_flags(flags).map(|prevention| match prevention {
+        Prevention::None => SelfMatch::None,
+        Prevention::Newest => SelfMatch::Newest,
+        Prevention::Oldest => SelfMatch::Oldest,
+        Prevention::Both => SelfMatch::Both,
+        Prevention::Decrement => SelfMatch::Decrement,
+    });
+    Instructions::new(flags & command::FLAG_POST_ONLY != 0, self_match).put(out, len)
+}
+
+/// For a block that [`body_of`] found malformed, if it has the tag of an origin: what it says without that tag, and the
+/// origin.
 #[cold]
 pub(super) fn body_and_origin_of(
     block: &[u8],
-    version_1: bool,
+    defaults: Defaults,
 ) -> Option<(Verdict, MessageBody, Origin)> {
     let mut bytes = [0; mold::BLOCK_BYTES_MAX];
     let (origin, plain) = ouch::split_origin(block, &mut bytes)?;
-    let (verdict, body) = body_of(plain, version_1);
+    let (verdict, body) = body_of(plain, defaults);
     Some((verdict, body, origin))
 }
 
@@ -98,7 +160,7 @@ fn enter(m: &ouch::Enter) -> command::Enter {
 }
 
 /// The report that an event is to its session; `timestamp` in ns since midnight. `None` for events
-/// that are no report (the table in `event.rs`).
+/// that are no report (the table in `event.rs`), and for those of [`response_of`].
 #[inline(always)]
 pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
     Some(match &event.body {
@@ -194,15 +256,51 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
     })
 }
 
-/// Writes `report`, which [`report_of`] made of `event`, as it goes to its session: with why a replace was
-/// refused, which [`Outbound`] has no place for. Returns the length, at most `OUTBOUND_BYTES_MAX`, which
+/// Writes `report`, which [`report_of`] made of `event`, as it goes to its session: with an order's
+/// instructions or why a replace was refused, which [`Outbound`] has no place for.
+///
+/// Returns the length, at most `OUTBOUND_BYTES_MAX`, which
 /// `out` must have.
 #[inline(always)]
 pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize {
     let len = report.encode(out);
     match &event.body {
         EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
+        EventBody::Accepted(m) if m.flags & INSTRUCTIONS != 0 => {
+            put_instructions(m.flags, out, len)
+        }
         _ => len,
+    }
+}
+
+/// The report X, G or K that an event is to its session; `None` for every other event.
+pub fn response_of(event: &Event, timestamp: u64) -> Option<Response> {
+    let request = match event.body {
+        EventBody::MassCanceled(m) => {
+            let side = (m.side != 0).then_some(m.side);
+            Request::MassCancel(ouch::MassCancel {
+                urn: m.urn,
+                firm: m.firm,
+                symbol: m.symbol,
+                side,
+            })
+        }
+        EventBody::EntrySwitched(m) => Request::SwitchEntry(ouch::SwitchEntry {
+            urn: m.urn,
+            firm: m.firm,
+            enable: m.enable != 0,
+        }),
+        _ => return None,
+    };
+    Some(Response::new(timestamp, request))
+}
+
+/// Writes the report of any kind that `event` is, as it goes to its session; `None` if it is none. Returns the length,
+/// at most `OUTBOUND_BYTES_MAX`, which `out` must have.
+pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usize> {
+    match report_of(event, timestamp) {
+        Some(report) => Some(encode_report(event, &report, out)),
+        None => response_of(event, timestamp).map(|response| response.encode(out)),
     }
 }
 
@@ -230,8 +328,8 @@ mod tests {
         let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
         let length = Inbound::Enter(order).encode(&mut bytes);
         let post_only = [&bytes[..length - 2], &[0, 3, 2, 12, b'N']].concat();
-        assert_eq!(body_of(&post_only, false).0, Verdict::Ok);
-        assert_ne!(body_of(&post_only, true).0, Verdict::Ok);
+        assert_eq!(body_of(&post_only, Defaults::Ignored).0, Verdict::Ok);
+        assert_ne!(body_of(&post_only, Defaults::Refused).0, Verdict::Ok);
     }
 
     #[test]
@@ -252,7 +350,7 @@ mod tests {
         };
         let mut block = [0; ouch::INBOUND_BYTES_MAX];
         let len = Inbound::Enter(sent).encode(&mut block);
-        let (verdict, body) = body_of(&block[..len], false);
+        let (verdict, body) = body_of(&block[..len], Defaults::OfFirm);
         assert_eq!(verdict, Verdict::Ok);
         let MessageBody::Enter(got) = body else { panic!("{body:?}") };
         assert_eq!((got.urn, got.price, got.quantity), (Urn(7), 0x1_0000_0001, Quantity(100)));
@@ -272,7 +370,7 @@ mod tests {
             (b"U\0\0\0\x01\0\0\0\x02", b'U', Some(2)),
         ];
         for (block, letter, urn) in cases {
-            let (verdict, body) = body_of(block, false);
+            let (verdict, body) = body_of(block, Defaults::OfFirm);
             assert_eq!(verdict, Verdict::Malformed);
             let MessageBody::Unparsed(unparsed) = body else { panic!("{body:?}") };
             assert_eq!(unparsed.letter, letter, "{block:?}");

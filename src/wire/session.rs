@@ -434,7 +434,7 @@ impl Block {
 }
 
 /// HMAC-SHA256 over the parts, one after the other.
-fn hmac_sha256(key: &Key, parts: &[&[u8]]) -> [u8; 32] {
+pub(crate) fn hmac_sha256(key: &Key, parts: &[&[u8]]) -> [u8; 32] {
     let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
     for part in parts {
         mac.update(part);

@@ -12,7 +12,7 @@ use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
 use crate::gateway::tokens::Tokens;
-use crate::gateway::translate::{encode_report, report_of};
+use crate::gateway::translate::{encode_report, report_of, response_of};
 use crate::planted::{self, Bug};
 use crate::store::Record;
 use crate::types::*;
@@ -67,8 +67,8 @@ impl Table {
         }
     }
 
-    /// Takes the event of `record` into the tables, if it is an ordinary one: of ours, and not about a session itself.
-    /// False: nothing was done, and it is for [`Table::note`]. `live` as there.
+    /// Takes the event of `record` into the tables, if it is an ordinary one: of ours, no response, and not about a
+    /// session itself. False: nothing was done, and it is for [`Table::note`]. `live` as there.
     #[inline(always)]
     pub(super) fn note_ordinary(&mut self, record: &Record<'_>, live: Option<Nanos>) -> bool {
         let kept = Event::decode_with(
@@ -76,9 +76,11 @@ impl Table {
             record.payload,
             #[cfg_attr(not(debug_assertions), inline(always))]
             |event| {
-                use EventBody::{Applied, LoggedIn, SessionEnded, SessionMark};
+                use EventBody::{Applied, Enacted, EntrySwitched, LoggedIn, MassCanceled};
+                use EventBody::{SessionEnded, SessionMark};
                 match event.body {
                     LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
+                    Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
                     _ => Some(self.keep_report(event, record.time)),
                 }
             },
@@ -93,7 +95,7 @@ impl Table {
     /// Takes any event into the tables. `live`: the time of this cycle, or `None` in recovery.
     #[inline(never)]
     pub(super) fn note(&mut self, event: &Event, time: Nanos, live: Option<Nanos>) {
-        let is_kept = self.keep_report(event, time);
+        let is_kept = self.keep_report(event, time) || self.keep_response(event, time);
         self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
     }
 
@@ -111,6 +113,16 @@ impl Table {
             #[inline(always)]
             |out| encode_report(event, &report, out),
         );
+        true
+    }
+
+    /// The same for the response to a request about many orders.
+    fn keep_response(&mut self, event: &Event, time: Nanos) -> bool {
+        let EventHead { session, report: number, .. } = event.head;
+        let is_report = number != 0 && usize::from(session.0) < self.clients.len();
+        let response = response_of(event, time.since(self.midnight)).filter(|_| is_report);
+        let Some(response) = response else { return false };
+        self.memory.put(session, number, |out| response.encode(out));
         true
     }
 

@@ -106,7 +106,7 @@ impl<C: Commands> IngressState<C> {
             taken => taken,
         };
         let generation = self.sessions[slot.0 as usize].binding.generation;
-        let version_1 = self.logged_tokens.is_some();
+        let defaults = self.defaults;
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
             blocks.nth(usize::from(skip) - 1);
@@ -131,7 +131,7 @@ impl<C: Commands> IngressState<C> {
             let plain = match is_throttled {
                 false => with_body(
                     block,
-                    version_1,
+                    defaults,
                     #[cfg_attr(not(debug_assertions), inline(always))]
                     |body| commands.put(&Command::Message(head, body), now),
                 ),
@@ -144,15 +144,15 @@ impl<C: Commands> IngressState<C> {
         Turn::Done
     }
 
-    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, or has an origin. False = no
-    /// room.
+    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is a request about many
+    /// orders, or has an origin or instructions. False = no room.
     #[inline(never)]
     fn put_any(&mut self, head: MessageHead, block: &[u8], is_throttled: bool, now: Nanos) -> bool {
-        let version_1 = self.logged_tokens.is_some();
-        let (mut verdict, mut body) = body_of(block, version_1);
+        let defaults = self.defaults;
+        let (mut verdict, mut body) = body_of(block, defaults);
         let mut origin = None;
         if verdict == Verdict::Malformed
-            && let Some(found) = body_and_origin_of(block, version_1)
+            && let Some(found) = body_and_origin_of(block, defaults)
         {
             // The logs of an older day have no place for it. The order is the same without it.
             (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));

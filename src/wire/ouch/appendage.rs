@@ -15,7 +15,7 @@ pub struct Tag {
     pub name: &'static str,
     /// Bytes of the value.
     pub value_bytes: u8,
-    /// Taken on Enter; every other message takes none.
+    /// A field of [`Appendage`], which only Enter takes.
     pub offered: bool,
 }
 
@@ -60,18 +60,33 @@ const FIRM: u8 = 2;
 const MIN_QTY: u8 = 3;
 const CUSTOMER_TYPE: u8 = 4;
 const PRICE_TYPE: u8 = 6;
-const POST_ONLY: u8 = 12;
+pub(super) const POST_ONLY: u8 = 12;
 const TRADE_NOW: u8 = 16;
 const SHARES_LOCATED: u8 = 25;
-const AIQ_STRATEGY: u8 = 29;
+pub(super) const SIDE: u8 = 27;
+pub(super) const AIQ_STRATEGY: u8 = 29;
+
+/// What the decoder does with tags that state what holds anyway. It depends on the day's core version.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Defaults {
+    /// Version 1: they are refused.
+    Refused,
+    /// Version 2: they are ignored.
+    Ignored,
+    /// From version 3 on: they are ignored, but AiqStrategy `N` on a new order is none of them. It overrides the firm's
+    /// default.
+    OfFirm,
+}
 
 /// The value by which a tag that is not offered says what holds anyway: libraries send them with every order.
 /// `offered`: the message takes the offered tags.
-fn says_nothing(number: u8, value: &[u8], offered: bool) -> bool {
+fn says_nothing(number: u8, value: &[u8], offered: bool, defaults: Defaults) -> bool {
     match number {
+        _ if defaults == Defaults::Refused => false,
         FIRM => value == b"    ",
         // The report of a new order repeats it as sent.
         MIN_QTY => !offered && value == b"\0\0\0\0",
+        AIQ_STRATEGY if offered && defaults == Defaults::OfFirm => value == b"*",
         // Off, or the port's default, which is off.
         AIQ_STRATEGY => value == b"N" || value == b"*",
         CUSTOMER_TYPE | POST_ONLY | TRADE_NOW | SHARES_LOCATED => value == b"N",
@@ -128,12 +143,12 @@ impl Appendage {
 
     /// Reads what follows a message's fixed part: nothing at all, or u16 length and exactly so
     /// many bytes of tags. `offered`: the message takes the offered tags; else every tag is
-    /// unsupported on it. `defaults`: tags that state what holds anyway are passed over.
+    /// unsupported on it.
     #[inline(always)]
     pub(super) fn get(
         bytes: &[u8],
         offered: bool,
-        defaults: bool,
+        defaults: Defaults,
     ) -> Result<Appendage, InboundError> {
         match bytes {
             [] | [0, 0] => Ok(Appendage::default()),
@@ -142,7 +157,11 @@ impl Appendage {
     }
 
     #[inline(never)]
-    fn get_tags(bytes: &[u8], offered: bool, defaults: bool) -> Result<Appendage, InboundError> {
+    fn get_tags(
+        bytes: &[u8],
+        offered: bool,
+        defaults: Defaults,
+    ) -> Result<Appendage, InboundError> {
         let mut appendage = Appendage::default();
         // A bit for each number that was found.
         let mut found_before = 0u32;
@@ -151,7 +170,7 @@ impl Appendage {
             let Some(tag) = row(number) else {
                 return Err(InboundError::UnknownTag(number));
             };
-            let is_default = defaults && says_nothing(number, value, offered);
+            let is_default = says_nothing(number, value, offered, defaults);
             let is_offered = tag.offered && offered;
             if !is_default && !is_offered {
                 return Err(InboundError::UnsupportedTag(number));
@@ -190,6 +209,16 @@ impl Appendage {
         }
         Some(appendage)
     }
+}
+
+/// Adds a tag to the message in `out[..len]`, whose appendage begins at `fixed` with its length field; returns the new
+/// length. `value` has at most 254 bytes. Panics when `out` is too short.
+pub(super) fn put_tag(out: &mut [u8], fixed: usize, len: usize, number: u8, value: &[u8]) -> usize {
+    let end = len + 2 + value.len();
+    out[len..len + 2].copy_from_slice(&[1 + value.len() as u8, number]);
+    out[len + 2..end].copy_from_slice(value);
+    out[fixed..fixed + 2].copy_from_slice(&((end - fixed - 2) as u16).to_be_bytes());
+    end
 }
 
 /// Walks the tags behind a fixed part: (number, value) each, or an error and then nothing more.

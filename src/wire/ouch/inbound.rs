@@ -1,7 +1,7 @@
 //! Messages of a client: O, U, X, Q.
 
-use super::Appendage;
 use super::appendage::tag_name;
+use super::{Appendage, Defaults};
 use crate::types::{ClOrdId, Quantity, Symbol, Urn};
 use zerocopy::big_endian::{U32, U64};
 
@@ -185,15 +185,15 @@ impl std::error::Error for InboundError {}
 /// Reads one block of a client. O(tags); the order of the checks is type, length, appendage.
 #[inline]
 pub fn decode_inbound(block: &[u8]) -> Result<Inbound, InboundError> {
-    decode_with(block, true, |message| message)
+    decode_with(block, Defaults::Ignored, |message| message)
 }
 
 /// As [`decode_inbound`], but calls `then` with the message. Each kind has its own call, so an inlined `then` needs no
-/// further `match`. Without `defaults`, as in days of core version 1, a tag that is not offered is refused whatever it says.
+/// further `match`.
 #[inline(always)]
 pub(crate) fn decode_with<R>(
     block: &[u8],
-    defaults: bool,
+    defaults: Defaults,
     then: impl FnOnce(Inbound) -> R,
 ) -> Result<R, InboundError> {
     match block.first() {

@@ -7,22 +7,27 @@
 
 mod appendage;
 mod inbound;
+mod instructions;
 mod origin;
 mod outbound;
 mod refused_replace;
+mod requests;
 
+pub(crate) use appendage::Defaults;
 pub use appendage::{Appendage, TAGS, Tag, tag_name};
 pub(crate) use inbound::decode_with;
 pub use inbound::{
     Cancel, Enter, INBOUND_BYTES_MAX, Inbound, InboundError, Malformed, Replace, decode_inbound,
     malformed_fields,
 };
+pub use instructions::{INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, split_instructions};
 pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, split_origin};
 pub use outbound::{
     Accepted, CancelRefused, Canceled, Executed, NotApplied, OUTBOUND_BYTES_MAX, Outbound,
     OutboundError, QueryResponse, Rejected, Replaced, SystemEvent,
 };
 pub use refused_replace::{REFUSED_REPLACE_TAG, put_refused_replace, refused_replace};
+pub use requests::{MassCancel, REQUEST_BYTES_MAX, Request, Response, SwitchEntry};
 
 /// Quantities stay below this (OUCH 5.0, Enter Order).
 pub const QUANTITY_LIMIT: u32 = 1_000_000;

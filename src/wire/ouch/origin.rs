@@ -5,15 +5,16 @@
 
 use super::appendage::tags;
 use super::inbound::order_bytes;
-use super::{INBOUND_BYTES_MAX, Inbound};
+use super::{INBOUND_BYTES_MAX, INSTRUCTIONS_BYTES_MAX, Inbound};
 use crate::types::{LongText, Origin};
 
 /// Number of the tag: the venue's own. Its value is the length of the id (u8), the id, and the key's name.
 pub const ORIGIN_TAG: u8 = 201;
 /// Bytes before the id: the tag's length, its number, the length of the id.
 const HEAD_BYTES: usize = 3;
-/// Longest message that [`encode_with_origin`] writes.
-pub const WITH_ORIGIN_BYTES_MAX: usize = INBOUND_BYTES_MAX + HEAD_BYTES + 2 * LongText::BYTES_MAX;
+/// Longest message that [`encode_with_origin`] writes, with room for [`Instructions`](super::Instructions).
+pub const WITH_ORIGIN_BYTES_MAX: usize =
+    INBOUND_BYTES_MAX + INSTRUCTIONS_BYTES_MAX + HEAD_BYTES + 2 * LongText::BYTES_MAX;
 
 /// Writes `message` as [`Inbound::encode`] does, and `origin` as its last tag; returns the length. A cancel and a query
 /// get no tag. Panics when `out` is too short: [`WITH_ORIGIN_BYTES_MAX`] is always enough.

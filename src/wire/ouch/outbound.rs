@@ -1,6 +1,6 @@
 //! Reports of the exchange: S, A, U, C, E, J, I, Q, and our own N.
 
-use super::Appendage;
+use super::{Appendage, INSTRUCTIONS_BYTES_MAX};
 use crate::types::{ClOrdId, MatchNumber, OrderRef, Price, Quantity, Side, Symbol, Urn};
 use zerocopy::big_endian::{U16, U32, U64};
 
@@ -110,8 +110,10 @@ wire_bytes! {
     }
 }
 
-/// Longest report: an Accepted with both tags. (Replaced carries none.)
-pub const OUTBOUND_BYTES_MAX: usize = AcceptedBytes::SIZE + 2 + 12;
+/// Bytes of the fixed part of an Accepted.
+pub(super) const ACCEPTED_BYTES: usize = AcceptedBytes::SIZE;
+/// Longest report: an Accepted with all four tags. (Replaced carries none.)
+pub const OUTBOUND_BYTES_MAX: usize = AcceptedBytes::SIZE + 2 + 12 + INSTRUCTIONS_BYTES_MAX;
 const _: () = assert!(ReplacedBytes::SIZE + 2 <= OUTBOUND_BYTES_MAX);
 
 /// First (`S`) or last (`E`) report of the day.

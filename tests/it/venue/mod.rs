@@ -103,6 +103,7 @@ impl Options {
     fn gateway(&self, genesis: &Genesis) -> GatewayConfig {
         let mut config = GatewayConfig::new(GATEWAY, GATEWAY_KEY, MIDNIGHT);
         config.long_ids = genesis.rules().unwrap().long_ids();
+        config.acts = genesis.rules().unwrap().acts();
         config.reports_kept = self.reports_kept;
         config.replay_bytes_per_second = self.replay_rate;
         config.sessions = (0..self.sessions)
