@@ -76,6 +76,7 @@ pub struct SessionSlot(pub u16);
 
 /// Index of an account in Genesis, from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct AccountSlot(pub u16);
 
 /// OUCH UserRefNum: the client's reference of an order, strictly increasing per session and day.

@@ -410,10 +410,17 @@ layout! {
         45 capacity: u8,
         /// [`Barred`], where the reason alone does not name the cause; else 0.
         46 barred: u8,
-        /// Zero.
-        47 zero: u8,
+        /// 1 when it refuses a mass cancel or a switch of order entry; else 0.
+        47 request: u8,
         /// When the gateway received the message.
         48 received: Nanos,
+    }
+}
+
+impl Rejected {
+    /// True when it refuses an order or a replace, also one that could not be read.
+    pub fn is_order(&self) -> bool {
+        self.request == 0
     }
 }
 

@@ -451,7 +451,7 @@ fn request<S: EventSink>(
         _ => Err(RejectReason::PortRate),
     };
     if let Err(reason) = done {
-        order_manager::reject_other(out, slot, (urn, ClOrdId::BLANK), reason);
+        order_manager::reject_other(out, slot, (urn, ClOrdId::BLANK), reason, true);
     }
 }
 
@@ -494,7 +494,13 @@ fn malformed<S: EventSink>(
     match body {
         MessageBody::Unparsed(m) if m.has_urn == 1 && matches!(m.letter, b'O' | b'U') => {
             if consume(out, slot, m.urn) {
-                order_manager::reject_other(out, slot, (m.urn, m.cl_ord_id), RejectReason::Other);
+                order_manager::reject_other(
+                    out,
+                    slot,
+                    (m.urn, m.cl_ord_id),
+                    RejectReason::Other,
+                    false,
+                );
             }
         }
         _ => out.report(slot, false, NotApplied { from: seq, count: 1 }),

@@ -570,7 +570,7 @@ pub(super) fn reject_enter<S: EventSink>(
         side: m.side,
         capacity: m.capacity,
         barred: (reason.0 >> 8) as u8,
-        zero: 0,
+        request: 0,
         received: out.received,
     };
     out.report(session, false, rejected);
@@ -598,19 +598,20 @@ fn reject_replace<S: EventSink>(
         side: old.side.letter(),
         capacity: old.capacity,
         barred: (reason.0 >> 8) as u8,
-        zero: 0,
+        request: 0,
         received: out.received,
     };
     out.report(session, false, rejected);
 }
 
-/// Refuses a block that is no order but had a new reference, which is consumed.
+/// Refuses a block that is no order but had a new reference, which is consumed. `is_request`: a mass cancel or a switch.
 #[inline(never)]
 pub(super) fn reject_other<S: EventSink>(
     out: &mut Output<'_, S>,
     session: SessionSlot,
     (urn, cl_ord_id): (Urn, ClOrdId),
     reason: RejectReason,
+    is_request: bool,
 ) {
     let rejected = Rejected {
         urn,
@@ -623,7 +624,7 @@ pub(super) fn reject_other<S: EventSink>(
         side: 0,
         capacity: 0,
         barred: 0,
-        zero: 0,
+        request: is_request.into(),
         received: out.received,
     };
     out.report(session, false, rejected);

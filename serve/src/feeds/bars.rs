@@ -45,16 +45,15 @@ pub struct Bars {
 impl Bars {
     /// Before the first trade.
     pub fn new(symbols: usize, midnight: Nanos) -> Bars {
-        let symbol = |_| Symbol {
-            candles: Candles::new(midnight, |_| 1),
-            open: Default::default(),
-            traded: false,
-        };
-        Bars {
-            symbols: (0..symbols).map(symbol).collect(),
-            second: 0,
-            traded: Vec::with_capacity(symbols),
-        }
+        let mut bars = Bars { symbols: Vec::new(), second: 0, traded: Vec::with_capacity(symbols) };
+        (0..symbols).for_each(|_| bars.add_symbol(midnight));
+        bars
+    }
+
+    /// Adds the symbol with the next locate.
+    pub fn add_symbol(&mut self, midnight: Nanos) {
+        let candles = Candles::new(midnight, |_| 1);
+        self.symbols.push(Symbol { candles, open: Default::default(), traded: false });
     }
 
     /// A command of this time begins. O(1) within a second, O(symbols) when a minute ends.

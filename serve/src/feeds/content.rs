@@ -184,6 +184,9 @@ impl Content {
             }
             EventBody::Directory(e) => {
                 let directory = itch::Directory::common_stock(prefix, e.symbol, e.lot);
+                if usize::from(e.locate.0) == self.names.len() + 1 {
+                    self.add_symbol(e.symbol);
+                }
                 if let Some(stated) = self.stated_mut(e.locate) {
                     *stated = Stated { directory: Some(directory), state: None };
                 }
@@ -204,6 +207,15 @@ impl Content {
         say(FeedLevel::One, &bytes[..length]);
         let length = two.encode(&mut bytes);
         say(FeedLevel::Two, &bytes[..length]);
+    }
+
+    /// An act has added the symbol with the next locate.
+    fn add_symbol(&mut self, symbol: Symbol) {
+        self.names.push(symbol);
+        self.books.push(Book::new(1));
+        self.said.push(Default::default());
+        self.stated.push(Stated::default());
+        self.bars.add_symbol(self.midnight);
     }
 
     fn stated_mut(&mut self, locate: Locate) -> Option<&mut Stated> {

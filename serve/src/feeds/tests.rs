@@ -97,7 +97,7 @@ impl Client {
     }
 
     fn check_books(&self, day: &Day) {
-        for symbol in &day.records.market.symbols()[..usize::from(SYMBOLS)] {
+        for symbol in day.records.market.symbols() {
             let name = symbol.spec.symbol;
             for side in [Side::Buy, Side::Sell] {
                 let own = self.levels.range((name, side.index(), Price(0))..);
@@ -136,6 +136,21 @@ fn after_each_command_subscribers_know_the_books_of_the_records() {
             day.step();
         }
     }
+}
+
+#[test]
+fn an_added_symbol_has_levels_and_candles() {
+    let mut day = Day::with_acts(1);
+    let (mut content, mut client) = (Content::new(day.exchange.genesis()), Client::default());
+    let read = day.log.len();
+    let mut say = |level, message: &[u8]| client.take(level, message);
+    commands(&day.log).for_each(|events| content.command(&events, &mut say));
+    client.check_books(&day);
+    end(&mut day);
+    let mut say = |level, message: &[u8]| client.take(level, message);
+    commands(&day.log[read..]).for_each(|events| content.command(&events, &mut say));
+    let of_day = client.finals[&(Locate(SYMBOLS + 1), 0, 0)];
+    assert_eq!((of_day.symbol.text(), of_day.volume), ("NEWC".into(), 30));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The answers of market data, as JSON.
 
 use crate::records::MarketState;
-use crate::records::market::{Book, Candle, Level, Trade};
+use crate::records::market::{Book, Candle, Halt, Level, Trade};
 use crate::values::{Day, Money, Time};
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::{Price, Side};
@@ -19,6 +19,13 @@ pub struct Status {
     pub market: &'static str,
     /// Since when the market is so; null when that is not known.
     pub since: Option<Time>,
+    /// While an operator has halted the whole market, also outside its hours; else null.
+    pub halt: Option<HaltInfo>,
+    /// Only while `market` is `halted`: whether orders can be canceled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cancels: Option<bool>,
+    /// Event that last added a symbol or changed a price band; 0 = none did today. Then read `/v1/symbols` again.
+    pub symbols_seq: u64,
     /// Name of the trading day; null until one has been read.
     pub day: Option<String>,
     /// Event through which all answers hold.
@@ -44,6 +51,24 @@ pub struct Status {
     /// Only beside a node of a cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<Cluster>,
+}
+
+/// A halt by an operator. Orders can be canceled, and nothing trades.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct HaltInfo {
+    /// The operator's words, perhaps none. Plain text: escape it before you put it into HTML.
+    pub reason: String,
+    /// Reason code of ITCH, such as `T1`; null if the operator gave none.
+    pub code: Option<String>,
+    /// When the operator halted it, perhaps on an earlier day; null when that is not known.
+    pub since: Option<Time>,
+}
+
+impl From<Halt> for HaltInfo {
+    fn from(Halt { since, code, why }: Halt) -> HaltInfo {
+        let code = (!code.is_blank()).then(|| code.text());
+        HaltInfo { reason: why, code, since: (since.0 > 0).then_some(Time(since)) }
+    }
 }
 
 /// The cluster as this host's node sees it. All but `active` is null while that node is down or has no open day.
@@ -117,6 +142,8 @@ pub struct SymbolInfo {
     pub ticks: Vec<Tick>,
     /// `open`, `halted` or `cancels only`.
     pub state: &'static str,
+    /// While an operator has halted the symbol, or else the whole market; else null.
+    pub halt: Option<HaltInfo>,
 }
 
 /// A price step.
@@ -157,6 +184,8 @@ pub struct SymbolStatistics {
     pub symbol: String,
     /// `open`, `halted` or `cancels only`.
     pub state: &'static str,
+    /// While an operator has halted the symbol, or else the whole market; else null.
+    pub halt: Option<HaltInfo>,
     /// Price of the last trade.
     pub last: Option<Money>,
     /// `last` less `previous_close`.
@@ -165,7 +194,7 @@ pub struct SymbolStatistics {
     /// The same in per cent of `previous_close`, two decimals.
     #[schema(example = "-1.20")]
     pub change_percent: Option<String>,
-    /// Last price before today, or the reference price that the operator has set in its place.
+    /// Last price before today, after splits and dividends; or the reference price that the operator has set in its place.
     pub previous_close: Option<Money>,
     /// First price.
     pub open: Option<Money>,
@@ -377,7 +406,7 @@ impl From<&Candle> for CandleInfo {
 
 impl SymbolInfo {
     /// `state`: as ITCH has it. `ticks`: the symbol's own; none = one tick for all prices.
-    pub fn new(spec: &SymbolSpec, state: u8, ticks: Vec<Tick>) -> SymbolInfo {
+    pub fn new(spec: &SymbolSpec, state: u8, halt: Option<Halt>, ticks: Vec<Tick>) -> SymbolInfo {
         let one = || vec![Tick { from: Money(0), tick: Money(spec.tick.into()) }];
         SymbolInfo {
             symbol: spec.symbol.text(),
@@ -387,6 +416,7 @@ impl SymbolInfo {
             protection: Money(spec.protection.into()),
             ticks: if ticks.is_empty() { one() } else { ticks },
             state: state_text(state),
+            halt: halt.map(HaltInfo::from),
         }
     }
 }

@@ -1,26 +1,28 @@
 //! A symbol's figures: copied under the records' lock, told outside of it.
 
-use super::answers::{SymbolStatistics, state_text};
-use crate::records::market::{Level, Statistics, SymbolRecords};
+use super::answers::{HaltInfo, SymbolStatistics, state_text};
+use crate::records::market::{Halt, Level, Statistics, SymbolRecords};
 use crate::values::Money;
 use rialto::types::{Notional, Price, Side, Symbol};
 
 /// What [`SymbolStatistics`] says, as numbers.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Figures {
     symbol: Symbol,
     state: u8,
+    halt: Option<Halt>,
     statistics: Statistics,
     /// Best level of buyers and of sellers.
     best: [Option<(Price, Level)>; 2],
 }
 
 impl From<&SymbolRecords> for Figures {
-    /// O(log levels), does not allocate.
+    /// O(log levels). Allocates only for the reason of a halt.
     fn from(symbol: &SymbolRecords) -> Figures {
         Figures {
             symbol: symbol.spec.symbol,
             state: symbol.state,
+            halt: symbol.halt.clone(),
             statistics: symbol.statistics,
             best: [Side::Buy, Side::Sell].map(|side| symbol.book.best(side)),
         }
@@ -36,6 +38,7 @@ impl From<Figures> for SymbolStatistics {
         SymbolStatistics {
             symbol: figures.symbol.text(),
             state: state_text(figures.state),
+            halt: figures.halt.map(HaltInfo::from),
             last: money(s.last),
             change: change.map(|(last, close)| change_text(last, close)),
             change_percent: change.and_then(|(last, close)| percent_text(last, close)),

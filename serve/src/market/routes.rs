@@ -26,11 +26,13 @@ impl MarketData {
         let standing = self.live.standing();
         let day = self.live.read(|records| {
             let state = (records.state(), records.state_since());
-            (records.day().to_string(), records.seq().0, records.time(), state)
+            let acts =
+                (records.market.halt.clone(), records.takes_cancels(), records.market.listed);
+            (records.day().to_string(), records.seq().0, records.time(), state, acts)
         });
-        let (day, seq, time, (state, since)) = match day {
-            Some((day, seq, time, state)) => (Some(day), seq, Some(Time(time)), state),
-            None => (None, 0, None, (MarketState::Closed, None)),
+        let (day, seq, time, (state, since), (halt, cancels, listed)) = match day {
+            Some((day, seq, time, state, acts)) => (Some(day), seq, Some(Time(time)), state, acts),
+            None => (None, 0, None, (MarketState::Closed, None), Default::default()),
         };
         // A day that was given up ends without an event that closes the market.
         let state =
@@ -41,6 +43,9 @@ impl MarketData {
             exchange: standing.exchange.text(),
             market: if is_interrupted { "interrupted" } else { market_text(state) },
             since: since.filter(|_| serves).map(Time),
+            halt: halt.map(HaltInfo::from),
+            cancels: (serves && state == MarketState::Halted).then_some(cancels),
+            symbols_seq: listed.0,
             day,
             seq,
             time,
@@ -103,7 +108,10 @@ pub async fn status(
 pub async fn hours(State(data): State<MarketData>, _: Strict<NoParams>) -> Fresh<Hours> {
     let hours = data.live.standing().hours;
     let hours = hours.as_ref();
+    // After an operator has closed the market, it neither opens nor closes by its hours.
+    let is_closed = data.live.read(|records| records.roster().closed && !records.is_over());
     let next = hours.and_then(|hours| hours.next.clone());
+    let next = next.filter(|next| is_closed != Some(true) || !next.what.starts_with("the market"));
     Fresh::always(Hours {
         zone: hours.map(|hours| hours.zone.clone()),
         now: Time(SystemClock::new().wall()),
@@ -127,12 +135,12 @@ pub async fn symbols(
 ) -> Result<Fresh<Symbols>, Problem> {
     let (genesis, states, changed, (day, seq)) = data.read(|records| {
         let all = records.market.symbols();
-        let states: Vec<u8> = all.iter().map(|symbol| symbol.state).collect();
+        let states: Vec<_> = all.iter().map(|of| (of.spec, of.state, of.halt.clone())).collect();
         let changed = all.iter().map(|symbol| symbol.stated).max().unwrap_or_default();
         (records.genesis().clone(), states, changed, stand(records))
     })?;
     let mut rest = genesis.tick_ranges.as_slice();
-    let symbols = genesis.symbols.iter().zip(states).zip(1u16..).map(|((spec, state), locate)| {
+    let symbols = states.into_iter().zip(1u16..).map(|((spec, state, halt), locate)| {
         let own = rest.iter().take_while(|range| range.locate == Locate(locate)).count();
         let (ranges, others) = rest.split_at(own);
         rest = others;
@@ -140,7 +148,7 @@ pub async fn symbols(
             from: range.from.into(),
             tick: crate::values::Money(range.tick.into()),
         };
-        SymbolInfo::new(spec, state, ranges.iter().map(tick).collect())
+        SymbolInfo::new(&spec, state, halt, ranges.iter().map(tick).collect())
     });
     let symbols = symbols.collect();
     Ok(Fresh::since(changed, &day.clone(), Symbols { day, seq, symbols }))

@@ -68,7 +68,7 @@ pub fn families(live: &Live, now: Nanos) -> Vec<Family> {
     all
 }
 
-fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 3] {
+fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 5] {
     let (tally, totals) = (&records.tally, records.tally.totals());
     let mut orders =
         Family::counter("rialto_orders", "What happened to orders today, by the event log");
@@ -82,8 +82,13 @@ fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 3]
         _ => records.time(),
     };
     let unserved = tally.knows_outages().then(|| tally.unserved_ns(until) as f64 / 1e9);
+    let halted = records.market.symbols().iter().filter(|symbol| symbol.halt.is_some()).count();
     [
         orders,
+        Family::gauge("rialto_market_halted", "1 while an operator has halted the whole market")
+            .value(truth(records.market.halt.is_some())),
+        Family::gauge("rialto_symbols_halted", "Symbols that an operator has halted, also with the market")
+            .value(Some(halted as f64)),
         Family::gauge("rialto_sessions", "Sessions of brokers that are logged in")
             .value(Some(tally.sessions() as f64)),
         Family::gauge(

@@ -1,11 +1,12 @@
 //! Records: what the event log says about a day, as state that services can ask.
 //!
 //! Consumes the Genesis and the events of one day in order; produces books, trades, candles and statistics
-//! ([`market`]), and what belongs to accounts ([`accounts`]). No I/O, no clock, no threads: the same events
+//! ([`market`]), what belongs to accounts ([`accounts`]), and the day's acts. No I/O, no clock, no threads: the same events
 //! always give the same state, so all services show the same values. Memory is bounded by the sizes in
 //! Genesis and by rings of documented length.
 
 pub mod accounts;
+mod acts;
 pub mod market;
 pub mod tally;
 #[cfg(test)]
@@ -14,9 +15,12 @@ pub(crate) mod tests;
 use crate::saved::{decode, encode};
 use crate::values::Day;
 use accounts::{Accounts, Watch};
+use acts::Acts;
 use market::{Listing, Market};
+use rialto::exchange::act::Journal;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -32,7 +36,7 @@ pub enum MarketState {
     Open,
     /// Orders can be canceled, and nothing else.
     CancelsOnly,
-    /// Nothing is accepted.
+    /// Every symbol is halted. [`Records::takes_cancels`] says whether orders can be canceled.
     Halted,
 }
 
@@ -56,6 +60,7 @@ pub struct Records {
     pub accounts: Accounts,
     /// Sums and outages.
     pub tally: Tally,
+    acts: Acts,
 }
 
 impl Records {
@@ -63,10 +68,12 @@ impl Records {
     /// known. Reserves the rings; the order table grows with the orders.
     pub fn new(day: &str, genesis: Genesis, closes: &BTreeMap<Symbol, Price>) -> Records {
         let genesis = Arc::new(genesis);
+        let accounts = Accounts::new(&genesis, day, &Watch::default());
         Records {
             day: day.into(),
-            market: Market::new(&genesis, closes),
-            accounts: Accounts::new(&genesis, day, &Watch::default()),
+            market: Market::new(&genesis, accounts.roster(), closes),
+            accounts,
+            acts: Acts::new(&genesis),
             tally: Tally::new(&genesis),
             genesis,
             seq: Seq(0),
@@ -84,7 +91,7 @@ impl Records {
         self
     }
 
-    /// What events have changed, as bytes. O(size of the records).
+    /// What events have changed, as bytes. Not between two events of an act. O(size of the records).
     pub fn save(&self) -> Vec<u8> {
         encode(self)
     }
@@ -93,9 +100,10 @@ impl Records {
     /// other accounts.
     pub fn restored(self, state: &[u8]) -> Option<Records> {
         // The fields of `Records`, in their order.
-        let (seq, time, open, over, state, since, market, accounts, tally) = decode(state)?;
-        let accounts = self.accounts.restored(accounts)?;
-        Some(Records { seq, time, open, over, state, since, market, accounts, tally, ..self })
+        let (seq, time, open, over, state, since, market, accounts, tally, acts) = decode(state)?;
+        let acts = self.acts.restored(acts)?;
+        let accounts = self.accounts.restored(accounts, acts.journal.records())?;
+        Some(Records { seq, time, open, over, state, since, market, accounts, tally, acts, ..self })
     }
 
     /// Applies the next event. Between two events of one command the state is none that anybody may see.
@@ -110,7 +118,18 @@ impl Records {
                 _ => {}
             }
         }
-        self.tally.apply(time, event);
+        if let Some(record) = self.acts.take(&event.body).filter(|record| record.is_done()) {
+            let last = |locate| self.market.symbol(locate)?.statistics.last;
+            self.accounts.enact(seq, &record.deed, last);
+            self.market.enact(seq, &record, self.accounts.roster());
+        }
+        match &event.body {
+            // An operator's halt is no outage, whatever its code.
+            EventBody::TradingAction(e) if self.market.halt_code(e.locate) == Some(e.reason) => {
+                self.tally.halted_on_purpose(time, self.market.halt.is_some())
+            }
+            _ => self.tally.apply(time, event),
+        }
         self.market.apply(seq, time, event);
         self.accounts.apply(seq, time, event);
         if matches!(event.body, EventBody::System(_) | EventBody::TradingAction(_)) {
@@ -121,6 +140,7 @@ impl Records {
     /// Whether orders trade from now on. O(symbols), for events that are rare.
     fn judge(&mut self, time: Nanos) {
         let state = match (self.open, self.market.common_state()) {
+            (false, Some(b'H')) if self.market.is_halted_by_operators() => MarketState::Closed,
             (_, Some(b'H')) => MarketState::Halted,
             (true, Some(b'P')) => MarketState::CancelsOnly,
             (true, _) => MarketState::Open,
@@ -147,7 +167,23 @@ impl Records {
         Day::of(&self.day).unwrap_or(Day::FIRST)
     }
 
-    /// What the day began with: names, limits, opening balances.
+    /// Symbols, firms, accounts and sessions with their limits, as they are now. The next act copies it if somebody still
+    /// has a clone.
+    pub fn roster(&self) -> &Arc<Roster> {
+        self.accounts.roster()
+    }
+
+    /// The day's acts, and the requests that wait. Not public.
+    pub fn journal(&self) -> &Journal {
+        &self.acts.journal
+    }
+
+    /// How many orders the act of this number has canceled; `None` until its last one is canceled.
+    pub fn swept(&self, act: Seq) -> Option<u32> {
+        self.acts.swept.get(&act).copied()
+    }
+
+    /// What the day began with. [`Records::roster`] has the names and limits of now.
     pub fn genesis(&self) -> &Arc<Genesis> {
         &self.genesis
     }
@@ -179,6 +215,11 @@ impl Records {
     /// Whether orders trade now.
     pub fn state(&self) -> MarketState {
         self.state
+    }
+
+    /// False while the exchange has halted itself. During an operator's halt orders can be canceled. O(symbols).
+    pub fn takes_cancels(&self) -> bool {
+        self.state != MarketState::Halted || self.market.is_halted_by_operators()
     }
 
     /// When the market took this state; `None` = it had it when the day began.

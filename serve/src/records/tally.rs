@@ -2,6 +2,7 @@
 //!
 //! Made from the event log alone, so that a restart of the services loses nothing. Knows sums and no account.
 
+use rialto::exchange::act::Deed;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
@@ -94,6 +95,9 @@ impl Tally {
         }
         match &event.body {
             EventBody::Rejected(e) => *self.details.rejections.entry(e.reason).or_default() += 1,
+            EventBody::Enacted(e) if matches!(e.deed.deed(), Some(Deed::AddSession { .. })) => {
+                self.logged_in.push(false)
+            }
             EventBody::LoggedIn(_) => self.log_in(event, true),
             EventBody::SessionEnded(_) => self.log_in(event, false),
             EventBody::TradingAction(e) if e.state != b'H' => self.halted = false,
@@ -101,6 +105,13 @@ impl Tally {
             EventBody::System(e) if e.code == b'C' => self.over = true,
             _ => {}
         }
+    }
+
+    /// In place of [`Tally::apply`] for the event that announces an operator's halt. `all`: of the whole market; from then
+    /// on the feed does not say whether the exchange has halted itself.
+    pub fn halted_on_purpose(&mut self, time: Nanos, all: bool) {
+        self.pass(time);
+        self.halted &= !all;
     }
 
     /// Notes the time of an event and nothing else.

@@ -1,6 +1,7 @@
 //! Random orders through the exchange itself; after each command the records must say what it says, and
 //! trades, candles and figures what a plain sum over the executions gives.
 
+pub(crate) mod acts;
 mod restored;
 
 use super::*;
@@ -34,8 +35,9 @@ pub(crate) struct Day {
     pub(crate) time: u64,
     command: u64,
     event: u64,
-    next_block: [u64; SESSIONS],
-    next_urn: [u32; SESSIONS],
+    /// With a place for a session that an act adds.
+    next_block: [u64; SESSIONS + 1],
+    next_urn: [u32; SESSIONS + 1],
     matches: Vec<Vec<Match>>,
     /// Books kept by their changes alone, each from its own event on.
     clients: Vec<(Seq, [Levels; 2])>,
@@ -50,22 +52,22 @@ impl Day {
     }
 
     /// `change`: what its Genesis has otherwise than the configuration.
-    fn with(seed: u64, change: impl FnOnce(&mut Genesis)) -> Day {
+    pub(crate) fn with(seed: u64, change: impl FnOnce(&mut Genesis)) -> Day {
         let text = include_str!("../../../rialto.toml");
         let config = Config::parse(Path::new("rialto.toml"), text).unwrap();
         let begin = 1_772_809_200_000_000_000;
         let mut genesis = config.genesis(Nanos(begin), b'A', seed);
         change(&mut genesis);
         let exchange = Exchange::new(&genesis).unwrap();
-        let count = genesis.symbols.len();
+        let count = genesis.symbols_max();
         let mut day = Day {
             records: Records::new("2026-03-06", genesis, &BTreeMap::new()),
             random: SplitMix64::new(seed),
             time: begin,
             command: 0,
             event: 0,
-            next_block: [1; SESSIONS],
-            next_urn: [1; SESSIONS],
+            next_block: [1; SESSIONS + 1],
+            next_urn: [1; SESSIONS + 1],
             matches: (0..count).map(|_| Vec::new()).collect(),
             clients: (0..count).map(|_| Default::default()).collect(),
             log: Vec::new(),
@@ -111,6 +113,8 @@ impl Day {
             body: match body {
                 MessageBody::Enter(_) => body::ENTER,
                 MessageBody::Replace(_) => body::REPLACE,
+                MessageBody::MassCancel(_) => body::MASS_CANCEL,
+                MessageBody::SwitchEntry(_) => body::SWITCH_ENTRY,
                 _ => body::CANCEL,
             },
             generation: 1,

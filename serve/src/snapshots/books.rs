@@ -101,6 +101,9 @@ impl Books {
             }
             EventBody::Directory(e) => {
                 let directory = Directory::common_stock(prefix(e.locate), e.symbol, e.lot);
+                if usize::from(e.locate.0) == self.symbols.len() + 1 {
+                    self.symbols.push(None); // an act has added it
+                }
                 if let Some(place) = self.symbol(e.locate) {
                     *place = Some(Stated { directory, action: None });
                 }

@@ -9,6 +9,8 @@ use super::image::Image;
 use super::joiner;
 use crate::config::SnapshotsConfig;
 use crate::records::tests::Day;
+use crate::records::tests::acts::{halt, name};
+use rialto::exchange::act::Target;
 use rialto::exchange::command::{Command, Phase};
 use rialto::publisher::feed::message;
 use rialto::subscriber::BookMirror;
@@ -77,6 +79,25 @@ fn a_joiner_has_the_books_of_whoever_followed_from_the_start() {
         assert_eq!((joiners.len(), joiners[5].system()), (6, all.system()));
         assert!(joiners[5].symbols().eq(all.symbols()) && all.open_orders() > 100);
     }
+}
+
+#[test]
+fn a_joiner_gets_an_added_symbol_and_a_halt() {
+    let mut day = Day::with_acts(1);
+    day.act(halt(Target::Symbol(name("NEWC")), "T1"), "");
+    let genesis = day.exchange.genesis();
+    let (mut books, mut all) = (Books::new(genesis), BookMirror::default());
+    for (_, time, event) in &day.log {
+        books.apply(*time, event);
+        if let Some(message) = message(event, *time, genesis.midnight) {
+            let mut bytes = vec![0; message.size()];
+            message.encode(&mut bytes);
+            all.apply(&bytes, false, &mut ()).unwrap();
+        }
+    }
+    let joiner = joined(&Image::new(&books));
+    assert!(joiner.digest() == all.digest() && joiner.symbols().eq(all.symbols()));
+    assert_eq!(joiner.symbols().count(), genesis.symbols.len() + 1);
 }
 
 #[test]

@@ -143,7 +143,7 @@ impl Naive {
             side: 0,
             capacity: 0,
             barred: 0,
-            zero: 0,
+            request: 0,
             received: self.received,
         }
     }

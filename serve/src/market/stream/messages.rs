@@ -282,6 +282,7 @@ mod tests {
         let mut symbol = SymbolRecords {
             spec: crate::records::tests::Day::new(1).exchange.genesis().symbols[0],
             state: b'T',
+            halt: None,
             stated: Seq(0),
             book: Book::new(1),
             trades: Ring::new(150),

@@ -3,7 +3,9 @@
 use super::order::long_text;
 use super::{CHANGES_KEPT, DONE_OF_OTHERS_KEPT, EXECUTIONS_KEPT, SCANNED_MAX};
 use super::{Ledger, Order, OrderKey};
+use rialto::exchange::act::Limit;
 use rialto::exchange::genesis::Limits;
+use rialto::exchange::roster;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -159,10 +161,16 @@ pub struct TooLate;
 pub struct Account {
     /// Name.
     pub name: AccountName,
+    /// Its place in the roster.
+    pub slot: AccountSlot,
     /// Index of its firm.
     pub firm: u16,
-    /// Limits; 0 = none.
+    /// Its own limits as they are now; 0 = none. The roster has the other kinds, and those of its firm.
     pub limits: Limits,
+    /// A session has disabled order entry for it.
+    pub disabled: bool,
+    /// The last event by which an act or a session has changed its balances, limits or rights; 0 = none has.
+    pub acted: Seq,
     /// Balances.
     pub ledger: Ledger,
     /// Done orders that are not kept any more.
@@ -189,11 +197,14 @@ impl<T> Default for Page<T> {
 }
 
 impl Account {
-    pub(super) fn new(name: AccountName, firm: u16, limits: Limits, ledger: Ledger) -> Account {
+    pub(super) fn new(slot: AccountSlot, listed: &roster::Account, ledger: Ledger) -> Account {
         Account {
-            name,
-            firm,
-            limits,
+            name: listed.name,
+            slot,
+            firm: listed.firm,
+            limits: limits_of(listed),
+            disabled: false,
+            acted: Seq(0),
             ledger,
             order_gaps: Gaps::default(),
             execution_gaps: Gaps::default(),
@@ -324,6 +335,16 @@ impl Account {
     }
 }
 
+/// Of each limit the lower one of the venue's and the member's.
+pub(super) fn limits_of(listed: &roster::Account) -> Limits {
+    let bounds = listed.controls.bounds();
+    Limits {
+        order_quantity_max: u32::try_from(bounds.of(Limit::OrderQuantity)).unwrap_or(u32::MAX),
+        order_notional_max: Notional(bounds.of(Limit::OrderNotional)),
+        day_shares_max: bounds.of(Limit::DayShares),
+    }
+}
+
 fn place_of(order: &Order) -> (Seq, Nanos, Locate) {
     (order.created_seq, order.created, order.locate)
 }
@@ -397,7 +418,7 @@ mod tests {
                 side: b'B',
                 capacity: b'P',
                 barred: 0,
-                zero: 0,
+                request: 0,
                 received: Nanos(1),
             };
             let event = Event { head, body: EventBody::Rejected(rejected) };

@@ -23,6 +23,12 @@ impl From<Price> for Average {
 }
 
 impl Average {
+    /// After `old` shares have become `new` shares.
+    pub fn split(self, new: u32, old: u32) -> Average {
+        let average = u128::from(self.0) * u128::from(old) / u128::from(new.max(1));
+        Average(u64::try_from(average).unwrap_or(u64::MAX))
+    }
+
     /// What so many shares have cost, in 1/10,000, rounded half up.
     pub fn times(self, shares: u64) -> u64 {
         let cost = (u128::from(self.0) * u128::from(shares) + (1 << (PLACES - 1))) >> PLACES;
@@ -47,7 +53,13 @@ impl Default for Basis {
 impl Basis {
     /// An account that has `held` shares buys `shares` more. O(1).
     pub fn buy(&mut self, held: u64, price: Price, shares: Quantity) {
-        let (held, shares) = (u128::from(held), u128::from(shares.0));
+        self.deposit(held, Some(price), shares.0.into());
+    }
+
+    /// Deposited shares count as bought at `last`, the day's last price. Before the first trade the average stays. O(1).
+    pub fn deposit(&mut self, held: u64, last: Option<Price>, shares: u64) {
+        let Some(price) = last else { return };
+        let (held, shares) = (u128::from(held), u128::from(shares));
         let all = (held + shares).max(1);
         // Lies between two values that fit.
         let mean = |old: u64, new: u64| {

@@ -44,6 +44,10 @@ pub struct Ledger {
     pub free: Notional,
     /// Cash held by open buy orders.
     pub held: Notional,
+    /// Cash that was deposited today.
+    pub deposited: Notional,
+    /// Cash that was withdrawn today.
+    pub withdrawn: Notional,
     /// By symbol.
     pub positions: BTreeMap<Locate, Position>,
 }
@@ -53,7 +57,31 @@ impl Ledger {
     pub fn new(cash: Notional, shares: &[(Locate, u64)]) -> Ledger {
         let position = |free| Position { free, ..Position::default() };
         let positions = shares.iter().map(|&(locate, free)| (locate, position(free))).collect();
-        Ledger { free: cash, held: Notional(0), positions }
+        Ledger { free: cash, positions, ..Ledger::default() }
+    }
+
+    /// Adds cash, or shares of `locate`, whose last price is `last`.
+    pub(super) fn deposit(&mut self, locate: Option<Locate>, amount: u64, last: Option<Price>) {
+        let Some(locate) = locate else {
+            self.deposited.0 = self.deposited.0.saturating_add(amount);
+            self.free.0 += amount;
+            return;
+        };
+        let position = self.positions.entry(locate).or_default();
+        position.basis.deposit(position.shares(), last, amount);
+        position.free += amount;
+    }
+
+    /// Takes free cash, or free shares of `locate`.
+    pub(super) fn withdraw(&mut self, locate: Option<Locate>, amount: u64) {
+        let free = match locate {
+            Some(locate) => &mut self.positions.entry(locate).or_default().free,
+            None => {
+                self.withdrawn.0 = self.withdrawn.0.saturating_add(amount);
+                &mut self.free.0
+            }
+        };
+        *free = free.saturating_sub(amount);
     }
 
     /// `open` shares of an order rest at `price`.

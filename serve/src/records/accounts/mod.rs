@@ -6,6 +6,7 @@
 //! that other programs entered, [`EXECUTIONS_KEPT`] executions and [`CHANGES_KEPT`] changes of each account.
 
 mod account;
+mod acts;
 mod basis;
 mod ledger;
 mod order;
@@ -15,13 +16,17 @@ pub(crate) mod tests;
 pub use account::{Account, Execution, Filter, Gap, Gaps, Page, TooLate, Which};
 pub use basis::{Average, Basis};
 pub use ledger::{Ledger, Position};
-pub use order::{DayCode, Lives, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms};
+pub use order::{
+    DayCode, Lives, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms, canceled_by_text,
+};
 
+use rialto::exchange::act::Record;
 use rialto::exchange::event::*;
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Orders of an account and day that services enter at most. All are kept, because a repeated request has to find its
@@ -55,10 +60,14 @@ pub struct ServiceSession {
 }
 
 /// The watched accounts of one day.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Serialize)]
 pub struct Accounts {
     #[serde(skip)]
     genesis: Arc<Genesis>,
+    #[serde(skip)]
+    roster: Arc<Roster>,
+    #[serde(skip)]
+    watch: Watch,
     #[serde(skip)]
     day: DayCode,
     /// Index in `accounts` by the exchange's.
@@ -66,6 +75,8 @@ pub struct Accounts {
     slots: BTreeMap<AccountSlot, usize>,
     accounts: Vec<Account>,
     services: BTreeMap<SessionSlot, ServiceSession>,
+    /// Sessions that have disabled their own order entry.
+    disabled: BTreeSet<SessionSlot>,
     /// Where an order is: account and number.
     places: BTreeMap<OrderKey, (usize, Seq)>,
     /// First order of each client order id that a service sent.
@@ -87,6 +98,7 @@ pub(super) struct Named {
 type SavedAccounts = (
     Vec<Account>,
     BTreeMap<SessionSlot, ServiceSession>,
+    BTreeSet<SessionSlot>,
     BTreeMap<OrderKey, (usize, Seq)>,
     BTreeMap<ClOrdId, OrderKey>,
     Option<OrderKey>,
@@ -94,34 +106,28 @@ type SavedAccounts = (
 );
 
 impl Accounts {
-    /// The day `day` (its directory's name) before its first event. Names of `watch` that the day does not have are
-    /// ignored.
+    /// The day `day` (its directory's name) before its first event. A name of `watch` that the day does not have is
+    /// watched when an act adds it.
     pub fn new(genesis: &Arc<Genesis>, day: &str, watch: &Watch) -> Accounts {
-        let values = &**genesis;
-        let (mut slots, mut accounts) = (BTreeMap::new(), Vec::new());
-        for (slot, spec) in (0..).map(AccountSlot).zip(&values.accounts) {
-            if watch.accounts.contains(&spec.name) {
-                slots.insert(slot, accounts.len());
-                let ledger = Ledger::new(spec.cash, &spec.positions);
-                accounts.push(Account::new(spec.name, spec.firm, spec.limits, ledger));
-            }
-        }
-        let sessions = (0..).map(SessionSlot).zip(&values.sessions);
-        let services = sessions
-            .filter(|(_, session)| watch.services.contains(&session.user))
-            .map(|(slot, _)| (slot, ServiceSession::default()))
-            .collect();
-        Accounts {
+        let mut accounts = Accounts {
             genesis: genesis.clone(),
-            day: DayCode::new(day, values.incarnation),
-            slots,
-            accounts,
-            services,
+            roster: Arc::new(Roster::of(genesis)),
+            watch: watch.clone(),
+            day: DayCode::new(day, genesis.incarnation),
+            slots: BTreeMap::new(),
+            accounts: Vec::new(),
+            services: BTreeMap::new(),
+            disabled: BTreeSet::new(),
             places: BTreeMap::new(),
             by_client: BTreeMap::new(),
             working: None,
             named: Named::default(),
+        };
+        for (slot, spec) in (0..).map(AccountSlot).zip(&genesis.accounts) {
+            accounts.watch_account(slot, || Ledger::new(spec.cash, &spec.positions));
         }
+        genesis.sessions.iter().for_each(|session| accounts.watch_session(session.user));
+        accounts
     }
 
     /// Applies the day's next event. O(log orders); orders of other accounts cost one look.
@@ -150,7 +156,8 @@ impl Accounts {
             }
             EventBody::Executed(m) => self.executed(seq, time, session, m),
             EventBody::Canceled(m) => self.canceled(seq, time, session, m),
-            EventBody::Rejected(m) => self.rejected(seq, time, session, m),
+            EventBody::Rejected(m) if m.is_order() => self.rejected(seq, time, session, m),
+            EventBody::EntrySwitched(m) => self.switched(seq, session, m),
             _ => {}
         }
     }
@@ -165,15 +172,19 @@ impl Accounts {
         &self.genesis
     }
 
-    /// A symbol by its number.
-    pub fn symbol(&self, locate: Locate) -> Option<&SymbolSpec> {
-        self.genesis.symbols.get(usize::from(locate.0).checked_sub(1)?)
+    /// Symbols, firms, accounts and sessions as they are now, also those that are not watched.
+    pub fn roster(&self) -> &Arc<Roster> {
+        &self.roster
     }
 
-    /// A symbol's number. O(symbols).
+    /// A symbol by its number.
+    pub fn symbol(&self, locate: Locate) -> Option<&SymbolSpec> {
+        Some(&self.roster.symbols.get(usize::from(locate.0).checked_sub(1)?)?.spec)
+    }
+
+    /// A symbol's number. O(1).
     pub fn locate(&self, symbol: Symbol) -> Option<Locate> {
-        let symbols = &self.genesis.symbols;
-        (1..).map(Locate).zip(symbols).find(|(_, spec)| spec.symbol == symbol).map(|found| found.0)
+        self.roster.locate(symbol)
     }
 
     /// An account that is watched. O(accounts watched).
@@ -200,8 +211,12 @@ impl Accounts {
 
     /// Slot of a user's session.
     pub fn session_slot(&self, user: User) -> Option<SessionSlot> {
-        let sessions = &self.genesis.sessions;
-        (0..).map(SessionSlot).zip(sessions).find(|(_, s)| s.user == user).map(|found| found.0)
+        self.roster.session(user)
+    }
+
+    /// True when this session has disabled its own order entry. See also [`Account::disabled`].
+    pub fn is_disabled(&self, session: SessionSlot) -> bool {
+        self.disabled.contains(&session)
     }
 
     /// True when services may enter no more orders today.
@@ -209,14 +224,25 @@ impl Accounts {
         self.account(name).is_some_and(|account| account.service_orders >= SERVICE_ORDERS_MAX)
     }
 
-    /// These accounts with their saved orders and balances. `None` when other accounts or sessions were watched then.
-    pub(super) fn restored(self, saved: SavedAccounts) -> Option<Accounts> {
-        let (accounts, services, places, by_client, working, named) = saved;
+    /// These accounts with their saved orders and balances; `acts`: the day's until then. `None` when other accounts or
+    /// sessions were watched then.
+    pub(super) fn restored(mut self, saved: SavedAccounts, acts: &[Record]) -> Option<Accounts> {
+        acts.iter().filter(|act| act.is_done()).for_each(|act| self.follow_roster(&act.deed));
+        let (accounts, services, disabled, places, by_client, working, named) = saved;
         let name = |account: &Account| account.name;
         let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
             && services.keys().eq(self.services.keys())
             && places.values().all(|(account, _)| *account < accounts.len());
-        fits.then_some(Accounts { accounts, services, places, by_client, working, named, ..self })
+        fits.then_some(Accounts {
+            accounts,
+            services,
+            disabled,
+            places,
+            by_client,
+            working,
+            named,
+            ..self
+        })
     }
 
     fn place(&self, key: OrderKey) -> Option<(usize, Seq)> {
@@ -286,6 +312,7 @@ impl Accounts {
             cl_ord_id: m.cl_ord_id,
             client_id: self.named.client_id,
             capacity: m.capacity,
+            flags: m.flags,
             locate: m.locate,
             ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };
@@ -343,13 +370,15 @@ impl Accounts {
                 ledger.release(m.locate, m.side, order.terms.price, m.decrement);
             }
             order.cancel((seq, time), m.leaves, reason);
+            order.canceled_by = m.by;
         });
     }
 
     fn rejected(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Rejected) {
         // The account's name is as it was sent: programs of another firm may write it, too.
         let service = self.services.contains_key(&session);
-        let sender = self.genesis.sessions.get(usize::from(session.0)).map(|session| session.firm);
+        let sender =
+            self.roster.sessions.get(usize::from(session.0)).map(|session| session.spec.firm);
         let own = |account: &Account| {
             account.name == m.account && (service || Some(account.firm) == sender)
         };
@@ -362,6 +391,7 @@ impl Accounts {
             cl_ord_id: m.cl_ord_id,
             client_id: self.named.client_id,
             capacity: m.capacity,
+            barred: m.barred,
             locate: self.locate(m.symbol).unwrap_or_default(),
             ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };

@@ -1,5 +1,8 @@
 //! One order as its owner sees it, and the id under which the world outside knows it.
 
+use rialto::exchange::act::Prevention;
+use rialto::exchange::command::FLAG_POST_ONLY;
+use rialto::exchange::event::{Barred, CanceledBy};
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -176,6 +179,12 @@ pub struct Order {
     pub client_id: LongText,
     /// Letter of its capacity; 0 = not known.
     pub capacity: u8,
+    /// Its tags, as [`rialto::exchange::event::Accepted`] has them; 0 for a rejected order.
+    pub flags: u8,
+    /// [`Barred`] of a rejected order, or 0.
+    pub barred: u8,
+    /// [`CanceledBy`] of its last cancel; 0 = there was none, or it is not known.
+    pub canceled_by: u8,
     /// What was asked for.
     pub terms: Terms,
     /// Symbol's number; 0 = unknown symbol (rejected).
@@ -217,6 +226,9 @@ impl Order {
             cl_ord_id: ClOrdId::BLANK,
             client_id: LongText::default(),
             capacity: 0,
+            flags: 0,
+            barred: 0,
+            canceled_by: 0,
             terms,
             locate: Locate(0),
             shares: terms.shares,
@@ -272,6 +284,7 @@ impl Order {
         let shares = Quantity(self.executed.0.saturating_add(new.open.0));
         Order {
             account: self.account,
+            flags: self.flags,
             client_id: if new.client_id.is_empty() { self.client_id } else { new.client_id },
             terms: Terms { shares, ..new.terms },
             shares,
@@ -280,6 +293,21 @@ impl Order {
             replaces: Some(self.key.urn),
             ..new
         }
+    }
+
+    /// True when it must not trade on entry.
+    pub fn post_only(&self) -> bool {
+        self.flags & FLAG_POST_ONLY != 0
+    }
+
+    /// The self-match prevention that it asked for; `None` = its firm's default.
+    pub fn prevention(&self) -> Option<Prevention> {
+        Prevention::of_flags(self.flags)
+    }
+
+    /// Why it was rejected, where the reason's code has several causes.
+    pub fn barred(&self) -> Option<Barred> {
+        Barred::from_byte(self.barred)
     }
 
     /// True when the end of the day has canceled it.
@@ -303,6 +331,22 @@ impl Order {
         let shares = u64::from(self.executed.0);
         (shares > 0).then(|| (self.notional.0 + shares / 2) / shares)
     }
+}
+
+/// Who canceled, as reports and files say it. `by`: a [`CanceledBy`]; `None` for any other byte.
+pub fn canceled_by_text(by: u8) -> Option<&'static str> {
+    let all = [
+        (CanceledBy::Client, "client"),
+        (CanceledBy::Terms, "terms"),
+        (CanceledBy::Throttle, "throttle"),
+        (CanceledBy::Disconnect, "disconnect"),
+        (CanceledBy::EndOfDay, "end of day"),
+        (CanceledBy::Operator, "operator"),
+        (CanceledBy::Officer, "risk officer"),
+        (CanceledBy::Prevention, "self-match prevention"),
+        (CanceledBy::MatchLimit, "limit of matches"),
+    ];
+    all.into_iter().find(|(known, _)| *known as u8 == by).map(|(_, text)| text)
 }
 
 /// Saves a [`LongText`] without its padding.

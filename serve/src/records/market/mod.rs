@@ -19,8 +19,10 @@ pub use ring::Ring;
 pub use statistics::Statistics;
 pub use trades::Trade;
 
+use rialto::exchange::act::{Deed, Record, Target};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -32,14 +34,27 @@ pub const TOUCHED_KEPT: usize = 16_384;
 /// Symbols that get rings of full length; of more, each has its share, so that memory stays bounded.
 const FULL_RINGS: usize = 400;
 
+/// A halt by an operator.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Halt {
+    /// Time of the act, perhaps on an earlier day; 0 = not known.
+    pub since: Nanos,
+    /// ITCH reason; may be blank.
+    pub code: Alpha<4>,
+    /// The operator's reason; may be empty.
+    pub why: String,
+}
+
 /// One symbol.
 #[derive(Serialize, Deserialize)]
 pub struct SymbolRecords {
-    /// Its name and rules.
+    /// Its name and rules, with the band of now.
     pub spec: SymbolSpec,
     /// Trading state as ITCH has it: `T` trading, `P` cancels only, `H` halted.
     pub state: u8,
-    /// Event that said so.
+    /// Its own halt, or else that of the market.
+    pub halt: Option<Halt>,
+    /// Event of the newest change of `spec`, `state` or `halt`.
     pub stated: Seq,
     /// Resting orders by price.
     pub book: Book,
@@ -76,34 +91,98 @@ pub struct Market {
     symbols: Vec<SymbolRecords>,
     by_name: BTreeMap<Symbol, Locate>,
     orders: Orders,
+    /// Of the whole market.
+    pub halt: Option<Halt>,
+    /// Event that last added a symbol or set one of its limits; 0 = none did.
+    pub listed: Seq,
+    midnight: Nanos,
+    /// Each symbol has 1 / this of the rings of [`FULL_RINGS`] symbols.
+    shares: usize,
 }
 
 impl Market {
-    /// Before the day's first event. `closes`: last prices of the day before.
-    pub fn new(genesis: &Genesis, closes: &BTreeMap<Symbol, Price>) -> Market {
-        let share = |full: usize| full * FULL_RINGS / genesis.symbols.len().max(FULL_RINGS);
-        // The reference of a price band is the last price, unless the operator has set another one, as after a split.
+    /// Before the day's first event. `roster`: as the day begins. `closes`: last prices of the day before.
+    pub fn new(genesis: &Genesis, roster: &Roster, closes: &BTreeMap<Symbol, Price>) -> Market {
+        let mut market = Market {
+            symbols: Vec::new(),
+            by_name: BTreeMap::new(),
+            orders: Orders::new(genesis.capacities.orders_max),
+            halt: None,
+            listed: Seq(0),
+            midnight: genesis.midnight,
+            shares: genesis.symbols_max().max(FULL_RINGS),
+        };
+        // The reference of a price band is the last price, unless the operator has set another one.
         let references = genesis.references.iter().map(|reference| (reference.locate, reference));
         let references: BTreeMap<Locate, _> = references.collect();
-        let close = |spec: &SymbolSpec, locate| {
-            let reference = references.get(&Locate(locate)).map(|reference| reference.price);
-            reference.or(closes.get(&spec.symbol).copied())
-        };
-        let symbols = genesis.symbols.iter().zip(1u16..).map(|(spec, locate)| SymbolRecords {
-            spec: *spec,
+        for (listing, locate) in roster.symbols.iter().zip((1..).map(Locate)) {
+            let reference = references.get(&locate).map(|reference| reference.price);
+            market.add(listing.spec, reference.or(closes.get(&listing.spec.symbol).copied()));
+        }
+        genesis.admin.standing.iter().for_each(|record| market.enact(Seq(0), record, roster));
+        market
+    }
+
+    fn add(&mut self, spec: SymbolSpec, previous_close: Option<Price>) {
+        let share = |full: usize| full * FULL_RINGS / self.shares.max(FULL_RINGS);
+        self.symbols.push(SymbolRecords {
+            spec,
             state: b'T',
+            halt: self.halt.clone(),
             stated: Seq(0),
             book: Book::new(share(TOUCHED_KEPT)),
             trades: Ring::new(share(TRADES_KEPT)),
-            candles: Candles::new(genesis.midnight, share),
-            statistics: Statistics::new(close(spec, locate)),
+            candles: Candles::new(self.midnight, share),
+            statistics: Statistics::new(previous_close),
         });
-        let names = genesis.symbols.iter().zip(1u16..).map(|(spec, n)| (spec.symbol, Locate(n)));
-        Market {
-            symbols: symbols.collect(),
-            by_name: names.collect(),
-            orders: Orders::new(genesis.capacities.orders_max),
+        self.by_name.insert(spec.symbol, Locate(self.symbols.len() as u16));
+    }
+
+    /// Follows an act that took effect, and that `roster` has already. O(symbols) for the whole market.
+    pub(super) fn enact(&mut self, seq: Seq, record: &Record, roster: &Roster) {
+        let halt = |code| Halt { since: record.acted.time, code, why: record.why.to_string() };
+        match record.deed {
+            Deed::Halt { target, code } => self.set_halt(seq, target, Some(halt(code)), roster),
+            Deed::Resume { target } => self.set_halt(seq, target, None, roster),
+            Deed::AddSymbol { symbol, .. }
+            | Deed::SetLimit { target: Target::Symbol(symbol), .. } => {
+                let Some(locate) = roster.locate(symbol) else { return };
+                let listing = roster.listing(locate);
+                if usize::from(locate.0) > self.symbols.len() {
+                    self.add(listing.spec, Some(listing.reference).filter(|price| price.0 > 0));
+                }
+                if let Some(symbol) = self.symbol_mut(locate) {
+                    (symbol.spec, symbol.stated) = (listing.spec, seq);
+                }
+                self.listed = seq;
+            }
+            _ => {}
         }
+    }
+
+    fn set_halt(&mut self, seq: Seq, target: Target, halt: Option<Halt>, roster: &Roster) {
+        if let Target::Symbol(name) = target {
+            let halt = halt.or_else(|| self.halt.clone());
+            if let Some(symbol) = roster.locate(name).and_then(|locate| self.symbol_mut(locate)) {
+                (symbol.halt, symbol.stated) = (halt, seq);
+            }
+            return;
+        }
+        let all = self.symbols.iter_mut().zip(&roster.symbols);
+        for (symbol, _) in all.filter(|(_, listing)| listing.halt.is_none()) {
+            (symbol.halt, symbol.stated) = (halt.clone(), seq);
+        }
+        self.halt = halt;
+    }
+
+    /// The ITCH reason while an operator has halted a symbol, or the market.
+    pub(super) fn halt_code(&self, locate: Locate) -> Option<Alpha<4>> {
+        Some(self.symbol(locate)?.halt.as_ref()?.code)
+    }
+
+    /// True when operators have halted every symbol, at once or one by one. O(symbols).
+    pub(super) fn is_halted_by_operators(&self) -> bool {
+        self.symbols.iter().all(|symbol| symbol.halt.is_some())
     }
 
     /// A symbol by name. O(log symbols).

@@ -86,6 +86,7 @@ fn in_memory(genesis: &Genesis, trades: &[(Locate, Trade)]) -> SymbolRecords {
     let mut symbol = SymbolRecords {
         spec: genesis.symbols[0],
         state: b'T',
+        halt: None,
         stated: Seq(0),
         book: Book::new(1),
         trades: Ring::new(40),
