@@ -230,8 +230,8 @@ fn brief(event: &Event) -> String {
         EventBody::CancelRefused(e) => format!("CancelRefused {}", e.urn.0),
         EventBody::ClientId(e) => format!("ClientId {:?}", e.text),
         EventBody::KeyName(e) => format!("KeyName {:?}", e.text),
-        other => format!("{other:?}"),
         EventBody::Clock(e) => format!("Clock {}", e.second.0),
+        other => format!("{other:?}"),
     };
     out + " " + &what
 }
