@@ -122,7 +122,7 @@ impl Engine {
         guard: Guard,
         mut make_room: impl FnMut() -> bool,
     ) -> Result<Engine, EngineError> {
-        status.set_phase(exchange.phase());
+        note_phase(&exchange, &status);
         status.set_mode(exchange.mode());
         status.set_state_hash(last, exchange.state_hash(), exchange.open_orders() as u64);
         status.set_continue_wanted(exchange.continue_wanted());
@@ -275,7 +275,7 @@ fn apply(
     status.set_continue_wanted(exchange.continue_wanted());
     if step == Step::Applied {
         match record.kind {
-            kind::PHASE => status.set_phase(exchange.phase()),
+            kind::PHASE | kind::ACT => note_phase(exchange, status),
             kind::MODE => {
                 status.set_mode(exchange.mode());
                 status.count_mode();
@@ -290,6 +290,14 @@ fn apply(
     }
     status.set_applied(record.seq, record.time);
     Ok(step)
+}
+
+#[cold]
+fn note_phase(exchange: &Exchange, status: &EngineStatus) {
+    if exchange.roster().closed {
+        status.set_closed_early();
+    }
+    status.set_phase(exchange.phase());
 }
 
 /// The balances of a day that is over. Without every last price whoever needs them replays the day.

@@ -112,6 +112,9 @@ pub mod guard;
 pub mod config;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]
+pub mod admin;
+#[cfg(feature = "cli")]
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod cluster;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]

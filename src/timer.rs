@@ -197,7 +197,7 @@ impl Timer {
             self.end_reached = None;
         }
         let due = self.phase_due(wall);
-        if due == self.status.phase() {
+        if due == self.status.phase() || self.status.closed_early() {
             return 0;
         }
         let waiting =

@@ -361,9 +361,10 @@ mod tests {
     fn orders_go_to_all_members_unless_a_gateway_is_named() {
         let key = format!("key = \"{}\"", "05".repeat(32));
         let mut text = EXAMPLE.replace("[gateway]", &format!("[gateway]\n{key}"));
+        text = text.replace("127.0.0.1:0", "127.0.0.1:3");
         text += &format!("[cluster]\nnode = 1\n{key}\nvoters = [1, 2]\n");
         for id in 1..=2 {
-            text += &format!("[[cluster.member]]\nid = {id}\n");
+            text += &format!("[[cluster.member]]\nid = {id}\nadmin = \"127.0.0.{id}:3\"\n");
             for (name, port) in [("raft", 1), ("peer", 2), ("gateway", 9_001), ("repair", 9_103)] {
                 text += &format!("{name} = \"127.0.0.{id}:{port}\"\n");
             }

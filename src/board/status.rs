@@ -18,6 +18,7 @@ pub struct EngineStatus {
     modes: AtomicU64,
     continue_wanted: AtomicBool,
     phase: AtomicU8,
+    closed_early: AtomicBool,
     mode: AtomicU8,
     /// Time of EndOfDay; 0 before it.
     day_ended: AtomicU64,
@@ -120,13 +121,18 @@ impl EngineStatus {
         self.modes.load(Ordering::Acquire)
     }
 
-    /// Phase that the last Phase command set; PreOpen before the first.
+    /// Phase that the last Phase command or an act set; PreOpen before the first.
     pub fn phase(&self) -> Phase {
         match self.phase.load(Ordering::Acquire) {
             1 => Phase::Open,
             2 => Phase::Closed,
             _ => Phase::PreOpen,
         }
+    }
+
+    /// True once an operator has closed the market for the day: Phase commands have no effect then.
+    pub fn closed_early(&self) -> bool {
+        self.closed_early.load(Ordering::Acquire)
     }
 
     /// Mode that the last Mode command set; Normal before the first.
@@ -188,6 +194,11 @@ impl EngineStatus {
     /// The phase changed. Engine only.
     pub fn set_phase(&self, phase: Phase) {
         self.phase.store(phase as u8, Ordering::Release);
+    }
+
+    /// An operator has closed the market. Engine only; before [`EngineStatus::set_phase`].
+    pub fn set_closed_early(&self) {
+        self.closed_early.store(true, Ordering::Release);
     }
 
     /// The mode changed. Engine only.

@@ -91,6 +91,9 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if let Some(cluster) = &config.cluster {
         say!("  cluster: {}", cluster_text(cluster));
     }
+    if let Some(admin) = &config.admin {
+        admin_lines(admin).iter().for_each(|line| say!("  {line}"));
+    }
     let now = SystemClock::new().now();
     say!("  hours: {}", hours::hours(&config, now));
     if let Some(next) = hours::next(&config, now) {
@@ -134,6 +137,26 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         notes.iter().for_each(|note| say!("    {note}"));
     }
     Ok(if cannot_begin { ExitCode::from(1) } else { ExitCode::SUCCESS })
+}
+
+/// The admin port, and a warning if other hosts can use it with a key that anybody can guess.
+fn admin_lines(admin: &rialto::config::AdminConfig) -> Vec<String> {
+    let officers = admin.operators.iter().filter(|operator| operator.firm.is_some()).count();
+    let mut lines = vec![format!(
+        "acts on {}: operators {}, risk officers {officers}, two_people {}",
+        admin.listen,
+        admin.operators.len() - officers,
+        admin.two_people
+    )];
+    for operator in admin.operators.iter().filter(|_| !admin.listen.ip().is_loopback()) {
+        if operator.key.iter().all(|byte| *byte == operator.key[0]) {
+            let name = operator.name;
+            lines.push(format!(
+                "warning: operator {name} has a test key. Make one with `openssl rand -hex 32`"
+            ));
+        }
+    }
+    lines
 }
 
 /// This node's part in its cluster, and what the cluster survives.

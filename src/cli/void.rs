@@ -44,7 +44,7 @@ pub struct Arguments {
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     if !good_name(&a.operator) {
-        bail!("--operator {}: must be 1 to 16 characters of A-Z and 0-9", a.operator);
+        bail!("--operator {}: must be 1 to 16 characters of A-Z, 0-9 and -", a.operator);
     }
     let key = read_key(&a.key_file)?;
     let view = DayView::open(&a.dir).with_context(|| {

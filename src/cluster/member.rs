@@ -242,7 +242,7 @@ impl Member {
         if !self.voter.has_room() {
             return false;
         }
-        // Only an order with an origin is so long. The voter has room for a few entries.
+        // Only an act or an order with an origin is so long. The voter has room for a few entries.
         if !draft.fits(size.1) {
             draft.take().into_iter().for_each(|entry| self.voter.propose(entry));
         }
@@ -267,7 +267,7 @@ impl Member {
         let (mut rings, mut done) = (std::mem::take(&mut self.rings), 0);
         // A silent node empties the rings, so that no command of an earlier turn is left for the next one.
         let batch = if self.draft.is_some() { BATCH } else { usize::MAX };
-        // The timer's ring is the last. It comes first, so that a gateway cannot take all the room.
+        // The gateway's ring is the first. It comes last, so that a gateway cannot take all the room.
         for ring in rings.iter_mut().rev() {
             let mut take = |kind, payload: &[u8]| {
                 let head = (kind == kind::MESSAGE).then(|| MessageHead::get(payload)).flatten();

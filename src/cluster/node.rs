@@ -57,7 +57,12 @@ impl Report {
             allow.sort_unstable();
             format!("session {} {:?} {allow:?}", session.spec.user.text(), session.key)
         });
-        let mut lines: Vec<String> = operators.chain(sessions).collect();
+        let signers = config.admin.iter().flat_map(|admin| &admin.operators).map(|signer| {
+            let mut allow = signer.allow.clone();
+            allow.sort_unstable();
+            format!("signer {} {:?} {:?} {allow:?}", signer.name, signer.key, signer.firm)
+        });
+        let mut lines: Vec<String> = operators.chain(signers).chain(sessions).collect();
         lines.sort_unstable();
         lines.push(format!("gateway {:?}", config.gateway.key));
         let zone = config.zone.as_ref().map(|zone| zone.name().to_string());
@@ -68,7 +73,10 @@ impl Report {
         let calendar: Vec<_> =
             days.map(|day| config.day_times(day).map(|times| times.market)).collect();
         let rules = (config.durability, cluster.failover, cluster.election_ms, hours, calendar);
-        let rules = format!("{} {rules:?}", config.name.text());
+        let mut rules = format!("{} {rules:?}", config.name.text());
+        if let Some(admin) = &config.admin {
+            rules += &format!(" {} {}", admin.two_people, admin.request_seconds);
+        }
         Report {
             id: cluster.node,
             venue: short(config.name.text().as_bytes()),

@@ -39,6 +39,8 @@ pub struct MemberConfig {
     pub gateway: SocketAddrV4,
     /// Its `feed.repair`. Its feed leaves from this IP address.
     pub repair: SocketAddrV4,
+    /// Its `admin.listen`, if it has one.
+    pub admin: Option<SocketAddrV4>,
 }
 
 /// The cluster that this node belongs to.
@@ -210,7 +212,12 @@ fn read_members(cluster: &mut Section) -> Vec<Entry> {
             let allowed = format!("is also the id of cluster.member[{earlier}]; ids must differ");
             s.fault("id", id.map(|id| id.to_string()), allowed);
         }
-        let [raft, peer, gateway, repair] = ["raft", "peer", "gateway", "repair"].map(|key| {
+        let keys = ["raft", "peer", "gateway", "repair", "admin"];
+        let [raft, peer, gateway, repair, admin] = keys.map(|key| {
+            if key == "admin" && !s.has(key) {
+                s.take(key);
+                return None;
+            }
             let address = s.address(key, None, of_one_host)?;
             if let Some((_, user)) = used.iter().find(|(other, _)| *other == address) {
                 s.fault(key, quoted(address), format!("is also {user}; addresses must differ"));
@@ -221,7 +228,14 @@ fn read_members(cluster: &mut Section) -> Vec<Entry> {
         });
         cluster.end_inner(s);
         let member = id.and_then(|id| {
-            Some(MemberConfig { id, raft: raft?, peer: peer?, gateway: gateway?, repair: repair? })
+            Some(MemberConfig {
+                id,
+                raft: raft?,
+                peer: peer?,
+                gateway: gateway?,
+                repair: repair?,
+                admin,
+            })
         });
         entries.push(Entry { id, member });
     }

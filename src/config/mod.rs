@@ -7,6 +7,7 @@
 
 mod accounts;
 mod address;
+mod admin;
 mod calendar;
 mod cluster;
 mod dates;
@@ -34,6 +35,7 @@ mod value;
 mod zone;
 
 pub use address::{AddressError, parse_address};
+pub use admin::{AdminConfig, OperatorConfig, reachable};
 pub use calendar::Calendar;
 pub use cluster::{
     ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, RAFT_FILE_BYTES, VOTERS_MAX,
@@ -358,7 +360,9 @@ pub struct Config {
     pub openings: Vec<Opening>,
     /// Sessions; slot = index.
     pub sessions: Vec<SessionConfig>,
-    /// Who may void a command that kills the exchange.
+    /// The admin port; `None` = there is none.
+    pub admin: Option<AdminConfig>,
+    /// Who may void a command that kills the exchange: the operators of the venue.
     pub operators: Vec<Operator>,
     /// Share of received datagrams to drop, in 1/1,000,000 (test aid).
     pub loss_ppm: u32,

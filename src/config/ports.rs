@@ -13,8 +13,9 @@ pub const SERVE_PUBLIC: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 80
 pub const SERVE_TRADE: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 8081);
 
 /// Keys that name an address, beside those of `[feed]`, and what counts where they are missing.
-const KEYS: [(&str, Option<SocketAddrV4>); 14] = [
+const KEYS: [(&str, Option<SocketAddrV4>); 15] = [
     ("gateway.listen", None),
+    ("admin.listen", None),
     ("serve.public", Some(SERVE_PUBLIC)),
     ("serve.trade", Some(SERVE_TRADE)),
     ("serve.metrics", None),
@@ -55,12 +56,23 @@ impl UsedPorts {
     /// A copy of the tables of a whole file that have this node's addresses, for [`UsedPorts::new`].
     pub(super) fn tables_of(values: &Table) -> Table {
         let copy = |key: &str| Some((key.to_string(), values.get(key)?.clone()));
-        ["gateway", "serve"].into_iter().filter_map(copy).collect()
+        ["gateway", "admin", "serve"].into_iter().filter_map(copy).collect()
     }
 
     /// The key outside `[cluster]` that has the port of `address`, and its own address.
     pub(super) fn user_of(&self, address: SocketAddrV4) -> Option<(&'static str, SocketAddrV4)> {
         self.keys.iter().copied().find(|(_, other)| overlap(*other, address))
+    }
+
+    /// The same for `admin.listen`, which is not its own rival.
+    pub(super) fn rival_of_admin(
+        &self,
+        listen: SocketAddrV4,
+    ) -> Option<(&'static str, SocketAddrV4)> {
+        self.keys
+            .iter()
+            .copied()
+            .find(|(key, other)| *key != "admin.listen" && overlap(*other, listen))
     }
 
     /// The address of a key; `None` where the file has none.

@@ -1,6 +1,7 @@
 //! Values -> [`Config`]: the keys of `rialto.toml`, one function per table.
 
 use super::accounts::{Firms, read_accounts, read_firms, read_sessions};
+use super::admin::{Beside, of_venue, read_admin, read_operators};
 use super::cluster::{Node, read_cluster};
 use super::hours::{Hours, read_hours};
 use super::placement::{Layout, read_threads};
@@ -9,7 +10,6 @@ use super::symbols::{Symbols, read_symbols};
 use super::table::{Fault, Section, directory};
 use super::value::Table;
 use super::*;
-use crate::guard::void::good_name;
 
 /// One second of the peak (215,000 orders/s, about 1.4 feed messages of 38 bytes each) repaired
 /// within 5 s: 215,000 x 1.4 x 38 / 5 = 2.3 MB/s, doubled for headers and retries.
@@ -58,14 +58,16 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let [reads_gateway, reads_feed, reads_symbols, reads_accounts] =
         ["gateway", "feed", "symbol", "account"]
             .map(|key| purpose == Purpose::Exchange || table.contains_key(key));
-    // Only a cluster needs the copy, and a file can have a million accounts.
-    let addresses = table.contains_key("cluster").then(|| UsedPorts::tables_of(&table));
+    let [has_cluster, has_admin] = ["cluster", "admin"].map(|key| table.contains_key(key));
+    // Not a copy of all: a file can have a million accounts.
+    let addresses = UsedPorts::tables_of(&table);
     let mut root = Section::new("", table);
     let venue = root.table("venue");
     let capacity = root.table("capacity");
     let gateway = root.table("gateway");
     let feed = root.table("feed");
     let cluster = root.table("cluster");
+    let admin = root.table("admin");
     let network = root.table("network");
     let capture = root.table("capture");
     let snapshot = root.table("snapshot");
@@ -96,12 +98,13 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
             allowed: format!("needs another port than gateway.listen, {}", gateway.listen),
         });
     }
-    let cluster = addresses.and_then(|addresses| {
+    let ports = || feed.as_ref().filter(|_| reads_feed).map(|f| UsedPorts::new(&addresses, f));
+    let cluster = has_cluster.then_some(cluster).and_then(|cluster| {
         let node = Node {
             gateway: gateway.as_ref().filter(|_| reads_gateway),
             has_gateway_key,
             feed: feed.as_ref().filter(|_| reads_feed),
-            ports: feed.as_ref().filter(|_| reads_feed).map(|f| UsedPorts::new(&addresses, f)),
+            ports: ports(),
         };
         read_cluster(cluster, &node, faults)
     });
@@ -142,7 +145,11 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         false => Default::default(),
     };
     let sessions = read_sessions(sessions, &by_name, &accounts, faults);
-    let operators = read_operators(operators, faults);
+    let signers = read_operators(operators, faults);
+    let operators = of_venue(&signers);
+    let beside = (purpose == Purpose::Exchange)
+        .then(|| Beside { cluster: cluster.as_ref(), ports: ports() });
+    let admin = read_admin(has_admin.then_some(admin), signers, beside, faults);
     let (venue, capacity) = (venue?, capacity?);
     Some(Config {
         path: path.to_path_buf(),
@@ -179,6 +186,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         accounts,
         openings,
         sessions,
+        admin,
         operators,
         loss_ppm: 0,
     })
@@ -468,30 +476,4 @@ fn cpu_list(text: &str) -> Option<Vec<usize>> {
     cpus.sort_unstable();
     cpus.dedup();
     Some(cpus)
-}
-
-fn read_operators(tables: Vec<Table>, faults: &mut Faults) -> Vec<Operator> {
-    let mut operators: Vec<Operator> = Vec::new();
-    for (i, table) in tables.into_iter().enumerate() {
-        let mut s = Section::new(format!("operator[{i}]"), table);
-        let allowed = "must be 1 to 16 characters of A-Z and 0-9";
-        let name = s.text_with("name", None, allowed, |t| good_name(t).then(|| t.to_string()));
-        let key = s.secret("key", true);
-        if let (Some(name), Some(key)) = (name, key) {
-            if operators.iter().any(|o| o.name == name) {
-                s.fault("name", Some(name.clone()), "is already the name of an earlier operator");
-            }
-            if operators.iter().any(|o| o.key == key) {
-                s.fault(
-                    "key",
-                    None,
-                    "is also the key of an earlier operator: each operator needs a key of their \
-                     own",
-                );
-            }
-            operators.push(Operator { name, key });
-        }
-        s.finish(faults);
-    }
-    operators
 }

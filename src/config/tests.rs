@@ -435,7 +435,8 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
     };
     note(&format!("nokey = 1\n{GOOD}"));
     let root: Vec<&str> = vec![
-        "venue", "capacity", "gateway", "feed", "network", "capture", "snapshot", "host", "observe",
+        "venue", "capacity", "gateway", "feed", "network", "capture", "snapshot", "host",
+        "observe", "admin",
     ];
     let mut text = GOOD.to_string();
     for table in root {

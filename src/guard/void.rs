@@ -19,7 +19,7 @@ const RESOLVED_HEAD: &str = "rialto voided 1";
 /// Somebody who may void commands.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Operator {
-    /// Name, 1 to 16 of A-Z and 0-9.
+    /// Name, 1 to 16 of A-Z and 0-9, after the first one also `-`.
     pub name: String,
     /// Key. Never printed, never logged.
     pub key: [u8; 32],
@@ -33,8 +33,8 @@ impl std::fmt::Debug for Operator {
 
 /// True for what may be an operator's name: it becomes part of a file's name.
 pub fn good_name(name: &str) -> bool {
-    let good = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit();
-    (1..=16).contains(&name.len()) && name.bytes().all(good)
+    let good = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'-';
+    (1..=16).contains(&name.len()) && !name.starts_with('-') && name.bytes().all(good)
 }
 
 /// One operator's void of one command.

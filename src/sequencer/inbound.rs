@@ -230,6 +230,11 @@ impl Inbound {
         Ok(seq)
     }
 
+    /// One more ring to take commands from.
+    pub fn add_ring(&mut self, ring: Consumer) {
+        self.rings.push(ring);
+    }
+
     /// Takes the rings away, for a cluster: their commands must be committed before they are appended.
     pub fn take_rings(&mut self) -> Vec<Consumer> {
         std::mem::take(&mut self.rings)

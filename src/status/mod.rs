@@ -64,6 +64,9 @@ pub struct Status {
     /// Only on a node of a cluster. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<cluster::Node>,
+    /// Only with an admin port. Since 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub admin: Option<Admin>,
 }
 
 impl Status {
@@ -112,6 +115,26 @@ pub enum Mode {
     /// A mode of a later release.
     #[serde(other)]
     Unknown,
+}
+
+/// The admin port, and what acts have left in force.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Admin {
+    /// Where it listens, with the real port if the configuration says 0.
+    pub listen: std::net::SocketAddrV4,
+    /// The id of the day in requests, as 16 hexadecimal digits.
+    pub day: String,
+    pub market_halted: bool,
+    /// Those that are halted themselves.
+    pub symbols_halted: Vec<String>,
+    pub firms_blocked: Vec<String>,
+    /// An operator has closed the market for the day.
+    pub closed: bool,
+    /// Requests that wait for a second person.
+    pub requests_waiting: u64,
+    /// Acts of the day, and how many it has room for.
+    pub acts: u64,
+    pub acts_max: u64,
 }
 
 /// The hours of the day, each in local time as in RFC 3339; `None` if the configuration has no such hour.

@@ -10,6 +10,7 @@ use super::front::{Front, FrontOptions, FrontPorts, PlacedFront, RELEASED_COUNTE
 use super::node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
 use super::wall::WallClock;
 use super::{Ending, Joining, StartError, Switch, keys};
+use crate::admin;
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::clock::{Clock, SystemClock};
@@ -100,6 +101,8 @@ pub struct Assembly {
     pub refusals: Arc<gateway::Refusals>,
     /// On a node of a cluster. Raft runs inside the sequencer.
     pub cluster: Option<ClusterParts>,
+    /// With `[admin]`. It gets its port, and a thread (or a step) of its own.
+    pub admin: Option<admin::Service>,
 }
 
 /// What a node of a cluster has beside the agents of one machine.
@@ -308,6 +311,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
+    let admin = super::admin::Parts::of(config, &mut inbound, &links)?;
     let in_order = config.threads.iter().any(|thread| runs_in_order(&thread.agents));
     let wiring = Wiring { options, ports, switch, in_order };
     let (front, cluster) = match joined {
@@ -325,6 +329,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     };
     let PlacedFront { mut agents, mut counters, board, released, inside, refusals } = front;
     WallClock::new(board.clone()).follow(&clock);
+    let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
+    counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
     agents.push(agent(AgentName::Engine, Box::new(engine)));
     agents.push(agent(AgentName::Archiver, Box::new(archiver)));
@@ -367,6 +373,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         ending,
         refusals,
         cluster,
+        admin,
     })
 }
 

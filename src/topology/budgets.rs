@@ -19,6 +19,7 @@ pub const BUDGETS_US: &[(&str, u64)] = &[
     ("retransmitter", 100),
     ("preparer", 100),
     ("nic_errand", 100),
+    ("admin", 10_000),
     ("archiver", 50_000),
 ];
 

@@ -6,6 +6,7 @@
 //! threads, and takes everything from outside through [`Surroundings`]. It puts a venue's two parts
 //! together: the node works on every machine at all times, the front where clients are served.
 
+mod admin;
 mod assemble;
 mod budgets;
 mod capture;
@@ -63,6 +64,7 @@ use crate::gateway::Refusals;
 use crate::host::Live;
 use crate::host::realtime::{Locked, isolated, lock_memory};
 use crate::host::sandbox::Sandbox;
+use crate::net::Port;
 use crate::net::capture::{CaptureCounters, CycleStart};
 use crate::net::xdp::{Duties, Nic, Path};
 use crate::publisher::Released;
@@ -109,6 +111,8 @@ pub struct Venue {
     pub memory_locked: Locked,
     /// On a node of a cluster.
     pub cluster: Option<Arc<Shared>>,
+    /// With an admin port.
+    pub admin: Option<crate::admin::Summary>,
     recorder: Option<Recorder>,
     /// No other venue of this host can have the feed's groups.
     _groups: GroupClaim,
@@ -246,6 +250,9 @@ impl Venue {
         {
             listening.wait()?;
         }
+        // Before the day is opened, so that a start that fails here leaves nothing behind.
+        let admin_port =
+            admin::bind(config).map_err(|error| host::port_in_use(config).unwrap_or(error))?;
         let capture = capture::capture(config);
         let (mut assembly, way) =
             host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
@@ -298,6 +305,16 @@ impl Venue {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
             (cluster, raft_fd) = (Some(shared), fd);
+        }
+        let mut summary = None;
+        if let Some((service, port)) = assembly.admin.take().zip(admin_port) {
+            let park_fds = port.poll_fd().into_iter().collect();
+            let options = RunnerOptions { park_fds, park_ns_max: admin::PARK_NS, ..plain() };
+            let server = service.at(port);
+            summary = Some(server.summary());
+            let handle = spawn("rialto-admin", vec![Box::new(server)], options)
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
         }
         runners.recorder = writer.map(|writer| Recorder::start(writer, plain())).transpose()?;
         if let Some(recorder) = &runners.recorder {
@@ -373,6 +390,7 @@ impl Venue {
             host_notes: placement.notes,
             memory_locked,
             cluster,
+            admin: summary,
             recorder,
             _groups: groups,
             listening: Mutex::new(listening),

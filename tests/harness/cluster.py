@@ -34,6 +34,7 @@ class Cluster(Venue):
                 "gateway": node.config["gateway"]["listen"],
                 "repair": node.config["feed"]["repair"],
             }
+            | ({"admin": node.config["admin"]["listen"]} if "admin" in node.config else {})
             for id, node in enumerate(self.nodes, 1)
         ]
         for id, node in enumerate(self.nodes, 1):

@@ -17,6 +17,8 @@ from .process import REPOSITORY
 Config = dict[str, Any]
 SECRET = base64.b64encode(b"0123456789abcdef").decode()
 """The secret of every API key that `trading` adds."""
+ADMIN_PORT = 9152
+"""Of a venue that `place` has moved."""
 
 
 def read(path: Path) -> Config:
@@ -66,6 +68,12 @@ def under_load(sessions: int, symbols: list[str]) -> Config:
     return config
 
 
+def operated(config: Config, two_people: bool = False) -> None:
+    """Adds the admin port of rialto.toml and its operators: OP-1, OP-2, and ALFA-RISK of the firm ALFA."""
+    config |= {table: keys for table, keys in example().items() if table in ("admin", "operator")}
+    config["admin"]["two_people"] = two_people
+
+
 def trading(config: Config, keys: dict[str, str]) -> None:
     """Lets the services take orders on port 8081, through all sessions. `keys` maps an API key to its account."""
     config["serve"] = {
@@ -77,9 +85,11 @@ def trading(config: Config, keys: dict[str, str]) -> None:
 
 
 def place(config: Config, exchange: Host, clients: Host) -> None:
-    """Moves the exchange's addresses to a host, and allows logins from the host of the clients."""
+    """Moves the exchange's addresses to a host, and allows logins and acts from the host of the clients."""
     for table, key in (("gateway", "listen"), ("feed", "repair")):
         config[table][key] = f"{exchange.address}:{config[table][key].rpartition(':')[2]}"
     config["feed"]["interface"] = exchange.address
-    for session in config["session"]:
+    if "admin" in config:
+        config["admin"]["listen"] = f"{exchange.address}:{ADMIN_PORT}"
+    for session in config["session"] + config.get("operator", []):
         session["allow"] = [clients.address]

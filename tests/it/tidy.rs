@@ -109,6 +109,26 @@ const TABLE: &[(&str, &[&str])] = &[
             "exchange::data",
         ],
     ),
+    // It puts commands into a ring of the sequencer, and shares the gateway's token bucket, networks and derived keys.
+    (
+        "admin",
+        &[
+            "types",
+            "layout",
+            "clock",
+            "agent",
+            "ring",
+            "counters",
+            "board",
+            "net",
+            "store",
+            "config",
+            "status",
+            "sequencer",
+            "gateway",
+            "exchange::data",
+        ],
+    ),
     ("topology", &["*"]),
     ("sim", &["*"]),
     ("cli", &["*"]),
@@ -192,6 +212,7 @@ const SERVICES: &[&str] = &[
     "net",
     "wire",
     "status",
+    "admin",
 ];
 /// Rules that they share with the exchange: of every feed and its repair, and which CPUs are left for others.
 const SHARED_RULES: &[&str] = &[

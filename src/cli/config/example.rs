@@ -15,6 +15,7 @@ struct Ports {
     repair: u16,
     raft: u16,
     peer: u16,
+    admin: u16,
     public: u16,
     trade: u16,
 }
@@ -28,6 +29,7 @@ impl Ports {
             repair: 9_103 + 100 * step,
             raft: 9_150 + 100 * step,
             peer: 9_151 + 100 * step,
+            admin: 9_152 + 100 * step,
             public: 8_080 + 10 * step,
             trade: 8_081 + 10 * step,
         }
@@ -36,13 +38,16 @@ impl Ports {
 
 /// The file of `node`, 1 to `voters`, in a cluster of so many voters.
 pub(super) fn of_node(voters: u8, node: u8) -> String {
-    let Ports { gateway, repair, .. } = Ports::of(node);
+    let Ports { gateway, repair, admin, .. } = Ports::of(node);
     let mut text = format!(
         "# Node {node} of {voters} of a cluster on loopback. The files of all nodes can be in one directory.\n"
     );
     for line in EXAMPLE.lines() {
         let line = match line.split_once(" = ") {
             Some(("data", _)) => line.replacen("\"data\"  ", &format!("\"data-{node}\""), 1),
+            Some(("listen", value)) if value.starts_with("\"127.0.0.1:0\"") => {
+                format!("listen = \"127.0.0.1:{admin}\"")
+            }
             Some(("listen", _)) => format!(
                 "listen = \"127.0.0.1:{gateway}\"\n\
                  key = \"{GATEWAY_KEY}\" # the same on all nodes"
@@ -70,14 +75,15 @@ fn cluster(voters: u8, node: u8) -> String {
         format!("voters = {ids:?}")
     );
     for id in ids {
-        let Ports { gateway, repair, raft, peer, .. } = Ports::of(id);
+        let Ports { gateway, repair, raft, peer, admin, .. } = Ports::of(id);
         text += &format!(
             "\n\n[[cluster.member]]\n\
              id = {id}\n\
              raft = \"127.0.0.1:{raft}\"\n\
              peer = \"127.0.0.1:{peer}\"    # fetches of the log, and `rialto cluster`\n\
              gateway = \"127.0.0.1:{gateway}\" # its gateway.public\n\
-             repair = \"127.0.0.1:{repair}\"  # its feed.repair"
+             repair = \"127.0.0.1:{repair}\"  # its feed.repair\n\
+             admin = \"127.0.0.1:{admin}\"   # its admin.listen"
         );
     }
     text
@@ -124,7 +130,10 @@ mod tests {
                 let snapshots = SnapshotsConfig::parse(path, &text, &config.feed).unwrap();
                 let services = serve::table(serve::values_of(path, &text).unwrap());
                 let addresses = [own.raft, own.peer, own.gateway, own.repair, snapshots.listen];
-                let addresses = addresses.into_iter().chain(levels.map(|level| level.feed.repair));
+                let addresses = addresses
+                    .into_iter()
+                    .chain([own.admin.unwrap()])
+                    .chain(levels.map(|level| level.feed.repair));
                 let uses = addresses
                     .map(|address| format!("\"{address}\""))
                     .chain(["public", "trade", "data"].map(|key| services[key].to_string()))

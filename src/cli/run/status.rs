@@ -8,7 +8,7 @@ use super::keeper::Shadows;
 use anyhow::Context;
 use rialto::agent::{IdleStrategy, RunnerHandle};
 use rialto::config::spoken as hours;
-use rialto::config::{AgentName, Config, ThreadConfig};
+use rialto::config::{AgentName, Config, DayTimes, ThreadConfig};
 use rialto::counters::Distribution;
 use rialto::exchange::command::Mode;
 use rialto::host::sandbox::Sandbox;
@@ -103,9 +103,15 @@ pub(super) fn status(
     };
     let layers = sandbox.layers().map(|(name, layer)| (name.into(), layer.text()));
     let (hashed, hash) = venue.status.state_hash();
+    let mut hours = hours::status(config, &venue.facts.times, now);
+    if venue.status.closed_early() {
+        // The market neither opens nor closes again today.
+        hours.next =
+            hours::status(config, &DayTimes { market: None, ..venue.facts.times }, now).next;
+    }
     Status {
         state,
-        hours: Some(hours::status(config, &venue.facts.times, now)),
+        hours: Some(hours),
         halted_before: venue.status.halted_before().map(|seq| seq.0),
         mode: match venue.status.mode() {
             Mode::Normal => status::Mode::Normal,
@@ -137,6 +143,7 @@ pub(super) fn status(
         agents,
         threads: by_thread,
         cluster: venue.cluster.as_ref().and_then(|shared| super::node::row(config, shared)),
+        admin: venue.admin.as_ref().map(|summary| summary.get()),
     }
 }
 

@@ -91,6 +91,9 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     }
     let next = hours::next_of(&facts.times, now);
     let next = next.map_or(String::new(), |next| format!("; next: {}", next.text(config)));
+    if let Some(admin) = venue.admin.as_ref().map(|summary| summary.get()) {
+        say!("admin: acts on {}", admin.listen);
+    }
     let raft = venue.raft_path.map_or(String::new(), |path| format!(", Raft over {path}"));
     say!(
         "ready: orders on {} ({}), feed {} and {}, repair {}{raft}, durability {}, hot tier {:?}, {} commands recovered in {} ms ({} of a snapshot), hours: {}{next}",

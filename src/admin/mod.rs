@@ -1,0 +1,27 @@
+//! The admin port: where acts of operators and risk officers come in, and where they ask what the venue has.
+//!
+//! ```text
+//!   Client, Relay --signed datagrams--> Server --ring--> inbound sequencer
+//!                 <------answers------- Server <-------- event log
+//! ```
+//!
+//! The [`Server`] checks who sent a datagram, and makes a command of an act. It answers from committed events only. It has
+//! a thread of its own, so it may allocate. `admin.md` specifies the datagrams. Must not know what a deed does.
+
+mod access;
+mod client;
+mod line;
+mod relay;
+mod rows;
+mod server;
+mod state;
+pub mod wire;
+
+pub use access::AdminCounters;
+pub use client::{Answer, Client, Sweep, new_id};
+pub use line::{Error, Socket, Transport};
+pub use relay::{Prepared, Relay};
+pub use rows::{AccountRow, FirmRow, SessionRow, SymbolRow, Venue};
+pub use server::{Links, RING_SLOTS, Server, Service, Summary};
+pub use state::State;
+pub use wire::Denial;

@@ -1,0 +1,78 @@
+//! The admin port's place in a venue: its ring to the sequencer, its reader of the event log, and its socket.
+//!
+//! It is no `AgentName`: it always has a thread of its own, and an ordinary socket also beside AF_XDP. So it shares
+//! nothing with orders, and `[[thread]]` tables do not name it.
+
+use super::{NodeLinks, StartError, Switch};
+use crate::admin::{Links, RING_SLOTS, Service, State};
+use crate::board::SessionBoard;
+use crate::config::Config;
+use crate::engine::Engine;
+use crate::net::UdpPort;
+use crate::ring::{Producer, ring};
+use crate::sequencer::inbound::Inbound;
+use crate::store::{Day, LogIndex, Reader};
+use std::sync::Arc;
+
+/// Longest sleep of its thread. A request wakes it, and the event of an act waits for its next look.
+pub(super) const PARK_NS: u64 = 5_000_000;
+
+/// The socket, if the configuration has an admin port.
+pub(super) fn bind(config: &Config) -> Result<Option<UdpPort>, StartError> {
+    let bind = |address| {
+        UdpPort::bind(address).map_err(|cause| StartError::Address {
+            what: "admin.listen",
+            address,
+            cause,
+        })
+    };
+    config.admin.as_ref().map(|admin| bind(admin.listen)).transpose()
+}
+
+/// What the port takes from the node before the front is made.
+pub(super) struct Parts {
+    commands: Producer,
+    events: Reader,
+}
+
+impl Parts {
+    /// `None` without `[admin]`: the sequencer then has no further ring.
+    pub(super) fn of(
+        config: &Config,
+        inbound: &mut Inbound,
+        links: &NodeLinks,
+    ) -> Result<Option<Parts>, StartError> {
+        if config.admin.is_none() {
+            return Ok(None);
+        }
+        let (commands, to_sequencer) = ring(RING_SLOTS);
+        inbound.add_ring(to_sequencer);
+        let mut events = links.events.reader()?.trusted();
+        events.seek(links.control.committed(LogIndex::Event).position);
+        Ok(Some(Parts { commands, events }))
+    }
+
+    /// The service, which begins with the state of the recovered exchange. The engine must not have run since.
+    pub(super) fn service(
+        self,
+        config: &Config,
+        (day, engine): (&Day, &Engine),
+        board: &Arc<SessionBoard>,
+        switch: &Switch,
+        gateway_key: [u8; 32],
+    ) -> Service {
+        let (exchange, status, switch) = (engine.exchange(), engine.status(), switch.clone());
+        let genesis = exchange.genesis();
+        let state = State::of(genesis, exchange.roster(), exchange.journal(), status.applied());
+        let links = Links {
+            commands: self.commands,
+            events: self.events,
+            board: board.clone(),
+            engine: status,
+            serves: Box::new(move || switch.is_on()),
+            day: day.log(LogIndex::Command).options().log_id,
+            gateway_key,
+        };
+        Service::new(config, genesis, state, links)
+    }
+}
