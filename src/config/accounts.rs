@@ -18,8 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 type Faults = Vec<Fault>;
 
 /// Default messages per second of a session and its burst (session.md 18).
-const RATE_DEFAULT: u64 = 5_000;
-const BURST_DEFAULT: u64 = 500;
+pub(super) const RATE_DEFAULT: u64 = 5_000;
+pub(super) const BURST_DEFAULT: u64 = 500;
 
 pub(super) fn read_firms(tables: Vec<Table>, faults: &mut Faults) -> Vec<Alpha<4>> {
     let mut firms = Vec::new();

@@ -6,6 +6,7 @@
 //! file, key, value and what is allowed.
 
 mod accounts;
+mod added;
 mod address;
 mod admin;
 mod calendar;
@@ -34,6 +35,7 @@ mod timetable;
 mod value;
 mod zone;
 
+pub use added::{Addition, added, limit_value, prevention};
 pub use address::{AddressError, parse_address};
 pub use admin::{AdminConfig, OperatorConfig, reachable};
 pub use calendar::Calendar;

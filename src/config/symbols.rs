@@ -78,7 +78,7 @@ pub(super) fn read_symbols(tables: Vec<Table>, faults: &mut Vec<Fault>) -> Symbo
 
 type Symbol3 = (SymbolSpec, Vec<TickRange>, Option<BandConfig>);
 
-fn read_symbol(s: &mut Section, locate: Locate) -> Option<Symbol3> {
+pub(super) fn read_symbol(s: &mut Section, locate: Locate) -> Option<Symbol3> {
     let highest = u64::from(Price::MAX.0);
     let allowed = "must be the symbol, 1 to 8 characters such as \"BRK.B\": A-Z and 0-9, after \
                    the first character also . / - + = ^ # * $ @ % ! ~";
