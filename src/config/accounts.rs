@@ -5,9 +5,11 @@
 //! that accounts have shares of.
 
 use super::SessionConfig;
+use super::controls::{deeds_of, read_bounds, read_prevention, read_restricted};
 use super::symbols::symbol_name;
 use super::table::{Fault, Section, at_most, decimal, money_text, name};
 use super::value::Table;
+use crate::exchange::act::{Bounds, Deed, Prevention, Target};
 use crate::exchange::genesis::{
     ACCOUNTS_MAX, AccountSpec, Limits, Opening, POSITIONS_MAX, SESSIONS_MAX, SessionSpec,
     SymbolSpec, TOTAL_MAX,
@@ -21,7 +23,18 @@ type Faults = Vec<Fault>;
 pub(super) const RATE_DEFAULT: u64 = 5_000;
 pub(super) const BURST_DEFAULT: u64 = 500;
 
-pub(super) fn read_firms(tables: Vec<Table>, faults: &mut Faults) -> Vec<Alpha<4>> {
+fn locates(symbols: &[SymbolSpec]) -> BTreeMap<Symbol, Locate> {
+    symbols.iter().map(|spec| spec.symbol).zip((1..).map(Locate)).collect()
+}
+
+/// The names. Everything else that the tables say is added to `standing`.
+pub(super) fn read_firms(
+    tables: Vec<Table>,
+    symbols: &[SymbolSpec],
+    standing: &mut Vec<Deed>,
+    faults: &mut Faults,
+) -> Vec<Alpha<4>> {
+    let locates = locates(symbols);
     let mut firms = Vec::new();
     if !at_most(&tables, "firm", u16::MAX as usize, faults) {
         return firms;
@@ -29,7 +42,13 @@ pub(super) fn read_firms(tables: Vec<Table>, faults: &mut Faults) -> Vec<Alpha<4
     let mut taken = BTreeSet::new();
     for (i, table) in tables.into_iter().enumerate() {
         let mut s = Section::new(format!("firm[{i}]"), table);
-        if let Some(firm) = s.alpha("name", None, "the firm") {
+        let firm = s.alpha("name", None, "the firm");
+        let bounds = read_bounds(&mut s).unwrap_or_default();
+        let restricted = read_restricted(&mut s, &locates);
+        let prevention = read_prevention(&mut s).filter(|asked| *asked != Prevention::None);
+        if let Some(firm) = firm {
+            standing.extend(deeds_of(Target::Firm(firm), bounds, restricted));
+            standing.extend(prevention.map(|prevention| Deed::SetPrevention { firm, prevention }));
             if !taken.insert(firm) {
                 s.fault("name", Some(firm.text()), "is already the name of an earlier firm");
             }
@@ -40,10 +59,12 @@ pub(super) fn read_firms(tables: Vec<Table>, faults: &mut Faults) -> Vec<Alpha<4
     firms
 }
 
+/// What [`AccountSpec`] has no field for is added to `standing`.
 pub(super) fn read_accounts(
     tables: Vec<Table>,
     symbols: &[SymbolSpec],
     firms: &Firms,
+    standing: &mut Vec<Deed>,
     faults: &mut Faults,
 ) -> (Vec<AccountSpec>, Vec<Opening>) {
     let (mut accounts, mut openings): (Vec<AccountSpec>, Vec<Opening>) = Default::default();
@@ -60,8 +81,7 @@ pub(super) fn read_accounts(
         faults.push(Fault { key: "account".into(), value, allowed });
         return (accounts, openings);
     }
-    let locates: BTreeMap<Symbol, Locate> =
-        symbols.iter().map(|spec| spec.symbol).zip((1..).map(Locate)).collect();
+    let locates = locates(symbols);
     let mut taken = BTreeSet::new();
     let mut totals = Totals { cash: 0, shares: vec![0; symbols.len()] };
     for (i, table) in tables.into_iter().enumerate() {
@@ -70,19 +90,25 @@ pub(super) fn read_accounts(
         let firm = firms.read(&mut s);
         let cash = s.money("cash", Some(0), 0..=1 << 62);
         let every = s.number("shares", Some(0), 0..=1 << 40, "shares of every symbol");
-        let quantity = s.number("order_quantity_max", Some(0), 0..=999_999, "shares per order");
-        let notional = s.money("order_notional_max", Some(0), 0..=1 << 62);
-        let day = s.number("day_shares_max", Some(0), 0..=1 << 40, "shares per symbol and day");
+        let bounds = read_bounds(&mut s);
+        let restricted = read_restricted(&mut s, &locates);
+        let verified = s.flag("verified", true);
         let (positions, shares) = read_positions(&mut s, &locates, every);
+        if let (Some(account), Some(Bounds([.., open, collar]))) = (account, bounds) {
+            let others = Bounds([0, 0, 0, open, collar]);
+            standing.extend(deeds_of(Target::Account(account), others, restricted));
+            standing.extend((!verified).then_some(Deed::Verify { account, verified }));
+        }
         let read = || {
+            let Bounds([quantity, notional, day, ..]) = bounds?;
             Some(AccountSpec {
                 name: account?,
                 firm: firm?,
                 cash: Notional(cash?),
                 limits: Limits {
-                    order_quantity_max: quantity? as u32,
-                    order_notional_max: Notional(notional?),
-                    day_shares_max: day?,
+                    order_quantity_max: quantity as u32,
+                    order_notional_max: Notional(notional),
+                    day_shares_max: day,
                 },
                 positions,
             })

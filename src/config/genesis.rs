@@ -40,7 +40,7 @@ impl Config {
                 true => self.openings.clone(),
                 false => Vec::new(),
             },
-            admin: Default::default(),
+            admin: self.administration(),
         };
         self.set_bands(&mut genesis, |_, _| None);
         genesis
@@ -59,9 +59,10 @@ impl Config {
     /// Whether a day can begin with these values, as the exchange judges it. Copies no accounts: they may be hundreds
     /// of MB.
     pub(super) fn check_genesis(&mut self) -> Result<(), GenesisError> {
+        let room = self.room();
         let accounts = std::mem::take(&mut self.accounts);
         let mut genesis = self.genesis_of(0, Nanos(0), self.incarnation, 0);
-        genesis.accounts = accounts;
+        (genesis.accounts, genesis.admin.room) = (accounts, room);
         let checked = genesis.check();
         self.accounts = genesis.accounts;
         checked

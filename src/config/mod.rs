@@ -11,6 +11,7 @@ mod address;
 mod admin;
 mod calendar;
 mod cluster;
+mod controls;
 mod dates;
 #[cfg(feature = "cli")]
 mod file;
@@ -42,6 +43,7 @@ pub use calendar::Calendar;
 pub use cluster::{
     ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, RAFT_FILE_BYTES, VOTERS_MAX,
 };
+pub use controls::Spare;
 pub use dates::{civil_date, date_days, date_text};
 pub use hours::DayTimes;
 pub use levels::{FeedLevel, LevelConfig};
@@ -57,6 +59,7 @@ pub use timetable::HOURS_FILE;
 pub use value::{Table, Value};
 pub use zone::Zone;
 
+use crate::exchange::act::Deed;
 use crate::exchange::genesis::{AccountSpec, Capacities, Opening, SessionSpec, SymbolSpec};
 use crate::exchange::ticks::TickRange;
 use crate::guard::Operator;
@@ -321,6 +324,8 @@ pub struct Config {
     pub day: DayHours,
     /// Sizes of the exchange's tables.
     pub capacities: Capacities,
+    /// Places for what acts add, as the file says; [`Config::room`] fills in the defaults.
+    pub spare: Spare,
     /// Bytes of a log segment.
     pub segment_bytes: u64,
     /// Segments of each log kept in the hot tier.
@@ -360,6 +365,8 @@ pub struct Config {
     pub accounts: Vec<AccountSpec>,
     /// What the file says that each account opens with, by account.
     pub openings: Vec<Opening>,
+    /// Limits and marks of venue, firms and accounts that the lists above have no field for.
+    pub standing: Vec<Deed>,
     /// Sessions; slot = index.
     pub sessions: Vec<SessionConfig>,
     /// The admin port; `None` = there is none.

@@ -3,6 +3,7 @@
 use super::accounts::{Firms, read_accounts, read_firms, read_sessions};
 use super::admin::{Beside, of_venue, read_admin, read_operators};
 use super::cluster::{Node, read_cluster};
+use super::controls::{read_matches, read_spare};
 use super::hours::{Hours, read_hours};
 use super::placement::{Layout, read_threads};
 use super::ports::UsedPorts;
@@ -137,11 +138,12 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         });
     }
     let symbols = if reads_symbols { read_symbols(symbols, faults) } else { Symbols::default() };
-    let firms = read_firms(firms, faults);
+    let mut standing: Vec<Deed> = venue.iter().filter_map(|venue| venue.matches).collect();
+    let firms = read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
     let Symbols { specs: symbols, ranges: tick_ranges, bands } = symbols;
     let (accounts, openings) = match reads_accounts {
-        true => read_accounts(accounts, &symbols, &by_name, faults),
+        true => read_accounts(accounts, &symbols, &by_name, &mut standing, faults),
         false => Default::default(),
     };
     let sessions = read_sessions(sessions, &by_name, &accounts, faults);
@@ -166,6 +168,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         schedule: venue.hours.schedule,
         day: venue.hours.day,
         capacities: capacity.tables,
+        spare: capacity.spare,
         segment_bytes: capacity.segment_bytes,
         hot_segments_max: capacity.hot_segments_max,
         reports_kept: None,
@@ -185,6 +188,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         firms,
         accounts,
         openings,
+        standing,
         sessions,
         admin,
         operators,
@@ -201,6 +205,7 @@ struct Venue {
     keep_days: u32,
     durability: Durability,
     hours: Hours,
+    matches: Option<Deed>,
 }
 
 fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
@@ -228,6 +233,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
     let degraded_allowed = s.flag("degraded", false);
     let keep_days = s.number("keep_days", Some(0), 0..=36_500, "days, 0 = for ever");
     s.flag("test_keys", false);
+    let matches = read_matches(&mut s);
     let hours = read_hours(&mut s, base);
     s.finish(faults);
     Some(Venue {
@@ -239,11 +245,13 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
         keep_days: keep_days? as u32,
         durability: durability?,
         hours: hours?,
+        matches,
     })
 }
 
 struct Capacity {
     tables: Capacities,
+    spare: Spare,
     segment_bytes: u64,
     hot_segments_max: usize,
     orders_per_day: u64,
@@ -256,9 +264,11 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
     let segment = s.number("segment_mib", Some(64), 1..=4_096, "MiB per log segment");
     let hot = s.number("hot_segments_max", Some(16), 3..=4_096, "segments per log");
     let day = s.number("orders_per_day", Some(10_000_000), 1..=1 << 40, "messages");
+    let spare = read_spare(&mut s);
     s.finish(faults);
     Some(Capacity {
         tables: Capacities { orders_max: orders? as u32, price_pages_max: pages? as u32 },
+        spare,
         segment_bytes: segment? << 20,
         hot_segments_max: hot? as usize,
         orders_per_day: day?,

@@ -28,7 +28,7 @@ pub struct Sizing {
     pub event_log: u64,
     /// Hot tier, in shared memory: both logs' segments.
     pub hot_tier: u64,
-    /// Orders, their indices and price pages.
+    /// Orders, their indices, price pages and the record of acts.
     pub tables: u64,
     /// Accounts and what they hold.
     pub accounts: u64,
@@ -68,6 +68,10 @@ impl Sizing {
             + CANCELS_PER_1000 * bytes.canceled;
         let (symbols, accounts) = (&config.symbols, &config.accounts);
         let holdings = accounts.iter().map(|a| a.positions.len() as u64).sum::<u64>();
+        let room = config.room();
+        let with = |count: usize, spare: u16| count + usize::from(spare);
+        let (symbols_max, accounts_max) =
+            (with(symbols.len(), room.symbols), with(accounts.len(), room.accounts));
         Sizing {
             orders_per_day: n,
             command_log: n * bytes.message,
@@ -76,9 +80,9 @@ impl Sizing {
             tables: config.capacities.order_bytes_with(
                 symbols,
                 &config.tick_ranges,
-                config.sessions.len(),
-            ),
-            accounts: Capacities::wallet_bytes(accounts.len(), symbols.len())
+                with(config.sessions.len(), room.sessions),
+            ) + config.capacities.room_bytes(room),
+            accounts: Capacities::wallet_bytes(accounts_max, symbols_max)
                 + holdings * HOLDING_BYTES,
         }
     }

@@ -5,6 +5,7 @@
 
 use super::table::{Fault, Section, at_most};
 use super::value::Table;
+use crate::exchange::act::WHOLE;
 use crate::exchange::genesis::{Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders};
 use crate::exchange::ticks::{LEVELS_MAX, Ladder, RANGES_MAX, TickRange};
 use crate::types::*;
@@ -90,7 +91,7 @@ pub(super) fn read_symbol(s: &mut Section, locate: Locate) -> Option<Symbol3> {
         s.fault("tick", None, "cannot be combined with ticks, which sets the tick of every price");
     }
     let lot = s.number("lot", Some(1), 1..=100_000, "shares");
-    let percent = s.percent("band_percent");
+    let percent = s.percent("band_percent", 10 * WHOLE);
     let reference = s.money("reference", Some(0), 1..=highest);
     // What can be read of the prices is held against each other, also with other faults.
     let ladder = tick.zip(ranges.as_ref()).map(|(tick, ranges)| {

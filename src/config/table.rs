@@ -249,12 +249,13 @@ impl Section {
         }
     }
 
-    /// A percentage, in 1/10,000 %; 0 when absent.
-    pub(super) fn percent(&mut self, key: &'static str) -> Option<u32> {
+    /// A percentage, in 1/10,000 %; 0 when absent. `most` is a whole percentage in the same unit.
+    pub(super) fn percent(&mut self, key: &'static str, most: u32) -> Option<u32> {
         let Some(value) = self.take(key) else { return Some(0) };
-        let read = decimal(&value, 4).filter(|n| (1..=10_000_000).contains(n));
+        let read = decimal(&value, 4).filter(|n| (1..=most.into()).contains(n));
         if read.is_none() {
-            let allowed = "must be a percentage such as 10 or 7.5, 0.0001 to 1000";
+            let most = most / 10_000;
+            let allowed = format!("must be a percentage such as 10 or 7.5, 0.0001 to {most}");
             self.fault(key, Some(value.to_string()), allowed);
         }
         read.map(|n| n as u32)

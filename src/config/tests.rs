@@ -591,3 +591,61 @@ fn the_appliance_file_is_good_but_for_its_key() {
     let text = text.must_replace("CHANGE: openssl rand -hex 32", &"0a".repeat(32));
     Config::parse(Path::new("/etc/rialto/rialto.toml"), &text).unwrap();
 }
+
+#[test]
+fn controls_become_standing_deeds() {
+    let genesis = |text: &str| {
+        Config::parse(Path::new("x.toml"), text).unwrap().genesis(Nanos(0), b'A', 1).admin
+    };
+    assert_eq!(genesis(&with_symbol("band_percent = 5\nreference = 9")), Default::default());
+    let text = GOOD
+        .must_replace("test_keys = true", "matches_max = 7")
+        .must_replace(
+            "name = \"ALFA\"",
+            "name = \"ALFA\"\norder_notional_max = 1.5\nself_match = \"oldest\"",
+        )
+        .must_replace(
+            "name = \"A001\"",
+            "name = \"A001\"\ncollar_percent = 2.5\nrestricted = [\"ALPH\"]\nverified = false",
+        );
+    let deeds: Vec<String> = genesis(&text).standing.iter().map(|r| r.deed.to_string()).collect();
+    let expected = [
+        "Set matches_max of the market to 7",
+        "Set order_notional_max of firm ALFA to 1.50",
+        "Set self_match of firm ALFA to oldest",
+        "Set collar_percent of account A001 to 2.5%",
+        "Restrict ALPH for account A001",
+        "Mark account A001 as not verified",
+    ];
+    assert_eq!(deeds, expected);
+    for (old, new, told) in [
+        ("2.5", "101", "account[0].collar_percent = 101: must be a percentage"),
+        ("[\"ALPH\"]", "[\"NONE\"]", "account[0].restricted = \"NONE\": must be a list of symbols"),
+        ("oldest", "all", "firm[0].self_match = \"all\": must be one of \"none\", \"newest\""),
+    ] {
+        let faults = faults(&text.must_replace(old, new));
+        assert!(faults.len() == 1 && faults[0].contains(told), "{faults:?}");
+    }
+}
+
+#[test]
+fn an_admin_port_gets_room_that_fits() {
+    use crate::exchange::genesis::{Room, SESSIONS_MAX};
+    let operator = format!("[[operator]]\nname = \"ANNA\"\nkey = \"{}\"\n", "07".repeat(32));
+    let text = with_symbol("band_percent = 500\nreference = 9")
+        + "[admin]\nlisten = \"127.0.0.1:9004\"\ntwo_people = false\n"
+        + &operator;
+    let mut config = Config::parse(Path::new("x.toml"), &text).unwrap();
+    let admin = config.genesis(Nanos(0), b'A', 1).admin;
+    assert_eq!(admin.room, Room { symbols: 16, accounts: 16, sessions: 16, acts: 10_000 });
+    assert_eq!((admin.bands.len(), admin.sessions.len()), (1, 1));
+    let (with, without) = (config.sizing(), Config { admin: None, ..config.clone() }.sizing());
+    assert!(with.tables > without.tables + (16 << 17) && with.accounts > without.accounts);
+
+    config.sessions = vec![config.sessions[0].clone(); SESSIONS_MAX - 3];
+    config.symbols = vec![config.symbols[0]; 8_190];
+    config.accounts = vec![config.accounts[0].clone(); 4_094];
+    assert_eq!(config.room(), Room { symbols: 2, accounts: 2, sessions: 3, acts: 10_000 });
+    let told = faults(&format!("{text}[capacity]\nspare_sessions = 3844\n"));
+    assert!(told[0].contains("spare_sessions are more than 3844"), "{told:?}");
+}

@@ -8,7 +8,9 @@ mod admin;
 mod stored;
 
 pub use super::rules::CORE_VERSION;
-pub use admin::{ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, TRANSFERS_KEPT};
+pub use admin::{
+    ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
+};
 pub use stored::{GenesisReader, StoredGenesis, begun_by};
 
 use super::rules::Rules;
@@ -79,6 +81,13 @@ pub struct Opening {
     pub cash: Notional,
     /// Checksum over its shares as they were written.
     pub shares: u32,
+}
+
+impl Opening {
+    /// Of an account without cash and shares, such as one that an act has added.
+    pub fn nothing() -> Opening {
+        Opening { cash: Notional(0), shares: crc32c::crc32c(&0u64.to_le_bytes()) }
+    }
 }
 
 /// One order-entry session.

@@ -4,13 +4,15 @@
 //! bytes for each, are left out. Must not build the tables: nobody may need the memory to
 //! learn that it is missing.
 
+use super::act::Record;
 use super::arena::Order;
-use super::genesis::{Capacities, SymbolSpec, ladders};
+use super::genesis::{Capacities, Room, SPARE_PAGES_MAX, SymbolSpec, ladders};
 use super::order_book::OrderBook;
 use super::order_index::OrderIndex;
 use super::price_level::Page;
-use super::ticks::TickRange;
+use super::ticks::{LEVELS_MAX, Ladder, TickRange};
 use super::wallet::Wallet;
+use crate::types::Price;
 
 impl Capacities {
     /// Bytes of an open order; its entries in the index come on top.
@@ -38,6 +40,13 @@ impl Capacities {
         (self.orders_max as u64 + 1) * Self::ORDER_BYTES
             + OrderIndex::bytes(sessions, self.orders_max)
             + books.sum::<u64>()
+    }
+
+    /// The books of the spare symbols, each for the widest band, and the journal of acts, bytes.
+    pub fn room_bytes(&self, room: Room) -> u64 {
+        let pages = self.price_pages_max.min(SPARE_PAGES_MAX);
+        let book = OrderBook::bytes(&Ladder::new(1, &[]), Price(1), Price(LEVELS_MAX), pages);
+        u64::from(room.symbols) * book + u64::from(room.acts) * size_of::<Record>() as u64
     }
 
     /// Cash and shares of `accounts` accounts in `symbols` symbols, bytes.

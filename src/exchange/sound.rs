@@ -79,7 +79,7 @@ impl Genesis {
             let around = 0 < min.0 && min <= s.price_min && s.price_max <= max && max <= Price::MAX;
             let on_tick = ladder.level(min).is_some() && ladder.level(max).is_some();
             let fits =
-                around && on_tick && ladder.floor(max) <= LEVELS_MAX && band.percent <= WHOLE;
+                around && on_tick && ladder.floor(max) <= LEVELS_MAX && band.percent <= 10 * WHOLE;
             ensure(fits, "outermost prices of a band")?;
         }
         ensure(bands.next().is_none(), "bands by symbol")?;

@@ -285,6 +285,14 @@ impl Deed {
     }
 }
 
+impl Bounds {
+    /// The deeds that give `target` those of these limits that are set, as the venue's.
+    pub fn deeds(self, target: Target) -> impl Iterator<Item = Deed> {
+        let set = Limit::OF_MEMBERS.into_iter().zip(self.0).filter(|&(_, value)| value != 0);
+        set.map(move |(limit, value)| Deed::SetLimit { target, limit, value, own: false })
+    }
+}
+
 impl Field for Packed {
     const SIZE: usize = Packed::BYTES;
     #[inline(always)]

@@ -63,6 +63,11 @@ impl Record {
         Record { acted: Acted::NONE, deed, why: Why::NONE }
     }
 
+    /// True for a record of [`Record::configured`].
+    pub fn is_configured(&self) -> bool {
+        self.acted == Acted::NONE
+    }
+
     /// True when the deed took effect with this record.
     pub fn is_done(&self) -> bool {
         self.acted.outcome() == Outcome::Done

@@ -27,6 +27,42 @@ pub struct Room {
     pub acts: u16,
 }
 
+impl Room {
+    /// As much of it as fits beside these [`Genesis::counts`].
+    pub fn beside(self, [symbols, firms, accounts, sessions]: [usize; 4]) -> Room {
+        let at_most = |spare: u16, free: usize| usize::from(spare).min(free) as u16;
+        let free_firms = (usize::from(u16::MAX) - 1).saturating_sub(firms);
+        let mut room = Room {
+            symbols: at_most(self.symbols, SYMBOLS_MAX.saturating_sub(symbols)),
+            accounts: at_most(self.accounts, ACCOUNTS_MAX.saturating_sub(accounts).min(free_firms)),
+            sessions: at_most(self.sessions, SESSIONS_MAX.saturating_sub(sessions)),
+            ..self
+        };
+        while (symbols + usize::from(room.symbols)) * (accounts + usize::from(room.accounts))
+            > POSITIONS_MAX
+        {
+            match (room.symbols, room.accounts) {
+                (0, 0) => break,
+                (symbols, accounts) if symbols > accounts => room.symbols -= 1,
+                _ => room.accounts -= 1,
+            }
+        }
+        room
+    }
+}
+
+/// What the configuration said about a session beyond its [`SessionSpec`]. It changes nothing in the exchange: the next
+/// day sees by it which values somebody has edited.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SessionMarks {
+    /// Messages per second.
+    pub rate: u32,
+    /// Messages at once.
+    pub burst: u32,
+    /// 32 bits of a SHA-256 over user and key; not 0. The key cannot be calculated from them.
+    pub key: u32,
+}
+
 /// How the band of a symbol was made, so that an act can make another one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Band {
@@ -52,9 +88,16 @@ pub struct Administration {
     pub standing: Vec<Record>,
     /// `transfer_marks` of the newest transfers of earlier days, oldest first; at most [`TRANSFERS_KEPT`].
     pub transfers: Vec<[u64; 2]>,
+    /// By slot, for the configured sessions; may be empty.
+    pub sessions: Vec<SessionMarks>,
 }
 
 impl Genesis {
+    /// Symbols, firms, accounts and sessions with which the day begins.
+    pub fn counts(&self) -> [usize; 4] {
+        [self.symbols.len(), self.firms.len(), self.accounts.len(), self.sessions.len()]
+    }
+
     /// Symbols that the day may come to have.
     pub fn symbols_max(&self) -> usize {
         self.symbols.len() + usize::from(self.admin.room.symbols)
@@ -94,6 +137,9 @@ impl Administration {
         self.standing.iter().for_each(|record| w.put_slice(&record.bytes()));
         w.put_u16_le(self.transfers.len() as u16);
         self.transfers.as_flattened().iter().for_each(|&mark| w.put_u64_le(mark));
+        w.put_u16_le(self.sessions.len() as u16);
+        let marks = self.sessions.iter().flat_map(|marks| [marks.rate, marks.burst, marks.key]);
+        marks.for_each(|mark| w.put_u32_le(mark));
     }
 
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<Administration, GenesisError> {
@@ -111,6 +157,9 @@ impl Administration {
         }
         for _ in 0..r.u16()? {
             admin.transfers.push([r.u64()?, r.u64()?]);
+        }
+        for _ in 0..r.u16()? {
+            admin.sessions.push(SessionMarks { rate: r.u32()?, burst: r.u32()?, key: r.u32()? });
         }
         Ok(admin)
     }

@@ -340,6 +340,7 @@ mod tests {
                 }],
                 standing: vec![Record::configured(Deed::Close {})],
                 transfers: vec![[7, 8]],
+                sessions: vec![SessionMarks { rate: 9, burst: 10, key: 11 }],
             },
         }
     }
