@@ -10,7 +10,7 @@ use rialto::config::spoken as hours;
 use rialto::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
 use rialto::retransmitter::RetransmitterConfig;
 use rialto::store::files;
-use rialto::topology::{StartError, host_notes, ignored_values};
+use rialto::topology::{StartError, act_notes, host_notes, ignored_values};
 use rialto::types::{Nanos, SessionName};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -127,6 +127,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if has_services(&path) {
         say!("  not checked: [serve]. `rialto serve --check --config {}` does it", path.display());
     }
+    print_acts(&config);
     let mut notes = host_notes(&config);
     let day = day_notes(&config);
     // Somebody's cash or shares have no place in this file.
@@ -157,6 +158,23 @@ fn admin_lines(admin: &rialto::config::AdminConfig) -> Vec<String> {
         }
     }
     lines
+}
+
+/// The differences between the file and what acts have set.
+fn print_acts(config: &Config) {
+    let notes = match act_notes(config, &files()) {
+        Ok(notes) => notes,
+        Err(error) => return say!("  not checked: acts. {}", with_causes(&error.into())),
+    };
+    for (title, notes) in [
+        ("acts that count before this file", notes.kept),
+        ("acts that do not apply on the next day", notes.ended),
+    ] {
+        if !notes.is_empty() {
+            say!("  {title}:");
+            notes.iter().for_each(|note| say!("    {note}"));
+        }
+    }
 }
 
 /// This node's part in its cluster, and what the cluster survives.

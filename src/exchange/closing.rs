@@ -5,8 +5,15 @@
 //! commands. What open orders hold is free here: none of them outlives the day. Layout: `exchange.md`,
 //! Closing balances. Must not know files.
 
+mod acts;
+mod corporate;
+
+pub use acts::{Configured, Lasting, Setting};
+pub use corporate::{Adjustment, CorporateAction};
+
 use super::Exchange;
-use super::genesis::Opening;
+use super::act::{Limit, Target, transfer_marks};
+use super::genesis::{Opening, TRANSFERS_KEPT};
 use crate::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -47,12 +54,20 @@ pub struct Closing {
     pub state_hash: u64,
     /// Every symbol with the price of its last match, `None` = it did not trade. By locate.
     pub symbols: Vec<(Symbol, Option<Price>)>,
-    /// Every account, by slot.
+    /// Every account as it is at the close, by slot.
     pub accounts: Vec<ClosingAccount>,
-    /// Reference prices of the day's price bands, and what the configuration said.
+    /// Reference prices of the day's price bands, and what the configuration said; 0 = none.
     pub references: BTreeMap<Symbol, (Price, Price)>,
     /// What the configuration said that each account opens with, when it was new. Empty for days of core version 1.
     pub openings: BTreeMap<AccountName, Opening>,
+    /// The acts that are in force, oldest first.
+    pub acts: Vec<Lasting>,
+    /// Splits and dividends, by locate.
+    pub actions: Vec<CorporateAction>,
+    /// What they change before the next day; `accounts` does not include it.
+    pub adjustments: Vec<Adjustment>,
+    /// Marks of the newest deposits and withdrawals, oldest first: their ids stay used.
+    pub transfers: Vec<[u64; 2]>,
 }
 
 /// Why bytes are no closing balances.
@@ -72,37 +87,67 @@ pub enum ClosingError {
 impl Closing {
     /// Of an exchange whose last command was `command`. O(accounts x symbols), allocates.
     pub fn of(exchange: &Exchange, command: Seq) -> Closing {
-        let genesis = exchange.genesis();
-        let names: Vec<Symbol> = genesis.symbols.iter().map(|spec| spec.symbol).collect();
+        let (genesis, roster) = (exchange.genesis(), exchange.roster());
+        let names: Vec<Symbol> = roster.symbols.iter().map(|listing| listing.spec.symbol).collect();
         let prices = (1u16..).map(|locate| exchange.last_price(Locate(locate)));
-        let accounts = (0u16..).zip(&genesis.accounts).filter_map(|(slot, spec)| {
+        let accounts = (0u16..).zip(&roster.accounts).filter_map(|(slot, account)| {
             let view = exchange.account(AccountSlot(slot))?;
             let shares = view.positions.iter();
             let shares = shares.map(|p| (names[p.locate.0 as usize - 1], p.free + p.held));
             Some(ClosingAccount {
-                name: spec.name,
+                name: account.name,
                 cash: Notional(view.cash_free.0 + view.cash_held.0),
                 shares: shares.filter(|&(_, shares)| shares > 0).collect(),
             })
         });
-        Closing {
+        let configured: BTreeMap<Locate, Price> =
+            genesis.references.iter().map(|r| (r.locate, r.configured)).collect();
+        let references =
+            (1u16..).map(Locate).zip(&roster.symbols).filter_map(|(locate, listing)| {
+                let prices =
+                    (listing.reference, configured.get(&locate).copied().unwrap_or(Price(0)));
+                (prices != (Price(0), Price(0))).then_some((listing.spec.symbol, prices))
+            });
+        let mut openings = genesis.openings.clone();
+        if !openings.is_empty() {
+            openings.resize(roster.accounts.len(), Opening::nothing());
+        }
+        let done = exchange.journal().records().iter().filter(|record| record.is_done());
+        let mut transfers = genesis.admin.transfers.clone();
+        transfers.extend(done.filter_map(|record| transfer_marks(&record.deed)));
+        transfers.drain(..transfers.len().saturating_sub(TRANSFERS_KEPT));
+        let mut closing = Closing {
             close: if exchange.day_over() { Close::Over } else { Close::GivenUp },
             core_version: genesis.core_version,
             command,
             state_hash: exchange.state_hash(),
             accounts: accounts.collect(),
             symbols: names.iter().copied().zip(prices).collect(),
-            references: genesis
-                .references
-                .iter()
-                .map(|r| (names[r.locate.0 as usize - 1], (r.price, r.configured)))
-                .collect(),
-            openings: genesis
-                .accounts
-                .iter()
-                .zip(&genesis.openings)
-                .map(|(account, opening)| (account.name, *opening))
-                .collect(),
+            references: references.collect(),
+            openings: roster.accounts.iter().map(|account| account.name).zip(openings).collect(),
+            acts: acts::lasting(exchange),
+            transfers,
+            ..Closing::empty()
+        };
+        closing.add_corporate_actions(roster);
+        closing
+    }
+
+    /// Of a day that is over and had nothing.
+    pub fn empty() -> Closing {
+        Closing {
+            close: Close::Over,
+            core_version: 0,
+            command: Seq(0),
+            state_hash: 0,
+            symbols: Vec::new(),
+            accounts: Vec::new(),
+            references: BTreeMap::new(),
+            openings: BTreeMap::new(),
+            acts: Vec::new(),
+            actions: Vec::new(),
+            adjustments: Vec::new(),
+            transfers: Vec::new(),
         }
     }
 
@@ -139,6 +184,12 @@ impl Closing {
         for (name, Opening { cash, shares }) in &self.openings {
             let _ = writeln!(out, "opening\t{}\t{}\t{shares:08x}", name.text(), money_text(cash.0));
         }
+        out.extend(self.acts.iter().map(|act| format!("act\t{}\n", act.line())));
+        out.extend(self.actions.iter().map(|action| format!("action\t{}\n", action.line())));
+        out.extend(self.adjustments.iter().map(|one| format!("adjustment\t{}\n", one.line())));
+        for [id, deed] in &self.transfers {
+            let _ = writeln!(out, "transfer\t{id:016x}\t{deed:016x}");
+        }
         let sum = crc32c::crc32c(out.as_bytes());
         let _ = writeln!(out, "checksum\t{sum:08x}");
         out.into_bytes()
@@ -155,16 +206,7 @@ impl Closing {
         if text[at..] != sum {
             return Err(ClosingError::Checksum);
         }
-        let mut closing = Closing {
-            close: Close::Over,
-            core_version: 0,
-            command: Seq(0),
-            state_hash: 0,
-            symbols: Vec::new(),
-            accounts: Vec::new(),
-            references: BTreeMap::new(),
-            openings: BTreeMap::new(),
-        };
+        let mut closing = Closing::empty();
         for (number, line) in (1..).zip(text[..at].lines()).skip(1) {
             closing.take(line).ok_or(ClosingError::Line(number))?;
         }
@@ -214,19 +256,42 @@ impl Closing {
                 let shares = u32::from_str_radix(fields.next()?, 16).ok()?;
                 self.openings.insert(name, Opening { cash, shares });
             }
+            "act" => self.acts.push(Lasting::read(fields)?),
+            "action" => self.actions.push(CorporateAction::read(&fields.collect::<Vec<_>>())?),
+            "adjustment" => self.adjustments.push(Adjustment::read(&fields.collect::<Vec<_>>())?),
+            "transfer" => {
+                let mut mark = || u64::from_str_radix(fields.next()?, 16).ok();
+                self.transfers.push([mark()?, mark()?]);
+            }
             _ => {}
         }
         Some(())
     }
 
-    /// The reference price that a symbol brings to the next day: of its last match, else the one that the day itself had.
-    /// `None` when the configuration has another one now, `configured`: an error was corrected, or the shares were split.
-    pub fn next_reference(&self, symbol: Symbol, configured: Price) -> Option<Price> {
+    /// The price of a symbol's last match, else the day's reference price; that one also if an operator has moved the band
+    /// away from the last match. O(symbols + acts).
+    fn price_at_close(&self, symbol: Symbol) -> Option<Price> {
+        let reference = Setting::Limit(Target::Symbol(symbol), Limit::Reference, false);
+        let is_set =
+            |act: &Lasting| Setting::of(&act.record.deed).is_some_and(|of| of.0 == reference);
         let found = self.symbols.iter().find(|(name, _)| *name == symbol);
-        let last = found.and_then(|(_, last)| *last);
+        let last = found.and_then(|(_, last)| *last).filter(|_| !self.acts.iter().any(is_set));
+        last.or(self.references.get(&symbol).map(|(price, _)| *price).filter(|price| price.0 > 0))
+    }
+
+    /// The price that a symbol brings to the next day, after its split and its dividend; `None` = it has none.
+    pub fn next_price(&self, symbol: Symbol) -> Option<Price> {
+        let action = self.actions.iter().find(|action| action.symbol == symbol);
+        self.price_at_close(symbol)
+            .map(|price| action.map_or(price, |action| action.adjusted(price)))
+    }
+
+    /// The next day's reference price: [`Closing::next_price`]. `None` also when the configuration has another one now,
+    /// `configured`: somebody has corrected it.
+    pub fn next_reference(&self, symbol: Symbol, configured: Price) -> Option<Price> {
         match self.references.get(&symbol) {
             Some((_, before)) if *before != configured => None,
-            own => last.or(own.map(|(price, _)| *price)),
+            _ => self.next_price(symbol),
         }
     }
 

@@ -31,11 +31,12 @@ pub use assemble::{
     Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble, assemble_as_run,
 };
 pub use budgets::{BUDGETS_US, budget_ns};
+pub use day::acts::ActNotes;
 pub use day::calendar::{DayPlan, Next, next_day};
 pub use day::carry::CarryError;
 pub use day::close::close_day;
 pub use day::ending::Ending;
-pub use day::genesis::rehearse;
+pub use day::genesis::{act_notes, rehearse};
 pub use day::ignored::ignored_values;
 pub use error::StartError;
 pub use fill::Filler;

@@ -3,10 +3,12 @@
 //! Consumes the closing balances of a day and the Genesis that the configuration makes; produces the next
 //! day's Genesis, or every reason why the two do not fit. What the closed day knew is carried: cash of an
 //! account, shares of an account in a symbol. What it did not know (a new account, a new symbol) starts
-//! with the configured values. Price bands are made around the last prices. Everything else, limits too, is the
-//! configuration's. Must not know where a day lies.
+//! with the configured values. Price bands are made around the last prices. Splits and dividends are applied, and
+//! `acts` adds what operators have changed. Everything else is the configuration's. Must not know where a day lies.
 
+use super::acts::{self, ActNotes};
 use crate::config::Config;
+use crate::exchange::act::Deed;
 use crate::exchange::closing::{Closing, ClosingAccount};
 use crate::exchange::genesis::{Genesis, TOTAL_MAX};
 use crate::types::*;
@@ -27,26 +29,31 @@ pub enum CarryError {
 }
 
 /// Puts what `closing` has in the place of the opening values of `genesis`, which `config` made. Err: all that
-/// has no place there. O(accounts x symbols).
+/// has no place there. `notes` are complete then too. O(accounts x symbols).
 pub(in crate::topology) fn carry(
     config: &Config,
     closing: &Closing,
     mut genesis: Genesis,
+    notes: &mut ActNotes,
 ) -> Result<Genesis, CarryError> {
-    let faults = without_place(closing, &genesis);
-    if !faults.is_empty() {
-        return Err(CarryError::NoPlace(faults));
-    }
+    let added = acts::list_added(closing, &mut genesis, notes);
     let left: BTreeMap<AccountName, &ClosingAccount> =
         closing.accounts.iter().map(|account| (account.name, account)).collect();
     let traded = closing.symbols();
     let symbols: Vec<Symbol> = genesis.symbols.iter().map(|s| s.symbol).collect();
+    let adjusted: BTreeMap<_, _> =
+        closing.adjustments.iter().map(|one| ((one.account, one.symbol), one)).collect();
     for account in &mut genesis.accounts {
         let Some(left) = left.get(&account.name) else { continue };
         account.cash = left.cash;
         account.positions.retain(|(l, _)| !traded.contains(&symbols[l.0 as usize - 1]));
         for (locate, symbol) in (1u16..).map(Locate).zip(&symbols) {
-            if let Some(&shares) = left.shares.get(symbol) {
+            let Some(&shares) = left.shares.get(symbol) else { continue };
+            let adjustment = adjusted.get(&(account.name, *symbol));
+            let (shares, cash) =
+                adjustment.map_or((shares, 0), |one| (one.shares_after, one.cash()));
+            account.cash.0 = account.cash.0.saturating_add(cash);
+            if shares > 0 {
                 account.positions.push((locate, shares));
             }
         }
@@ -58,7 +65,10 @@ pub(in crate::topology) fn carry(
         }
     }
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
-    let faults = too_much(&genesis);
+    acts::add_references(closing, &mut genesis);
+    acts::keep(config, closing, &added, &mut genesis, notes);
+    let mut faults = without_place(closing, &genesis);
+    faults.extend(too_much(&genesis));
     if faults.is_empty() { Ok(genesis) } else { Err(CarryError::NoPlace(faults)) }
 }
 
@@ -98,12 +108,7 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
         if !known.contains(&account.name) && !is_empty(account) {
             missing += 1;
             if missing <= NAMED_MAX {
-                faults.push(format!(
-                    "account {} is not in the configuration, but holds {}. Put the account back, \
-                     under the same name: only one that holds nothing can be removed or renamed",
-                    account.name.text(),
-                    holdings(account)
-                ));
+                faults.push(missing_account(closing, account));
             }
             continue;
         }
@@ -131,6 +136,24 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
     faults
 }
 
+fn missing_account(closing: &Closing, account: &ClosingAccount) -> String {
+    let (name, holdings) = (account.name, holdings(account));
+    let added_to = closing.acts.iter().find_map(|act| match act.record.deed {
+        Deed::AddAccount { account, firm, .. } if account == name => Some(firm),
+        _ => None,
+    });
+    match added_to {
+        Some(firm) => format!(
+            "firm {firm} is not in the configuration, but its account {name}, which an act has added, \
+             holds {holdings}. Put the firm back"
+        ),
+        None => format!(
+            "account {name} is not in the configuration, but holds {holdings}. Put the account back, \
+             under the same name: only one that holds nothing can be removed or renamed"
+        ),
+    }
+}
+
 fn is_empty(account: &ClosingAccount) -> bool {
     account.cash.0 == 0 && account.shares.is_empty()
 }
@@ -145,7 +168,6 @@ fn holdings(account: &ClosingAccount) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::exchange::closing::Close;
     use std::path::Path;
 
     #[test]
@@ -161,16 +183,13 @@ mod tests {
         };
         let others = (0..60).map(|number| account(&format!("X{number:03}")));
         let closing = Closing {
-            close: Close::Over,
-            core_version: genesis.core_version,
-            command: Seq(1),
-            state_hash: 0,
             symbols: vec![(gone, None)],
             accounts: ["A001", "B001"].map(account).into_iter().chain(others).collect(),
-            references: BTreeMap::new(),
-            openings: BTreeMap::new(),
+            ..Closing::empty()
         };
-        let Err(CarryError::NoPlace(told)) = carry(&config, &closing, genesis) else {
+        let Err(CarryError::NoPlace(told)) =
+            carry(&config, &closing, genesis, &mut ActNotes::default())
+        else {
             panic!("nothing fits")
         };
         assert_eq!(told.len(), NAMED_MAX + 2);

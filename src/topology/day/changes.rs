@@ -5,9 +5,11 @@
 
 use super::genesis::set_bands_of_day;
 use crate::config::Config;
+use crate::exchange::act::Target;
+use crate::exchange::closing::Setting;
 use crate::exchange::genesis::{Genesis, Limits, SymbolSpec};
 use crate::types::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Names in one list at most.
 const NAMED_MAX: usize = 5;
@@ -16,10 +18,13 @@ const NAMED_MAX: usize = 5;
 pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> {
     let mut now = config.genesis_of(0, Nanos(0), day.incarnation, 0);
     set_bands_of_day(config, &mut now, day);
-    let symbols = Difference::of(&symbols(day), &symbols(&now));
-    let firms = Difference::of(&firms(day), &firms(&now));
-    let accounts = Difference::of(&accounts(day), &accounts(&now));
-    let users = Difference::of(&users(day), &users(&now));
+    let standing = [day, &now].map(Standing::of);
+    let symbols = Difference::of([day, &now].map(symbols), &standing, Target::Symbol);
+    let firms = Difference::of([day, &now].map(firms), &standing, Target::Firm);
+    let accounts = Difference::of([day, &now].map(accounts), &standing, Target::Account);
+    let users = Difference::of([day, &now].map(users), &standing, Target::Session);
+    // What acts of earlier days have added may have left less room than the configuration asks for.
+    let (room, wanted) = (day.admin.room, now.admin.room.beside(day.counts()));
 
     let values = [
         ("venue.name", day.feed_name != now.feed_name),
@@ -28,12 +33,18 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
             "capacity.price_pages_max",
             day.capacities.price_pages_max != now.capacities.price_pages_max,
         ),
+        ("venue.matches_max", Standing::differ(&standing, Target::Market)),
+        ("capacity.spare_symbols", room.symbols != wanted.symbols),
+        ("capacity.spare_accounts", room.accounts != wanted.accounts),
+        ("capacity.spare_sessions", room.sessions != wanted.sessions),
+        ("capacity.acts_max", room.acts != wanted.acts),
     ];
     let values = values.into_iter().filter(|(_, differs)| *differs).map(|(key, _)| key.to_string());
     let lists = [
         list("new symbols", &symbols.new),
         list("changed symbols", &symbols.changed),
         list("new firms", &firms.new),
+        list("changed firms", &firms.changed),
         list("removed firms", &firms.removed),
         list("new accounts", &accounts.new),
         list("changed accounts", &accounts.changed),
@@ -84,14 +95,57 @@ struct Difference<const N: usize> {
 }
 
 impl<const N: usize> Difference<N> {
-    fn of<V: PartialEq>(day: &BTreeMap<Alpha<N>, V>, now: &BTreeMap<Alpha<N>, V>) -> Self {
+    /// Of the day and of the configuration. What acts have added to the day is not compared.
+    fn of<V: PartialEq>(
+        [mut day, now]: [BTreeMap<Alpha<N>, V>; 2],
+        standing: &[Standing; 2],
+        target: fn(Alpha<N>) -> Target,
+    ) -> Self {
+        day.retain(|name, _| !standing[0].added.contains(&target(*name)));
         let (known, new): (Vec<_>, Vec<_>) = now.keys().partition(|name| day.contains_key(*name));
-        let changed = known.into_iter().filter(|name| day.get(*name) != now.get(*name));
+        let changed = known.into_iter().filter(|name| {
+            day.get(*name) != now.get(*name) || Standing::differ(standing, target(**name))
+        });
         Difference {
             changed: changed.copied().collect(),
             new: new.into_iter().copied().collect(),
             removed: day.keys().filter(|name| !now.contains_key(*name)).copied().collect(),
         }
+    }
+}
+
+/// The standing deeds of a Genesis.
+#[derive(Default)]
+struct Standing {
+    /// Names that acts of earlier days have added.
+    added: BTreeSet<Target>,
+    /// What the configuration says about each name.
+    configured: BTreeMap<Target, BTreeSet<(Setting, u64)>>,
+}
+
+impl Standing {
+    fn of(genesis: &Genesis) -> Standing {
+        let mut standing = Standing::default();
+        for record in &genesis.admin.standing {
+            let Some((setting, value)) = Setting::of(&record.deed) else { continue };
+            let target = match setting {
+                Setting::Added(target) => {
+                    standing.added.insert(target);
+                    continue;
+                }
+                _ if !record.is_configured() => continue,
+                Setting::Limit(target, ..) | Setting::Restriction(target, ..) => target,
+                Setting::Prevention(firm) => Target::Firm(firm),
+                Setting::Verified(account) => Target::Account(account),
+                _ => continue,
+            };
+            standing.configured.entry(target).or_default().insert((setting, value));
+        }
+        standing
+    }
+
+    fn differ([day, now]: &[Standing; 2], target: Target) -> bool {
+        day.configured.get(&target) != now.configured.get(&target)
     }
 }
 
@@ -114,7 +168,7 @@ fn symbols(of: &Genesis) -> BTreeMap<Symbol, Listing> {
     }
     for reference in &of.references {
         if let Some(symbol) = all.get_mut(index(reference.locate)) {
-            symbol.reference = Some(reference.configured);
+            symbol.reference = Some(reference.configured).filter(|price| price.0 > 0);
         }
     }
     all.into_iter().map(|listing| (listing.spec.symbol, listing)).collect()

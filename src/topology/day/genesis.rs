@@ -4,13 +4,15 @@
 //! know agents.
 
 use super::OpenDay;
+use super::acts::ActNotes;
 use super::calendar::{DayPlan, next_day};
 use super::carry::carry;
-use super::closing;
-use crate::config::Config;
+use super::{changes, closing, key_changes};
+use crate::applier::{NoExchange, read_genesis};
+use crate::config::{Config, civil_date, date_days};
 use crate::exchange::closing::{Close, Closing};
-use crate::exchange::genesis::{AccountSpec, Genesis, StoredGenesis};
-use crate::store::{FoundDay, Storage};
+use crate::exchange::genesis::{Administration, Genesis, StoredGenesis};
+use crate::store::{DayView, FoundDay, LogIndex, Storage, newest_days};
 use crate::topology::{CarryError, Next, StartError};
 use crate::types::*;
 use std::collections::BTreeMap;
@@ -18,8 +20,7 @@ use std::sync::Arc;
 
 impl OpenDay {
     /// The Genesis that counts: the log's, else one of the configuration with what the last closed day
-    /// left. True when the configuration would make another one now; opening cash and shares of
-    /// accounts apart, as those only count for new ones.
+    /// left. True when the configuration has changes that wait for the next day.
     pub fn begin(
         &mut self,
         config: &Config,
@@ -31,26 +32,8 @@ impl OpenDay {
             self.recovered.genesis = Some((stored.clone(), Seq(0)));
             return Ok((stored, false));
         };
-        let DayPlan { days, incarnation, .. } = self.plan;
-        let mut fresh = config.genesis_of(days, now, incarnation, hash_seed);
-        let day = stored.genesis();
-        let known: BTreeMap<AccountName, &AccountSpec> =
-            day.accounts.iter().map(|account| (account.name, account)).collect();
-        for account in &mut fresh.accounts {
-            if let Some(known) = known.get(&account.name) {
-                account.cash = known.cash;
-                account.positions.clone_from(&known.positions);
-            }
-        }
-        set_bands_of_day(config, &mut fresh, day);
-        let same = Genesis {
-            openings: day.openings.clone(),
-            core_version: day.core_version,
-            hash_seed: day.hash_seed,
-            midnight: day.midnight,
-            ..fresh
-        };
-        Ok((stored.clone(), same != *day))
+        key_changes::note(&*self.storage, self.recovered.day.dir(), stored.genesis(), config, now)?;
+        Ok((stored.clone(), !changes::since(stored.genesis(), config).is_empty()))
     }
 }
 
@@ -63,8 +46,10 @@ pub(in crate::topology) fn make(
     hash_seed: u64,
 ) -> Result<StoredGenesis, StartError> {
     let mut fresh = config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
-    if let Some(left) = &plan.from {
-        fresh = carried(config, storage, left, fresh, true)?;
+    if let Some(closed) = &plan.from {
+        let (left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
+        fresh = continued(config, &**storage, (closed, left), fresh, &mut notes)?;
+        notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
     }
     Ok(StoredGenesis::new(&fresh)?)
 }
@@ -79,24 +64,13 @@ pub(in crate::topology) fn set_bands_of_day(config: &Config, fresh: &mut Genesis
     config.set_bands(fresh, |symbol, _| references.get(&symbol).copied());
 }
 
-/// `fresh` with what `closed` left. `keep`: see [`closing::of_day`].
-fn carried(
-    config: &Config,
-    storage: &Arc<dyn Storage>,
-    closed: &FoundDay,
-    fresh: Genesis,
-    keep: bool,
-) -> Result<Genesis, StartError> {
-    let left = closing::of_day(storage, closed, keep)?;
-    continued(config, closed, &left, fresh)
-}
-
 /// `fresh` with `left`, the closing balances of `closed`.
 fn continued(
     config: &Config,
-    closed: &FoundDay,
-    left: &Closing,
+    storage: &dyn Storage,
+    (closed, mut left): (&FoundDay, Closing),
     fresh: Genesis,
+    notes: &mut ActNotes,
 ) -> Result<Genesis, StartError> {
     let day = closed.dir.clone();
     match closed.ended {
@@ -109,7 +83,13 @@ fn continued(
         }
         _ => {}
     }
-    carry(config, left, fresh).map_err(|cause| StartError::Carry { day, cause })
+    // A day that was given up can begin again on its own date. Then splits and dividends wait for the end of that day.
+    let date = closed.date.get(..10).and_then(date_days);
+    if closed.ended.is_none() && date.is_some_and(|date| civil_date(date).3 == fresh.day_of_year) {
+        (left.actions, left.adjustments) = (Vec::new(), Vec::new());
+    }
+    key_changes::correct(storage, &closed.dir, &mut left)?;
+    carry(config, &left, fresh, notes).map_err(|cause| StartError::Carry { day, cause })
 }
 
 /// Refuses a new day whose Genesis could not be made, before anything of it is written. Where the closed day has no
@@ -123,7 +103,7 @@ pub(in crate::topology) fn accept(
     let mut genesis = config.genesis_of(plan.days, now, plan.incarnation, 0);
     if let Some(closed) = &plan.from {
         let Some(left) = closing::read(storage, &closed.dir)? else { return Ok(()) };
-        genesis = continued(config, closed, &left, genesis)?;
+        genesis = continued(config, storage, (closed, left), genesis, &mut ActNotes::default())?;
     }
     Ok(genesis.check()?)
 }
@@ -134,5 +114,26 @@ pub fn rehearse(config: &Config, storage: &Arc<dyn Storage>, now: Nanos) -> Resu
     let (Next::Open(plan) | Next::Wait { plan, .. }) = next_day(config, &**storage, now)?;
     let Some(closed) = &plan.from else { return Ok(()) };
     let fresh = config.genesis_of(plan.days, now, plan.incarnation, 0);
-    carried(config, storage, closed, fresh, false).map(drop)
+    let left = closing::of_day(storage, closed, false)?;
+    continued(config, &**storage, (closed, left), fresh, &mut ActNotes::default()).map(drop)
+}
+
+/// How the acts that are in force differ from `config`, and which of them the next day will keep. Reads the newest day.
+/// If that is open and can have acts, its commands behind the last snapshot are applied, with the memory of an exchange.
+pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes, StartError> {
+    let mut notes = ActNotes::default();
+    let Some(day) = newest_days(&**storage, &config.data)?.0 else { return Ok(notes) };
+    if !closing::is_written(&**storage, &day.dir) {
+        let view = DayView::open_in(storage.clone(), &day.dir)?;
+        match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
+            Ok((stored, _)) if stored.genesis().admin != Administration::default() => {}
+            Ok(_) | Err(NoExchange::NotBegun) => return Ok(notes),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let mut left = closing::of_day(storage, &day, false)?;
+    key_changes::correct(&**storage, &day.dir, &mut left)?;
+    // `rehearse` reports balances that have no place.
+    let _ = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes);
+    Ok(notes)
 }

@@ -1,12 +1,13 @@
 //! The life of a day. This file opens one, with its logs recovered, before any agent exists.
 //!
-//! In order: `calendar` names the day; `carry` and `genesis` begin a new one; `recover` continues an open one; `consent`,
-//! `promise` and `give_up` handle one whose memory was lost; `ending`, `close` and `closing` end it. `changes` and
-//! `ignored` compare it with the configuration. `joined` begins or gives up the day of a cluster.
+//! In order: `calendar` names the day; `carry`, `acts` and `genesis` begin a new one; `recover` continues an open one;
+//! `consent`, `promise` and `give_up` handle one whose memory was lost; `ending`, `close` and `closing` end it. `changes`,
+//! `ignored` and `key_changes` compare it with the configuration. `joined` begins or gives up the day of a cluster.
 //!
 //! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
 //! is refused, or given up for its next incarnation where the operator agreed. Must not know agents.
 
+pub(super) mod acts;
 pub(super) mod calendar;
 pub(super) mod carry;
 pub(super) mod changes;
@@ -18,6 +19,7 @@ pub(super) mod genesis;
 mod give_up;
 pub(super) mod ignored;
 mod joined;
+mod key_changes;
 pub(super) mod promise;
 pub(super) mod recover;
 

@@ -125,7 +125,12 @@ fn what_is_accepted_begins() {
             let mut closing = Closing::of(&begin(&first.genesis(Nanos(0), b'A', 1)), Seq(1));
             closing.symbols[0].1 = last.map(Price);
             let closing = Closing::decode(&closing.encode()).unwrap();
-            let next = carry(&second, &closing, second.genesis(Nanos(0), b'A', 1));
+            let next = carry(
+                &second,
+                &closing,
+                second.genesis(Nanos(0), b'A', 1),
+                &mut Default::default(),
+            );
             begin(&next.expect("the same accounts hold the same"));
             continued.set(continued.get() + 1);
             Ok(())
