@@ -137,8 +137,8 @@ impl<W: Write> Printer<'_, W> {
         }
         if self.a.trades {
             self.trades = Some(match self.trades.take() {
-                Some(trades) => trades.next_day(genesis.clone()),
-                None => Trades::new(genesis.clone(), self.a.csv, self.out)?,
+                Some(trades) => trades.next_day(&genesis),
+                None => Trades::new(&genesis, self.a.csv, self.out)?,
             });
         }
         self.day = Some(genesis);
@@ -154,7 +154,9 @@ impl<W: Write> Printer<'_, W> {
                         break;
                     }
                 }
-                Some(Followed::Record(record)) if record.seq.0 < self.from => {}
+                Some(Followed::Record(record)) if record.seq.0 < self.from => {
+                    self.trades.iter_mut().for_each(|trades| trades.pass(&record));
+                }
                 Some(Followed::Record(record)) => {
                     if let Some(trades) = &mut self.trades {
                         self.printed += u64::from(trades.take(&record, self.out)?);

@@ -13,6 +13,7 @@ mod demo;
 mod doctor;
 mod feed;
 mod fill;
+mod find;
 mod log;
 mod man;
 mod minutes;

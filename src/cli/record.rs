@@ -3,6 +3,8 @@
 //! Consumes the fields of a command or an event; produces one line. Must not decode.
 
 use super::text::money;
+use rialto::exchange::act::{FirmName, Operator, Outcome, Record, Why};
+use rialto::exchange::event::{Acted, Barred};
 use rialto::layout::{Fields, Value};
 use rialto::types::{Price, Side};
 
@@ -13,7 +15,10 @@ const LETTERS: [&str; 9] =
 /// The name of the record, then each field with its value: `Cancel urn 7 quantity 0`.
 pub fn plain(Fields { name, values }: Fields) -> String {
     let mut line = name.to_string();
-    for (field, value) in values.into_iter().filter(|(field, _)| *field != "zero") {
+    let is_shown = |(field, value): &(&str, Value)| {
+        *field != "zero" && !matches!((*field, value), ("barred", Value::Number(0)))
+    };
+    for (field, value) in values.into_iter().filter(is_shown) {
         let text = match value {
             Value::Number(n) => number(name, field, n),
             Value::Text(text) => format!("{text:?}"),
@@ -26,11 +31,48 @@ pub fn plain(Fields { name, values }: Fields) -> String {
     line
 }
 
+/// Who has signed an act.
+pub fn signer(by: Operator, member: FirmName) -> String {
+    if member.is_blank() { by.text() } else { format!("{by}, risk officer of {member}") }
+}
+
+/// `, why "TEXT"`, or nothing.
+pub fn why_text(why: Why) -> String {
+    if why.is_empty() { String::new() } else { format!(", why {:?}", why.to_string()) }
+}
+
+/// `by ANNA: done`.
+pub fn outcome_text(acted: &Acted) -> String {
+    let request = acted.request.0;
+    let outcome = match acted.outcome() {
+        Outcome::Done => "done".into(),
+        Outcome::Requested => "waits for a second person".into(),
+        Outcome::Declined => "declined".into(),
+        Outcome::Repeated if request == 0 => "repeats a transfer of an earlier day".into(),
+        Outcome::Repeated => format!("repeats act {request}"),
+        Outcome::Refused(refusal) => format!("refused: {}", refusal.text()),
+    };
+    let asked = match acted.asked_by.is_blank() {
+        true => String::new(),
+        false => format!(" (request {request} of {})", acted.asked_by),
+    };
+    format!("by {}{asked}: {outcome}", signer(acted.by, acted.member))
+}
+
+/// An act in one line.
+pub fn act_text(Record { acted, deed, why }: &Record) -> String {
+    format!("act {}: {deed}{}, {}", acted.number.0, why_text(*why), outcome_text(acted))
+}
+
 fn number(record: &str, field: &str, n: i128) -> String {
     let letter = u8::try_from(n).ok().filter(u8::is_ascii_graphic);
     match (field, u64::try_from(n), letter) {
         ("price", ..) if n == Price::MARKET.0.into() => "market".into(),
         ("price", Ok(price), _) => money(price),
+        ("barred", Ok(byte), _) => match Barred::from_byte(byte as u8) {
+            Some(barred) => format!("{:?}", barred.text()),
+            None => n.to_string(),
+        },
         ("reason", ..) if record == "Rejected" => format!("0x{n:04X}"),
         (_, _, Some(letter)) if field == "reason" || LETTERS.contains(&field) => {
             char::from(letter).to_string()

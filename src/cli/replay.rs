@@ -99,6 +99,7 @@ fn state_json(done: &Replayed) -> serde_json::Value {
         "feed_next": done.feed_next,
         "halted_before": done.halted_before.map(|seq| seq.0),
         "resting": done.exchange.open_orders(),
+        "acts": done.exchange.journal().records().len(),
         "state_hash": format!("{:016x}", done.exchange.state_hash()),
     })
 }
@@ -119,16 +120,19 @@ fn print_state(done: &Replayed, verify: bool) {
         }
     }
     say!("  resting orders {:>15}", grouped(x.open_orders() as u64));
+    if let acts @ 1.. = x.journal().records().len() {
+        say!("  acts           {:>15}", grouped(acts as u64));
+    }
     say!("  next on feed   {:>15}", grouped(done.feed_next));
     say!("  state hash    {:016x}", x.state_hash());
 }
 
 fn locate_of(x: &Exchange, symbol: &str) -> anyhow::Result<Locate> {
-    let symbols = &x.genesis().symbols;
-    match symbols.iter().position(|s| s.symbol.text() == symbol) {
+    let symbols = &x.roster().symbols;
+    match symbols.iter().position(|s| s.spec.symbol.text() == symbol) {
         Some(i) => Ok(Locate(i as u16 + 1)),
         None => {
-            let known: Vec<String> = symbols.iter().map(|s| s.symbol.text()).collect();
+            let known: Vec<String> = symbols.iter().map(|s| s.spec.symbol.text()).collect();
             bail!("symbol {symbol} is not traded on this day; there are: {}", known.join(", "))
         }
     }
@@ -179,7 +183,7 @@ fn print_order(
         let what = plain(event.body.fields());
         say!("  {at}  command {:>9}  {what}", event.head.command.0);
     }
-    let symbols = x.genesis().symbols.len() as u16;
+    let symbols = x.roster().symbols.len() as u16;
     let resting = (1..=symbols)
         .flat_map(|l| [Side::Buy, Side::Sell].map(|side| (Locate(l), side)))
         .flat_map(|(l, side)| x.orders(l, side).collect::<Vec<_>>())
@@ -192,9 +196,9 @@ fn print_order(
 }
 
 fn print_account(x: &Exchange, name: &str) -> anyhow::Result<()> {
-    let genesis = x.genesis();
-    let Some(slot) = genesis.accounts.iter().position(|a| a.name.text() == name) else {
-        let known: Vec<String> = genesis.accounts.iter().map(|a| a.name.text()).collect();
+    let roster = x.roster();
+    let Some(slot) = roster.accounts.iter().position(|a| a.name.text() == name) else {
+        let known: Vec<String> = roster.accounts.iter().map(|a| a.name.text()).collect();
         bail!("account {name} does not exist on this day; there are: {}", known.join(", "))
     };
     let Some(account) = x.account(AccountSlot(slot as u16)) else { return Ok(()) };
@@ -202,10 +206,10 @@ fn print_account(x: &Exchange, name: &str) -> anyhow::Result<()> {
     say!("    cash free {:>18}", money(account.cash_free.0));
     say!("    cash held {:>18}", money(account.cash_held.0));
     for p in &account.positions {
-        let symbol = genesis.symbols[p.locate.0 as usize - 1].symbol;
+        let symbol = roster.listing(p.locate).spec.symbol;
         say!("    {symbol:<8}  {:>12} free {:>12} held", grouped(p.free), grouped(p.held));
     }
-    for l in 1..=genesis.symbols.len() as u16 {
+    for l in 1..=roster.symbols.len() as u16 {
         for side in [Side::Buy, Side::Sell] {
             for o in x.orders(Locate(l), side).filter(|o| o.account.0 as usize == slot) {
                 say!(
@@ -213,7 +217,7 @@ fn print_account(x: &Exchange, name: &str) -> anyhow::Result<()> {
                     o.order_ref.0,
                     if side == Side::Buy { "buy" } else { "sell" },
                     o.open.0,
-                    genesis.symbols[l as usize - 1].symbol.text(),
+                    roster.listing(Locate(l)).spec.symbol.text(),
                     money(o.price.0 as u64)
                 );
             }

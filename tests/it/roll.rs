@@ -1,6 +1,7 @@
 //! The day's roll, whole venues: assembled from a configuration on a network in memory and a clock
 //! moved by hand, with brokers and a subscriber of the libraries. `world` has the surroundings.
 
+mod acts;
 mod crash;
 mod hours;
 mod rules;

@@ -6,10 +6,12 @@ use super::broker_file::BrokerFile;
 use super::matches::Matches;
 use super::messages::{Binding, applied, conclusions};
 use super::stream::Stream;
+use crate::cli::days::conserved;
 use anyhow::Context;
+use rialto::exchange::act::Deed;
 use rialto::exchange::command::Command;
-use rialto::exchange::event::Event;
-use rialto::gateway::{encode_report, report_of};
+use rialto::exchange::event::{Event, EventBody};
+use rialto::gateway::write_report;
 use rialto::publisher::feed;
 use rialto::replay::{Until, genesis, replay};
 use rialto::store::{DayView, LogIndex, Reader};
@@ -62,17 +64,7 @@ pub fn audit(
         broken: None,
     };
     for spec in &genesis.sessions {
-        let name = spec.user.text();
-        let stream = match brokers.get(&name) {
-            Some(file) => Some(Stream::open(&file.path, b'R')?),
-            None => None,
-        };
-        auditor.sessions.push(Session { name, stream, ..Session::default() });
-    }
-    for name in brokers.keys() {
-        if !genesis.sessions.iter().any(|s| s.user.text() == *name) {
-            faults.add(|| format!("{name} has evidence, but is not a session of this day"));
-        }
+        auditor.add_session(spec.user, brokers)?;
     }
     for path in subscribers {
         auditor.subscribers.push(Stream::open(path, b'F')?);
@@ -87,6 +79,14 @@ pub fn audit(
     auditor.catch_up(None, brokers, &mut told, faults);
     if let Some(error) = auditor.broken.take() {
         return Err(error);
+    }
+    for name in brokers.keys() {
+        if !auditor.sessions.iter().any(|session| session.name == *name) {
+            faults.add(|| format!("{name} has evidence, but is not a session of this day"));
+        }
+    }
+    if let Err(error) = conserved(&replayed.exchange) {
+        faults.add(|| error.to_string());
     }
     told.commands = replayed.seq.0;
     (told.events, told.verified) = (replayed.events, replayed.verified);
@@ -138,6 +138,17 @@ struct Nobody;
 impl MirrorListener for Nobody {}
 
 impl Auditor {
+    fn add_session(
+        &mut self,
+        user: User,
+        brokers: &BTreeMap<String, BrokerFile>,
+    ) -> anyhow::Result<()> {
+        let name = user.text();
+        let stream = brokers.get(&name).map(|file| Stream::open(&file.path, b'R')).transpose()?;
+        self.sessions.push(Session { name, stream, ..Session::default() });
+        Ok(())
+    }
+
     fn event(
         &mut self,
         time: Nanos,
@@ -147,6 +158,12 @@ impl Auditor {
         faults: &mut Faults,
     ) {
         self.catch_up(Some(event.head.command), brokers, told, faults);
+        if let EventBody::Enacted(enacted) = &event.body
+            && let Some(Deed::AddSession { user, .. }) = enacted.deed.deed()
+            && let Err(error) = self.add_session(user, brokers)
+        {
+            self.broken.get_or_insert(error);
+        }
         let heard = event.head.report != 0 || event.head.feed != 0;
         if heard && self.last.is_some_and(|(_, may_act)| !may_act) {
             told.doubled += 1;
@@ -164,13 +181,14 @@ impl Auditor {
     }
 
     fn reports(&mut self, time: Nanos, event: &Event, faults: &mut Faults) -> anyhow::Result<()> {
-        let Some(report) = report_of(event, time.since(self.midnight)) else { return Ok(()) };
+        let mut bytes = [0; OUTBOUND_BYTES_MAX];
+        let Some(len) = write_report(event, time.since(self.midnight), &mut bytes) else {
+            return Ok(());
+        };
         let Some(session) = self.sessions.get_mut(event.head.session.0 as usize) else {
             return Ok(());
         };
         session.reports += 1;
-        let mut bytes = [0; OUTBOUND_BYTES_MAX];
-        let len = encode_report(event, &report, &mut bytes);
         let number = event.head.report;
         match &mut session.stream {
             Some(stream) => stream.compare(number, &bytes[..len], self.partial, "report", faults),
@@ -293,7 +311,7 @@ impl Auditor {
 /// Digest of the exchange's books, folded as a subscriber folds its mirror.
 fn book_digest(x: &rialto::exchange::Exchange) -> u64 {
     let mut digest = BookDigest::default();
-    for l in 1..=x.genesis().symbols.len() as u16 {
+    for l in 1..=x.roster().symbols.len() as u16 {
         for side in [Side::Buy, Side::Sell] {
             for o in x.orders(Locate(l), side) {
                 digest.order(Locate(l), side, o.price, o.order_ref, o.open);

@@ -11,6 +11,8 @@ pub(super) mod room;
 mod space;
 mod verify;
 
+pub(super) use verify::conserved;
+
 use super::practice;
 use super::text::{counted, say, size, with_causes};
 use anyhow::{Context, bail};

@@ -6,10 +6,12 @@
 use super::FoundDay;
 use crate::cli::text::grouped;
 use anyhow::{Context, bail, ensure};
+use rialto::exchange::Exchange;
+use rialto::exchange::act::Deed;
 use rialto::exchange::closing::Closing;
 use rialto::replay::{Until, replay};
 use rialto::store::{DayView, LogIndex};
-use rialto::types::Seq;
+use rialto::types::{AccountSlot, Seq};
 use std::io::ErrorKind;
 
 /// Says what was compared, or what differs. Cost: reads the whole day; memory as the exchange itself.
@@ -17,6 +19,7 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
     let view = DayView::open(&day.dir)?;
     let progress = |seq: Seq| eprintln!("{}: {} commands", day.name, grouped(seq.0));
     let done = replay(&view, Until::End, true, |_, _| {}, progress)?;
+    conserved(&done.exchange)?;
     let counts =
         format!("{} commands and {} events agree", grouped(done.seq.0), grouped(done.verified));
     if !day.state.is_over() {
@@ -50,6 +53,11 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
                 (&closing.accounts, &closing.symbols) == (&made.accounts, &made.symbols),
                 "the file `closing` has other balances than the logs"
             );
+            ensure!(
+                (&closing.acts, &closing.actions, &closing.adjustments, &closing.transfers)
+                    == (&made.acts, &made.actions, &made.adjustments, &made.transfers),
+                "the file `closing` has other acts than the logs"
+            );
             "closing balances"
         }
         Err(error) if error.kind() == ErrorKind::NotFound => "no closing balances there",
@@ -59,4 +67,39 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
         Some(hash) => format!("good: {counts}, {balances}, state hash {hash:016x}"),
         None => format!("good: {counts}, {balances}; the day was given up"),
     })
+}
+
+/// Err unless all accounts together have what they began with, plus deposits, less withdrawals.
+pub fn conserved(exchange: &Exchange) -> anyhow::Result<()> {
+    let roster = exchange.roster();
+    // What the accounts have more than that: cash first, then shares by locate.
+    let mut surplus = vec![0i128; 1 + roster.symbols.len()];
+    for account in
+        (0..roster.accounts.len()).filter_map(|slot| exchange.account(AccountSlot(slot as u16)))
+    {
+        surplus[0] += i128::from(account.cash_free.0 + account.cash_held.0);
+        for position in account.positions {
+            surplus[usize::from(position.locate.0)] += i128::from(position.free + position.held);
+        }
+    }
+    for account in &exchange.genesis().accounts {
+        surplus[0] -= i128::from(account.cash.0);
+        for &(locate, shares) in &account.positions {
+            surplus[usize::from(locate.0)] -= i128::from(shares);
+        }
+    }
+    for record in exchange.journal().records().iter().filter(|record| record.is_done()) {
+        let (symbol, added) = match record.deed {
+            Deed::Deposit { symbol, amount, .. } => (symbol, i128::from(amount)),
+            Deed::Withdraw { symbol, amount, .. } => (symbol, -i128::from(amount)),
+            _ => continue,
+        };
+        surplus[roster.locate(symbol).map_or(0, |locate| locate.0.into())] -= added;
+    }
+    let Some(at) = surplus.iter().position(|&surplus| surplus != 0) else { return Ok(()) };
+    let what = match at {
+        0 => "cash, in 1/10,000".into(),
+        locate => format!("shares of {}", roster.symbols[locate - 1].spec.symbol),
+    };
+    bail!("the accounts differ from opening balances and transfers by {} ({what})", surplus[at])
 }

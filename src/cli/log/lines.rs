@@ -2,10 +2,11 @@
 //!
 //! Consumes records of the command log and events; produces text. Must not know how they are read.
 
-use crate::cli::record::plain;
+use crate::cli::record::{outcome_text, plain, signer, why_text};
 use crate::cli::text::time_of_day;
+use rialto::exchange::act::{Act, Limit, Refusal};
 use rialto::exchange::command::{Command, MessageBody, MessageHead, Mode, Phase};
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::event::{Event, EventBody, Shown};
 use rialto::exchange::genesis::Genesis;
 use rialto::store::Record;
 use rialto::types::{Nanos, Origin, Seq};
@@ -60,9 +61,16 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
         Some(Command::Mode(Mode::Normal)) => writeln!(out, "Mode(Normal)")?,
         Some(Command::Mode(Mode::CancelOnly)) => writeln!(out, "Mode(CancelOnly)")?,
         Some(Command::Mode(Mode::Halt)) => writeln!(out, "Mode(Halt)")?,
-        Some(Command::Act(bytes)) => writeln!(out, "{:?}", rialto::exchange::act::Act::get(bytes))?,
+        Some(Command::Act(bytes)) => {
+            writeln!(out, "{}", act(bytes).unwrap_or("unreadable act".into()))?
+        }
     }
     Ok(())
+}
+
+fn act(bytes: &[u8]) -> Option<String> {
+    let Act { id, by, member, deed, why, .. } = Act::get(bytes)?;
+    Some(format!("Act id {id:016x} by {}: {}{}", signer(by, member), deed.deed()?, why_text(why)))
 }
 
 fn message(head: &MessageHead, body: &MessageBody) -> String {
@@ -71,8 +79,8 @@ fn message(head: &MessageHead, body: &MessageBody) -> String {
         MessageBody::Replace(m) => plain(m.fields()),
         MessageBody::Cancel(m) => plain(m.fields()),
         MessageBody::Query => "Query".into(),
-        MessageBody::MassCancel(m) => format!("{m:?}"),
-        MessageBody::SwitchEntry(m) => format!("{m:?}"),
+        MessageBody::MassCancel(m) => plain(m.fields()),
+        MessageBody::SwitchEntry(m) => plain(m.fields()),
         MessageBody::Unparsed(m) => plain(m.fields()),
     };
     let MessageHead { session, generation, client_seq, verdict, .. } = head;
@@ -102,6 +110,15 @@ pub fn print_event(
             " LoggedIn session {} generation {} next report {} token (redacted)",
             event.head.session.0, l.generation, l.next_report
         )?,
+        EventBody::Acted(acted) => writeln!(out, " Acted {}", outcome_text(&acted))?,
+        EventBody::Shown(Shown { venue, own, used, symbol, limit, .. }) => {
+            let name = Limit::from_byte(limit).map_or("?", Limit::text);
+            writeln!(out, " Shown {name} venue {venue} own {own} used {used} symbol {symbol:?}")?
+        }
+        EventBody::Looked(m) => match Refusal::from_byte(m.refusal) {
+            Some(refusal) => writeln!(out, " Looked by {}: refused: {}", m.by, refusal.text())?,
+            None => writeln!(out, " Looked by {}", m.by)?,
+        },
         body => writeln!(out, " {}", plain(body.fields()))?,
     }
     Ok(())

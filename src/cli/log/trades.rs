@@ -1,4 +1,4 @@
-//! `rialto log --trades`: each match of a day as one line, with the names that its Genesis holds.
+//! `rialto log --trades`: each match of a day as one line, with the names of symbol and accounts.
 //!
 //! Consumes records of the event log in order; produces lines for people, or a CSV file. Must not know
 //! how records are read.
@@ -7,6 +7,7 @@ use crate::cli::text::{grouped, money, time_of_day};
 use rialto::config::date_text;
 use rialto::exchange::event::{Event, EventBody, Executed};
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
 use rialto::store::Record;
 use rialto::types::{Nanos, Side};
 use std::io::{self, Write};
@@ -16,7 +17,8 @@ const NANOS_PER_DAY: u64 = 86_400_000_000_000;
 
 /// Prints trades.
 pub struct Trades {
-    day: Genesis,
+    midnight: Nanos,
+    roster: Roster,
     csv: bool,
     /// Of a match the side that was resting: its event comes first.
     resting: Option<Executed>,
@@ -24,16 +26,29 @@ pub struct Trades {
 
 impl Trades {
     /// Of `day`. Writes the head of a CSV file.
-    pub fn new(day: Genesis, csv: bool, out: &mut impl Write) -> io::Result<Trades> {
+    pub fn new(day: &Genesis, csv: bool, out: &mut impl Write) -> io::Result<Trades> {
         if csv {
             writeln!(out, "{HEAD}")?;
         }
-        Ok(Trades { day, csv, resting: None })
+        Ok(Trades { midnight: day.midnight, roster: Roster::of(day), csv, resting: None })
     }
 
     /// The same for another day.
-    pub fn next_day(self, day: Genesis) -> Trades {
-        Trades { day, resting: None, ..self }
+    pub fn next_day(self, day: &Genesis) -> Trades {
+        Trades { midnight: day.midnight, roster: Roster::of(day), resting: None, ..self }
+    }
+
+    /// Takes a record before the first one that is printed: an act may add a name.
+    pub fn pass(&mut self, record: &Record<'_>) {
+        Event::decode_with(record.kind, record.payload, |event| self.follow(event));
+    }
+
+    fn follow(&mut self, event: &Event) {
+        if let EventBody::Enacted(enacted) = &event.body
+            && let Some(deed) = enacted.deed.deed()
+        {
+            self.roster.apply(&deed);
+        }
     }
 
     /// Takes the next record of the event log; true when it completed a trade, which is printed. An event
@@ -43,6 +58,7 @@ impl Trades {
             let (seq, kind) = (record.seq.0, record.kind);
             return Err(io::Error::other(format!("event {seq} of kind {kind} cannot be read")));
         };
+        self.follow(&event);
         let EventBody::Executed(side) = event.body else { return Ok(false) };
         match self.resting.take() {
             Some(resting) if resting.match_number == side.match_number => {
@@ -67,11 +83,11 @@ impl Trades {
             Side::Buy => (incoming, resting),
             Side::Sell => (resting, incoming),
         };
-        let symbol = self.day.symbols.get((incoming.locate.0 as usize).wrapping_sub(1));
-        let symbol = symbol.map_or("?".into(), |spec| spec.symbol.text());
+        let symbol = self.roster.symbols.get((incoming.locate.0 as usize).wrapping_sub(1));
+        let symbol = symbol.map_or("?".into(), |listing| listing.spec.symbol.text());
         let name = |side: &Executed| {
-            let account = self.day.accounts.get(side.account.0 as usize);
-            account.map_or("?".into(), |spec| spec.name.text())
+            let account = self.roster.accounts.get(side.account.0 as usize);
+            account.map_or("?".into(), |account| account.name.text())
         };
         let price = money(incoming.price.0.into());
         let number = incoming.match_number.0;
@@ -86,7 +102,7 @@ impl Trades {
         writeln!(
             out,
             "{}  match {number}  {symbol:8} {:>9} at {price:>10}  {} buys{} from {}{}",
-            time_of_day(time.since(self.day.midnight)),
+            time_of_day(time.since(self.midnight)),
             grouped(incoming.quantity.0.into()),
             name(buy),
             if incoming.side == Side::Buy { " (aggressor)" } else { "" },

@@ -1,0 +1,163 @@
+//! The first reading of a day: which orders and acts have an id.
+
+use super::ids::{ApiId, Wanted};
+use super::{Day, Found, Logged, SHOWN_MAX};
+use crate::cli::record::act_text;
+use rialto::exchange::act::{Deed, Record, Recorder};
+use rialto::exchange::command::{Command, MessageBody};
+use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::roster::Roster;
+use rialto::types::*;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// An order that has the id.
+#[derive(Clone, Copy)]
+pub(super) struct Hit {
+    pub session: SessionSlot,
+    /// The first URN of its chain of replaces.
+    pub first: Urn,
+    /// The URN that has the id.
+    pub urn: Urn,
+    pub found_by: &'static str,
+}
+
+#[derive(Default)]
+pub(super) struct Hits {
+    pub orders: Vec<Hit>,
+    pub acts: Vec<Found>,
+    /// Uses of the id beyond [`SHOWN_MAX`] orders and acts.
+    pub more: u64,
+}
+
+pub(super) fn search(day: &Day, wanted: &Wanted) -> anyhow::Result<Hits> {
+    let digests = day.genesis.accounts.iter().map(|account| wanted.digest(account.name));
+    let mut search = Search {
+        day,
+        wanted,
+        of_day: wanted.of_day.filter(|_| wanted.day.as_ref() == Some(&day.name)),
+        client_ids: digests.chain(ClOrdId::new(&wanted.text)).collect(),
+        roster: Roster::of(&day.genesis),
+        recorder: Recorder::default(),
+        firsts: BTreeMap::new(),
+        hits: Hits::default(),
+    };
+    day.read(|logged| match logged {
+        Logged::Command(_, _, command) => search.command(command),
+        Logged::Event(seq, _, event) => search.event(seq, event),
+    })?;
+    Ok(search.hits)
+}
+
+struct Search<'a> {
+    day: &'a Day,
+    wanted: &'a Wanted,
+    of_day: Option<ApiId>,
+    client_ids: BTreeSet<ClOrdId>,
+    roster: Roster,
+    recorder: Recorder,
+    /// The first URN of each open order that has replaced another.
+    firsts: BTreeMap<(SessionSlot, Urn), Urn>,
+    hits: Hits,
+}
+
+impl Search<'_> {
+    fn command(&mut self, command: &Command<'_>) {
+        let Some((head, body)) = command.message() else { return };
+        let (known, urn, cl_ord_id) = match *body {
+            MessageBody::Enter(m) => (m.urn, m.urn, m.cl_ord_id),
+            MessageBody::Replace(m) => (m.old_urn, m.urn, m.cl_ord_id),
+            MessageBody::Unparsed(m) if m.has_urn == 1 => (m.urn, m.urn, m.cl_ord_id),
+            MessageBody::MassCancel(m) => (m.urn, m.urn, ClOrdId::BLANK),
+            MessageBody::SwitchEntry(m) => (m.urn, m.urn, ClOrdId::BLANK),
+            _ => return,
+        };
+        let Wanted { text, of_user, .. } = self.wanted;
+        let long =
+            matches!(command, Command::MessageFrom(.., from) if from.client_id.as_str() == text);
+        let is_user = |user| self.roster.session(user) == Some(head.session);
+        let found_by = if long || self.client_ids.contains(&cl_ord_id) {
+            "client order id"
+        } else if of_user.is_some_and(|(user, wanted)| wanted == urn && is_user(user)) {
+            "user and URN"
+        } else if self.of_day == Some(ApiId::Order(head.session, urn)) {
+            "order id"
+        } else {
+            return;
+        };
+        self.hit(head.session, (known, urn), found_by);
+    }
+
+    fn event(&mut self, seq: Seq, event: &Event) {
+        let (session, number) = (event.head.session, self.wanted.number);
+        match event.body {
+            EventBody::Accepted(m) if number == Some(m.order_ref.0) => {
+                self.hit(session, (m.urn, m.urn), "order reference");
+            }
+            EventBody::Replaced(m) => {
+                let first = self.firsts.remove(&(session, m.old_urn)).unwrap_or(m.old_urn);
+                self.firsts.insert((session, m.urn), first);
+                if number == Some(m.order_ref.0) {
+                    self.hit(session, (m.urn, m.urn), "order reference");
+                }
+            }
+            EventBody::Executed(m) => {
+                if number == Some(m.match_number.0) {
+                    self.hit(session, (m.urn, m.urn), "match number");
+                } else if self.of_day == Some(ApiId::Trade(m.match_number)) {
+                    self.hit(session, (m.urn, m.urn), "trade id");
+                } else if self.of_day == Some(ApiId::Execution(seq)) {
+                    self.hit(session, (m.urn, m.urn), "execution id");
+                }
+                if m.leaves.0 == 0 {
+                    self.firsts.remove(&(session, m.urn));
+                }
+            }
+            EventBody::Canceled(m) if m.leaves.0 == 0 => {
+                self.firsts.remove(&(session, m.urn));
+            }
+            _ => {}
+        }
+        if let Some(record) = self.recorder.take(&event.body) {
+            self.act(&record);
+        }
+    }
+
+    /// `known`: an URN under which the exchange has the order now.
+    fn hit(&mut self, session: SessionSlot, (known, urn): (Urn, Urn), found_by: &'static str) {
+        let first = self.firsts.get(&(session, known)).copied().unwrap_or(known);
+        let is_known =
+            self.hits.orders.iter().any(|hit| (hit.session, hit.first) == (session, first));
+        if !is_known && self.has_room() {
+            self.hits.orders.push(Hit { session, first, urn, found_by });
+        }
+    }
+
+    fn act(&mut self, record: &Record) {
+        let Record { acted, deed, .. } = record;
+        if record.is_done() {
+            self.roster.apply(deed);
+        }
+        let found_by = match (deed, self.wanted.number) {
+            (Deed::Deposit { id, .. } | Deed::Withdraw { id, .. }, _)
+                if id.text() == self.wanted.text =>
+            {
+                "transfer id"
+            }
+            (_, Some(number)) if number == acted.number.0 => "number",
+            (_, Some(number @ 1..)) if number == acted.request.0 => "request",
+            _ => return,
+        };
+        if self.has_room() {
+            let steps = vec![self.day.step(acted.time, acted.number, "act", act_text(record))];
+            let (day, name) = (self.day.name.clone(), acted.number.0.to_string());
+            self.hits.acts.push(Found { day, kind: "act", name, found_by, steps });
+        }
+    }
+
+    /// Counts what has no room.
+    fn has_room(&mut self) -> bool {
+        let has_room = self.hits.orders.len() + self.hits.acts.len() < SHOWN_MAX;
+        self.hits.more += u64::from(!has_room);
+        has_room
+    }
+}

@@ -1,0 +1,263 @@
+//! Acts in stored days: what the next day has of them, and what the commands that read a day show.
+
+use super::trade;
+use super::world::*;
+use crate::program::rialto;
+use rialto::broker::ReplaceOrder;
+use rialto::exchange::act::*;
+use rialto::exchange::command::kind;
+use rialto::exchange::roster::Roster;
+use rialto::store::{CommitPolicy, Day, DaySpec, LogIndex};
+use rialto::testing::MustReplace;
+use rialto::types::*;
+use serde_json::Value;
+
+const TODAY: &str = "2025-01-02";
+
+fn with_room(text: &str) -> String {
+    text.must_replace(
+        "[capacity]",
+        "[capacity]\nspare_symbols = 1\nspare_accounts = 1\nacts_max = 99",
+    )
+}
+
+fn name<const N: usize>(text: &str) -> Alpha<N> {
+    Alpha::new(text).unwrap()
+}
+
+/// The process dies with these acts in its command log, and starts again.
+fn act(world: &mut World, deeds: &[Deed]) {
+    world.crash();
+    let (config, now) = (&world.config, world.now());
+    let spec = DaySpec {
+        storage: world.files.clone(),
+        data: config.data.clone(),
+        hot: world.hot.clone(),
+        name: config.name.text(),
+        date: TODAY.into(),
+        archive: true,
+        segment_bytes: config.segment_bytes,
+        hot_segments_max: config.hot_segments_max,
+    };
+    let day = Day::open(&spec, now).unwrap();
+    let log = day.log(LogIndex::Command);
+    let mut writer = log.writer(&log.recover().unwrap()).unwrap();
+    for deed in deeds {
+        let (id, why) = (writer.next_seq().0, Why::new("a test").unwrap());
+        let act = Act {
+            id,
+            by: name("ANNA"),
+            member: name(""),
+            lapse_seconds: 0,
+            deed: deed.pack(),
+            why,
+        };
+        writer.append(kind::ACT, 0, now, 1, Act::SIZE, |out| act.put(out)).unwrap();
+    }
+    CommitPolicy::Memory.advance(day.control(), LogIndex::Command);
+    drop(writer);
+    drop(day);
+    world.start().unwrap();
+    world.run(100 * MS);
+}
+
+fn next_morning(world: &mut World) -> Roster {
+    world.firms.clear();
+    world.skip_to(MIDNIGHT.plus(17 * HOUR));
+    world.roll_off();
+    world.clock.set(MIDNIGHT.plus(33 * HOUR));
+    world.start().unwrap();
+    Roster::of(&world.venue().genesis)
+}
+
+/// What the program prints; it must end with `code`.
+#[track_caller]
+fn run(world: &World, arguments: &str, code: i32) -> String {
+    let arguments: Vec<&str> = arguments.split(' ').collect();
+    let output = rialto(world.home.path(), &arguments).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{text}");
+    text
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(text.contains(part), "{part}\n{text}"));
+}
+
+/// [`trade`]; NEWC is added and trades; FIRM00 replaces its first order, and an operator cancels it.
+fn busy_day() -> World {
+    let mut world = World::open(&with_room(TEXT));
+    std::fs::write(world.home.path().join("rialto.toml"), with_room(TEXT)).unwrap();
+    trade(&mut world);
+    let (symbol, account) = (symbol("NEWC"), name("N1"));
+    let (price_min, price_max, reference) = (Price(100), Price(100_0000), Price(0));
+    let deeds = [
+        Deed::AddSymbol {
+            symbol,
+            tick: 100,
+            lot: 1,
+            price_min,
+            price_max,
+            protection: 0,
+            band: 0,
+            reference,
+        },
+        Deed::AddAccount { account, firm: name("F00"), bounds: Bounds::default(), verified: true },
+        Deed::Deposit { account, symbol, amount: 5, id: name("wire-1") },
+        Deed::Deposit { account: name("A00"), symbol, amount: 100, id: name("wire-2") },
+        Deed::Withdraw { account: name("A01"), symbol: name(""), amount: 7, id: name("wire-3") },
+        Deed::Restrict {
+            target: Target::Firm(name("F01")),
+            symbol: name("MSFT"),
+            on: true,
+            own: false,
+        },
+        Deed::Split { symbol, new: 3, old: 2 },
+    ];
+    act(&mut world, &deeds);
+    world.firms[0].broker.enter(&order(Side::Sell, "NEWC", 11, 9_0000)).unwrap();
+    world.firms[0]
+        .broker
+        .replace(&ReplaceOrder::new(Urn(1), Quantity(400), Price(52_0000)))
+        .unwrap();
+    world.run(SECOND);
+    world.firms[1].broker.enter(&order(Side::Buy, "NEWC", 11, 9_0000)).unwrap();
+    let mut refused = order(Side::Buy, "MSFT", 1, 9_0000);
+    refused.cl_ord_id = name("my-order");
+    world.firms[1].broker.enter(&refused).unwrap();
+    world.run(SECOND);
+    act(&mut world, &[Deed::Cancel { target: Target::Symbol(name("AAPL")) }]);
+    world
+}
+
+#[test]
+fn the_next_day_begins_with_what_acts_have_changed() {
+    let mut world = busy_day();
+    assert!(!world.venue().facts.configuration_differs);
+    let added = "Add symbol NEWC, tick 0.01";
+    let restricted = "Restrict MSFT for firm F01 (ANNA, 2025-01-02 09:00 UTC, \"a test\"): the \
+                      configuration says allowed";
+    assert_has(&run(&world, "config check", 0), &["acts that count before", added, restricted]);
+    let log = run(&world, "log data/2025-01-02 --no-ticks", 0);
+    assert_has(
+        &log,
+        &[
+            "by ANNA: Deposit 5 NEWC to account N1 (id wire-1), why \"a test\"",
+            "Acted by ANNA: done",
+        ],
+    );
+    assert_has(&log, &["barred \"the symbol is restricted", "Swept act"]);
+    let trade = log.lines().rfind(|line| line.contains(" Rested ") || line.contains("Replaced"));
+    let from = trade.unwrap().split("event ").nth(1).unwrap().split(' ').next().unwrap();
+    let trades = run(&world, &format!("log data/2025-01-02 --trades --from {from}"), 0);
+    assert_has(&trades, &["NEWC", "A01 buys (aggressor) from A00"]);
+    assert_has(
+        &run(&world, "replay data/2025-01-02 --verify --account N1", 0),
+        &["NEWC", "5 free"],
+    );
+
+    let roster = next_morning(&mut world);
+    assert_has(&run(&world, "days verify 2025-01-02", 0), &["good"]);
+    let closing = std::fs::read_to_string(world.day(TODAY).join("closing")).unwrap();
+    assert_has(
+        &closing,
+        &["\naction\tNEWC\t3\t2\t0.0000\t9.0000\tdone\n", "\tN1\tNEWC\t5\t7\t0.0000\t3.0000\n"],
+    );
+    let opening = opening(&world.venue().genesis);
+    assert_eq!(opening["N1"], (3_0000, [("NEWC".into(), 7)].into()));
+    assert_eq!((opening["A00"].1["NEWC"], opening["A01"].1["NEWC"]), (133, 16));
+    assert_eq!(roster.symbols[2].reference, Price(6_0000));
+    world.run(SECOND);
+    world.crash();
+    world.start().unwrap();
+    assert!(world.venue().facts.changes.is_empty() && world.venue().facts.ignored.is_empty());
+}
+
+#[test]
+fn a_key_that_was_configured_during_the_day_and_then_replaced_stays_replaced() {
+    let with_key =
+        |first: &str| with_room(TEXT).must_replace("key = \"01", &format!("key = \"{first}"));
+    for (tomorrow, stays_replaced) in [("aa", true), ("bb", false)] {
+        let mut world = World::open(&with_room(TEXT));
+        world.firms.clear();
+        world.configure(|_| with_key("aa"));
+        act(&mut world, &[]);
+        act(&mut world, &[Deed::NewKey { user: name("FIRM00"), key: 0 }]);
+        world.configure(|_| with_key(tomorrow));
+        assert_eq!(next_morning(&mut world).sessions[0].key != 0, stays_replaced);
+    }
+}
+
+#[test]
+fn a_day_without_room_continues_when_the_configuration_gets_some() {
+    let mut world = World::open(TEXT);
+    trade(&mut world);
+    world.crash();
+    world.configure(|text| {
+        with_room(text).must_replace("name = \"F00\"", "name = \"F00\"\ncollar_percent = 5")
+    });
+    world.start().unwrap();
+    assert_has(&world.venue().facts.changes[0], &["capacity.acts_max; changed firms F00"]);
+    assert_eq!(next_morning(&mut world).firms[0].controls.venue.of(Limit::Collar), 5_0000);
+}
+
+#[test]
+fn find_shows_the_way_of_an_order_by_each_of_its_ids() {
+    let mut world = busy_day();
+    let find = |world: &World, id: &str| -> Value {
+        serde_json::from_str(&run(world, &format!("admin find {id} --json"), 0)).unwrap()
+    };
+    let each = |list: &Value, key: &str| {
+        let texts = list.as_array().unwrap().iter().map(|item| item[key].as_str().unwrap());
+        texts.collect::<Vec<_>>().join(" ")
+    };
+    let steps = find(&world, "FIRM00:1")["found"][0]["steps"].clone();
+    let stages =
+        "received sequenced accepted executed executed received sequenced replaced canceled act";
+    assert_eq!(each(&steps, "stage"), stages);
+    assert_has(
+        &each(&steps, "text"),
+        &["sell 300 AAPL at 50.00", "250 shares by an operator", "by ANNA"],
+    );
+    assert!(steps[2]["report"] == 2 && steps[2]["feed"].is_u64(), "{steps}");
+    let reference = steps[7]["text"].as_str().unwrap().split([' ', ':']).nth(4).unwrap();
+    let execution = format!("{TODAY}.{}", steps[3]["event"]);
+    // 20,090 days since 1970.
+    let trade = (20_090 * 26 * 10_000_000_000u64 + 2).to_string();
+    let ids =
+        ["FIRM00:4", reference, "20250102-0041-8000-8000-000000000004", &execution, &trade, "1"];
+    for id in ids {
+        assert_eq!(find(&world, id)["found"][0]["steps"], steps, "{id}");
+    }
+    assert_eq!(each(&find(&world, "1")["found"], "name"), "FIRM00:1 FIRM01:1", "both sides");
+    assert_has(&run(&world, "admin find my-order", 0), &["rejected", "the symbol is restricted"]);
+    assert_has(&run(&world, "admin find wire-3", 0), &["Withdraw 0.0007 from account A01"]);
+    let number = steps[9]["command"].to_string();
+    assert_has(&run(&world, &format!("admin find {number}"), 0), &["Cancel the orders of AAPL"]);
+
+    // A long chain is cut in its middle, and many orders with one id at their end.
+    let mut quote = order(Side::Buy, "AAPL", 1, 1_0000);
+    quote.cl_ord_id = name("same");
+    for _ in 0..25 {
+        world.firms[0].broker.enter(&quote).unwrap();
+    }
+    for urn in 29..229 {
+        world.run(MS);
+        let replace = ReplaceOrder::new(Urn(urn), Quantity(urn), Price(1_0000));
+        world.firms[0].broker.replace(&replace).unwrap();
+    }
+    world.run(SECOND);
+    assert_has(&run(&world, "admin find same", 0), &["not shown: 5 more uses"]);
+    let chain = run(&world, "admin find FIRM00:100", 0);
+    assert_has(
+        &chain,
+        &["order FIRM00:29", "steps are not shown", "by order 100,", "by order 229,"],
+    );
+
+    next_morning(&mut world);
+    world.run(SECOND);
+    assert_has(&run(&world, "admin find my-order", 1), &["nothing in 2025-01-03"]);
+    assert_has(&run(&world, "admin find my-order --day 2025-01-02", 0), &["rejected"]);
+    assert_eq!(find(&world, &trade)["found"][0]["steps"], steps);
+}
