@@ -1,6 +1,8 @@
 //! The exchange's rules as rows: one command, the whole list of its events.
 
+mod acts;
 mod day;
+mod members;
 mod orders;
 mod origins;
 mod refusals;

@@ -1,12 +1,13 @@
 //! Commands and events as short text, so that a case is a table of lines.
 //!
 //! Commands: `S O urn side quantity symbol price`, `S U old new quantity price`, `S X urn quantity`,
-//! `S Q`, `S ? letter urn` (`-` = none), all with `key=value` behind; `login S`, `logoff S next`,
+//! `S Q`, `S C urn`, `S D urn`, `S E urn`, `S ? letter urn` (`-` = none), all with `key=value` behind; `login S`, `logoff S next`,
 //! `down S`, `phase NAME`, `mode NAME`, `state SYMBOL LETTER`, `tick`, `continue`, `end`. S is the session. Prices
 //! are in 1/10,000; `market` is 0x7FFFFFFF.
 //!
 //! Events: `s` session, `r` report, `f` feed, `a` applied, then the body.
 
+use super::super::act::Prevention;
 use super::super::command::*;
 use super::super::event::*;
 use crate::types::*;
@@ -37,8 +38,8 @@ impl Words<'_> {
         self.key(key).map_or(default, |value| value.parse().expect("a number"))
     }
 
-    fn cl_ord_id(&self) -> ClOrdId {
-        ClOrdId::new(self.key("id").unwrap_or("")).expect("a client order id")
+    fn name<const N: usize>(&self, key: &str) -> Alpha<N> {
+        Alpha::new(self.key(key).unwrap_or("")).expect("a name")
     }
 }
 
@@ -116,16 +117,21 @@ fn parse_body(words: &Words<'_>) -> MessageBody {
             quantity: Quantity(words.number(4) as u32),
             symbol: Symbol::new(words.at(5)).expect("a symbol"),
             price: words.number(6),
-            account: AccountName::new(words.key("account").unwrap_or("")).expect("an account"),
+            account: words.name("account"),
             min_quantity: Quantity(words.value("min", 0) as u32),
-            cl_ord_id: words.cl_ord_id(),
+            cl_ord_id: words.name("id"),
             tif: words.letter("tif", b'0'),
             display: words.letter("display", b'Y'),
             capacity: words.letter("capacity", b'A'),
             iso: words.letter("iso", b'N'),
             cross: words.letter("cross", b'N'),
             flags: words.key("account").map_or(0, |_| FLAG_ACCOUNT)
-                | words.key("min").map_or(0, |_| FLAG_MIN_QUANTITY),
+                | words.key("min").map_or(0, |_| FLAG_MIN_QUANTITY)
+                | words.key("post").map_or(0, |_| FLAG_POST_ONLY)
+                | Prevention::ALL
+                    .iter()
+                    .find(|p| Some(p.text()) == words.key("self"))
+                    .map_or(0, |p| p.flags()),
             zero: [0; 3],
         }),
         "U" => MessageBody::Replace(Replace {
@@ -137,19 +143,32 @@ fn parse_body(words: &Words<'_>) -> MessageBody {
             display: words.letter("display", b'Y'),
             iso: words.letter("iso", b'N'),
             zero: 0,
-            cl_ord_id: words.cl_ord_id(),
+            cl_ord_id: words.name("id"),
             zero_tail: [0; 2],
         }),
         "X" => MessageBody::Cancel(Cancel {
             urn: Urn(words.number(2) as u32),
             quantity: Quantity(words.number(3) as u32),
         }),
+        "C" => MessageBody::MassCancel(MassCancel {
+            urn: Urn(words.number(2) as u32),
+            firm: words.name("account"),
+            symbol: words.name("symbol"),
+            side: words.letter("side", 0),
+            zero: [0; 3],
+        }),
+        letter @ ("D" | "E") => MessageBody::SwitchEntry(SwitchEntry {
+            urn: Urn(words.number(2) as u32),
+            firm: words.name("account"),
+            enable: (letter == "E").into(),
+            zero: [0; 3],
+        }),
         "Q" => MessageBody::Query,
         _ => MessageBody::Unparsed(Unparsed {
             letter: words.at(2).as_bytes()[0],
             has_urn: (words.at(3) != "-") as u8,
             urn: Urn(words.at(3).parse().unwrap_or(0)),
-            cl_ord_id: words.cl_ord_id(),
+            cl_ord_id: words.name("id"),
         }),
     }
 }
@@ -178,7 +197,7 @@ pub(super) fn show(event: &Event) -> String {
     out + &show_body(&event.body)
 }
 
-fn show_body(body: &EventBody) -> String {
+pub(super) fn show_body(body: &EventBody) -> String {
     match body {
         EventBody::System(b) => format!("System {}", b.code as char),
         EventBody::Directory(b) => format!("Directory {} {} lot {}", b.locate.0, b.symbol, b.lot),
