@@ -25,7 +25,7 @@ BLANK = b" " * 10
 MARKET = 0x7FFFFFFF
 LOGIN_REFUSED = {
     "A": "not authorised: user, key, source address, or the gateway's address is not the public one",
-    "S": "no session: the day is over or the user is closed",
+    "S": "no session: the day is over or the user is closed, or its firm is blocked",
     "T": "time: the clock of this host is more than 5 s off, or earlier than at the last login",
     "B": "another program is logged in as this user: stop it first",
     "E": "this gateway is not active: use the address of another gateway",
@@ -34,7 +34,10 @@ CANCELED = {
     "U": "as asked for",
     "I": "no more shares to trade with at once",
     "K": "no more shares within the market order's protection price",
-    "Z": "by the exchange (session ended, or replace above the rate)",
+    "Z": "by the exchange (session ended, replace above the rate, or limit of matches)",
+    "S": "by an operator of the venue, or by the firm's risk officer",
+    "Q": "self-match prevention: it met an order of the same firm",
+    "G": "it is post-only, and would have traded at once",
     "T": "its time in force is over: the day has ended",
     "E": "the day is over",
 }
@@ -62,6 +65,16 @@ REJECTED = {
     0x0026: "price is outside the symbol's band",
     0x0029: "too many messages per second; slow down",
 }
+OTHER_CAUSES = {
+    0x000C: "order entry is disabled, or the account is not verified",
+    0x001E: "more than its firm may",
+    0x001F: "more than its firm may",
+    0x0020: "the limit of open orders is reached",
+    0x0022: "the symbol is restricted for the account or its firm",
+    0x0025: "those of its firm",
+    0x0026: "outside the collar of the account or its firm",
+}
+REJECTED |= {reason: f"{REJECTED[reason]}; or {cause}" for reason, cause in OTHER_CAUSES.items()}
 UNKNOWN = "for a reason this program does not know"
 
 

@@ -9,11 +9,11 @@ use std::os::fd::RawFd;
 
 use super::config::{BrokerConfig, ConfigErrors};
 use super::event::BrokerEvent;
-use super::order::{NewOrder, ReplaceOrder, SendError, Sent};
+use super::order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent};
 use super::state::{BrokerCounters, Core, Logoff, Phase, State};
 use crate::net::Port;
 use crate::types::*;
-use crate::wire::ouch;
+use crate::wire::ouch::{self, Instructions};
 
 /// A broker's session with the exchange over one port.
 #[derive(Debug)]
@@ -41,7 +41,8 @@ impl<P: Port> Broker<P> {
 
     /// As [`Broker::poll`], and with each report comes its block as it was received; with every other
     /// event come no bytes. The block may say more than the report: `ouch::refused_replace` reads why the
-    /// exchange refused a replace.
+    /// exchange refused a replace. The answers to a mass cancel and to a switch of order entry come as `UnknownReport`:
+    /// `ouch::Response::decode` reads them.
     pub fn poll_with_bytes(
         &mut self,
         now: Nanos,
@@ -83,6 +84,23 @@ impl<P: Port> Broker<P> {
         })
     }
 
+    /// As [`Broker::enter`] or [`Broker::enter_from`], with post-only and self-match prevention. A replace keeps both. A
+    /// day that began before release 0.3 rejects an order that asks for either with 0x000F.
+    pub fn enter_with(
+        &mut self,
+        order: &NewOrder,
+        instructions: Instructions,
+        origin: Option<&Origin>,
+    ) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'O', |urn, out| {
+            let len = match origin {
+                Some(origin) => ouch::encode_with_origin(&order.message(urn), origin, out),
+                None => order.message(urn).encode(out),
+            };
+            instructions.put(out, len)
+        })
+    }
+
     /// As [`Broker::replace`], with an origin as for [`Broker::enter_from`].
     pub fn replace_from(
         &mut self,
@@ -99,6 +117,36 @@ impl<P: Port> Broker<P> {
     pub fn cancel(&mut self, urn: Urn, total: Quantity) -> Result<Sent, SendError> {
         let message = ouch::Inbound::Cancel(ouch::Cancel { urn, quantity: total });
         self.core.take(b'X', Urn(0), &message)
+    }
+
+    /// Takes a mass cancel of this session's resting orders. It uses a URN. The answer is a Canceled for each order and
+    /// then an `ouch::Response`, or a Rejected. The exchange cancels many orders in steps, so `Settled` can come before the
+    /// answer. On a day that began before release 0.3 it is settled as `NotApplied`. O(1).
+    pub fn mass_cancel(&mut self, filter: &OrderFilter) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'C', |urn, out| filter.message(urn).encode(out))
+    }
+
+    /// Makes the exchange reject new orders and replaces until [`Broker::enable_entry`] or the end of the day: those of
+    /// `account` from all sessions, or with `None` all of this session. Resting orders stay, and cancels work. URN, answer
+    /// and older days are as for [`Broker::mass_cancel`]. O(1).
+    pub fn disable_entry(&mut self, account: Option<AccountName>) -> Result<Sent, SendError> {
+        self.switch_entry(account, false)
+    }
+
+    /// Undoes [`Broker::disable_entry`] of the same `account`. O(1).
+    pub fn enable_entry(&mut self, account: Option<AccountName>) -> Result<Sent, SendError> {
+        self.switch_entry(account, true)
+    }
+
+    fn switch_entry(
+        &mut self,
+        account: Option<AccountName>,
+        enable: bool,
+    ) -> Result<Sent, SendError> {
+        let firm = account.unwrap_or(AccountName::BLANK);
+        self.core.take_with_urn(if enable { b'E' } else { b'D' }, |urn, out| {
+            ouch::Request::SwitchEntry(ouch::SwitchEntry { urn, firm, enable }).encode(out)
+        })
     }
 
     /// Asks for the next URN; answered by a `QueryResponse` report. O(1).
@@ -128,6 +176,21 @@ impl<P: Port> Broker<P> {
             self.core.failures = 0;
             self.core.leaving = false;
             self.core.phase = Phase::Waiting { until: Nanos(0) };
+        }
+    }
+
+    /// Signs logins with `key` from now on: call it when an operator has replaced the key. A login that is under way, or
+    /// waits after a refusal, begins again at the next poll. A binding stays, and so do all numbers.
+    pub fn set_key(&mut self, key: [u8; 32]) {
+        let core = &mut self.core;
+        if let Phase::Login(attempt) = &core.phase {
+            core.pending = attempt.pending().or(core.pending);
+        }
+        if std::mem::replace(&mut core.config.key, key) != key {
+            core.pending = None;
+        }
+        if matches!(core.phase, Phase::Waiting { .. } | Phase::Login(_)) {
+            (core.phase, core.failures) = (Phase::Waiting { until: Nanos(0) }, 0);
         }
     }
 

@@ -45,7 +45,8 @@ pub enum BrokerEvent {
         /// What it says.
         report: Outbound,
     },
-    /// A report this library cannot read; it counts as delivered.
+    /// A report that is no [`Outbound`]; it counts as delivered. `ouch::Response::decode` reads those with the letters
+    /// X, G and K from the bytes of `Broker::poll_with_bytes`.
     UnknownReport {
         /// Its number.
         number: u64,
@@ -95,9 +96,11 @@ pub fn refusal_text(code: RefusedCode) -> &'static str {
     match code {
         RefusedCode::NotAuthorised => {
             "not authorised: check user name, key and source address, and that the gateway \
-             address is the exchange's gateway.public"
+             address is the exchange's gateway.public. An operator may have replaced the key"
         }
-        RefusedCode::NoSession => "no session: the day is over or the user is closed",
+        RefusedCode::NoSession => {
+            "no session: the day is over or the user is closed, or its firm is blocked"
+        }
         RefusedCode::Time => {
             "time refused: the clock of this host is more than 5 s off, or earlier than at the \
              last login. Set the clock, then start this program again"
@@ -112,7 +115,8 @@ pub fn refusal_text(code: RefusedCode) -> &'static str {
 pub enum Gone {
     /// Nothing heard for the dead time; logging in again.
     Silence,
-    /// The exchange says that the token is dead; logging in again.
+    /// The exchange says that the token is dead; logging in again. An operator may have ended the session. If its firm
+    /// is blocked or its key is replaced, `Refused` follows.
     TokenDead,
     /// Another login of the same user took over. This one stays down until `Broker::login`, so
     /// that two processes do not chase each other.
@@ -126,7 +130,7 @@ pub struct Settled {
     pub sequence: u64,
     /// URN it brought; 0 for cancel and query.
     pub urn: Urn,
-    /// Type letter: O, U, X, Q.
+    /// Type letter: O, U, X, Q; C mass cancel, D disable, E enable order entry.
     pub kind: u8,
     /// Time of the poll or flush that first handed it to the socket.
     pub first_sent: Nanos,
@@ -141,17 +145,17 @@ pub struct Settled {
 /// How a message was concluded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SettledBy {
-    /// A, U or J named its URN (the report stands right before). Executions and cancels of the order
+    /// A, U, J or an `ouch::Response` named its URN (the report stands right before). Executions and cancels of the order
     /// may follow, also those that happened at once.
     Report,
     /// Applied, and every report through that moment was delivered: what it caused, if anything,
-    /// stands before.
+    /// stands before. Only the cancels of a long mass cancel, and its answer, may follow.
     Applied,
     /// N covered it: it was not applied and never will be. Whoever still wants it sends it again
     /// under a new URN.
     NotApplied,
     /// Taken back and not sent again. Either above what the exchange had applied at a new login
-    /// (`keep_unsettled = false`), or the day ended before it: it was not applied.
+    /// (`keep_unsettled = false`, or the venue had refused a login), or the day ended before it: it was not applied.
     Withdrawn,
     /// The exchange goes on under another name (`SessionChanged`); or there was another login between
     /// the last one and this, another process's or one whose answer was lost, so that the number may

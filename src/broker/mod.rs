@@ -1,6 +1,6 @@
 //! The broker's side of order entry over UDP: what a firm's trading engine links against.
 //!
-//! Consumes orders, replaces, cancels and queries; produces every report of the session in order,
+//! Consumes orders, replaces, cancels and other requests; produces every report of the session in order,
 //! exactly once, whatever the network does to datagrams, and tells of each message what became of
 //! it. Polled by its owner; no thread, no clock, no allocation per message. Must not know
 //! anything of the exchange's inside: it sees [`crate::wire`] and [`crate::net`] only. The session
@@ -49,13 +49,14 @@ mod timers;
 mod window;
 mod words;
 
+pub use crate::wire::ouch::{Instructions, SelfMatch};
 pub use client::Broker;
 pub use config::{
     BrokerConfig, ConfigError, ConfigErrors, DEAD_TIME_MS_DEFAULT, RESEND_AFTER_NS, StartAt,
     WINDOW, WINDOW_MAX,
 };
 pub use event::{BrokerEvent, Gone, LoggedIn, Settled, SettledBy, refusal_text};
-pub use order::{NewOrder, ReplaceOrder, SendError, Sent, TimeInForce};
+pub use order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
 pub use orders::{Change, OrderState, OwnOrder, OwnOrders, Position};
 pub use state::{BrokerCounters, State};
-pub use words::{Decimal, FullWords, Words, cancel_text, reject_text};
+pub use words::{Decimal, FullWords, RejectWords, ResponseWords, Words, cancel_text, reject_text};

@@ -135,6 +135,34 @@ impl ReplaceOrder {
     }
 }
 
+/// Which orders of the session a mass cancel is for. The default is all of them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct OrderFilter {
+    /// Only those of this account.
+    pub account: Option<AccountName>,
+    /// Only those in this symbol.
+    pub symbol: Option<Symbol>,
+    /// Only those of this side.
+    pub side: Option<Side>,
+}
+
+impl OrderFilter {
+    /// True when symbol and side of an order fit. The account is not compared.
+    pub fn admits(&self, symbol: Symbol, side: Option<Side>) -> bool {
+        self.symbol.is_none_or(|wanted| wanted == symbol)
+            && (self.side.is_none() || self.side == side)
+    }
+
+    pub(super) fn message(&self, urn: Urn) -> ouch::Request {
+        ouch::Request::MassCancel(ouch::MassCancel {
+            urn,
+            firm: self.account.unwrap_or(AccountName::BLANK),
+            symbol: self.symbol.unwrap_or(Symbol::BLANK),
+            side: self.side.map(Side::letter),
+        })
+    }
+}
+
 /// What a verb returns: the numbers under which its message will be known.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sent {
@@ -147,7 +175,7 @@ pub struct Sent {
 /// Why a message was not taken. Nothing was sent and no number was used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SendError {
-    /// Never logged in yet, logging off, displaced, or the day is over.
+    /// Never logged in yet, logging off, displaced, refused by the venue, or the day is over.
     #[error("not logged in: poll until LoggedIn")]
     NotLoggedIn,
     /// As many unsettled messages as the window holds: the exchange does not answer fast enough.

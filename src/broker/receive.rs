@@ -12,7 +12,7 @@ use super::reports::{EARLY_BYTES, Place};
 use super::state::{Binding, Core, Logoff, Phase};
 use crate::types::*;
 use crate::wire::mold::{self, HEADER_BYTES, Header, LENGTH_BYTES, Packet};
-use crate::wire::ouch::Outbound;
+use crate::wire::ouch::{Outbound, Response};
 use crate::wire::session::{self, Block, RefusedCode};
 
 /// A refusal that carries no nonce of ours is believed when nothing else is heard for this long:
@@ -160,6 +160,7 @@ impl Core {
         self.counters.logins += 1;
         self.on_login_at(from, accepted, keys);
         self.join_session(accepted, now, on_event);
+        self.locked_out = false;
         self.reports.confirm(accepted.next_report);
         self.horizons.add(accepted.applied, accepted.next_report);
         // What is left is repeated with care: nothing of it may fall behind a later number.
@@ -238,7 +239,7 @@ impl Core {
             self.give_up_all(now, on_event);
             self.window.restart(accepted.applied);
         }
-        if !self.config.keep_unsettled {
+        if !self.keeps_unsettled() {
             self.withdraw(now, on_event);
         }
         self.next_urn = self.next_urn.max(next_urn);
@@ -305,6 +306,7 @@ impl Core {
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
+        self.locked_out |= matches!(code, RefusedCode::NoSession | RefusedCode::NotAuthorised);
         let retry_at = if code == RefusedCode::NotLeader {
             self.pass_over(now)
         } else {
@@ -425,6 +427,11 @@ impl Core {
         let Ok(report) = Outbound::decode(block) else {
             let letter = block.first().copied().unwrap_or(0);
             on_event(BrokerEvent::UnknownReport { number, letter }, block);
+            let answered = Response::decode(block).ok().map(|response| response.request.urn());
+            if let Some(through) = answered.and_then(|urn| self.window.find_urn(urn)) {
+                self.settle(through, now);
+                self.conclude(through, Some(through), now, on_event);
+            }
             return;
         };
         on_event(BrokerEvent::Report { number, report }, block);

@@ -130,6 +130,9 @@ pub(super) struct Core {
     pub leaving: bool,
     /// See [`Broker::give_way`](super::Broker::give_way).
     pub gives_way: bool,
+    /// The venue has refused a login since the last binding. That can last for hours, and after a kill switch nobody
+    /// wants the orders of before it.
+    pub locked_out: bool,
     pub window: Window,
     pub reports: Reports,
     /// Next reference; above `u32::MAX` = used up.
@@ -166,6 +169,7 @@ impl Core {
             signed_logins: 0,
             leaving: false,
             gives_way: false,
+            locked_out: false,
             window: Window::new(config.window),
             reports: Reports::new(),
             next_urn: 1,
@@ -187,9 +191,14 @@ impl Core {
             Phase::Stopped => false,
             Phase::Bound(binding) => !self.leaving && binding.ended.is_none(),
             Phase::Waiting { .. } | Phase::Login(_) => {
-                self.name.is_some() && self.config.keep_unsettled && !self.leaving
+                self.name.is_some() && self.keeps_unsettled() && !self.leaving
             }
         }
+    }
+
+    /// Whether messages wait for the next login.
+    pub fn keeps_unsettled(&self) -> bool {
+        self.config.keep_unsettled && !self.locked_out
     }
 
     /// Dead time in ns as granted; an exchange that grants less than a second is not believed.

@@ -16,7 +16,7 @@ use crate::types::*;
 use crate::wire::mold::LENGTH_BYTES;
 use crate::wire::ouch::WITH_ORIGIN_BYTES_MAX;
 
-/// Bytes of the longest message sent: an Enter with both tags and the longest origin.
+/// Bytes of the longest message sent: an Enter with all tags and the longest origin.
 pub(super) const MESSAGE_BYTES_MAX: usize = WITH_ORIGIN_BYTES_MAX;
 const _: () = assert!(MESSAGE_BYTES_MAX <= u8::MAX as usize);
 
@@ -25,7 +25,7 @@ const _: () = assert!(MESSAGE_BYTES_MAX <= u8::MAX as usize);
 #[repr(C)]
 pub(super) struct Slot {
     len: u8,
-    /// Type letter: O, U, X, Q.
+    /// Type letter: O, U, X, Q, C, D, E.
     pub kind: u8,
     /// Times transmitted.
     pub transmissions: u16,

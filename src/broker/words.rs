@@ -5,7 +5,7 @@
 use std::fmt;
 
 use crate::types::*;
-use crate::wire::ouch::{Outbound, refused_replace};
+use crate::wire::ouch::{Outbound, Request, Response, refused_replace};
 
 /// Shows a report as one line, such as `accepted: order 7 buys 100 ALPH at 10.05`.
 #[derive(Clone, Copy, Debug)]
@@ -15,6 +15,14 @@ pub struct Words<'a>(pub &'a Outbound);
 /// `Broker::poll_with_bytes`.
 #[derive(Clone, Copy, Debug)]
 pub struct FullWords<'a>(pub &'a Outbound, pub &'a [u8]);
+
+/// Shows the answer to a mass cancel or to a switch of order entry as one line.
+#[derive(Clone, Copy, Debug)]
+pub struct ResponseWords<'a>(pub &'a Response);
+
+/// Shows every cause that a reject reason can have: [`reject_text`], and the controls that use the same number.
+#[derive(Clone, Copy, Debug)]
+pub struct RejectWords(pub u16);
 
 /// Shows a price or an amount of cash with its decimals, such as `10.05`.
 #[derive(Clone, Copy, Debug)]
@@ -98,7 +106,7 @@ impl fmt::Display for Words<'_> {
                 if m.liquidity == b'A' { " (it was resting)" } else { "" }
             ),
             Outbound::Rejected(m) => {
-                let why = reject_text(m.reason);
+                let why = RejectWords(m.reason);
                 write!(f, "rejected: order {}: {:#06X}, {why}", m.urn.0, m.reason)
             }
             Outbound::CancelRefused(m) => {
@@ -126,10 +134,42 @@ impl fmt::Display for FullWords<'_> {
                 "canceled: order {} loses {} shares: its replace was refused: {reason:#06X}, {}",
                 m.urn.0,
                 m.decrement.0,
-                reject_text(reason)
+                RejectWords(reason)
             ),
             (report, _) => Words(report).fmt(f),
         }
+    }
+}
+
+impl fmt::Display for ResponseWords<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let whose = |account: AccountName| match account.is_blank() {
+            true => "this session".to_string(),
+            false => format!("account {account}"),
+        };
+        match self.0.request {
+            Request::MassCancel(m) => {
+                let side = match m.side.and_then(Side::from_letter) {
+                    Some(Side::Buy) => "buy ",
+                    Some(Side::Sell) => "sell ",
+                    None => "",
+                };
+                write!(f, "mass cancel done: {side}orders of {}", whose(m.firm))?;
+                if m.symbol.is_blank() { Ok(()) } else { write!(f, " in {}", m.symbol) }
+            }
+            Request::SwitchEntry(m) => {
+                let state = if m.enable { "enabled" } else { "disabled" };
+                write!(f, "order entry is {state} for {}", whose(m.firm))
+            }
+        }
+    }
+}
+
+impl fmt::Display for RejectWords {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(reject_text(self.0))?;
+        let other = OTHER_CAUSES.iter().find(|(reason, _)| *reason as u16 == self.0);
+        other.map_or(Ok(()), |(_, cause)| write!(f, "; or {cause}"))
     }
 }
 
@@ -139,7 +179,10 @@ pub fn cancel_text(reason: u8) -> &'static str {
         b'U' => "as asked for",
         b'I' => "no more shares to trade with at once",
         b'K' => "no more shares within the market order's protection price",
-        b'Z' => "by the exchange (session ended, or replace above the rate)",
+        b'Z' => "by the exchange (session ended, replace above the rate, or limit of matches)",
+        b'S' => "by an operator of the venue, or by the firm's risk officer",
+        b'Q' => "self-match prevention: it met an order of the same firm",
+        b'G' => "it is post-only, and would have traded at once",
         b'T' => "its time in force is over: the day has ended",
         b'E' => "the day is over",
         _ => "for a reason this program does not know",
@@ -181,13 +224,24 @@ const REASONS: [(RejectReason, &str); 19] = [
     (RejectReason::PortRate, "too many messages per second; slow down"),
 ];
 
+/// Controls for which the standard has no number of their own.
+const OTHER_CAUSES: [(RejectReason, &str); 7] = [
+    (RejectReason::FirmNotAuthorised, "order entry is disabled, or the account is not verified"),
+    (RejectReason::SharesThreshold, "more than its firm may"),
+    (RejectReason::MaxNotional, "more than its firm may"),
+    (RejectReason::AggregateExposure, "the limit of open orders is reached"),
+    (RejectReason::CancelsOnly, "the symbol is restricted for the account or its firm"),
+    (RejectReason::VolumeLimit, "those of its firm"),
+    (RejectReason::FatFinger, "outside the collar of the account or its firm"),
+];
+
 /// All reasons with their words.
 fn reasons() -> impl Iterator<Item = (u16, &'static str)> {
     let more = MORE_REASONS.iter().map(|(reason, text)| (reason.0, *text));
     REASONS.iter().map(|(reason, text)| (*reason as u16, *text)).chain(more)
 }
 
-/// Why an order was refused, and what mends it. Source: `ouch.md`, reject reasons.
+/// Why an order was refused, and what mends it. [`RejectWords`] adds the rarer causes. Source: `ouch.md`, reject reasons.
 pub fn reject_text(reason: u16) -> &'static str {
     reasons()
         .find(|(known, _)| *known == reason)
@@ -223,11 +277,12 @@ mod tests {
     #[test]
     fn the_client_without_the_library_has_the_same_words() {
         let client = include_str!("../../examples/client.py");
-        for (reason, words) in reasons() {
+        let others = OTHER_CAUSES.map(|(reason, words)| (reason as u16, words));
+        for (reason, words) in reasons().chain(others) {
             let line = format!("    0x{reason:04X}: {words:?},\n");
             assert!(client.contains(&line), "{line}");
         }
-        for reason in *b"UIKZTE" {
+        for reason in *b"UIKZTESQG" {
             let line =
                 format!("    {:?}: {:?},\n", char::from(reason).to_string(), cancel_text(reason));
             assert!(client.contains(&line), "{line}");

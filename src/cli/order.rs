@@ -3,13 +3,16 @@
 
 mod cancel_all;
 mod list;
+mod output;
+mod requests;
 mod session;
 
 use super::practice;
 use super::text::with_causes;
 use anyhow::Context;
 use clap::{Args, Subcommand, ValueEnum};
-use rialto::broker::{Broker, BrokerConfig, StartAt, refusal_text};
+use output::Output;
+use rialto::broker::{Broker, BrokerConfig, OrderFilter, SelfMatch, StartAt, refusal_text};
 use rialto::config::Config;
 use rialto::net::UdpPort;
 use rialto::types::*;
@@ -23,6 +26,8 @@ use std::process::ExitCode;
 const REFUSED: u8 = 3;
 /// Arguments or configuration do not say who logs in where.
 const WRONG: u8 = 2;
+/// Variable of the environment with the key of `--user`.
+const KEY_VARIABLE: &str = "RIALTO_SESSION_KEY";
 
 /// Sends one order, cancel or replace, and prints every report as text
 #[derive(Args, Debug)]
@@ -31,10 +36,12 @@ const WRONG: u8 = 2;
   rialto order sell ALPH 40 10.05 --user BRVO01
   rialto order buy ALPH 500 market
   rialto order sell ALPH 10 9.99 --tif fok --user BRVO01
+  rialto order buy ALPH 100 10.04 --post-only --self newest
   rialto order list
   rialto order replace 1 50 10.06
   rialto order cancel 1
-  rialto order cancel all --symbol ALPH
+  rialto order cancel all --symbol ALPH --side buy
+  rialto order disable --account A001
   rialto order list --gateway 10.1.0.5:9001 --user ALFA01 --key-file alfa01.key
 
 A user can have one login only. If a program is logged in as the same user, this command ends its
@@ -54,16 +61,20 @@ pub struct Arguments {
     /// User to log in as [default: the first one in the configuration]
     #[arg(long, global = true, value_parser = parse_user)]
     user: Option<User>,
-    /// Gateway address, instead of the configuration's; needs --user and --key-file. If given
+    /// Gateway address, instead of the configuration's; needs --user and its key. If given
     /// several times, the addresses are tried in turn
-    #[arg(long, global = true, value_name = "IP:PORT", requires = "key_file", value_parser = rialto::config::parse_address)]
+    #[arg(long, global = true, value_name = "IP:PORT", requires = "user", value_parser = rialto::config::parse_address)]
     gateway: Vec<SocketAddrV4>,
-    /// File with the user's key (64 hex digits), instead of the configuration's
+    /// File with the user's key (64 hex digits), instead of the configuration's: for a session that an
+    /// operator has added or given a new key. Without it, $RIALTO_SESSION_KEY can hold the key of --user
     #[arg(long, global = true, value_name = "FILE", requires = "user")]
     key_file: Option<PathBuf>,
     /// Give up after this time without an answer
     #[arg(long, global = true, value_name = "MS", default_value_t = 3_000)]
     timeout_ms: u64,
+    /// Print each line as a JSON object
+    #[arg(long, global = true)]
+    json: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -74,6 +85,32 @@ enum Lifetime {
     Ioc,
     /// Trades all shares at once, or none
     Fok,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Prevention {
+    /// They trade
+    None,
+    /// The rest of this order is canceled
+    Newest,
+    /// The resting order is canceled
+    Oldest,
+    /// Both are canceled
+    Both,
+    /// Both lose the shares of the smaller one
+    Decrement,
+}
+
+impl From<Prevention> for SelfMatch {
+    fn from(prevention: Prevention) -> SelfMatch {
+        match prevention {
+            Prevention::None => SelfMatch::None,
+            Prevention::Newest => SelfMatch::Newest,
+            Prevention::Oldest => SelfMatch::Oldest,
+            Prevention::Both => SelfMatch::Both,
+            Prevention::Decrement => SelfMatch::Decrement,
+        }
+    }
 }
 
 #[derive(Args, Debug)]
@@ -96,6 +133,13 @@ struct OrderArguments {
     /// Text of up to 14 characters that the reports repeat
     #[arg(long, value_name = "TEXT", default_value = "", value_parser = parse_id)]
     id: ClOrdId,
+    /// The order must rest: the exchange cancels it if it would trade at once
+    #[arg(long)]
+    post_only: bool,
+    /// What happens if the order meets a resting order of the same firm [default: the firm's setting,
+    /// or none]
+    #[arg(long = "self", value_enum, value_name = "MODE")]
+    prevention: Option<Prevention>,
     /// Keep running and print reports until the order is no longer open
     #[arg(long)]
     follow: bool,
@@ -118,7 +162,18 @@ enum Verb {
         /// With `all`: cancel only orders in this symbol
         #[arg(long, value_parser = parse_symbol)]
         symbol: Option<Symbol>,
+        /// With `all`: cancel only orders of this side
+        #[arg(long, value_parser = parse_side, value_name = "buy|sell")]
+        side: Option<Side>,
+        /// With `all`: cancel only orders of this account
+        #[arg(long, value_parser = parse_named_account)]
+        account: Option<AccountName>,
     },
+    /// Makes the exchange reject new orders and replaces until `enable` or the end of the day; open
+    /// orders stay
+    Disable(Whose),
+    /// Undoes `disable`
+    Enable(Whose),
     /// Replaces an open order by one with another price or quantity, at the back of the queue
     Replace {
         /// The order's reference, as printed when it was accepted
@@ -142,6 +197,13 @@ enum Verb {
     },
 }
 
+#[derive(Args, Debug)]
+struct Whose {
+    /// For this account, in all sessions of the firm [default: for this session, all accounts]
+    #[arg(long, value_parser = parse_named_account)]
+    account: Option<AccountName>,
+}
+
 /// What to cancel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Which {
@@ -150,17 +212,11 @@ enum Which {
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    if let Verb::Cancel { which, keep, symbol } = &a.verb {
-        let wrong = match which {
-            Which::One(_) if symbol.is_some() => "--symbol works only with `cancel all`",
-            Which::All if *keep > 0 => "--keep works only with the number of one order",
-            _ => "",
-        };
-        if !wrong.is_empty() {
-            eprintln!("rialto: {wrong}");
-            return Ok(ExitCode::from(WRONG));
-        }
+    if let Some(wrong) = contradiction(&a.verb) {
+        eprintln!("rialto: {wrong}");
+        return Ok(ExitCode::from(WRONG));
     }
+    let output = Output { json: a.json };
     let Login { user, key, gateways, config } = match login(&a) {
         Ok(login) => login,
         Err(error) => {
@@ -170,6 +226,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     };
     if let (Verb::Cancel { symbol: Some(symbol), .. }, Some(config)) = (&a.verb, &config)
         && !config.symbols.iter().any(|known| known.symbol == *symbol)
+        && list::lacks_symbol(config, *symbol)
     {
         eprintln!("rialto: --symbol {symbol}: {} has no such symbol", a.config.display());
         return Ok(ExitCode::from(WRONG));
@@ -181,12 +238,12 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         if let Some(cluster) = &config.cluster {
             eprintln!("from the logs of node {}, which can be behind the leader's", cluster.node);
         }
-        list::print(&own);
+        list::print(&own, output);
         return Ok(ExitCode::SUCCESS);
     }
     // Orders need no history; everything else is about orders of before.
     let start_at = match a.verb {
-        Verb::Buy(_) | Verb::Sell(_) => StartAt::Live,
+        Verb::Buy(_) | Verb::Sell(_) | Verb::Disable(_) | Verb::Enable(_) => StartAt::Live,
         _ => StartAt::Rebuild,
     };
     let config = BrokerConfig { start_at, ..BrokerConfig::new(user, key, gateways.clone()) };
@@ -195,7 +252,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     if matches!(a.verb, Verb::List { take_over: false }) {
         broker.give_way();
     }
-    let mut session = Session::new(broker, a.timeout_ms);
+    let mut session = Session::new(broker, a.timeout_ms, output);
     if let Some(why) = session.log_in(&gateways)? {
         let gateway = session.gateway();
         match (why, &a.verb) {
@@ -216,17 +273,45 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Verb::Buy(order) => session.enter(Side::Buy, &order),
         Verb::Sell(order) => session.enter(Side::Sell, &order),
         Verb::Cancel { which: Which::One(urn), keep, .. } => session.cancel(urn, keep),
-        Verb::Cancel { which: Which::All, symbol, .. } => session.cancel_all(symbol),
+        Verb::Cancel { which: Which::All, symbol, side, account, .. } => {
+            session.cancel_all(OrderFilter { account, symbol, side })
+        }
+        Verb::Disable(whose) => session.switch_entry(whose.account, false),
+        Verb::Enable(whose) => session.switch_entry(whose.account, true),
         Verb::Replace { urn, quantity, price, follow } => {
             session.replace(Urn(urn), quantity, price, follow)
         }
         Verb::List { .. } => {
-            list::print(session.own());
+            list::print(session.own(), output);
             Ok(ExitCode::SUCCESS)
         }
     };
     session.log_off();
     code
+}
+
+/// Why these options do not go together.
+fn contradiction(verb: &Verb) -> Option<&'static str> {
+    Some(match verb {
+        Verb::Cancel { which: Which::One(_), symbol: Some(_), .. } => {
+            "--symbol works only with `cancel all`"
+        }
+        Verb::Cancel { which: Which::One(_), side: Some(_), .. } => {
+            "--side works only with `cancel all`"
+        }
+        Verb::Cancel { which: Which::One(_), account: Some(_), .. } => {
+            "--account works only with `cancel all`"
+        }
+        Verb::Cancel { which: Which::All, keep: 1.., .. } => {
+            "--keep works only with the number of one order"
+        }
+        Verb::Buy(order) | Verb::Sell(order)
+            if order.post_only && (order.tif != Lifetime::Day || order.price == Price::MARKET) =>
+        {
+            "--post-only needs an order that can rest: a limit price, and --tif day"
+        }
+        _ => return None,
+    })
 }
 
 /// Who logs in where.
@@ -240,8 +325,12 @@ struct Login {
 
 /// From the options or the configuration.
 fn login(a: &Arguments) -> anyhow::Result<Login> {
-    if let (Some(file), Some(user), false) = (&a.key_file, a.user, a.gateway.is_empty()) {
-        return Ok(Login { user, key: read_key(file)?, gateways: a.gateway.clone(), config: None });
+    let named = a.user.zip(given_key(a)?);
+    if !a.gateway.is_empty() {
+        let (user, key) = named.with_context(|| {
+            format!("--gateway needs the user's key: --key-file, or {KEY_VARIABLE}")
+        })?;
+        return Ok(Login { user, key, gateways: a.gateway.clone(), config: None });
     }
     let config = practice::load(&a.config).with_context(|| {
         format!(
@@ -250,6 +339,9 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
             a.config.display()
         )
     })?;
+    if let Some((user, key)) = named {
+        return Ok(Login { user, key, gateways: config.gateways(), config: Some(config) });
+    }
     let users = || {
         let names: Vec<String> = config.sessions.iter().map(|s| s.spec.user.text()).collect();
         names.join(", ")
@@ -257,11 +349,29 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
     let session = match a.user {
         None => config.sessions.first().context("the configuration has no [[session]]")?,
         Some(user) => config.sessions.iter().find(|s| s.spec.user == user).with_context(|| {
-            format!("--user {user} is not in {}; its users are {}", a.config.display(), users())
+            format!(
+                "--user {user} is not in {}; its users are {}. For a session that an operator has \
+                 added, give its key with --key-file or in {KEY_VARIABLE}",
+                a.config.display(),
+                users()
+            )
         })?,
     };
-    let key = a.key_file.as_deref().map_or(Ok(session.key), read_key)?;
+    let key = session.key;
     Ok(Login { user: session.spec.user, key, gateways: config.gateways(), config: Some(config) })
+}
+
+/// The key of `--user` from its file, or else from the environment.
+fn given_key(a: &Arguments) -> anyhow::Result<Option<[u8; 32]>> {
+    if let Some(file) = &a.key_file {
+        return read_key(file).map(Some);
+    }
+    let Some(text) = std::env::var_os(KEY_VARIABLE).filter(|text| !text.is_empty()) else {
+        return Ok(None);
+    };
+    anyhow::ensure!(a.user.is_some(), "{KEY_VARIABLE} is set: say with --user whose key it is");
+    let key = text.to_str().and_then(|text| parse_hex(text.trim()));
+    key.map(Some).with_context(|| format!("{KEY_VARIABLE}: must hold 64 hex digits"))
 }
 
 fn read_key(file: &Path) -> anyhow::Result<[u8; 32]> {
@@ -278,6 +388,20 @@ fn parse_symbol(text: &str) -> Result<Symbol, String> {
 
 fn parse_account(text: &str) -> Result<AccountName, String> {
     AccountName::new(text).ok_or_else(|| "must be 1 to 4 characters, such as A001".into())
+}
+
+/// A blank name would mean all accounts.
+fn parse_named_account(text: &str) -> Result<AccountName, String> {
+    let account = AccountName::new(text).filter(|account| !account.is_blank());
+    account.ok_or_else(|| "must be 1 to 4 characters, such as A001".into())
+}
+
+fn parse_side(text: &str) -> Result<Side, String> {
+    match text {
+        "buy" => Ok(Side::Buy),
+        "sell" => Ok(Side::Sell),
+        _ => Err("must be buy or sell".into()),
+    }
 }
 
 fn parse_id(text: &str) -> Result<ClOrdId, String> {

@@ -106,3 +106,114 @@ fn who_follows_an_order_hears_of_the_days_end_and_stops() {
     assert!(code == 0 && said.contains("accepted: order 1"), "{code}: {said}");
     venue.terminate();
 }
+
+#[test]
+fn members_controls_by_hand() {
+    if !loopback() {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    let dir = home.path();
+    configure(dir);
+    let file = dir.join("rialto.toml");
+    let text =
+        std::fs::read_to_string(&file).unwrap().must_replace("cash =", "shares = 100\ncash =");
+    std::fs::write(&file, text).unwrap();
+    let (venue, _) = Program::serve(dir);
+    for (words, code, expected) in [
+        ("sell ALPH 50 10.00", 0, "accepted: order 1"),
+        ("buy ALPH 5 10.00 --post-only", 0, "it is post-only"),
+        ("buy ALPH 5 market --post-only", 2, "needs an order that can rest"),
+        ("buy ALPH 20 10.00 --self decrement --json", 0, r#""reason":"Q""#),
+        ("list --json", 0, r#""open":30"#),
+        ("buy ALPH 5 9.00 --post-only", 0, "accepted"),
+        ("disable --account A001", 0, "order entry is disabled for account A001"),
+        ("buy ALPH 5 9.00", 3, "order entry is disabled"),
+        ("cancel all --side buy --account B001", 3, "rejected: 0x000C"),
+        ("cancel all --side buy --account A001 --json", 0, r#""canceled":1"#),
+        ("cancel all --side buy", 0, "no open buy order"),
+        ("cancel all --symbol NONE", 2, "has no such symbol"),
+        ("cancel 1 --side sell", 2, "only with `cancel all`"),
+        ("enable --account A001 --json", 0, r#""enabled":true"#),
+        ("replace 1 10 10.01", 0, "sells 10 ALPH at 10.01"),
+    ] {
+        let (found, said) = order(dir, words);
+        assert!(found == code && said.contains(expected), "{words}: {found}: {said}");
+        let is_json = |line| serde_json::from_str::<serde_json::Value>(line).is_ok();
+        assert!(!words.contains("--json") || said.lines().all(is_json), "{said}");
+    }
+    // The variable counts before the configuration.
+    for (key, code) in [("01".repeat(32), 0), ("02".repeat(32), 3), ("0102".into(), 2)] {
+        let mut command = rialto(dir, &["order", "enable", "--user", "ALFA01"]);
+        assert_eq!(
+            command.env("RIALTO_SESSION_KEY", key).output().unwrap().status.code(),
+            Some(code)
+        );
+    }
+    venue.terminate();
+}
+
+#[test]
+fn what_an_operator_adds_works_by_hand() {
+    use rialto::exchange::act::*;
+    use rialto::types::*;
+    if !loopback() {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    let dir = home.path();
+    configure(dir);
+    let (file, port) = (dir.join("rialto.toml"), free_port());
+    let admin = format!(
+        "[admin]\nlisten = \"127.0.0.1:{port}\"\ntwo_people = false\n\
+         [[operator]]\nname = \"OP\"\nallow = [\"127.0.0.1\"]\nkey = \"{}\"\n",
+        "07".repeat(32)
+    );
+    std::fs::write(&file, std::fs::read_to_string(&file).unwrap() + &admin).unwrap();
+    let (venue, _) = Program::serve(dir);
+    let config = rialto::config::Config::load(&file).unwrap();
+    let mut client =
+        rialto::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
+    let mut act = |deed| {
+        client.act(rialto::admin::new_id().unwrap(), deed, Why::new("test").unwrap()).unwrap()
+    };
+    let (symbol, user) = (Symbol::new("NEWC").unwrap(), User::new("ALFA09").unwrap());
+    let (firm, account) = (Alpha::new("ALFA").unwrap(), Alpha::new("A001").unwrap());
+    let (price_min, price_max, reference) = (Price(100), Price(1_000_000), Price(0));
+    let allow = Allow::new([([127, 0, 0, 1], 32)]).unwrap();
+    act(Deed::AddSymbol {
+        symbol,
+        tick: 100,
+        lot: 1,
+        price_min,
+        price_max,
+        protection: 100,
+        band: 0,
+        reference,
+    });
+    let key = act(Deed::AddSession { user, firm, account, rate: 100, burst: 100, allow, key: 0 })
+        .key
+        .unwrap();
+    std::fs::write(dir.join("new.key"), key.map(|byte| format!("{byte:02x}")).concat()).unwrap();
+
+    let added = |words: &str| order(dir, &format!("{words} --user ALFA09 --key-file new.key"));
+    assert_eq!(added("buy NEWC 7 10.00").0, 0);
+    assert_eq!(added("list"), (0, "order 1: buys 7 NEWC at 10.00, 0 executed\n".into()));
+    act(Deed::Halt { target: Target::Symbol(symbol), code: Alpha::BLANK });
+    let shown = rialto(dir, &["feed", "--book", "NEWC", "--seconds", "2"]).output().unwrap();
+    let shown = String::from_utf8(shown.stdout).unwrap();
+    assert!(shown.contains("NEWC  halted") && shown.contains(" 7 "), "{shown}");
+    assert!(added("cancel all --symbol NEWC").1.ends_with("1 order canceled, 0 already gone\n"));
+
+    let follow = ["order", "buy", "ALPH", "1", "10.00", "--follow"];
+    let (mut follower, _) = Program::start(&mut rialto(dir, &follow), "");
+    act(Deed::Block { firm, cancel: false, own: false });
+    assert_eq!(
+        follower.child.wait().unwrap().code(),
+        Some(3),
+        "it does not wait for the end of the block"
+    );
+    let (code, said) = added("buy ALPH 1 10.00");
+    assert!(code == 3 && said.contains("blocked"), "{said}");
+    venue.terminate();
+}

@@ -1,12 +1,16 @@
-//! `rialto order cancel all`: a cancel for each open order of the session, and what became of each.
+//! `rialto order cancel all`: a mass cancel, and what became of each order. Where the exchange does not take one, each
+//! order gets a cancel of its own.
 
 use super::REFUSED;
+use super::output::side_text;
+use super::requests::Answer;
 use super::session::Session;
-use crate::cli::text::{counted, say};
+use crate::cli::text::counted;
 use anyhow::bail;
-use rialto::broker::{Change, Gone, OrderState, SendError};
+use rialto::broker::{Change, Gone, OrderFilter, OrderState, OwnOrder, SendError, refusal_text};
 use rialto::clock::Clock;
 use rialto::types::*;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
@@ -47,15 +51,29 @@ impl Fate {
 }
 
 impl Session {
-    /// Cancels every open order, or those in one symbol, and says how many were canceled.
-    pub(super) fn cancel_all(&mut self, symbol: Option<Symbol>) -> anyhow::Result<ExitCode> {
-        let wanted = self.own.live().filter(|order| symbol.is_none_or(|s| s == order.symbol));
-        self.fates = wanted.map(|order| (order.urn, Fate::Open)).collect();
+    /// Cancels the open orders that `filter` names, and says how many were canceled.
+    pub(super) fn cancel_all(&mut self, filter: OrderFilter) -> anyhow::Result<ExitCode> {
+        // Only the exchange knows the account of an order that names none.
+        let wanted = |order: &&OwnOrder| filter.admits(order.symbol, Some(order.side));
+        self.fates = self.own.live().filter(wanted).map(|order| (order.urn, Fate::Open)).collect();
         if self.fates.is_empty() {
-            let place = symbol.map_or(String::new(), |symbol| format!(" in {symbol}"));
-            say!("no open order{place}");
-            return Ok(ExitCode::SUCCESS);
+            let side = filter.side.map_or(String::new(), |side| format!(" {}", side_text(side)));
+            let place = filter.symbol.map_or(String::new(), |symbol| format!(" in {symbol}"));
+            return Ok(self.sum_up(Some(format!("no open{side} order{place}"))));
         }
+        let sent = self.broker.mass_cancel(&filter)?;
+        match self.answer(sent)? {
+            // What is left belongs to other accounts.
+            Answer::Done => self.fates.retain(|_, fate| *fate != Fate::Open),
+            answer if answer == Answer::Running || filter.account.is_some() => {
+                return self.conclude(answer);
+            }
+            _ => self.cancel_each()?,
+        }
+        Ok(self.sum_up(None))
+    }
+
+    fn cancel_each(&mut self) -> anyhow::Result<()> {
         for _ in 0..ROUNDS {
             let open: Vec<Urn> = self.with(Fate::Open).collect();
             if open.is_empty() {
@@ -75,16 +93,27 @@ impl Session {
                 session.broker.unsettled() == 0 && session.broker.is_caught_up()
             })?;
         }
-        let count = |fate| self.with(fate).count() as u64;
-        let (gone, refused, open) = (count(Fate::Gone), count(Fate::Refused), count(Fate::Open));
-        say!("{} canceled, {gone} already gone", counted(count(Fate::Canceled), "order"));
-        if refused > 0 {
-            say!("{} not canceled: the venue is halted", counted(refused, "order"));
+        Ok(())
+    }
+
+    /// Prints the fates, in the words of `text` if there is one; the exit code.
+    fn sum_up(&self, text: Option<String>) -> ExitCode {
+        let [canceled, gone, refused, open] =
+            [Fate::Canceled, Fate::Gone, Fate::Refused, Fate::Open]
+                .map(|fate| self.with(fate).count() as u64);
+        let text = text.unwrap_or_else(|| {
+            format!("{} canceled, {gone} already gone", counted(canceled, "order"))
+        });
+        let fields = json!({ "type": "cancel_all", "canceled": canceled, "gone": gone, "still_open": refused + open });
+        self.output.line(&text, fields);
+        for (count, why) in
+            [(refused, "the venue is halted"), (open, "the cancels were lost; try again")]
+        {
+            if count > 0 {
+                self.output.note(&format!("{} not canceled: {why}", counted(count, "order")));
+            }
         }
-        if open > 0 {
-            say!("{} not canceled: the cancels were lost; try again", counted(open, "order"));
-        }
-        Ok(if refused + open > 0 { REFUSED.into() } else { ExitCode::SUCCESS })
+        if refused + open > 0 { REFUSED.into() } else { ExitCode::SUCCESS }
     }
 
     fn with(&self, fate: Fate) -> impl Iterator<Item = Urn> + '_ {
@@ -92,7 +121,7 @@ impl Session {
     }
 
     /// Polls until `done`. An error when the exchange is silent for too long, or somebody else logs in.
-    fn settle(&mut self, done: impl Fn(&Session) -> bool) -> anyhow::Result<()> {
+    pub(super) fn settle(&mut self, done: impl Fn(&Session) -> bool) -> anyhow::Result<()> {
         let mut heard = self.clock.now();
         while !done(self) {
             let progress = self.poll();
@@ -106,9 +135,12 @@ impl Session {
                      order list` shows what is open"
                 );
             }
+            if let Some(why) = progress.refused {
+                bail!("the venue ended the login, and refuses a new one: {}", refusal_text(why));
+            }
             if now.since(heard) > self.silent_after_ns {
                 bail!(
-                    "no answer within {} ms: some orders may still be open. Check with `rialto \
+                    "no answer within {} ms: it is not known what was applied. Check with `rialto \
                      order list`",
                     self.silent_after_ns / 1_000_000
                 );

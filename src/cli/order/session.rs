@@ -2,13 +2,15 @@
 //! there, logs off.
 
 use super::cancel_all::Fate;
+use super::output::Output;
+use super::requests::Answer;
 use super::{Lifetime, OrderArguments, REFUSED};
-use crate::cli::text::{say, time_of_day};
 use anyhow::bail;
 use rialto::broker::*;
 use rialto::clock::{Clock, SystemClock};
 use rialto::net::UdpPort;
 use rialto::types::*;
+use rialto::wire::ouch::{Outbound, Response};
 use rialto::wire::session::RefusedCode;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
@@ -29,13 +31,16 @@ pub(super) struct Session {
     watched: [Urn; 2],
     /// Orders that `cancel all` is about, and what became of each.
     pub(super) fates: BTreeMap<Urn, Fate>,
+    /// The mass cancel or the switch of order entry that was sent, and its answer.
+    pub(super) request: Option<(Urn, Option<Answer>)>,
+    pub(super) output: Output,
 }
 
 /// What one poll brought, as far as a verb waits for it.
 #[derive(Default)]
 pub(super) struct Progress {
     settled: Option<Settled>,
-    refused: Option<RefusedCode>,
+    pub(super) refused: Option<RefusedCode>,
     pub(super) gone: Option<Gone>,
     /// The exchange refused a watched order, or to cancel one.
     rejected: bool,
@@ -65,7 +70,7 @@ impl Progress {
 }
 
 impl Session {
-    pub(super) fn new(broker: Broker<UdpPort>, timeout_ms: u64) -> Session {
+    pub(super) fn new(broker: Broker<UdpPort>, timeout_ms: u64, output: Output) -> Session {
         Session {
             broker,
             clock: SystemClock::new(),
@@ -74,6 +79,8 @@ impl Session {
             quiet: true,
             watched: [Urn(0); 2],
             fates: BTreeMap::new(),
+            request: None,
+            output,
         }
     }
 
@@ -89,7 +96,7 @@ impl Session {
     pub(super) fn poll(&mut self) -> Progress {
         let mut progress = Progress::default();
         let (own, quiet, watched) = (&mut self.own, self.quiet, self.watched);
-        let fates = &mut self.fates;
+        let (fates, request, output) = (&mut self.fates, &mut self.request, self.output);
         let work = self.broker.poll_with_bytes(self.clock.now(), |event, block| {
             // Nodes that do not lead can say so for ever: that is no answer of the exchange.
             if matches!(event, BrokerEvent::Refused { why: RefusedCode::NotLeader, .. }) {
@@ -97,11 +104,16 @@ impl Session {
                 return;
             }
             progress.any = true;
+            if let Some((urn, answer @ (None | Some(Answer::Running)))) = request {
+                *answer = Answer::of(*urn, &event, block).or(*answer);
+            }
             match event {
                 BrokerEvent::Report { report, .. } => {
-                    if !quiet {
-                        let words = FullWords(&report, block);
-                        say!("{}  {words}", time_of_day(report.timestamp()));
+                    // Who sent a request says what these two mean for it.
+                    let is_refusal =
+                        matches!(report, Outbound::NotApplied(_) | Outbound::Rejected(_));
+                    if !(quiet || is_refusal && request.is_some()) {
+                        output.report(&report, block);
                     }
                     if let Some(change) = own.apply(&report) {
                         Fate::note(fates, &change);
@@ -112,10 +124,12 @@ impl Session {
                 BrokerEvent::Refused { why, .. } => progress.refused = Some(why),
                 BrokerEvent::Disconnected(gone) => progress.gone = Some(gone),
                 BrokerEvent::SessionChanged { .. } => own.clear(),
-                BrokerEvent::LoggedIn(_)
-                | BrokerEvent::LoggedOff
-                | BrokerEvent::EndOfDay
-                | BrokerEvent::UnknownReport { .. } => {}
+                BrokerEvent::UnknownReport { .. } => {
+                    if !quiet && let Ok(response) = Response::decode(block) {
+                        output.response(&response);
+                    }
+                }
+                BrokerEvent::LoggedIn(_) | BrokerEvent::LoggedOff | BrokerEvent::EndOfDay => {}
             }
         });
         if work == 0 {
@@ -169,7 +183,8 @@ impl Session {
             Lifetime::Day | Lifetime::Ioc => NewOrder::immediate(side, a.symbol, quantity, price),
         };
         let order = NewOrder { account: a.account, cl_ord_id: a.id, ..order };
-        let sent = self.broker.enter(&order)?;
+        let instructions = Instructions::new(a.post_only, a.prevention.map(SelfMatch::from));
+        let sent = self.broker.enter_with(&order, instructions, None)?;
         self.watched = [sent.urn; 2];
         self.wait(sent, sent.urn, a.follow)
     }
@@ -243,6 +258,18 @@ impl Session {
                 Some(Gone::Silence | Gone::TokenDead) => eprintln!("rialto: reconnecting"),
                 None => {}
             }
+            if let Some(why @ (RefusedCode::NoSession | RefusedCode::NotAuthorised)) =
+                progress.refused
+            {
+                let why = refusal_text(why);
+                if settled.is_none() {
+                    bail!(
+                        "it is not known whether the message was applied: the venue ended the login, and refuses a new one: {why}"
+                    );
+                }
+                eprintln!("rialto: the venue ended the login, and refuses a new one: {why}");
+                return Ok(REFUSED.into());
+            }
             let now = self.clock.now();
             let silent = now.since(heard) > self.silent_after_ns;
             match settled {
@@ -267,12 +294,13 @@ impl Session {
             Some(SettledBy::Report | SettledBy::Applied) if rejected => Ok(REFUSED.into()),
             Some(SettledBy::Report) => Ok(ExitCode::SUCCESS),
             Some(SettledBy::Applied) if canceled && sent.urn != Urn(0) => {
-                say!("the replace was not valid: the exchange canceled the old order");
+                self.output.note("the replace was not valid: the exchange canceled the old order");
                 Ok(REFUSED.into())
             }
             Some(SettledBy::Applied) if changed => Ok(ExitCode::SUCCESS),
             Some(SettledBy::Applied) => {
-                say!("nothing changed: order {} was no longer open", self.watched[0].0);
+                let urn = self.watched[0].0;
+                self.output.note(&format!("nothing changed: order {urn} was no longer open"));
                 Ok(REFUSED.into())
             }
             Some(SettledBy::Unknown) => bail!(
@@ -280,7 +308,7 @@ impl Session {
                  before you send it again"
             ),
             Some(SettledBy::NotApplied | SettledBy::Withdrawn) | None => {
-                say!("not applied: the message was lost on the network; send it again");
+                self.output.note("not applied: the message was lost on the network; send it again");
                 Ok(REFUSED.into())
             }
         }

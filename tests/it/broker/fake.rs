@@ -329,6 +329,12 @@ impl<P: Port> Fake<P> {
         }
         self.next = sequence + 1;
         self.done.push(Done { sequence, bytes: block.to_vec() });
+        // As on a day of core version 2.
+        if ouch::Request::decode(block).is_ok() {
+            let refusal = ouch::NotApplied { timestamp: self.stamp(), from: sequence, count: 1 };
+            self.report(Outbound::NotApplied(refusal));
+            return;
+        }
         match ouch::decode_inbound(block).expect("the client sends what is offered") {
             Inbound::Enter(m) if m.urn.0 > self.last_urn => {
                 self.last_urn = m.urn.0;

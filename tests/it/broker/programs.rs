@@ -60,6 +60,9 @@ fn rialto_order_by_hand() {
         ("cancel 7", 3, "order 7 is not open; the open orders are 3"),
         ("buy ALPH 5 10.x", 2, "'10.x' for '<PRICE>': must be a price such as 10.05"),
         ("list", 0, "order 3: buys 50 ALPH at 10.06"),
+        // This exchange does not know requests, as on a day of an older release.
+        ("disable", 3, "before release 0.3"),
+        ("cancel all --side buy", 0, "1 order canceled, 0 already gone"),
     ];
     for (arguments, code, expected) in steps {
         let output = run_against(&mut fake, &mut rialto(gateway, &key_file, arguments));

@@ -378,7 +378,7 @@ impl Venue {
 
     /// Sequences a command from outside the rings (EndOfDay, SymbolState).
     pub fn command(&mut self, command: &Command) {
-        let mut bytes = [0; 128];
+        let mut bytes = [0; 256];
         let (kind, len) = command.encode(&mut bytes);
         self.inbound.append_now(kind, &bytes[..len], self.clock.now()).unwrap();
         self.settle();
