@@ -301,7 +301,7 @@ fn read(
     };
     let firms = read_firms(&mut s, &exchange);
     let keys = read_keys(&mut s, &exchange, everybody);
-    check_sessions(&mut s, &exchange, &firms, &keys);
+    check_sessions(&mut s, &firms, &keys);
     // Their own readers have checked them.
     s.take("feeds");
     s.take("snapshots");

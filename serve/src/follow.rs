@@ -7,6 +7,7 @@
 mod closes;
 mod hours;
 mod live;
+mod rewatch;
 mod standing;
 
 pub use live::Live;
@@ -16,6 +17,7 @@ use crate::driver::{self, Leave, Progress, Service};
 use crate::events::Entry;
 use crate::records::Records;
 use live::apply;
+use rewatch::Watched;
 use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::genesis::Genesis;
 use rialto::store::Bookmark;
@@ -60,6 +62,8 @@ struct Following {
     delay_ns: u64,
     /// When the standing was looked at.
     looked: Nanos,
+    /// `None` between two days.
+    watched: Option<Watched>,
 }
 
 impl Following {
@@ -74,6 +78,7 @@ impl Following {
             queue: Vec::with_capacity(2 * BATCH),
             delay_ns: 0,
             looked: Nanos(0),
+            watched: None,
         }
     }
 
@@ -109,13 +114,15 @@ impl Service for Following {
             Some(_) => closes::Closes::new(),
             None => closes::before(&self.data, &self.own, &place.day, &genesis),
         };
-        let new = Records::new(&place.day, genesis, &closes).watching(&self.live.watch);
+        let watch = self.live.watch();
+        let new = Records::new(&place.day, genesis, &closes).watching(&watch);
         self.unseen = match saved {
             // The delay may have been shorter when they were saved.
             Some(state) => new.restored(state).filter(|records| self.is_due(records.time())),
             None => Some(new),
         };
         self.day = Some(place.day.clone());
+        self.watched = self.unseen.is_some().then(|| Watched::new(watch));
         self.unseen.is_some()
     }
 
@@ -136,7 +143,7 @@ impl Service for Following {
 
     /// What is shown stays until other records take its place.
     fn leave_day(&mut self, _: Leave) {
-        self.unseen = None;
+        (self.unseen, self.watched) = (None, None);
         self.queue.clear();
     }
 
@@ -165,7 +172,7 @@ impl Service for Following {
             let standing = standing.by_the_hours(&self.live.hours(), self.clock.wall());
             *self.live.standing.write().unwrap_or_else(PoisonError::into_inner) = standing;
         }
-        false
+        self.rewatch(now)
     }
 }
 

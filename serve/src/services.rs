@@ -112,9 +112,7 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
     };
     // From here on an error drops `running`, which ends its threads.
     if trades {
-        let (trading, sessions) = trade::start(config, &running.live, &running.stop_follow)?;
-        running.trading = Some(trading);
-        running.threads.extend(sessions);
+        running.trading = Some(trade::start(config, &running.live, &running.stop_follow)?);
     }
     running.start_writers(config, selection).context(THREAD)?;
     running.start_api(config, selection, page, [bound.public, bound.trade]).context(THREAD)?;
@@ -277,7 +275,7 @@ impl Running {
         Ok(())
     }
 
-    /// Takes the API keys and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
+    /// Takes the API keys, the sessions for orders and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
     /// the one before. Open connections stay.
     pub fn reload(&self, config: &Config) {
         let Some(trading) = &self.trading else {

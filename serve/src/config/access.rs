@@ -8,7 +8,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rialto::config::Config as ExchangeConfig;
 use rialto::config::serve::Section;
-use rialto::types::{AccountName, User};
+use rialto::exchange::act::FirmName;
+use rialto::types::{AccountName, Alpha, User};
 use std::collections::BTreeSet;
 
 /// What a key may do.
@@ -80,6 +81,8 @@ impl Capacity {
 pub struct FirmConfig {
     /// User name of the session.
     pub user: User,
+    /// Its firm.
+    pub firm: FirmName,
     /// Its login key.
     pub key: [u8; 32],
 }
@@ -93,6 +96,8 @@ pub struct KeyConfig {
     pub secret: Vec<u8>,
     /// The account that it acts for.
     pub account: AccountName,
+    /// The firm of that account.
+    pub firm: FirmName,
     /// What it may do.
     pub role: Role,
     /// What it may see of the market.
@@ -103,6 +108,33 @@ pub struct KeyConfig {
     pub firm_statements: bool,
 }
 
+/// Reads the name under `key`, and its firm. `listed`: the firm's index for a name that this file has. A name that an
+/// operator has added stands in no table of the file, so the key `firm` says whose it is.
+fn name_and_firm<const N: usize>(
+    s: &mut Section,
+    exchange: &ExchangeConfig,
+    (key, allowed): (&'static str, &str),
+    listed: impl Fn(Alpha<N>) -> Option<u16>,
+) -> Option<(Alpha<N>, FirmName)> {
+    let said = s.optional("firm", "must be the name of a firm, 1 to 4 characters", |text| {
+        FirmName::new(text).filter(|firm| !firm.is_blank())
+    });
+    let allowed = format!("{allowed}; for one that an operator has added, also set `firm`");
+    let (name, firm) = s.text_with(key, None, &allowed, |text| {
+        let name = Alpha::new(text).filter(|name| !name.is_blank())?;
+        let firm = listed(name).and_then(|index| exchange.firms.get(usize::from(index)));
+        Some((name, firm.copied().or(said)?))
+    })?;
+    if let Some(said) = said.filter(|said| *said != firm) {
+        s.fault(
+            "firm",
+            Some(format!("{:?}", said.text())),
+            format!("must be {firm}, the firm of {name}"),
+        );
+    }
+    Some((name, firm))
+}
+
 /// The tables `[[serve.firm]]`.
 pub(super) fn read_firms(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<FirmConfig> {
     let mut firms = Vec::new();
@@ -110,18 +142,19 @@ pub(super) fn read_firms(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<
     for (index, table) in serve.tables("firm").into_iter().enumerate() {
         let mut s = serve.inner("firm", index, table);
         let allowed = "must be the user of a [[session]] of this file";
-        let session = s.text_with("user", None, allowed, |text| {
-            let user = User::new(text)?;
-            exchange.sessions.iter().find(|session| session.spec.user == user)
+        let session = |user| exchange.sessions.iter().find(|session| session.spec.user == user);
+        let named = name_and_firm(&mut s, exchange, ("user", allowed), |user| {
+            Some(session(user)?.spec.firm)
         });
-        let key = s.secret("key", false);
-        if let Some(session) = session {
-            if !seen.insert(session.spec.firm) {
-                let user = Some(format!("{:?}", session.spec.user.text()));
+        let listed = named.and_then(|(user, _)| session(user));
+        let key = s.secret("key", named.is_some() && listed.is_none());
+        if let Some((user, firm)) = named {
+            if !seen.insert(firm) || firms.iter().any(|known: &FirmConfig| known.user == user) {
+                let user = Some(format!("{:?}", user.text()));
                 s.fault("user", user, "is a second session of its firm: one is enough");
             }
-            let key = key.unwrap_or(session.key);
-            firms.push(FirmConfig { user: session.spec.user, key });
+            let key = key.or(listed.map(|session| session.key));
+            firms.extend(key.map(|key| FirmConfig { user, firm, key }));
         }
         serve.end_inner(s);
     }
@@ -153,9 +186,9 @@ pub(super) fn read_keys(
         let secret = s.password("secret", allowed, |text| {
             STANDARD.decode(text).ok().filter(|secret| secret.len() >= 16)
         });
-        let account = s.text_with("account", None, "must be an [[account]] of this file", |text| {
-            let name = AccountName::new(text)?;
-            exchange.accounts.iter().any(|account| account.name == name).then_some(name)
+        let allowed = "must be an [[account]] of this file";
+        let account = name_and_firm(&mut s, exchange, ("account", allowed), |name| {
+            Some(exchange.accounts.iter().find(|account| account.name == name)?.firm)
         });
         let allowed = "must be \"market\", \"read\" or \"trade\"";
         let role = s.text_with("role", None, allowed, Role::of);
@@ -166,27 +199,28 @@ pub(super) fn read_keys(
         }
         let entitled = entitlement::read(&mut s, "level", "delayed", everybody);
         serve.end_inner(s);
-        if let (Some(id), Some(secret), Some(account), Some(role)) = (id, secret, account, role) {
-            keys.push(KeyConfig { id, secret, account, role, entitled, capacity, firm_statements });
+        if let (Some(id), Some(secret), Some((account, firm)), Some(role)) =
+            (id, secret, account, role)
+        {
+            keys.push(KeyConfig {
+                id,
+                secret,
+                account,
+                firm,
+                role,
+                entitled,
+                capacity,
+                firm_statements,
+            });
         }
     }
     keys
 }
 
 /// A key that may trade needs a session of its account's firm.
-pub(super) fn check_sessions(
-    s: &mut Section,
-    exchange: &ExchangeConfig,
-    firms: &[FirmConfig],
-    keys: &[KeyConfig],
-) {
+pub(super) fn check_sessions(s: &mut Section, firms: &[FirmConfig], keys: &[KeyConfig]) {
     for key in keys.iter().filter(|key| key.role == Role::Trade) {
-        let account = exchange.accounts.iter().find(|account| account.name == key.account);
-        let serves = |firm: &FirmConfig| {
-            let session = exchange.sessions.iter().find(|session| session.spec.user == firm.user);
-            session.map(|session| session.spec.firm) == account.map(|account| account.firm)
-        };
-        if !firms.iter().any(serves) {
+        if !firms.iter().any(|firm| firm.firm == key.firm) {
             let allowed = format!(
                 "is missing for the firm of account {}: key {:?} may trade, and its orders need a session",
                 key.account, key.id
@@ -209,5 +243,24 @@ mod tests {
         assert!(faults.contains("serve.firm") && faults.contains("B001"), "{faults}");
         assert!(parse(&format!("[[serve.firm]]\nuser = \"BRVO02\"\n{key}")).is_ok());
         assert!(parse(&key.must_replace("trade", "read")).is_ok());
+    }
+
+    #[test]
+    fn a_name_that_an_operator_has_added_needs_its_firm() {
+        let secret = "secret = \"MDEyMzQ1Njc4OWFiY2RlZg==\"";
+        let key =
+            |lines: &str| format!("[[serve.key]]\nid = \"c\"\nrole = \"read\"\n{secret}\n{lines}");
+        for (text, fault) in [
+            (key("account = \"C001\""), "also set `firm`"),
+            (key("account = \"A001\"\nfirm = \"BRVO\""), "must be ALFA"),
+            ("[[serve.firm]]\nuser = \"CHLO01\"\nfirm = \"CHLO\"".into(), "64 hex digits"),
+        ] {
+            let faults = parse(&text).err().unwrap();
+            assert!(faults.contains(fault), "{faults}");
+        }
+        assert_eq!(
+            parse(&key("account = \"C001\"\nfirm = \"CHLO\"")).unwrap().keys[0].firm.text(),
+            "CHLO"
+        );
     }
 }

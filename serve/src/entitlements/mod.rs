@@ -55,12 +55,8 @@ pub struct Entitlements {
 impl Entitlements {
     /// Those of a configuration.
     pub fn new(config: &Config) -> Entitlements {
-        let exchange = &config.exchange;
         let keys = config.keys.iter().map(|key| {
-            let account = exchange.accounts.iter().find(|account| account.name == key.account);
-            let firm = account.and_then(|account| exchange.firms.get(usize::from(account.firm)));
-            let firm: Arc<str> = firm.map(|firm| firm.text()).unwrap_or_default().into();
-            (key.id.clone(), Grant::new(firm, key.entitled, &key.secret))
+            (key.id.clone(), Grant::new(key.firm.text().into(), key.entitled, &key.secret))
         });
         Entitlements {
             everybody: config.everybody,

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 pub struct Live {
     /// The node whose log the records come from.
     pub node: Arc<Node>,
-    pub(super) watch: Watch,
+    watch: RwLock<Arc<Watch>>,
     pub(super) hours: Option<Hours>,
     records: RwLock<Option<Records>>,
     pub(super) standing: RwLock<Standing>,
@@ -33,11 +33,27 @@ impl Live {
     pub fn watching(watch: Watch) -> Live {
         Live {
             node: Arc::default(),
-            watch,
+            watch: RwLock::new(Arc::new(watch)),
             hours: None,
             records: RwLock::new(None),
             standing: RwLock::default(),
             news: watch::Sender::new(Seq(0)),
+        }
+    }
+
+    /// Whose records are kept, or will be soon.
+    pub fn watch(&self) -> Arc<Watch> {
+        self.watch.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Also keeps the records of `more`. They appear when the day has been read for them; the others stay current.
+    pub fn watch_also(&self, more: &Watch) {
+        let mut watch = self.watch.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = Watch::clone(&watch);
+        all.accounts.extend(more.accounts.iter().filter(|name| !watch.accounts.contains(name)));
+        all.services.extend(more.services.iter().filter(|user| !watch.services.contains(user)));
+        if all != **watch {
+            *watch = Arc::new(all);
         }
     }
 

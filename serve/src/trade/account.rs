@@ -15,6 +15,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use rialto::broker::Decimal;
+use rialto::exchange::act::Limit;
+use rialto::exchange::roster::Place;
 use rialto::types::*;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -43,15 +45,34 @@ impl Trading {
         look: impl FnOnce(&Records, &Account) -> T,
     ) -> Result<T, Problem> {
         caller.needs(Role::Read)?;
-        let found = self.read(|records| {
-            records.accounts.account(caller.account).map(|account| look(records, account))
-        })?;
-        found.ok_or_else(no_account)
+        self.read(|records| match records.accounts.account(caller.account) {
+            Some(account) => Ok(look(records, account)),
+            None => Err(no_account(records, caller.account)),
+        })?
     }
 }
 
 fn symbol_text(records: &Records, locate: Locate) -> String {
     records.accounts.symbol(locate).map(|spec| spec.symbol.text()).unwrap_or_default()
+}
+
+/// `place`: a firm or an account.
+fn limits_of(records: &Records, place: Place) -> Limits {
+    let roster = records.roster();
+    let bounds = roster.controls(place).map(|controls| controls.bounds()).unwrap_or_default();
+    let most = |limit| Some(bounds.of(limit)).filter(|most| *most > 0);
+    let mut restricted: Vec<String> =
+        roster.restrictions(place).map(|(locate, _)| symbol_text(records, locate)).collect();
+    // The venue and the member may both have restricted a symbol.
+    restricted.dedup();
+    Limits {
+        order_shares: most(Limit::OrderQuantity).and_then(|most| most.try_into().ok()),
+        order_value: most(Limit::OrderNotional).map(Money),
+        day_shares: most(Limit::DayShares),
+        open_orders: most(Limit::OpenOrders),
+        collar_percent: most(Limit::Collar).map(|percent| Decimal(percent).to_string()),
+        restricted,
+    }
 }
 
 /// Whose API key signed this
@@ -65,7 +86,7 @@ async fn account(
     Extension(caller): Extension<Caller>,
 ) -> Result<Json<AccountAnswer>, Problem> {
     let firm = trading.read_account(&caller, |records, account| {
-        records.genesis().firms.get(usize::from(account.firm)).map(|firm| firm.text())
+        records.roster().firms.get(usize::from(account.firm)).map(|firm| firm.name.text())
     })?;
     Ok(Json(AccountAnswer {
         account: caller.account.text(),
@@ -115,7 +136,15 @@ async fn balances(
 ) -> Result<Json<Balances>, Problem> {
     let answer = trading.read_account(&caller, |_, account| {
         let (free, held) = (account.ledger.free, account.ledger.held);
-        Balances { cash: Money(free.0 + held.0), available: free.into(), held: held.into() }
+        let (deposited, withdrawn) =
+            (account.ledger.deposited.into(), account.ledger.withdrawn.into());
+        Balances {
+            cash: Money(free.0 + held.0),
+            available: free.into(),
+            held: held.into(),
+            deposited,
+            withdrawn,
+        }
     })?;
     Ok(Json(answer))
 }
@@ -131,12 +160,10 @@ async fn limits(
     Extension(caller): Extension<Caller>,
 ) -> Result<Json<LimitsAnswer>, Problem> {
     let answer = trading.read_account(&caller, |records, account| {
-        let limits = &account.limits;
         let used = account.ledger.positions.iter().filter(|(_, p)| p.counted() > 0);
         LimitsAnswer {
-            order_shares: Some(limits.order_quantity_max).filter(|most| *most > 0),
-            order_value: Some(Money(limits.order_notional_max.0)).filter(|most| most.0 > 0),
-            day_shares: Some(limits.day_shares_max).filter(|most| *most > 0),
+            account: limits_of(records, Place::Account(account.slot)),
+            firm: limits_of(records, Place::Firm(account.firm)),
             symbols: used
                 .map(|(locate, p)| DayShares {
                     symbol: symbol_text(records, *locate),

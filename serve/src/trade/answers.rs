@@ -8,7 +8,8 @@ use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::*;
 use crate::values::{Day, Money, Time};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::act::Prevention;
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::Serialize;
 use std::sync::Arc;
@@ -18,22 +19,22 @@ use utoipa::ToSchema;
 #[derive(Clone)]
 pub struct Names<'a> {
     ids: &'a ClientIds,
-    /// Users of the services' sessions.
-    services: &'a [User],
+    /// Has the users of the services' sessions.
+    watch: Arc<Watch>,
     /// Name of the day.
     pub day: Arc<str>,
     /// The same day.
     pub today: Day,
     code: DayCode,
     /// `None` for a past day.
-    genesis: Option<Arc<Genesis>>,
+    roster: Option<Arc<Roster>>,
 }
 
 impl<'a> Names<'a> {
     /// Of the records' day.
-    pub fn new(records: &Records, ids: &'a ClientIds, services: &'a [User]) -> Names<'a> {
-        let (day, genesis) = (records.day().clone(), Some(records.genesis().clone()));
-        Names { ids, services, day, today: records.today(), code: records.accounts.day(), genesis }
+    pub fn new(records: &Records, ids: &'a ClientIds, watch: Arc<Watch>) -> Names<'a> {
+        let (day, roster) = (records.day().clone(), Some(records.roster().clone()));
+        Names { ids, watch, day, today: records.today(), code: records.accounts.day(), roster }
     }
 
     /// Those of `day`, which may be a past one.
@@ -46,8 +47,8 @@ impl<'a> Names<'a> {
             code: DayCode::of_name(&name),
             day: name.into(),
             today: day,
-            genesis: None,
-            ..*self
+            roster: None,
+            ..self.clone()
         }
     }
 
@@ -78,9 +79,8 @@ impl<'a> Names<'a> {
         if !whole.is_empty() {
             return Some(whole.as_str().into());
         }
-        let session =
-            self.genesis.as_ref().and_then(|day| day.sessions.get(usize::from(session.0)));
-        if session.is_some_and(|session| self.services.contains(&session.user)) {
+        let session = self.roster.as_ref().and_then(|day| day.sessions.get(usize::from(session.0)));
+        if session.is_some_and(|session| self.watch.services.contains(&session.spec.user)) {
             return self.ids.text(&self.day, id).map(|text| text.to_string());
         }
         (!id.is_blank()).then(|| id.text())
@@ -128,6 +128,12 @@ pub struct OrderAnswer {
     pub replaced_by: Option<String>,
     /// In which capacity the firm acts; null when it is not known.
     pub capacity: Option<&'static str>,
+    /// It was placed as post-only.
+    pub post_only: bool,
+    /// The self-match prevention that it asked for; null = that of its firm.
+    pub self_match: Option<&'static str>,
+    /// A stable word for `reason`, such as `requested`, `self_match`, `post_only` or `operator`.
+    pub reason_code: Option<&'static str>,
 }
 
 /// A status in one word.
@@ -174,6 +180,9 @@ impl OrderAnswer {
             replaces: order.replaces.map(id),
             replaced_by: order.replaced_by.map(id),
             capacity: Capacity::of_letter(order.capacity).map(Capacity::text),
+            post_only: order.post_only(),
+            self_match: order.prevention().map(Prevention::text),
+            reason_code: reasons::code_of_order(order),
         }
     }
 }
@@ -294,19 +303,41 @@ pub struct Balances {
     pub available: Money,
     /// What open buy orders may cost.
     pub held: Money,
+    /// Cash that operators have added today; it is part of `cash`.
+    pub deposited: Money,
+    /// Cash that operators have taken today.
+    pub withdrawn: Money,
 }
 
-/// What the exchange allows the account; null = no limit.
+/// What the exchange allows the account.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct LimitsAnswer {
+    /// The account's own limits.
+    #[serde(flatten)]
+    pub account: Limits,
+    /// Those of its firm, for all accounts together.
+    pub firm: Limits,
+    /// What counts against the account's `day_shares` by now.
+    pub symbols: Vec<DayShares>,
+}
+
+/// The limits that apply now; null = no limit.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+#[schema(as = TradingLimits)]
+pub struct Limits {
     /// Shares of an order.
     pub order_shares: Option<u32>,
     /// Price x shares of an order.
     pub order_value: Option<Money>,
     /// Shares of a symbol and day, executed and open ones together.
     pub day_shares: Option<u64>,
-    /// What counts against `day_shares` by now.
-    pub symbols: Vec<DayShares>,
+    /// Orders that rest at the same time.
+    pub open_orders: Option<u64>,
+    /// How far a limit price may be from the last price, in percent.
+    #[schema(example = "5.00")]
+    pub collar_percent: Option<String>,
+    /// Symbols that may not be traded.
+    pub restricted: Vec<String>,
 }
 
 /// Shares that count against the limit of a day.

@@ -9,6 +9,7 @@ use crate::config::Role;
 use crate::http::Problem;
 use crate::records::accounts::*;
 use axum::http::StatusCode;
+use rialto::broker::OrderFilter;
 use rialto::types::*;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,7 +29,7 @@ pub struct Canceled {
 
 impl Trading {
     /// The desk, when its session entered the order: another program's orders only that program can change.
-    pub(super) fn own_desk(&self, caller: &Caller, order: &Order) -> Result<&Arc<Desk>, Problem> {
+    pub(super) fn own_desk(&self, caller: &Caller, order: &Order) -> Result<Arc<Desk>, Problem> {
         let desk = self.desk(caller)?;
         let slot = self.read(|records| records.accounts.session_slot(desk.user))?;
         if slot == Some(order.key.session) {
@@ -47,7 +48,7 @@ impl Trading {
     ) -> Result<Order, Refusal> {
         let desk = self.own_desk(caller, &order)?;
         let (done, concluded) = oneshot::channel();
-        desk.cancel(Ask::Cancel(order.key.urn, total, done))?;
+        desk.send(Ask::Cancel(order.key.urn, total, done))?;
         if !matches!(timeout_at(Instant::now() + PATIENCE, concluded).await, Ok(Ok(()))) {
             let detail = "outcome unknown: the exchange has not answered within a second. The order may still be in the \
                           market, and the cancel may still come. Ask for the order, or send the same request again";
@@ -96,16 +97,16 @@ impl Trading {
         Problem::new(StatusCode::CONFLICT, ORDER_DONE, format!("{detail}."))
     }
 
-    /// Cancels all open orders of the caller that the services entered. 409 if one of them stays open.
+    /// Cancels the caller's open orders of the filter's symbol and side that the services entered. 409 if one of them stays open.
     pub(super) async fn cancel_orders(
         &self,
         caller: &Caller,
-        symbol: Option<Symbol>,
+        filter: OrderFilter,
     ) -> Result<Canceled, Refusal> {
         caller.needs(Role::Trade)?;
         let desk = self.desk(caller)?;
         let (done, concluded) = oneshot::channel();
-        desk.cancel(Ask::CancelAll(caller.account, symbol, done))?;
+        desk.send(Ask::CancelAll(caller.account, filter, done))?;
         let Ok(Ok(tried)) = timeout_at(Instant::now() + 5 * PATIENCE, concluded).await else {
             let detail = "outcome unknown: not all cancels were answered within 5 s, and more may follow. Ask for your \
                           open orders, or send the same request again";
@@ -119,8 +120,7 @@ impl Trading {
                 |urn: &Urn| accounts.order(caller.account, OrderKey { session: slot, urn: *urn });
             let open = accounts.account(caller.account).into_iter().flat_map(Account::open_orders);
             let of_others = open.filter(|order| {
-                order.key.session != slot
-                    && symbol.is_none_or(|symbol| symbol == order.terms.symbol)
+                order.key.session != slot && filter.admits(order.terms.symbol, order.terms.side)
             });
             let of_others: Vec<OrderKey> = of_others.map(|order| order.key).collect();
             (

@@ -135,14 +135,18 @@ impl Trading {
         total: Quantity,
     ) -> Result<(), Problem> {
         let refused = self.read(|records| {
-            let accounts = &records.accounts;
-            let reason = reasons::of_change(accounts, account, old, price, total)?;
             let open = Quantity(total.0.saturating_sub(old.executed.0));
             let wish = Wish { account, locate: old.locate, side: old.terms.side, price, open };
-            Some((reason, reasons::rejection(accounts, &wish, reason as u16)))
+            let plain = reasons::of_change(&records.accounts, account, old, price, total)
+                .map(|reason| (reason, None));
+            let barred = || {
+                reasons::barred_change(records, &wish)
+                    .map(|(reason, barred)| (reason, Some(barred)))
+            };
+            let (reason, barred) = plain.or_else(barred)?;
+            Some(reasons::problem(records, &wish, reason as u16, barred))
         })?;
-        let Some((reason, why)) = refused else { return Ok(()) };
-        Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, reasons::code(reason as u16), why))
+        refused.map_or(Ok(()), Err)
     }
 
     /// A replace made no new order: why?
@@ -153,7 +157,7 @@ impl Trading {
         };
         let detail = format!(
             "{}. The exchange also canceled the old order",
-            rialto::broker::reject_text(reason)
+            rialto::broker::RejectWords(reason)
         );
         let status = StatusCode::UNPROCESSABLE_ENTITY;
         Ok(Problem::new(status, reasons::code(reason), detail).into())

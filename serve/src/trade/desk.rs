@@ -7,7 +7,8 @@
 use crate::follow::Live;
 use crate::records::Records;
 use crate::records::accounts::{Order, Terms};
-use rialto::broker::{NewOrder, ReplaceOrder};
+use rialto::broker::{Instructions, NewOrder, OrderFilter, ReplaceOrder};
+use rialto::exchange::roster::Access;
 use rialto::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -21,13 +22,25 @@ const ASKS_MAX: usize = 1_024;
 /// What the thread is asked to send.
 pub enum Ask {
     /// A new order, with its origin if the day's log can keep one.
-    Enter(NewOrder, Option<Origin>),
+    Enter(NewOrder, Instructions, Option<Origin>),
     /// A replace, in the same way.
     Replace(ReplaceOrder, Option<Origin>),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),
-    /// Cancels all orders of an account that this session entered, or those of one symbol; tells which it tried.
-    CancelAll(AccountName, Option<Symbol>, oneshot::Sender<Vec<Urn>>),
+    /// Cancels all orders of an account that this session entered, of the filter's symbol and side; tells which it tried.
+    CancelAll(AccountName, OrderFilter, oneshot::Sender<Vec<Urn>>),
+    /// Enables (true) or disables order entry of an account. The records say whether it took effect.
+    Switch(AccountName, bool, oneshot::Sender<()>),
+}
+
+/// What the configuration says of a session.
+pub struct Setup {
+    /// Its login key.
+    pub key: [u8; 32],
+    /// Messages a second and at once, where no operator has set others.
+    pub rate: (u32, u32),
+    /// Accounts of the firm that are watched.
+    pub accounts: Vec<AccountName>,
 }
 
 /// How far an order under way is.
@@ -74,6 +87,12 @@ pub struct DeskState {
     pub closing: BTreeSet<AccountName>,
     /// By client order id.
     pub under_way: BTreeMap<ClOrdId, UnderWay>,
+    /// The last login was refused as not authorised.
+    pub is_unauthorised: bool,
+    /// For the session's thread to take.
+    pub setup: Option<Setup>,
+    /// The thread is to end.
+    pub is_retired: bool,
 }
 
 impl DeskState {
@@ -87,13 +106,33 @@ impl DeskState {
     pub fn is_whole(&self, records: &Records, user: User) -> bool {
         let accounts = &records.accounts;
         let slot = accounts.session_slot(user);
-        let service = slot.and_then(|slot| Some((slot, accounts.service(slot)?)));
-        self.login.zip(service).is_some_and(|(login, (slot, service))| {
-            records.genesis().downstream_name(slot) == Some(login.name)
+        let service = slot.and_then(|slot| accounts.service(slot));
+        self.login.zip(service).is_some_and(|(login, service)| {
+            records.genesis().downstream_name_of(user) == login.name
                 && service.generation >= login.generation
                 && service.applied >= self.applied
         })
     }
+
+    /// Why the session `user` can send nothing now, if an operator has caused that.
+    fn lockout(&self, records: &Records, user: User) -> Option<NotSent> {
+        if is_blocked(records, user) {
+            return Some(NotSent::Blocked);
+        }
+        (self.is_unauthorised && access(records, user)?.key != 0).then_some(NotSent::KeyReplaced)
+    }
+}
+
+/// The session `user`, as operators have left it.
+pub fn access(records: &Records, user: User) -> Option<&Access> {
+    let roster = records.roster();
+    roster.sessions.get(usize::from(roster.session(user)?.0))
+}
+
+/// True while the firm of the session `user` is blocked.
+pub fn is_blocked(records: &Records, user: User) -> bool {
+    access(records, user)
+        .is_some_and(|access| records.roster().firms[usize::from(access.spec.firm)].blocked())
 }
 
 /// Why nothing was sent. The request can be repeated as it is.
@@ -103,6 +142,10 @@ pub enum NotSent {
     Conflict,
     /// Not logged in, or the records are not read up to the login.
     NotReady,
+    /// The firm is blocked.
+    Blocked,
+    /// An operator has given the session a key, and the exchange refuses the one that is configured.
+    KeyReplaced,
     /// Too many requests wait.
     Busy,
     /// The services' orders of the day are used up.
@@ -181,17 +224,16 @@ impl Desk {
         }
         let seen = self.live.read(|records| {
             let known = records.accounts.order_of_client(account, id).copied();
-            (
-                known,
-                state.open && state.is_whole(records, self.user),
-                records.accounts.is_full(account),
-            )
+            let is_ready = state.open && state.is_whole(records, self.user);
+            let closed =
+                state.lockout(records, self.user).or((!is_ready).then_some(NotSent::NotReady));
+            (known, closed.or(records.accounts.is_full(account).then_some(NotSent::DayFull)))
         });
         match seen {
-            Some((Some(known), ..)) => return Ok(Some(known)),
-            Some((None, true, false)) => {}
-            Some((None, true, true)) => return Err(NotSent::DayFull),
-            Some((None, false, _)) | None => return Err(NotSent::NotReady),
+            Some((Some(known), _)) => return Ok(Some(known)),
+            Some((None, None)) => {}
+            Some((None, Some(why))) => return Err(why),
+            None => return Err(NotSent::NotReady),
         }
         if state.closing.contains(&account) {
             return Err(NotSent::Closing);
@@ -201,9 +243,13 @@ impl Desk {
         Ok(None)
     }
 
-    /// Sends a cancel.
-    pub fn cancel(&self, ask: Ask) -> Result<(), NotSent> {
-        if !self.state().open {
+    /// Sends what makes no order: a cancel, or a switch of order entry.
+    pub fn send(&self, ask: Ask) -> Result<(), NotSent> {
+        let state = self.state();
+        if let Some(why) = self.live.read(|records| state.lockout(records, self.user)).flatten() {
+            return Err(why);
+        }
+        if !state.open {
             return Err(NotSent::NotReady);
         }
         self.asks.try_send((ClOrdId::BLANK, ask)).map_err(|_| NotSent::Busy)
@@ -292,7 +338,7 @@ mod tests {
         assert_eq!(desk.look_up(account, id), Some(Outcome::Never), "none of today");
         let enter = || {
             let order = NewOrder::limit(Side::Buy, terms.symbol, terms.shares, terms.price);
-            desk.begin(account, id, terms, Ask::Enter(order, None))
+            desk.begin(account, id, terms, Ask::Enter(order, Instructions::default(), None))
         };
         let refusal = Refusal::from(enter().unwrap_err()).0;
         assert_eq!((refusal.status, refusal.code), (409, "day_ended"), "no second order");

@@ -8,6 +8,7 @@ use super::signature::{Signed, is_secret};
 use crate::config::{Capacity, KeyConfig, Role};
 use crate::http::{Allowance, Problem};
 use axum::http::{HeaderMap, StatusCode};
+use rialto::exchange::act::FirmName;
 use rialto::types::{AccountName, Nanos};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -26,6 +27,8 @@ pub struct Caller {
     pub key: Arc<str>,
     /// The account that it acts for, and no other.
     pub account: AccountName,
+    /// The firm of that account, as the configuration says.
+    pub firm: FirmName,
     /// What it may do.
     pub role: Role,
     /// Of its orders that name none.
@@ -66,7 +69,15 @@ impl Caller {
     /// Somebody with a key that is revoked already.
     pub fn of(account: AccountName, role: Role) -> Caller {
         let (capacity, valid) = (Capacity::default(), watch::channel(()).1);
-        Caller { key: "a".into(), account, role, capacity, firm_statements: false, valid }
+        Caller {
+            key: "a".into(),
+            account,
+            firm: FirmName::BLANK,
+            role,
+            capacity,
+            firm_statements: false,
+            valid,
+        }
     }
 }
 
@@ -81,12 +92,13 @@ struct Key {
 impl Key {
     fn new(key: &KeyConfig) -> Key {
         let (sender, valid) = watch::channel(());
-        let KeyConfig { account, role, capacity, firm_statements, .. } = *key;
+        let KeyConfig { account, firm, role, capacity, firm_statements, .. } = *key;
         Key {
             secret: key.secret.clone(),
             caller: Caller {
                 key: key.id.as_str().into(),
                 account,
+                firm,
                 role,
                 capacity,
                 firm_statements,
@@ -100,7 +112,8 @@ impl Key {
     /// True when `key` gives the same access.
     fn is(&self, key: &KeyConfig) -> bool {
         self.secret == key.secret
-            && (self.caller.account, self.caller.role) == (key.account, key.role)
+            && (self.caller.account, self.caller.firm, self.caller.role)
+                == (key.account, key.firm, key.role)
     }
 }
 
@@ -259,6 +272,7 @@ mod tests {
             id: id.into(),
             secret: id.repeat(16).into_bytes(),
             account: AccountName::new(account).unwrap(),
+            firm: FirmName::BLANK,
             role,
             entitled: Default::default(),
             capacity: Default::default(),

@@ -238,8 +238,9 @@ impl Trading {
     fn owner(&self, caller: &Caller) -> Result<Owner, Problem> {
         self.read_account(caller, |records, account| {
             let genesis = records.genesis().clone();
-            let firm = genesis.firms.get(usize::from(account.firm)).map(|firm| firm.text());
-            let (firm, services) = (firm.unwrap_or_default(), self.services.clone());
+            let firm =
+                records.roster().firms.get(usize::from(account.firm)).map(|firm| firm.name.text());
+            let (firm, services) = (firm.unwrap_or_default(), self.live.watch().services.clone());
             Owner { account: account.name, firm, services, genesis }
         })
     }

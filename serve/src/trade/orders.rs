@@ -5,11 +5,12 @@ use super::access::{Input, Nothing, OptionalBody};
 use super::answers::*;
 use super::keys::Caller;
 use super::refusals::Refusal;
-use super::requests::{ChangeRequest, NewOrderRequest, symbol};
+use super::requests::{ChangeRequest, NewOrderRequest, side, symbol};
 use crate::http::{Params, Problem};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use rialto::broker::OrderFilter;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
@@ -93,10 +94,13 @@ async fn cancel(
 #[derive(Clone, Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)] // a slip in `symbol` would cancel everything
 #[into_params(parameter_in = Query)]
-struct SymbolParam {
+struct CancelParams {
     /// Of this symbol only.
     #[param(pattern = "^[!-~]{1,8}$")]
     symbol: Option<String>,
+    /// Of this side only: `buy` or `sell`.
+    #[param(pattern = "^(buy|sell)$")]
+    side: Option<String>,
 }
 
 /// What was canceled.
@@ -109,7 +113,7 @@ struct CanceledOrders {
 }
 
 /// Cancels all open orders that were placed here
-#[utoipa::path(delete, path = "/v1/orders", tag = "trading", params(SymbolParam), responses(
+#[utoipa::path(delete, path = "/v1/orders", tag = "trading", params(CancelParams), responses(
     (status = 200, body = CanceledOrders),
     (status = "4XX", description = "Refused", body = Problem),
     (status = 503, description = "`outcome_unknown`, or nothing was sent", body = Problem),
@@ -117,7 +121,7 @@ struct CanceledOrders {
 async fn cancel_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(params): Params<SymbolParam>,
+    Params(params): Params<CancelParams>,
     _: OptionalBody<Nothing>,
 ) -> Result<Json<CanceledOrders>, Refusal> {
     if let Some(name) = &params.symbol
@@ -129,6 +133,8 @@ async fn cancel_all(
         return Err(Problem::not_found("unknown_symbol", detail).into());
     }
     let symbol = params.symbol.as_deref().map(symbol).transpose()?;
-    let canceled = trading.cancel_orders(&caller, symbol).await?;
+    let side = params.side.as_deref().map(side).transpose()?;
+    let canceled =
+        trading.cancel_orders(&caller, OrderFilter { account: None, symbol, side }).await?;
     Ok(Json(CanceledOrders { canceled: canceled.ended, still_open: canceled.of_others }))
 }

@@ -24,6 +24,11 @@ impl Pace {
         Pace { cost, most: burst.max(1).saturating_mul(cost), paid: Nanos(0) }
     }
 
+    /// This rate, for somebody who has sent at the rate `before`: what is unpaid stays.
+    pub fn after(self, before: &Pace) -> Pace {
+        Pace { paid: before.paid, ..self }
+    }
+
     /// How many may go at once after a pause.
     pub fn burst(&self) -> u64 {
         self.most / self.cost

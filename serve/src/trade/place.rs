@@ -4,16 +4,16 @@ use super::Trading;
 use super::answers::OrderAnswer;
 use super::client_ids::inner_id;
 use super::desk::{Ask, Outcome};
+use super::entry::has_controls;
 use super::keys::Caller;
 use super::reasons::{self, Wish};
-use super::refusals::{Refusal, conflict, do_not_repeat, never, past_day, unknown};
+use super::refusals::{Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown};
 use super::requests::NewOrderRequest;
 use crate::config::{Capacity, Role};
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::*;
-use axum::http::StatusCode;
-use rialto::broker::{NewOrder, TimeInForce};
+use rialto::broker::{Instructions, NewOrder, TimeInForce};
 use rialto::types::*;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -58,17 +58,23 @@ impl Trading {
     ) -> Result<Placed, Refusal> {
         caller.needs(Role::Trade)?;
         let (terms, capacity) = (request.terms()?, request.capacity()?);
+        let instructions = request.instructions(&terms)?;
         let desk = self.desk(caller)?;
+        if instructions != Instructions::default() && self.live.read(has_controls) == Some(false) {
+            return Err(not_today("post_only and self-match prevention").into());
+        }
         let (account, client_id) = (caller.account, &request.client_order_id);
         let id = inner_id(account, client_id);
         let order = new_order(caller, id, &terms, capacity.unwrap_or(caller.capacity));
         let origin = self.origin(caller, client_id);
-        let known = desk.begin(account, id, terms, Ask::Enter(order, origin))?;
+        let known = desk.begin(account, id, terms, Ask::Enter(order, instructions, origin))?;
         // Also of a known order, which another host may have placed.
         self.note_id(id, client_id, origin);
         let is_same = |order: &Order| {
             let both = capacity.zip(Capacity::of_letter(order.capacity));
-            order.may_be_placed_with(&terms) && both.is_none_or(|(asked, known)| asked == known)
+            order.may_be_placed_with(&terms)
+                && request.may_have_instructed(order)
+                && both.is_none_or(|(asked, known)| asked == known)
         };
         let outcome = match known {
             Some(order) => Outcome::Known(order),
@@ -123,8 +129,7 @@ impl Trading {
     ) -> Result<(), Problem> {
         let Some(Reason::Rejected(reason)) = order.reason else { return Ok(()) };
         let wish = Wish::of(account, order);
-        let why = self.read(|records| reasons::rejection(&records.accounts, &wish, reason))?;
-        Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, reasons::code(reason), why))
+        Err(self.read(|records| reasons::problem(records, &wish, reason, order.barred()))?)
     }
 
     /// An order of the caller by its id, or as `client:` and its client order id. That names the newest order that
@@ -140,7 +145,7 @@ impl Trading {
         let knows_all = self.must_know_all(account);
         if let Some(client) = text.strip_prefix("client:") {
             let id = inner_id(account, client);
-            let found = match self.desks.get(&account) {
+            let found = match self.firms.desk(account) {
                 Some(desk) => desk.look_up(account, id).ok_or_else(Problem::no_day)?,
                 None => {
                     let known =

@@ -3,9 +3,17 @@
 //! Consumes an order and the records of its account; produces a stable word for programs and sentences for people. Also
 //! looks at a change before it is sent: a replace that the exchange refuses cancels the old order too.
 
+use crate::http::Problem;
+use crate::records::Records;
 use crate::records::accounts::{Accounts, Order, Reason, Terms};
-use rialto::broker::{Decimal, cancel_text, reject_text};
+use crate::records::market::SymbolRecords;
+use axum::http::StatusCode;
+use rialto::broker::{Decimal, RejectWords, cancel_text, reject_text};
+use rialto::exchange::act::{Limit, WHOLE};
+use rialto::exchange::event::{Barred, CanceledBy};
 use rialto::exchange::genesis::{SymbolSpec, ladders};
+use rialto::exchange::roster::Place;
+use rialto::exchange::ticks::Ladder;
 use rialto::types::*;
 
 /// Shares of one order at most (ouch.md).
@@ -32,6 +40,38 @@ pub fn code(reason: u16) -> &'static str {
         (RejectReason::PortRate, "port_rate"),
     ];
     CODES.iter().find(|(known, _)| *known as u16 == reason).map_or("rejected", |found| found.1)
+}
+
+/// The same where the standard's name has several causes.
+fn code_of_cause(reason: u16, barred: Option<Barred>) -> &'static str {
+    match barred {
+        None => code(reason),
+        Some(Barred::Disabled) => "entry_disabled",
+        Some(Barred::NotVerified) => "not_verified",
+        Some(Barred::Restricted) => "restricted",
+        Some(Barred::Collar) => "collar",
+        Some(Barred::OpenOrders) => "open_orders",
+        Some(Barred::FirmLimit) => "firm_limit",
+    }
+}
+
+/// A stable word for [`of_order`].
+pub fn code_of_order(order: &Order) -> Option<&'static str> {
+    let is_by = |by: CanceledBy| order.canceled_by == by as u8;
+    Some(match order.reason? {
+        Reason::Rejected(reason) => code_of_cause(reason, order.barred()),
+        Reason::ReplaceRefused(_) => "change_refused",
+        Reason::Canceled(b'U') => "requested",
+        Reason::Canceled(b'I') => "immediate",
+        Reason::Canceled(b'K') => "protection",
+        Reason::Canceled(b'T' | b'E') => "day_ended",
+        Reason::Canceled(b'Q') => "self_match",
+        Reason::Canceled(b'G') => "post_only",
+        Reason::Canceled(b'S') if is_by(CanceledBy::Officer) => "risk_officer",
+        Reason::Canceled(b'S') => "operator",
+        Reason::Canceled(_) if is_by(CanceledBy::MatchLimit) => "match_limit",
+        Reason::Canceled(_) => "exchange",
+    })
 }
 
 /// What an order is about, for the sentences.
@@ -61,6 +101,26 @@ impl Wish {
 /// order needs 50.00, 41.20 are available`.
 pub fn rejection(accounts: &Accounts, wish: &Wish, reason: u16) -> String {
     with_numbers(accounts, wish, reason).unwrap_or_else(|| reject_text(reason).into())
+}
+
+/// Why an operator has halted the symbol or the market; `None` also when no reason was given.
+pub fn halt_reason(symbol: &SymbolRecords) -> Option<String> {
+    symbol.halt.as_ref().map(|halt| halt.why.clone()).filter(|why| !why.is_empty())
+}
+
+/// 422 for an order or a change that the exchange has refused, or would refuse.
+pub fn problem(records: &Records, wish: &Wish, reason: u16, barred: Option<Barred>) -> Problem {
+    let is_halted = [RejectReason::Halted, RejectReason::ReplaceNotAllowed]
+        .iter()
+        .any(|known| *known as u16 == reason);
+    let halt = records.market.symbol(wish.locate).filter(|_| is_halted).and_then(halt_reason);
+    let why = match (barred, halt) {
+        (Some(barred @ (Barred::Disabled | Barred::NotVerified)), _) => barred.text().into(),
+        (Some(barred), _) => format!("{}; GET /v1/limits shows the limits", barred.text()),
+        (None, Some(halt)) => format!("{}: {halt}", reject_text(reason)),
+        (None, None) => rejection(&records.accounts, wish, reason),
+    };
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, code_of_cause(reason, barred), why)
 }
 
 fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String> {
@@ -119,9 +179,9 @@ fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String>
 pub fn of_order(order: &Order) -> Option<String> {
     Some(match order.reason? {
         Reason::Canceled(letter) => cancel_text(letter).into(),
-        Reason::Rejected(reason) => reject_text(reason).into(),
+        Reason::Rejected(reason) => order.barred().map_or(reject_text(reason), Barred::text).into(),
         Reason::ReplaceRefused(reason) => {
-            format!("its change was refused, which cancels the order: {}", reject_text(reason))
+            format!("its change was refused, which cancels the order: {}", RejectWords(reason))
         }
     })
 }
@@ -166,6 +226,47 @@ pub fn of_change(
     (!enough).then_some(RejectReason::AggregateExposure)
 }
 
+/// The control of an operator or of the member for which the exchange would refuse a change to `wish`. The firm's open orders
+/// and shares of the day are not checked: the records do not have all of its accounts.
+pub fn barred_change(records: &Records, wish: &Wish) -> Option<(RejectReason, Barred)> {
+    let (roster, account) = (records.roster(), records.accounts.account(wish.account)?);
+    let places = [Place::Account(account.slot), Place::Firm(account.firm)];
+    let [own, firm] = places
+        .map(|place| roster.controls(place).map(|controls| controls.bounds()).unwrap_or_default());
+    let last = records.market.symbol(wish.locate)?.statistics.last;
+    let middle = u64::from(last.unwrap_or(roster.listing(wish.locate).reference).0);
+    let collar = own.lower(firm).of(Limit::Collar);
+    let is_far = collar > 0
+        && middle > 0
+        && middle.abs_diff(wish.price.0.into()) > middle * collar / u64::from(WHOLE);
+    let is_above = |limit, value: u64| (1..value).contains(&firm.of(limit));
+    let is_restricted = places.iter().any(|place| roster.restricts(*place, wish.locate));
+    // After a limit was lowered, more orders than it allows may be open.
+    let is_crowded = (1..account.open_count() as u64).contains(&own.of(Limit::OpenOrders));
+    let checks = [
+        (account.disabled, RejectReason::FirmNotAuthorised, Barred::Disabled),
+        (
+            !roster.accounts[usize::from(account.slot.0)].verified,
+            RejectReason::FirmNotAuthorised,
+            Barred::NotVerified,
+        ),
+        (is_restricted, RejectReason::CancelsOnly, Barred::Restricted),
+        (is_far, RejectReason::FatFinger, Barred::Collar),
+        (is_crowded, RejectReason::AggregateExposure, Barred::OpenOrders),
+        (
+            is_above(Limit::OrderQuantity, wish.open.0.into()),
+            RejectReason::SharesThreshold,
+            Barred::FirmLimit,
+        ),
+        (
+            is_above(Limit::OrderNotional, wish.price.times(wish.open).0),
+            RejectReason::MaxNotional,
+            Barred::FirmLimit,
+        ),
+    ];
+    checks.into_iter().find(|(fails, ..)| *fails).map(|(_, reason, barred)| (reason, barred))
+}
+
 fn in_band(spec: &SymbolSpec, price: Price) -> bool {
     (spec.price_min..=spec.price_max).contains(&price)
 }
@@ -175,7 +276,10 @@ fn is_admitted(accounts: &Accounts, locate: Locate, price: Price) -> bool {
     let genesis = accounts.genesis();
     let index = usize::from(locate.0).saturating_sub(1);
     let mut ladders = ladders(&genesis.symbols, &genesis.tick_ranges);
-    price.0 > 0 && ladders.nth(index).is_some_and(|ladder| ladder.level(price).is_some())
+    // A symbol that an operator has added has one tick.
+    let ladder =
+        ladders.nth(index).or_else(|| Some(Ladder::new(accounts.symbol(locate)?.tick, &[])));
+    price.0 > 0 && ladder.is_some_and(|ladder| ladder.level(price).is_some())
 }
 
 #[cfg(test)]

@@ -4,8 +4,10 @@
 
 use super::desk::NotSent;
 use crate::http::Problem;
+use crate::records::Records;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use rialto::types::AccountName;
 
 /// A refusal, with the time after which to ask again where that helps.
 #[derive(Debug)]
@@ -37,6 +39,18 @@ impl From<NotSent> for Refusal {
                               client_order_id";
                 return Problem::new(StatusCode::CONFLICT, "day_ended", detail).into();
             }
+            NotSent::Blocked => {
+                let detail = "your firm is blocked, by the venue or by its own risk officer. Nothing was sent. Orders and \
+                              cancels work again when it is unblocked; its risk officer can cancel open orders";
+                return Problem::new(StatusCode::FORBIDDEN, "firm_blocked", detail).into();
+            }
+            NotSent::KeyReplaced => (
+                StatusCode::SERVICE_UNAVAILABLE,
+                "session_key_refused",
+                "an operator has given your firm's session a new key, and the exchange refuses this service's login. \
+                 Nothing was sent. The service's operator must put the key into [[serve.firm]] and send SIGHUP",
+                5,
+            ),
             NotSent::NotReady => (
                 StatusCode::SERVICE_UNAVAILABLE,
                 "exchange_unreachable",
@@ -90,9 +104,22 @@ pub fn conflict() -> Problem {
     Problem::new(StatusCode::CONFLICT, CLIENT_ID_USED, detail)
 }
 
-/// The day began without the account.
-pub fn no_account() -> Problem {
-    Problem::not_found("no_account", "your account begins with the next trading day")
+/// The records lack the account: the day has none of this name, or its first API key is new.
+pub fn no_account(records: &Records, account: AccountName) -> Problem {
+    if records.roster().account(account).is_none() {
+        let detail = "your account begins with the next trading day, or when an operator adds it";
+        return Problem::not_found("no_account", detail);
+    }
+    let detail = "your API key is new, and the service is still reading today's orders of your account. Nothing was \
+                  sent: send the same request again";
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "day_being_read", detail)
+}
+
+/// 400 for what a day of an older release cannot do. `what`: the field or the request.
+pub fn not_today(what: &str) -> Problem {
+    Problem::bad_request(format!(
+        "{what}: not offered today, because the trading day began before release 0.3. Nothing was sent to the exchange"
+    ))
 }
 
 /// The order may be in the market.

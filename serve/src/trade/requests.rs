@@ -3,7 +3,9 @@
 use super::client_ids::is_client_id;
 use crate::config::Capacity;
 use crate::http::Problem;
-use crate::records::accounts::{Lives, Terms};
+use crate::records::accounts::{Lives, Order, Status, Terms};
+use rialto::broker::{Instructions, SelfMatch};
+use rialto::exchange::act::Prevention;
 use rialto::types::*;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::value::RawValue;
@@ -50,12 +52,55 @@ pub struct NewOrderRequest {
     #[serde(default)]
     #[schema(example = "agency", pattern = "^(agency|principal|riskless)$")]
     pub capacity: Option<String>,
+    /// True = the order must rest: the exchange cancels it if it would trade at once. For `day` orders only.
+    #[serde(default)]
+    #[schema(example = false)]
+    pub post_only: Option<bool>,
+    /// What happens if it meets a resting order of your firm: `none` they trade; `newest` the rest of this order is
+    /// canceled; `oldest` the resting order; `both`; `decrement` both lose the shares of the smaller one. The default is
+    /// that of the firm.
+    #[serde(default)]
+    #[schema(example = "newest", pattern = "^(none|newest|oldest|both|decrement)$")]
+    pub self_match: Option<String>,
     /// The client gave no id, and the service made one.
     #[serde(skip)]
     pub is_id_made: bool,
 }
 
+/// Self-match prevention as the log has it, and as an order asks for it.
+const PREVENTIONS: [(Prevention, SelfMatch); 5] = [
+    (Prevention::None, SelfMatch::None),
+    (Prevention::Newest, SelfMatch::Newest),
+    (Prevention::Oldest, SelfMatch::Oldest),
+    (Prevention::Both, SelfMatch::Both),
+    (Prevention::Decrement, SelfMatch::Decrement),
+];
+
 impl NewOrderRequest {
+    /// Post-only and self-match prevention of an order with these terms.
+    pub fn instructions(&self, terms: &Terms) -> Result<Instructions, Problem> {
+        let post_only = self.post_only == Some(true);
+        if post_only && terms.lives != Some(Lives::Day) {
+            return Err(Problem::bad_request(
+                "post_only needs an order that can rest: a limit order for the day",
+            ));
+        }
+        let mode = |text: &str| {
+            let found = PREVENTIONS.iter().find(|(known, _)| known.text() == text);
+            let detail =
+                "self_match must be \"none\", \"newest\", \"oldest\", \"both\" or \"decrement\"";
+            found.map(|(_, mode)| *mode).ok_or_else(|| Problem::bad_request(detail))
+        };
+        Ok(Instructions::new(post_only, self.self_match.as_deref().map(mode).transpose()?))
+    }
+
+    /// True when `order` may have been placed with this post-only and prevention. The log of a rejection has neither.
+    pub fn may_have_instructed(&self, order: &Order) -> bool {
+        let asked = (self.post_only == Some(true), self.self_match.as_deref());
+        order.status == Status::Rejected
+            || asked == (order.post_only(), order.prevention().map(Prevention::text))
+    }
+
     /// The capacity, if the order names one.
     pub fn capacity(&self) -> Result<Option<Capacity>, Problem> {
         let fault = || Problem::bad_request(format!("capacity {}", Capacity::ALLOWED));
@@ -70,11 +115,7 @@ impl NewOrderRequest {
             return Err(Problem::bad_request(detail));
         }
         let symbol = symbol(&self.symbol)?;
-        let side = match self.side.as_str() {
-            "buy" => Side::Buy,
-            "sell" => Side::Sell,
-            _ => return Err(Problem::bad_request("side must be \"buy\" or \"sell\"")),
-        };
+        let side = side(&self.side)?;
         let price = match (self.kind.as_deref().unwrap_or("limit"), &self.price) {
             ("limit", Some(price)) => limit_price(price)?,
             ("limit", None) => return Err(Problem::bad_request("a limit order needs a price")),
@@ -153,6 +194,14 @@ pub fn symbol(text: &str) -> Result<Symbol, Problem> {
         let detail = format!("there is no symbol {text:?}; GET /v1/symbols lists them");
         Problem::bad_request(detail)
     })
+}
+
+pub fn side(text: &str) -> Result<Side, Problem> {
+    match text {
+        "buy" => Ok(Side::Buy),
+        "sell" => Ok(Side::Sell),
+        _ => Err(Problem::bad_request("side must be \"buy\" or \"sell\"")),
+    }
 }
 
 pub fn limit_price(text: &str) -> Result<Price, Problem> {

@@ -6,10 +6,11 @@
 //! never apply it.
 
 mod cancels;
+mod setup;
 mod standby;
 
 use super::deadlines::Deadlines;
-use super::desk::{Ask, Desk, Login, Way};
+use super::desk::{Ask, Desk, Login, Way, is_blocked};
 use super::pace::Pace;
 use crate::follow::Live;
 use crate::node::{self, Turn};
@@ -20,7 +21,6 @@ use rialto::broker::{
     refusal_text,
 };
 use rialto::clock::{Clock, SystemClock};
-use rialto::config::SessionConfig;
 use rialto::net::Port;
 use rialto::types::*;
 use rialto::wire::session::RefusedCode;
@@ -56,9 +56,9 @@ pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> 
 
 /// What a firm's clients may send together: a tenth less than the exchange allows the session, because both measure time.
 /// Above its rate the exchange refuses new orders, and cancels the order that a replace was to change, whosever that is.
-pub fn pace_of(session: &SessionConfig) -> Pace {
+pub fn pace_of((rate, burst): (u32, u32)) -> Pace {
     let less = |value: u32| u64::from(value) * 9 / 10;
-    Pace::new(less(session.rate), less(session.burst))
+    Pace::new(less(rate), less(burst))
 }
 
 /// What a message was for.
@@ -66,6 +66,8 @@ enum Message {
     Order(ClOrdId),
     /// Number of the sweep, and what to send again if the message was lost.
     Cancel(u64, (Urn, Quantity)),
+    /// The mass cancel or the switch of order entry of the sweep of this number. It is never sent again.
+    Request(u64),
 }
 
 /// A message that was sent.
@@ -114,6 +116,12 @@ pub struct Session<P> {
     back: Option<(Nanos, bool)>,
     /// Why the last login was refused, as it was told.
     told: Option<&'static str>,
+    /// Key, rate and burst of the configuration; `None` until the desk has handed them over.
+    configured: Option<([u8; 32], (u32, u32))>,
+    /// When the roster was looked at.
+    followed: Nanos,
+    /// The firm was blocked then.
+    is_blocked: bool,
 }
 
 impl<P: Port> Session<P> {
@@ -150,13 +158,16 @@ impl<P: Port> Session<P> {
             writing: BTreeMap::new(),
             back: None,
             told: None,
+            configured: None,
+            followed: Nanos(0),
+            is_blocked: false,
         }
     }
 
-    /// Runs until `stop` is set. Orders stay in the market, and the session stays logged in until its dead time.
+    /// Runs until `stop` is set, or the desk is retired. Orders stay in the market, and the session stays logged in until its dead time.
     pub fn run(mut self, stop: &AtomicBool) {
         let mut idle = false;
-        while !stop.load(Ordering::Acquire) {
+        while !stop.load(Ordering::Acquire) && !self.desk.state().is_retired {
             if self.may_take() {
                 match self.asks.recv_timeout(if idle { self.pause() } else { Duration::ZERO }) {
                     Ok((id, ask)) => self.take(id, ask),
@@ -173,6 +184,7 @@ impl<P: Port> Session<P> {
             }
             idle = !self.turn();
         }
+        self.close();
         for thread in self.writing.into_values() {
             // A panic was told when it happened.
             let _ = thread.join();
@@ -185,6 +197,9 @@ impl<P: Port> Session<P> {
             && self.broker.state() != State::Stopped
             && !self.desk.state().open
             && !self.is_between_days(self.clock.now());
+        if self.waits_for_unblock() || self.desk.state().is_unauthorised {
+            return IDLE;
+        }
         if is_opening || !self.sent.is_empty() || !self.sweeps.is_empty() { POLL } else { IDLE }
     }
 
@@ -193,8 +208,7 @@ impl<P: Port> Session<P> {
     fn is_between_days(&self, now: Nanos) -> bool {
         let has_just_ended = self.ended.is_some_and(|ended| now.since(ended) < END_READ_NS);
         let is_over = |records: &Records| {
-            let slot = || records.accounts.session_slot(self.desk.user);
-            let name = || records.genesis().downstream_name(slot()?);
+            let name = || Some(records.genesis().downstream_name_of(self.desk.user));
             records.is_over() || has_just_ended && name() == self.name
         };
         self.broker.state() != State::Bound && self.live.read(is_over) == Some(true)
@@ -218,12 +232,13 @@ impl<P: Port> Session<P> {
     /// Everything but new requests; false when there was nothing to do.
     fn turn(&mut self) -> bool {
         let now = self.clock.now();
+        self.follow_setup(now);
         if !self.follow_node(now) {
             self.conclude();
             return false;
         }
         let mut events = Vec::new();
-        let work = match self.is_between_days(now) {
+        let work = match self.is_between_days(now) || self.waits_for_unblock() {
             true => 0,
             false => self.broker.poll(now, |event| events.push(event)),
         };
@@ -245,8 +260,9 @@ impl<P: Port> Session<P> {
 
     fn take(&mut self, id: ClOrdId, ask: Ask) {
         let sent = match ask {
-            Ask::Enter(order, None) => self.broker.enter(&order),
-            Ask::Enter(order, Some(origin)) => self.broker.enter_from(&order, &origin),
+            Ask::Enter(order, instructions, origin) => {
+                self.broker.enter_with(&order, instructions, origin.as_ref())
+            }
             Ask::Replace(replace, None) => self.broker.replace(&replace),
             Ask::Replace(replace, Some(origin)) => self.broker.replace_from(&replace, &origin),
             Ask::Cancel(urn, total, done) => {
@@ -256,10 +272,10 @@ impl<P: Port> Session<P> {
             Ask::CancelAll(account, ..) if self.cancels_all(account) => {
                 return self.later.push(ask);
             }
-            Ask::CancelAll(account, symbol, done) => {
-                let open = self.open_orders(account, symbol);
-                return self.begin_sweep(open, Done::All(account, done));
+            Ask::CancelAll(account, filter, done) => {
+                return self.cancel_all(account, filter, Done::All(account, done));
             }
+            Ask::Switch(account, enable, done) => return self.switch_entry(account, enable, done),
         };
         let mut state = self.desk.state();
         match (sent, state.under_way.get_mut(&id)) {
@@ -287,7 +303,7 @@ impl<P: Port> Session<P> {
                 let mut state = self.desk.state();
                 let (name, generation) = (login.name, login.generation);
                 state.login = Some(Login { name, generation });
-                (state.open, state.applied) = (false, login.applied);
+                (state.open, state.applied, state.is_unauthorised) = (false, login.applied, false);
             }
             BrokerEvent::SessionChanged { .. } => {
                 // References begin anew: a cancel of yesterday's must not meet an order of today.
@@ -309,6 +325,7 @@ impl<P: Port> Session<P> {
             // In a cluster the broker goes on to the next node.
             BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => {}
             BrokerEvent::Refused { why, .. } => {
+                self.desk.state().is_unauthorised = why == RefusedCode::NotAuthorised;
                 let why = refusal_text(why);
                 if self.told.replace(why) != Some(why) {
                     tracing::warn!("session {}: login refused: {why}", self.desk.user);
@@ -399,6 +416,7 @@ impl<P: Port> Session<P> {
                     sweep.left.push(cancel);
                 }
             }
+            Message::Request(sweep) => self.concluded(sweep),
         }
     }
 
@@ -425,11 +443,16 @@ impl<P: Port> Session<P> {
         let seen = self.live.read(|records| {
             let accounts = &records.accounts;
             let slot = accounts.session_slot(user)?;
-            let same = records.genesis().downstream_name(slot) == self.name;
+            let same = Some(records.genesis().downstream_name_of(user)) == self.name;
             let service = accounts.service(slot).filter(|_| same)?;
-            Some((service, state.is_whole(records, user), records.is_over()))
+            Some((
+                service,
+                state.is_whole(records, user),
+                records.is_over(),
+                is_blocked(records, user),
+            ))
         });
-        let Some((service, whole, over)) = seen.flatten() else { return };
+        let Some((service, whole, over, blocked)) = seen.flatten() else { return };
         let ours = state.login.is_some_and(|login| login.generation == service.generation);
         let mut concluded = Vec::new();
         while let Some(first) = self.sent.first_entry()
@@ -439,7 +462,13 @@ impl<P: Port> Session<P> {
             state.applied = state.applied.max(*first.key());
             concluded.push(first.remove().message);
         }
-        if whole || over {
+        // The block has ended the login, and the records have all that was applied before it.
+        let is_cut_off = blocked && state.login.is_none();
+        if is_cut_off {
+            self.unknown
+                .extend(std::mem::take(&mut self.sent).into_values().map(|sent| sent.message));
+        }
+        if whole || over || is_cut_off {
             concluded.extend(self.conclude_unknown(over));
         }
         if whole && !state.open {
@@ -456,10 +485,8 @@ impl<P: Port> Session<P> {
         }
         drop(state);
         for message in &concluded {
-            if let Message::Cancel(sweep, _) = message
-                && let Some(sweep) = self.sweeps.get_mut(sweep)
-            {
-                sweep.under_way -= 1;
+            if let Message::Cancel(sweep, _) | Message::Request(sweep) = message {
+                self.concluded(*sweep);
             }
         }
         if !concluded.is_empty() {

@@ -25,7 +25,7 @@ impl Trading {
             Some((_, why)) => why,
             None if !node.is_cluster() => return Ok(()),
             None => {
-                let desk = self.desks.get(&account);
+                let desk = self.firms.desk(account);
                 let gets_no_more = desk.is_none() || self.read(Records::is_over)?;
                 if desk.is_some_and(|desk| desk.is_whole())
                     || gets_no_more && node.leader().is_some()

@@ -15,9 +15,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use futures_util::stream;
-use rialto::types::AccountName;
 use serde::Serialize;
-use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -31,8 +29,6 @@ use utoipa_axum::routes;
 pub struct Statements {
     /// `serve.data`.
     data: PathBuf,
-    /// Name of each account's firm.
-    firms: BTreeMap<AccountName, String>,
     /// Held while a file is read: all downloads together take one CPU at most, and take turns.
     turn: Mutex<()>,
 }
@@ -40,17 +36,12 @@ pub struct Statements {
 impl Statements {
     /// Reads no file yet.
     pub fn new(config: &Config) -> Statements {
-        let exchange = &config.exchange;
-        let firms = exchange.accounts.iter().filter_map(|account| {
-            Some((account.name, exchange.firms.get(usize::from(account.firm))?.text()))
-        });
-        Statements { data: config.data.clone(), firms: firms.collect(), turn: Mutex::default() }
+        Statements { data: config.data.clone(), turn: Mutex::default() }
     }
 
     /// The firm whose statements the caller may have.
     fn firm_of(&self, caller: &Caller) -> Result<String, Problem> {
-        let firm = self.firms.get(&caller.account).filter(|_| caller.firm_statements);
-        firm.cloned().ok_or_else(|| {
+        caller.firm_statements.then(|| caller.firm.text()).ok_or_else(|| {
             let detail = "a statement has all accounts of a firm, and this API key is for one: ask the operator of \
                           this service for a key with firm_statements = true";
             Problem::new(StatusCode::FORBIDDEN, "no_firm_statements", detail)

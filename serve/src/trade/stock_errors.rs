@@ -54,6 +54,8 @@ pub fn for_alpaca(problem: &mut Problem) {
     problem.number = Some(match problem.code {
         "bad_request" | CLIENT_ID_USED => 40_010_001,
         "aggregate_exposure" | "shares_threshold" | "max_notional" | "volume_limit" => 40_310_000,
+        "entry_disabled" | "not_verified" | "restricted" | "collar" | "open_orders"
+        | "firm_limit" => 40_310_000,
         OUTCOME_UNKNOWN => 50_410_000,
         // Alpaca's general numbers: the status, then 10000.
         _ => u32::from(problem.status) * 100_000 + 10_000,

@@ -259,6 +259,7 @@ mod tests {
             id: "a".into(),
             secret: SECRET.into(),
             account: AccountName::new("A001").unwrap(),
+            firm: Alpha::BLANK,
             role: Role::Read,
             entitled: Default::default(),
             capacity: Default::default(),

@@ -5,7 +5,7 @@ use super::text;
 use serde_json::{Value, json};
 
 /// A new order for each API, with `more` fields.
-fn new_order(route: &str, more: &Value) -> String {
+pub fn new_order(route: &str, more: &Value) -> String {
     let mut order = match route {
         "/v1/orders" => {
             json!({ "client_order_id": "new", "symbol": "ALPH", "shares": 10, "price": "9" })
@@ -51,16 +51,16 @@ fn what_is_not_offered_is_refused_by_name_and_changes_nothing() {
     }
     for route in ["/v1/orders", "/orders", "/v2/orders"] {
         let fields = json!({
-            "stp": "dc", "cancel_after": "min", "display_amount": "9", "max_floor": 1, "stop": "loss", "stop_price": "8",
-            "stopLossPrice": 8, "post_only": true, "reduceOnly": true, "notional": 90, "capacity": "mine", "any": false,
+            "stp": "all", "self_match": "all", "cancel_after": "min", "display_amount": "9", "max_floor": 1, "stop": "loss", "stop_price": "8",
+            "stopLossPrice": 8, "post_only": "yes", "reduceOnly": true, "notional": 90, "capacity": "mine", "any": false,
         });
         for (name, value) in fields.as_object().unwrap() {
             refused(&format!("POST {route}"), &new_order(route, &json!({ name: value })), name);
         }
         refused(&format!("POST {route}?stop_price=8"), &new_order(route, &json!({})), "stop_price");
-        for path in [route, &format!("{route}/{id}")] {
-            refused(&format!("DELETE {path}?side=sell"), "", "side");
-            refused(&format!("DELETE {path}"), r#"{"side":"sell"}"#, "side");
+        for (path, side) in [(route, "short"), (&format!("{route}/{id}"), "sell")] {
+            refused(&format!("DELETE {path}?side={side}"), "", "side");
+            refused(&format!("DELETE {path}"), &json!({ "side": side }).to_string(), "side");
         }
     }
     refused(&format!("PATCH /v1/orders/{id}?price=9.01"), r#"{"shares":5}"#, "price");

@@ -93,13 +93,18 @@ trade = "127.0.0.1:0"
 impl Host {
     /// With both running.
     pub fn new() -> Host {
+        Host::with("")
+    }
+
+    /// The same with more tables in the configuration.
+    pub fn with(more: &str) -> Host {
         let dir = tempfile::tempdir().unwrap();
         // Held until all are known, so that they differ.
         let sockets = [(); 4].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
         let ports = sockets.each_ref().map(|socket| socket.local_addr().unwrap().port());
         drop(sockets);
         let path = dir.path().join("rialto.toml");
-        let text = text(ports);
+        let text = text(ports) + more;
         std::fs::write(&path, &text).unwrap();
         let exchange = ExchangeConfig::parse(&path, &text).unwrap_or_else(|e| panic!("{e}"));
         let mut config = Config::parse(&path, exchange, &text).unwrap_or_else(|e| panic!("{e}"));
@@ -131,6 +136,15 @@ impl Host {
         self.config.snapshots = snapshots;
         self.config.metrics = Some(([127, 0, 0, 1], 0).into());
         self.start_services();
+    }
+
+    /// Does what SIGHUP does, with more in the configuration.
+    pub fn reload(&self, more: &str) {
+        let path = self.dir.path().join("rialto.toml");
+        let text = std::fs::read_to_string(&path).unwrap() + more;
+        let exchange = ExchangeConfig::parse(&path, &text).unwrap_or_else(|e| panic!("{e}"));
+        let config = Config::parse(&path, exchange, &text).unwrap_or_else(|e| panic!("{e}"));
+        self.services.as_ref().unwrap().reload(&config);
     }
 
     /// Waits until the metrics have this line.
@@ -208,7 +222,7 @@ impl Host {
     }
 
     /// Waits until the exchange says something, at most for a moment.
-    fn news(&self) {
+    pub fn news(&self) {
         let mut news = self.services.as_ref().unwrap().live.news();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         let moment = Duration::from_millis(50);

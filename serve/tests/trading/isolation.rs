@@ -32,6 +32,8 @@ fn call(method: &str, path: &str, id: &str) -> Option<(String, String)> {
         ("POST", "/orders") => json!({ "product_id": "ALPH-USD", "side": "buy", "price": "1", "size": "1", "client_oid": client }).to_string(),
         ("POST", "/v2/orders") => json!({ "symbol": "ALPH", "side": "buy", "type": "limit", "time_in_force": "day", "limit_price": 1.0, "qty": 1.0, "client_order_id": client }).to_string(),
         ("POST", "/v1/cancel-after") => json!({ "seconds": 0 }).to_string(),
+        ("POST", "/v1/order-entry" | "/order-entry") => json!({ "enabled": true }).to_string(),
+        ("PATCH", "/v2/account/configurations") => json!({ "suspend_trade": true }).to_string(),
         ("PATCH", "/v1/orders/{id}") => json!({ "shares": 1 }).to_string(),
         ("PATCH", "/v2/orders/{id}") => json!({ "qty": 1 }).to_string(),
         ("GET", _) | ("DELETE", "/v1/orders" | "/orders" | "/v2/orders") => String::new(),
@@ -60,9 +62,8 @@ fn stock_paths(host: &mut Host) -> BTreeSet<String> {
     host.stop_services();
     // Axum lists its routes in debug output only, and it takes a whole service to have them.
     let stop = Arc::new(AtomicBool::new(true));
-    let (trading, threads) = trade::start(&host.config, &Arc::default(), &stop).unwrap();
+    let trading = trade::start(&host.config, &Arc::default(), &stop).unwrap();
     let routes = format!("{:?}", trade::router(trading).split_for_parts().0);
-    threads.into_iter().for_each(|thread| thread.join().unwrap());
     host.start_services();
     let paths = routes.split('"').filter(|text| text.starts_with('/') && !text.starts_with("/v1/"));
     // Nor what it has for paths that are none.
@@ -71,7 +72,7 @@ fn stock_paths(host: &mut Host) -> BTreeSet<String> {
 
 /// All that the owner of A001 can ask about it.
 fn all_of_a(host: &Host) -> Vec<Value> {
-    let paths = ["orders", "executions", "positions", "balances", "limits"];
+    let paths = ["orders", "executions", "positions", "balances", "limits", "order-entry"];
     paths.map(|path| host.insist("a", &format!("GET /v1/{path}"), "").1).into()
 }
 

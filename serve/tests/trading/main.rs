@@ -2,7 +2,9 @@
 
 mod entitled;
 mod changes;
+mod controls;
 mod fields;
+mod operated;
 mod host;
 mod isolation;
 mod late;

@@ -218,6 +218,11 @@ impl Account {
         }
     }
 
+    /// How many orders it has open. O(1).
+    pub fn open_count(&self) -> usize {
+        self.open.len()
+    }
+
     /// Its open orders, oldest first.
     pub fn open_orders(&self) -> impl Iterator<Item = &Order> {
         self.open.iter().filter_map(|seq| self.orders.get(seq))

@@ -1,6 +1,7 @@
 //! The account: cash, positions, own trades.
 
 use super::super::Trading;
+use super::super::entry::OrderEntry;
 use super::super::keys::Caller;
 use super::super::lists::Executed;
 use super::super::positions::{Valued, value, worth};
@@ -56,11 +57,11 @@ pub async fn account(
             let price = worth(symbol).unwrap_or_default();
             sum.saturating_add(value(price, position.free + position.held))
         });
-        let name = account.name.text();
+        let (name, entry) = (account.name.text(), OrderEntry::of(records, account));
         json!({
             "id": uuid(Named::Account, &name),
             "account_number": name,
-            "status": "ACTIVE",
+            "status": if entry.verified { "ACTIVE" } else { "APPROVAL_PENDING" },
             "currency": "USD",
             "cash": Money(cash),
             "buying_power": Money(free.0),
@@ -79,7 +80,8 @@ pub async fn account(
             "multiplier": "1",
             "shorting_enabled": false,
             "account_blocked": false,
-            "trading_blocked": false,
+            "trading_blocked": entry.firm_blocked || !entry.verified,
+            "trade_suspended_by_user": !entry.enabled,
             "transfers_blocked": false,
         })
     })?;

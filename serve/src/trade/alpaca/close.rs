@@ -58,6 +58,8 @@ impl Trading {
             shares: u32::try_from(shares).unwrap_or(u32::MAX),
             time_in_force: None,
             capacity: None,
+            post_only: None,
+            self_match: None,
             is_id_made: true,
         };
         let placed = self.place(caller, &request).await?;
@@ -132,7 +134,7 @@ pub async fn close_all(
     match cancel_orders.as_deref() {
         None | Some("false" | "False") => {}
         Some("true" | "True") => {
-            trading.cancel_orders(&caller, None).await?;
+            trading.cancel_orders(&caller, Default::default()).await?;
         }
         Some(_) => return Err(Problem::bad_request("cancel_orders must be true or false").into()),
     }

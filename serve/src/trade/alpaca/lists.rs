@@ -59,6 +59,9 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "status": status_text(order),
         "extended_hours": false,
         "legs": null,
+        "post_only": answer.post_only,
+        "self_match": answer.self_match,
+        "reason": answer.reason_code,
     })
 }
 

@@ -1,6 +1,7 @@
 //! Market data: assets, bars, trades, quotes.
 
 use super::super::Trading;
+use super::super::reasons::halt_reason;
 use super::pages::{Ask, Page, Window, bad_token, check_currency, names};
 use super::words::{Named, Number, locate, uuid};
 use crate::history::{CandleQuery, Length, Place, TradeQuery};
@@ -29,7 +30,7 @@ impl Trading {
     }
 }
 
-fn asset_json(Listing { spec, state, tick }: Listing) -> Value {
+fn asset_json((Listing { spec, state, tick }, halt): (Listing, Option<String>)) -> Value {
     let name = spec.symbol.text();
     json!({
         "id": uuid(Named::Asset, &name),
@@ -39,6 +40,7 @@ fn asset_json(Listing { spec, state, tick }: Listing) -> Value {
         "name": name,
         "status": "active",
         "tradable": state == b'T',
+        "halt_reason": halt,
         "marginable": false,
         "shortable": false,
         "easy_to_borrow": false,
@@ -66,9 +68,7 @@ pub async fn assets(
         && wanted.asset_class.is_none_or(|class| class == "us_equity")
         && wanted.exchange.is_none_or(|exchange| exchange.is_empty())
         && wanted.attributes.is_none_or(|attributes| attributes.is_empty());
-    Ok(Json(
-        trading.read(Records::listings)?.into_iter().filter(|_| some).map(asset_json).collect(),
-    ))
+    Ok(Json(trading.listings()?.into_iter().filter(|_| some).map(asset_json).collect()))
 }
 
 pub async fn asset(
@@ -78,7 +78,8 @@ pub async fn asset(
     let found = trading.read(|records| {
         let locate = locate(records, &wanted)?;
         let ticks = records.genesis().tick_ranges.iter().filter(|range| range.locate == locate);
-        Some(Listing::new(records.market.symbol(locate)?, &ticks.copied().collect::<Vec<_>>()))
+        let symbol = records.market.symbol(locate)?;
+        Some((Listing::new(symbol, &ticks.copied().collect::<Vec<_>>()), halt_reason(symbol)))
     })?;
     let none = || Problem::not_found("unknown_symbol", format!("there is no asset {wanted:?}"));
     found.map(asset_json).map(Json).ok_or_else(none)

@@ -6,6 +6,7 @@
 
 mod account;
 mod close;
+mod configuration;
 mod hours;
 mod lists;
 mod market;
@@ -40,6 +41,7 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/v2/account", get(account::account))
         .route("/v2/account/activities", get(account::activities))
         .route("/v2/account/activities/{kind}", get(account::activities_of_kind))
+        .route("/v2/account/configurations", get(configuration::read).patch(configuration::change))
         .route("/v2/orders", get(lists::list).post(orders::place).delete(orders::cancel_all))
         .route("/v2/orders:by_client_order_id", get(lists::by_client_order_id))
         .route("/v2/orders/{id}", get(lists::look_up).patch(orders::change).delete(orders::cancel))

@@ -5,7 +5,7 @@ use super::super::access::{Input, Nothing, OptionalBody};
 use super::super::client_ids::random_id;
 use super::super::keys::Caller;
 use super::super::refusals::Refusal;
-use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields};
+use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields, side};
 use super::lists::order_json;
 use super::words::{Digits, locate};
 use crate::http::{Params, Problem};
@@ -13,6 +13,7 @@ use crate::records::accounts::Status;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use rialto::broker::OrderFilter;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -32,6 +33,8 @@ pub struct NewOrder {
     extended_hours: Option<bool>,
     position_intent: Option<String>,
     capacity: Option<String>,
+    post_only: Option<bool>,
+    self_match: Option<String>,
     #[serde(flatten)]
     others: OtherFields,
 }
@@ -76,6 +79,8 @@ impl NewOrder {
             shares: shares(&qty)?,
             time_in_force: Some(time_in_force.into()),
             capacity: self.capacity,
+            post_only: self.post_only,
+            self_match: self.self_match,
         })
     }
 }
@@ -139,13 +144,30 @@ pub async fn cancel(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// Which orders to cancel. Alpaca has neither parameter.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OfOrders {
+    symbol: Option<String>,
+    side: Option<String>,
+}
+
 pub async fn cancel_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    _: Params<Nothing>,
+    Params(params): Params<OfOrders>,
     _: OptionalBody<Nothing>,
 ) -> Result<(StatusCode, Json<Value>), Refusal> {
-    let canceled = trading.cancel_orders(&caller, None).await?;
+    let symbol = |name: &str| {
+        let found = trading
+            .read(|records| Some(records.market.symbol(locate(records, name)?)?.spec.symbol))?;
+        let detail = format!("there is no symbol {name:?}, so nothing was canceled");
+        found.ok_or_else(|| Problem::not_found("unknown_symbol", detail))
+    };
+    let symbol = params.symbol.as_deref().map(symbol).transpose()?;
+    let side = params.side.as_deref().map(side).transpose()?;
+    let canceled =
+        trading.cancel_orders(&caller, OrderFilter { account: None, symbol, side }).await?;
     let ended = canceled.ended.iter().map(|id| json!({ "id": id, "status": 200 }));
     let body = json!({ "message": "another program entered this order: cancel it there" });
     let open = canceled.of_others.iter().map(|id| json!({ "id": id, "status": 409, "body": body }));

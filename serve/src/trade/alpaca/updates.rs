@@ -237,7 +237,7 @@ fn earlier(answer: &Value, status: &str, (shares, cash): (Quantity, Notional)) -
     let mut order = answer.clone();
     order["status"] = status.into();
     order["filled_qty"] = shares.0.to_string().into();
-    for end in ["filled_at", "canceled_at", "expired_at", "replaced_at", "replaced_by"] {
+    for end in ["filled_at", "canceled_at", "expired_at", "replaced_at", "replaced_by", "reason"] {
         order[end] = Value::Null;
     }
     let count = u64::from(shares.0);

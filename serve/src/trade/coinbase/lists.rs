@@ -5,7 +5,7 @@ use super::super::answers::OrderAnswer;
 use super::super::keys::Caller;
 use super::super::lists::{Executed, Listed, Source};
 use super::super::ticks::Ticks;
-use super::words::{CURRENCY, asset, locate, number, product};
+use super::words::{CURRENCY, STP, asset, locate, number, product};
 use crate::history::accounts::{Cursor, Query, Row};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
@@ -52,7 +52,10 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         "price": answer.price.map(|price| number(price.0)),
         "size": order.shares.0.to_string(),
         "time_in_force": time_in_force,
-        "post_only": false,
+        "post_only": answer.post_only,
+        "stp": STP.iter().find(|(_, word)| Some(*word) == answer.self_match).map(|(stp, _)| stp),
+        "reject_reason": answer.reason_code.filter(|_| order.status == Status::Rejected),
+        "cancel_reason": answer.reason_code.filter(|_| order.status != Status::Rejected),
         "created_at": answer.created,
         "done_at": (!order.is_open()).then_some(answer.changed),
         "filled_size": order.executed.0.to_string(),

@@ -44,23 +44,23 @@ pub async fn time(State(trading): State<Arc<Trading>>) -> Json<Value> {
 }
 
 pub async fn products(State(trading): State<Arc<Trading>>) -> Answer {
-    let products =
-        trading.read(Records::listings)?.into_iter().map(|Listing { spec, state, tick }| {
-            json!({
-                "id": product(spec.symbol),
-                "base_currency": asset(spec.symbol),
-                "quote_currency": CURRENCY,
-                "base_increment": spec.lot.to_string(),
-                "quote_increment": number(tick.into()),
-                "min_market_funds": number(spec.price_min.0.into()),
-                "margin_enabled": false,
-                "post_only": false,
-                "limit_only": false,
-                "cancel_only": state == b'P',
-                "trading_disabled": state != b'T',
-                "status": "online",
-            })
-        });
+    let products = trading.listings()?.into_iter().map(|(Listing { spec, state, tick }, halt)| {
+        json!({
+            "id": product(spec.symbol),
+            "base_currency": asset(spec.symbol),
+            "quote_currency": CURRENCY,
+            "base_increment": spec.lot.to_string(),
+            "quote_increment": number(tick.into()),
+            "min_market_funds": number(spec.price_min.0.into()),
+            "margin_enabled": false,
+            "post_only": false,
+            "limit_only": false,
+            "cancel_only": state == b'P',
+            "trading_disabled": state != b'T',
+            "status": "online",
+            "status_message": halt.unwrap_or_default(),
+        })
+    });
     Ok(Json(products.collect()))
 }
 

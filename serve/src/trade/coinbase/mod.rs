@@ -15,6 +15,7 @@ mod words;
 
 use super::Trading;
 use super::access::authorise;
+use super::entry;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::get;
@@ -38,6 +39,7 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/orders/{id}", get(lists::look_up).delete(orders::cancel))
         .route("/fills", get(lists::fills))
         .route("/accounts", get(lists::accounts))
+        .route("/order-entry", get(entry::order_entry).post(entry::switch_order_entry))
         .route("/fees", get(lists::fees))
         .route_layer(from_fn_with_state(trading.clone(), authorise));
     public.merge(private).with_state(trading)

@@ -1,6 +1,7 @@
 //! The messages of `/feed`: copied from the records, made into texts after their lock is released.
 
 use super::super::answers::Names;
+use super::super::reasons::code_of_order;
 use super::words::{number, product};
 use crate::http::Problem;
 use crate::market::answers::side_text;
@@ -220,7 +221,7 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
         };
         let message = json!({
             "type": kind, "order_id": id, "side": side, "price": price, "reason": reason,
-            "size": order.shares.0.to_string(), "remaining_size": left,
+            "size": order.shares.0.to_string(), "remaining_size": left, "cancel_reason": code_of_order(order),
         });
         tell(order.changed_seq, if order.is_open() { 2 } else { 3 }, order.changed, message);
     }

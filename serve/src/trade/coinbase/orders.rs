@@ -6,12 +6,14 @@ use super::super::client_ids::random_id;
 use super::super::keys::Caller;
 use super::super::reasons::SHARES_MAX;
 use super::super::refusals::Refusal;
-use super::super::requests::{NewOrderRequest, OtherFields};
+use super::super::requests::{NewOrderRequest, OtherFields, side};
 use super::lists::order_json;
+use super::words::STP;
 use crate::http::{Params, Problem};
 use crate::records::accounts::{Status, Terms};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
+use rialto::broker::OrderFilter;
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;
 use serde::Deserialize;
@@ -32,6 +34,8 @@ pub struct NewOrder {
     client_oid: Option<String>,
     time_in_force: Option<String>,
     capacity: Option<String>,
+    post_only: Option<bool>,
+    stp: Option<String>,
     funds: Option<Value>,
     #[serde(flatten)]
     others: OtherFields,
@@ -40,9 +44,7 @@ pub struct NewOrder {
 /// True for a field that says what is so for every order of `size` shares.
 fn holds(name: &str, value: &Value, size: Option<u64>) -> bool {
     match name {
-        "post_only" | "postOnly" | "reduce_only" | "reduceOnly" | "overdraft_enabled" => {
-            *value == false
-        }
+        "postOnly" | "reduce_only" | "reduceOnly" | "overdraft_enabled" => *value == false,
         // Shares that others may see.
         "max_floor" | "display_amount" => {
             let shown = parse_decimal(value.to_string().trim_matches('"'), 0);
@@ -70,6 +72,11 @@ impl NewOrder {
             Some("FOK") => Some("fok".into()),
             Some(_) => return Err(Problem::bad_request("time_in_force must be GTC, IOC or FOK")),
         };
+        let self_match = |stp: String| {
+            let found =
+                STP.iter().find(|(known, _)| *known == stp).map(|(_, word)| word.to_string());
+            found.ok_or_else(|| Problem::bad_request("stp must be dc, co, cn, cb or none"))
+        };
         Ok(NewOrderRequest {
             is_id_made: self.client_oid.is_none(),
             client_order_id: self.client_oid.map_or_else(random_id, Ok)?,
@@ -81,6 +88,8 @@ impl NewOrder {
             shares: u32::try_from(size).unwrap_or(u32::MAX),
             time_in_force,
             capacity: self.capacity,
+            post_only: self.post_only,
+            self_match: self.stp.map(self_match).transpose()?,
         })
     }
 }
@@ -164,12 +173,26 @@ pub async fn cancel(
     Ok(Json(trading.order_answer(&order)?.id.into()))
 }
 
+/// The same for a cancel of all orders. Coinbase has no `side`.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OfOrders {
+    product_id: Option<String>,
+    side: Option<String>,
+}
+
 pub async fn cancel_all(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
-    Params(params): Params<OfProduct>,
-    OptionalBody(body): OptionalBody<OfProduct>,
+    Params(params): Params<OfOrders>,
+    OptionalBody(body): OptionalBody<OfOrders>,
 ) -> Answer {
-    let symbol = params.symbol(&body, &trading)?;
-    Ok(Json(trading.cancel_orders(&caller, symbol).await?.ended.into()))
+    if params.side.as_ref().zip(body.side.as_ref()).is_some_and(|(one, two)| one != two) {
+        return Err(Problem::bad_request("side behind the ? is not that of the body").into());
+    }
+    let side = params.side.or(body.side).as_deref().map(side).transpose()?;
+    let [one, two] =
+        [params.product_id, body.product_id].map(|product_id| OfProduct { product_id });
+    let filter = OrderFilter { account: None, symbol: one.symbol(&two, &trading)?, side };
+    Ok(Json(trading.cancel_orders(&caller, filter).await?.ended.into()))
 }

@@ -2,6 +2,10 @@
 
 pub use super::products::{CURRENCY, asset, locate, product};
 
+/// Values of `stp`, each with its word on `/v1`. Coinbase has no `none`.
+pub const STP: [(&str, &str); 5] =
+    [("dc", "decrement"), ("co", "oldest"), ("cn", "newest"), ("cb", "both"), ("none", "none")];
+
 /// An amount in 1/10,000 without trailing zeros: `10`, `10.5`.
 pub fn number(units: u64) -> String {
     let text = format!("{}.{:04}", units / 10_000, units % 10_000);

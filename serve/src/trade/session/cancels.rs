@@ -1,8 +1,14 @@
 //! Cancels that belong together: of one order, of all orders of an account, and those of a deadline that has passed.
+//!
+//! Many orders are first given one mass cancel. Those that are still open after it get a cancel each. So a mass cancel that
+//! is lost, refused, or not offered on this day needs no handling of its own.
 
 use super::{Message, Sent, Session};
 use crate::records::Records;
+use crate::records::accounts::{OrderKey, Terms};
 use crate::trade::desk::{Ask, UnderWay, Way};
+use crate::trade::entry::has_controls;
+use rialto::broker::{OrderFilter, SendError};
 use rialto::clock::Clock;
 use rialto::net::Port;
 use rialto::types::*;
@@ -12,7 +18,7 @@ use tokio::sync::oneshot;
 /// Cancels of mass cancels under way at once: a quarter of what the broker holds, so that others find room.
 const CANCELS_MAX: usize = 256;
 /// Pause between two looks at deadlines, and before a deadline is tried again that the exchange refused.
-const LOOK_NS: u64 = 100_000_000;
+pub const LOOK_NS: u64 = 100_000_000;
 pub const AGAIN_NS: u64 = 1_000_000_000;
 
 /// Cancels that belong together.
@@ -20,6 +26,8 @@ pub struct Sweep {
     pub left: Vec<(Urn, Quantity)>,
     pub under_way: usize,
     tried: Vec<Urn>,
+    /// Its mass cancel or switch is under way.
+    waits: bool,
     done: Done,
 }
 
@@ -39,15 +47,11 @@ impl Sweep {
 
 impl<P: Port> Session<P> {
     /// Open orders of an account that this session entered, those under way included, with what they are canceled to.
-    pub fn open_orders(
-        &self,
-        account: AccountName,
-        symbol: Option<Symbol>,
-    ) -> Vec<(Urn, Quantity)> {
-        let of_symbol = |found: Symbol| symbol.is_none_or(|wanted| wanted == found);
+    pub fn open_orders(&self, account: AccountName, filter: OrderFilter) -> Vec<(Urn, Quantity)> {
+        let fits = |terms: &Terms| filter.admits(terms.symbol, terms.side);
         let state = self.desk.state();
         let sent = |way: &UnderWay| match way.way {
-            Way::Sent(urn) if way.account == account && of_symbol(way.terms.symbol) => Some(urn),
+            Way::Sent(urn) if way.account == account && fits(&way.terms) => Some(urn),
             _ => None,
         };
         let mut urns: Vec<Urn> = state.under_way.values().filter_map(sent).collect();
@@ -56,7 +60,7 @@ impl<P: Port> Session<P> {
             let slot = accounts.session_slot(self.desk.user);
             let open =
                 accounts.account(account).into_iter().flat_map(|account| account.open_orders());
-            let own = open.filter(|o| Some(o.key.session) == slot && of_symbol(o.terms.symbol));
+            let own = open.filter(|o| Some(o.key.session) == slot && fits(&o.terms));
             own.map(|order| order.key.urn).collect::<Vec<Urn>>()
         };
         urns.extend(self.live.read(in_records).unwrap_or_default());
@@ -68,7 +72,69 @@ impl<P: Port> Session<P> {
     pub fn begin_sweep(&mut self, left: Vec<(Urn, Quantity)>, done: Done) {
         let tried = left.iter().map(|(urn, _)| *urn).collect();
         self.sweeps_begun += 1;
-        self.sweeps.insert(self.sweeps_begun, Sweep { left, under_way: 0, tried, done });
+        self.sweeps
+            .insert(self.sweeps_begun, Sweep { left, under_way: 0, tried, waits: false, done });
+    }
+
+    /// Begins to cancel the orders of `account` that fit the symbol and side of `filter`.
+    pub fn cancel_all(&mut self, account: AccountName, filter: OrderFilter, done: Done) {
+        let open = self.open_orders(account, filter);
+        // One that comes while the exchange refuses cancels would wait, and act long after its client was told so.
+        let is_mass = open.len() > 1
+            && Self::room(&self.broker, &self.pace, self.clock.now()) > 0
+            && self.live.read(|records| has_controls(records) && records.takes_cancels())
+                == Some(true);
+        self.begin_sweep(open, done);
+        if is_mass {
+            let sent = self.broker.mass_cancel(&OrderFilter { account: Some(account), ..filter });
+            self.requested(sent);
+        }
+    }
+
+    /// Sends the switch, and tells `done` when it is concluded.
+    pub fn switch_entry(&mut self, account: AccountName, enable: bool, done: oneshot::Sender<()>) {
+        self.begin_sweep(Vec::new(), Done::One(done));
+        let sent = match enable {
+            true => self.broker.enable_entry(Some(account)),
+            false => self.broker.disable_entry(Some(account)),
+        };
+        self.requested(sent);
+    }
+
+    /// The newest sweep waits for this request, if it was taken.
+    fn requested(&mut self, sent: Result<rialto::broker::Sent, SendError>) {
+        if let (Ok(sent), Some(sweep)) = (sent, self.sweeps.get_mut(&self.sweeps_begun)) {
+            (sweep.waits, sweep.under_way) = (true, 1);
+            self.sent.insert(
+                sent.sequence,
+                Sent { message: Message::Request(self.sweeps_begun), applied: false },
+            );
+        }
+    }
+
+    /// A message of this sweep is concluded.
+    pub fn concluded(&mut self, sweep: u64) {
+        if let Some(sweep) = self.sweeps.get_mut(&sweep) {
+            (sweep.waits, sweep.under_way) = (false, sweep.under_way - 1);
+        }
+    }
+
+    /// Takes orders that have ended off the sweeps of many orders, from the end at which cancels are sent. A long mass
+    /// cancel goes on after it is concluded, so this is done before each batch of cancels.
+    fn drop_ended(&mut self) {
+        for sweep in self.sweeps.values_mut().filter(|sweep| !sweep.left.is_empty()) {
+            let (Done::All(account, _) | Done::Deadline(account, _)) = sweep.done else { continue };
+            self.live.read(|records| {
+                let accounts = &records.accounts;
+                let Some(session) = accounts.session_slot(self.desk.user) else { return };
+                let has_ended = |&mut (urn, _): &mut (Urn, Quantity)| {
+                    accounts
+                        .order(account, OrderKey { session, urn })
+                        .is_some_and(|order| !order.is_open())
+                };
+                while sweep.left.pop_if(has_ended).is_some() {}
+            });
+        }
     }
 
     /// True while all orders of an account are being canceled because somebody asked for it.
@@ -88,6 +154,7 @@ impl<P: Port> Session<P> {
 
     /// Sends cancels as far as there is room, and tells who waits for those that are concluded.
     pub fn send_cancels(&mut self) {
+        self.drop_ended();
         let now = self.clock.now();
         let mass = self.sweeps.values().filter(|sweep| sweep.is_mass());
         let mut mass_under_way: usize = mass.map(|sweep| sweep.under_way).sum();
@@ -99,7 +166,8 @@ impl<P: Port> Session<P> {
         let mut ended = Vec::new();
         for (&number, sweep) in &mut self.sweeps {
             let mass = sweep.is_mass();
-            while (!mass || mass_under_way < CANCELS_MAX)
+            while !sweep.waits
+                && (!mass || mass_under_way < CANCELS_MAX)
                 && Self::room(&self.broker, &self.pace, now) > if mass { reserved } else { 0 }
                 && let Some(&(urn, total)) = sweep.left.last()
                 && let Ok(sent) = self.broker.cancel(urn, total)
@@ -154,15 +222,14 @@ impl<P: Port> Session<P> {
             drop(state);
             // What was asked for before is sent first, and then canceled with the others.
             if !waits {
-                let open = self.open_orders(account, None);
-                self.begin_sweep(open, Done::Deadline(account, at));
+                self.cancel_all(account, OrderFilter::default(), Done::Deadline(account, at));
             }
         }
     }
 
     /// All cancels of a deadline are concluded. While the exchange refuses them, they are tried again.
     fn canceled(&mut self, account: AccountName, at: Nanos) {
-        if !self.open_orders(account, None).is_empty() {
+        if !self.open_orders(account, OrderFilter::default()).is_empty() {
             self.again = self.clock.now().plus(AGAIN_NS);
             return;
         }
