@@ -6,8 +6,14 @@
 
 use crate::counting::calls;
 use crate::venue::{MS, Options, Venue, client::*};
+use rialto::exchange::Exchange;
+use rialto::exchange::act::*;
+use rialto::exchange::command::{Command, Mode};
+use rialto::exchange::event::{Event, EventBody, EventSink};
+use rialto::exchange::genesis::Room;
 use rialto::gateway::Rate;
 use rialto::net::capture::Capture;
+use rialto::types::*;
 
 /// Cycles of the order path until it is idle; allocator calls in them.
 fn counted(venue: &mut Venue) -> u64 {
@@ -86,4 +92,58 @@ fn check(segment_bytes: u64, capture: Option<Capture>) {
     assert_eq!(total, 0, "allocator calls in {rounds} rounds; last in round, calls: {worst:?}");
     assert!(venue.publisher.counters().messages.get() > 3 * rounds);
     venue.engine.exchange().check();
+}
+
+/// Counts the acts that were done, and keeps nothing.
+struct Done(usize);
+
+impl EventSink for Done {
+    fn emit(&mut self, _: Nanos, event: &Event) {
+        self.0 += usize::from(matches!(event.body, EventBody::Enacted(_)));
+    }
+}
+
+/// Orders wait while an act is applied, and an allocation can fail on a host with locked memory.
+#[test]
+fn no_act_allocates_in_the_exchange() {
+    let mut genesis = crate::venue::genesis(2);
+    genesis.admin.room = Room { symbols: 1, accounts: 1, sessions: 1, acts: 100 };
+    let (symbol, firm, account) = (Alpha(*b"NEWC    "), Alpha(*b"NEWF"), Alpha(*b"NEWA"));
+    let (user, bounds, price) = (Alpha(*b"NEWU01"), Bounds::default(), Price(1_000_000));
+    let allow = Allow::new([([127, 0, 0, 1], 32)]).unwrap();
+    let (price_min, price_max, reference) = (Price(100), Price(20_000_000), price);
+    let deeds = [
+        Deed::AddFirm { firm, bounds, prevention: Prevention::Both },
+        Deed::AddAccount { account, firm, bounds, verified: true },
+        Deed::AddSession { user, firm, account, rate: 1, burst: 1, allow, key: 0 },
+        Deed::AddSymbol {
+            symbol,
+            tick: 100,
+            lot: 1,
+            price_min,
+            price_max,
+            protection: 0,
+            band: 9,
+            reference,
+        },
+        Deed::Deposit { account, symbol, amount: 5, id: Alpha([b'1'; 48]) },
+        Deed::Restrict { target: Target::Firm(firm), symbol, on: true, own: false },
+        Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Band, value: 0, own: false },
+        Deed::Halt { target: Target::Market, code: Alpha::BLANK },
+        Deed::Block { firm, cancel: true, own: false },
+    ];
+    let (mut exchange, mut done) = (Exchange::new(&genesis).unwrap(), Done(0));
+    exchange.apply(Seq(1), Nanos(1), &Command::Genesis(&genesis.encode()), &mut done);
+    // In this mode the block's mass cancel has to wait.
+    exchange.apply(Seq(2), Nanos(1), &Command::Mode(Mode::Halt), &mut done);
+    let (before, mut id) = (calls(), 2);
+    for deed in deeds {
+        for (by, deed) in [(b'A', deed), (b'B', Deed::Approve { request: Seq(id + 1) })] {
+            id += 1;
+            let (by, member, deed) = (Alpha([by; 16]), Alpha::BLANK, deed.pack());
+            let act = Act { id, by, member, lapse_seconds: 1, deed, why: Why::NONE };
+            exchange.apply(Seq(id), Nanos(id), &Command::Act(&act.bytes()), &mut done);
+        }
+    }
+    assert_eq!((calls() - before, done.0), (0, deeds.len()));
 }
