@@ -194,7 +194,7 @@ impl Shadow {
             }
             None => {
                 commands.seek(0);
-                let trail = Trail::new(genesis.genesis().sessions.len());
+                let trail = Trail::new(genesis.genesis().sessions_max());
                 let nothing = |log_id| Reach {
                     log_id,
                     seq: Seq(0),

@@ -215,7 +215,7 @@ fn write_day(dir: &Path, plan: &Plan, core_version: u16) -> Result<PathBuf, Box<
     let events = writers.pop().expect("one for each log");
     let existing = day.log(LogIndex::Event).reader_unbounded()?;
     let outbound =
-        Outbound::new(events, existing, day.control().clone(), 1, genesis.sessions.len());
+        Outbound::new(events, existing, day.control().clone(), 1, genesis.sessions_max());
     let make_room = || {
         archiver.duty_cycle(clock.now());
         day.control().archive_failed().or(day.control().archive_waits()).is_none()

@@ -4,8 +4,10 @@
 //! need not follow a whole log for one number. Egress writes [`SessionBoard`], the engine writes
 //! [`EngineStatus`]; ingress and timer read. Must not know the agents.
 
+mod grant;
 mod sessions;
 mod status;
 
+pub use grant::Grant;
 pub use sessions::{Binding, SessionBoard};
 pub use status::EngineStatus;

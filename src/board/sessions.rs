@@ -1,14 +1,15 @@
 //! SessionBoard: what egress learns from committed events, for ingress and timer to read.
 //!
-//! Per slot: the binding (a sequence lock over eight words), the client sequence applied through,
+//! Per slot: binding and grant (under one sequence lock), the client sequence applied through,
 //! the next report, and when the session was last heard (written by ingress). Egress is the only
 //! writer of all but the last. Everything on it is committed: ingress draws the next login
 //! generation, drops duplicates and checks tokens by it. Must not know datagrams or commands.
 
+use super::grant::{self, Grant};
 use crate::types::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering, fence};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering, fence};
 
 /// The committed binding of a session, or what is left of the last one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,6 +120,36 @@ struct Place {
     heard: Heard,
 }
 
+impl Place {
+    /// Its version, and `shared`, which that version guards. Retries while egress writes.
+    #[inline]
+    fn read<const N: usize>(&self, shared: &[AtomicU64; N]) -> (u64, [u64; N]) {
+        loop {
+            let before = self.version.load(Ordering::Acquire);
+            if before & 1 == 0 {
+                let words = shared.each_ref().map(|word| word.load(Ordering::Relaxed));
+                // The loads above may not sink below the second look at the version.
+                fence(Ordering::Acquire);
+                if self.version.load(Ordering::Relaxed) == before {
+                    return (before, words);
+                }
+            }
+            std::hint::spin_loop();
+        }
+    }
+
+    fn write<const N: usize>(&self, shared: &[AtomicU64; N], words: [u64; N]) {
+        let version = self.version.load(Ordering::Relaxed);
+        self.version.store(version + 1, Ordering::Relaxed);
+        // The odd version is seen before any of the new words.
+        fence(Ordering::Release);
+        for (shared, word) in shared.iter().zip(words) {
+            shared.store(word, Ordering::Relaxed);
+        }
+        self.version.store(version + 2, Ordering::Release);
+    }
+}
+
 #[derive(Debug, Default)]
 #[repr(align(64))]
 struct Heard(AtomicU64);
@@ -127,6 +158,9 @@ struct Heard(AtomicU64);
 #[derive(Debug)]
 pub struct SessionBoard {
     places: Box<[Place]>,
+    /// By slot, under the version of its place; apart from that, because they are seldom read.
+    grants: Box<[[AtomicU64; grant::WORDS]]>,
+    users: AtomicUsize,
     day_over: AtomicBool,
     /// When each session that the end of the day unbound had been told so; 0 = not yet.
     end_told: AtomicU64,
@@ -147,8 +181,11 @@ impl SessionBoard {
         for place in &places {
             place.next_report.store(1, Ordering::Relaxed);
         }
+        let spare = Grant::configured(User::BLANK).pack();
         Arc::new(SessionBoard {
             places,
+            grants: (0..sessions).map(|_| spare.map(AtomicU64::new)).collect(),
+            users: AtomicUsize::new(0),
             day_over: AtomicBool::new(false),
             end_told: AtomicU64::new(0),
             halted: AtomicBool::new(false),
@@ -170,12 +207,12 @@ impl SessionBoard {
         self.wall_ahead.store(ns, Ordering::Relaxed);
     }
 
-    /// Number of slots.
+    /// Number of slots, also the spare ones.
     pub fn sessions(&self) -> usize {
         self.places.len()
     }
 
-    /// Version of the slot's binding: changes with every [`SessionBoard::bind`]; even when stable.
+    /// Version of the slot's binding and grant: changes with every write of either; even when stable.
     /// A slot outside the table reads 0.
     #[inline]
     pub fn version(&self, slot: SessionSlot) -> u64 {
@@ -187,34 +224,36 @@ impl SessionBoard {
     #[inline]
     pub fn binding(&self, slot: SessionSlot) -> (u64, Binding) {
         let Some(place) = self.places.get(slot.0 as usize) else { return (0, Binding::NONE) };
-        loop {
-            let before = place.version.load(Ordering::Acquire);
-            if before & 1 == 0 {
-                let mut words = [0; WORDS];
-                for (word, shared) in words.iter_mut().zip(&place.words) {
-                    *word = shared.load(Ordering::Relaxed);
-                }
-                // The loads above may not sink below the second look at the version.
-                fence(Ordering::Acquire);
-                if place.version.load(Ordering::Relaxed) == before {
-                    return (before, unpack(&words));
-                }
-            }
-            std::hint::spin_loop();
-        }
+        let (version, words) = place.read(&place.words);
+        (version, unpack(&words))
     }
 
     /// Replaces the binding. Egress only.
     pub fn bind(&self, slot: SessionSlot, binding: &Binding) {
-        let Some(place) = self.places.get(slot.0 as usize) else { return };
-        let version = place.version.load(Ordering::Relaxed);
-        place.version.store(version + 1, Ordering::Relaxed);
-        // The odd version is seen before any of the new words.
-        fence(Ordering::Release);
-        for (shared, word) in place.words.iter().zip(pack(binding)) {
-            shared.store(word, Ordering::Relaxed);
+        if let Some(place) = self.places.get(slot.0 as usize) {
+            place.write(&place.words, pack(binding));
         }
-        place.version.store(version + 2, Ordering::Release);
+    }
+
+    /// Who the session is, and what acts have set for it; a blank user for a spare slot or one outside the table.
+    pub fn grant(&self, slot: SessionSlot) -> Grant {
+        let index = usize::from(slot.0);
+        let read = |place: &Place| Grant::unpack(&place.read(&self.grants[index]).1);
+        self.places.get(index).map_or(Grant::configured(User::BLANK), read)
+    }
+
+    /// Replaces the grant. Egress only; it fills the slots in their order.
+    pub fn set_grant(&self, slot: SessionSlot, grant: &Grant) {
+        let index = usize::from(slot.0);
+        if let Some(place) = self.places.get(index) {
+            place.write(&self.grants[index], grant.pack());
+            self.users.fetch_max(index + 1, Ordering::Release);
+        }
+    }
+
+    /// Slots that have a user: the first ones. The others are spare.
+    pub fn users(&self) -> usize {
+        self.users.load(Ordering::Acquire)
     }
 
     /// Client sequence applied through, committed.
@@ -305,7 +344,7 @@ impl SessionBoard {
     /// When the end was told; at once where there is no session.
     pub fn end_told(&self) -> Option<Nanos> {
         let at = self.end_told.load(Ordering::Acquire);
-        (at != 0 || self.places.is_empty()).then_some(Nanos(at))
+        (at != 0 || self.users() == 0).then_some(Nanos(at))
     }
 
     /// True after end of day.

@@ -31,7 +31,7 @@ const END_NS: u64 = 1_000 * MS;
 /// See the module's head.
 pub(super) struct Client {
     pub(super) name: SessionName,
-    key: [u8; 32],
+    pub(super) key: [u8; 32],
     pub(super) bound: bool,
     /// The end of the day ended the binding: its reports can still be had.
     pub(super) served: bool,

@@ -5,6 +5,7 @@
 //! writer of the [`SessionBoard`]. Order in a poll: reports, heartbeat, K, end; then replays. Must
 //! not know how an event came about, and counts nothing itself: all numbers are the exchange's.
 
+mod acts;
 mod deadlines;
 mod replays;
 #[cfg_attr(not(feature = "cli"), allow(dead_code))]
@@ -19,7 +20,7 @@ use crate::agent::Agent;
 use crate::board::SessionBoard;
 use crate::clock::Clock;
 use crate::counters::{Distribution, ReceiptBoard, counters};
-use crate::exchange::event::{Event, EventBody};
+use crate::exchange::event::{EndedBy, Event, EventBody};
 use crate::net::Port;
 use crate::planted::{self, Bug};
 use crate::ring::{Consumer, Producer};
@@ -41,6 +42,7 @@ counters! {
         applied_sent: "K sent",
         accepted_sent: "A sent",
         displaced: "J 'B' sent to an address that another login displaced",
+        expelled: "J sent to a client whose login an act has ended",
         ends: "datagrams with count 0xFFFF sent",
         replayed_reports: "reports sent again from memory",
         replay_packets: "datagrams of replays from memory",
@@ -60,6 +62,9 @@ const ASKS: usize = 64;
 /// came due together do so again every millisecond, and their frames in one hand-over to the NIC would
 /// hold up an order for 20 us (16 sessions).
 const TIMED_PER_CYCLE: usize = 2;
+
+/// The ends of a session that its client cannot foresee.
+const BY_ACTS: [u8; 3] = [EndedBy::Operator as u8, EndedBy::Block as u8, EndedBy::NewKey as u8];
 
 /// Egress of one gateway address. See the module's head.
 pub struct Egress<P: Port, C: Clock> {
@@ -257,9 +262,14 @@ impl<P: Port, C: Clock> Egress<P, C> {
         if changes && !planted::is(Bug::HeldBack) {
             self.send_live(event.head.session, now);
         }
+        let client = self.table.clients.get(event.head.session.0 as usize);
+        let was_bound = client.is_some_and(|client| client.bound);
         self.table.note(event, time, Some(now));
         match event.body {
             EventBody::LoggedIn(_) => self.send_login(event.head.session, now),
+            EventBody::SessionEnded(ended) if was_bound && BY_ACTS.contains(&ended.by) => {
+                self.send_expulsion(event.head.session);
+            }
             EventBody::SessionEnded(_) | EventBody::Applied(_) => {
                 self.table.schedule(event.head.session, now)
             }
@@ -267,10 +277,25 @@ impl<P: Port, C: Clock> Egress<P, C> {
         }
     }
 
-    /// A to the new address, J 'B' to the one it displaced.
+    /// K with the final numbers, then J 'S'. If they are lost, ingress answers the client's next datagram with J 'S'.
+    fn send_expulsion(&mut self, slot: SessionSlot) {
+        let (client, epoch) = (&self.table.clients[slot.0 as usize], self.table.epoch);
+        packets::send_applied(&mut self.port, client, epoch);
+        let code = RefusedCode::NoSession;
+        packets::send_refused(&mut self.port, client.address, code, epoch, client.client_nonce);
+        self.counters.applied_sent.add(1);
+        self.counters.expelled.add(1);
+    }
+
+    /// A to the new address, J 'B' to the one it displaced. J 'A' to a login whose key was replaced on its way.
     fn send_login(&mut self, slot: SessionSlot, now: Nanos) {
         let epoch = self.table.epoch;
         let Some(client) = self.table.clients.get_mut(slot.0 as usize) else { return };
+        if !client.bound {
+            let code = RefusedCode::NotAuthorised;
+            packets::send_refused(&mut self.port, client.address, code, epoch, client.client_nonce);
+            return self.counters.expelled.add(1);
+        }
         if let Some((address, nonce)) = client.displaced.take() {
             let code = RefusedCode::BoundElsewhere;
             packets::send_refused(&mut self.port, address, code, epoch, nonce);

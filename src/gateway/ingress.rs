@@ -17,12 +17,10 @@ mod standby;
 
 use super::GatewayConfig;
 use super::asks::{self, Ask, ReplayAsk};
-use super::credentials::Credentials;
 use super::pending::Pending;
 use super::refusals::Refusals;
 use super::session_auth::Authenticator;
 use super::throttle::{Bucket, Throttle};
-use super::tokens::Tokens;
 use crate::agent::Agent;
 use crate::board::{Binding, SessionBoard};
 use crate::counters::counters;
@@ -100,17 +98,18 @@ struct IngressState<C> {
     asks: Producer,
     board: Arc<SessionBoard>,
     auth: Authenticator,
-    /// What puts tokens into the log; `None` = no log has any.
-    logged_tokens: Option<Tokens>,
+    /// [`GatewayConfig::tokens_in_log`].
+    tokens_in_log: bool,
     /// [`GatewayConfig::long_ids`].
     long_ids: bool,
     /// Which tags and messages the day takes.
     defaults: Defaults,
-    credentials: Credentials,
     epoch: u32,
     sessions: Box<[Session]>,
-    /// Downstream names, sorted, for replay requests.
-    names: Box<[(SessionName, SessionSlot)]>,
+    /// Downstream names, sorted, for replay requests; with room for those of the spare slots.
+    names: Vec<(SessionName, SessionSlot)>,
+    /// Slots whose user is known.
+    users: usize,
     burst: Burst,
     replies: Vec<Reply>,
     refusals: Arc<Refusals>,
@@ -145,12 +144,9 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         asks: Producer,
         board: Arc<SessionBoard>,
     ) -> Ingress<P, C> {
-        let mut names: Vec<(SessionName, SessionSlot)> = config
-            .sessions
-            .iter()
-            .enumerate()
-            .map(|(i, s)| (s.name, SessionSlot(i as u16)))
-            .collect();
+        let mut names = Vec::with_capacity(config.sessions.len());
+        let slots = config.sessions.iter().zip((0..).map(SessionSlot));
+        names.extend(slots.filter(|(s, _)| !s.user.is_blank()).map(|(s, slot)| (s.name, slot)));
         names.sort();
         let sessions = config.sessions.iter().map(|s| Session {
             version: u64::MAX,
@@ -170,13 +166,13 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             asks,
             board,
             auth: Authenticator::new(config),
-            logged_tokens: config.tokens_in_log.then(|| Tokens::new(config)),
+            tokens_in_log: config.tokens_in_log,
             long_ids: config.long_ids,
             defaults: config.defaults(),
-            credentials: Credentials::new(config),
             epoch: config.epoch,
             sessions: sessions.collect(),
-            names: names.into(),
+            users: names.len(),
+            names,
             burst: Burst::new(),
             replies: Vec::with_capacity(BURST),
             refusals: Refusals::new(),
@@ -242,8 +238,8 @@ impl<C: Commands> IngressState<C> {
             self.on_token(slot, header, bytes, from, now, kept);
         } else if header.session.is_blank() && header.sequence == 0 {
             self.on_own_block(&header, bytes, from, now);
-        } else if let Ok(at) = self.names.binary_search_by(|(n, _)| n.cmp(&header.session)) {
-            self.on_name(self.names[at].1, &header, bytes, from);
+        } else if let Some(slot) = self.slot_of_name(&header.session) {
+            self.on_name(slot, &header, bytes, from);
         } else {
             self.counters.unknown_session.add(1);
         }
@@ -261,14 +257,46 @@ impl<C: Commands> IngressState<C> {
         (binding.generation != 0 && same_token(&binding.token, token)).then_some(slot)
     }
 
-    /// Takes over a binding that changed on the board.
+    /// Slot that has this downstream name.
+    #[inline(never)]
+    fn slot_of_name(&mut self, name: &SessionName) -> Option<SessionSlot> {
+        self.learn_users();
+        let at = self.names.binary_search_by(|(known, _)| known.cmp(name)).ok()?;
+        Some(self.names[at].1)
+    }
+
+    /// Takes over the sessions that acts have added since the last call.
+    fn learn_users(&mut self) {
+        for slot in self.users..self.board.users().min(self.sessions.len()) {
+            self.refresh(SessionSlot(slot as u16));
+            self.users = slot + 1;
+        }
+    }
+
+    /// Takes over a binding or a grant that changed on the board.
     #[inline]
     fn refresh(&mut self, slot: SessionSlot) {
-        let session = &mut self.sessions[slot.0 as usize];
-        if self.board.version(slot) == session.version {
-            return;
+        if self.board.version(slot) != self.sessions[slot.0 as usize].version {
+            self.take_change(slot);
         }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn take_change(&mut self, slot: SessionSlot) {
+        let session = &mut self.sessions[slot.0 as usize];
+        // The binding first: the grant is then at least as new.
         let (version, binding) = self.board.binding(slot);
+        let rate = self.auth.credentials.of(slot).rate();
+        if self.auth.follow(slot, self.board.grant(slot)) {
+            let terms = self.auth.credentials.of(slot);
+            if terms.rate() != rate {
+                session.throttle = Throttle::new(terms.rate());
+            }
+            if let Err(at) = self.names.binary_search(&(terms.name, slot)) {
+                self.names.insert(at, (terms.name, slot));
+            }
+        }
         if binding.generation != session.binding.generation {
             let key = self.auth.key(slot);
             session.keys = (binding.flags & FLAG_PACKET_MAC != 0)

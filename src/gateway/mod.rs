@@ -3,7 +3,7 @@
 //! ```text
 //!   datagrams -> Ingress -> command ring -> sequencer::inbound
 //!                   |  ^
-//!              asks |  | SessionBoard (bindings, applied-through: committed values only)
+//!              asks |  | SessionBoard (bindings, grants, applied-through: committed values only)
 //!                   v  |
 //!   datagrams <- Egress <- event log            Resender <- event log (old reports, own thread)
 //! ```
@@ -102,6 +102,15 @@ impl GatewayConfig {
         }
     }
 
+    /// Adds spare slots, for sessions that acts add, until there are `slots` in all. `name` is any stream name of the day:
+    /// a session's downstream name differs from it only in the user.
+    pub fn add_spare_sessions(&mut self, slots: usize, name: SessionName) {
+        let (user, rate) = (User::BLANK, Rate::default());
+        let spare =
+            SessionConfig { user, name, key: [0; 32], allow: Vec::new(), rate, open: false };
+        self.sessions.resize(slots.max(self.sessions.len()), spare);
+    }
+
     fn defaults(&self) -> Defaults {
         match (self.tokens_in_log, self.acts) {
             (true, _) => Defaults::Refused,
@@ -111,10 +120,10 @@ impl GatewayConfig {
     }
 }
 
-/// One order-entry session as the gateway sees it.
+/// One order-entry session as it is configured. Acts override this: see [`Grant`](crate::board::Grant).
 #[derive(Clone)]
 pub struct SessionConfig {
-    /// User name.
+    /// User name; blank for a spare slot.
     pub user: User,
     /// Downstream session name of the day (`Genesis::downstream_name`).
     pub name: SessionName,

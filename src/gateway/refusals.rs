@@ -28,10 +28,12 @@ pub enum Why {
     Closed,
     /// Another login of the user is bound, and this one asked to give way.
     Bound,
+    /// An act has blocked the user's firm.
+    Blocked,
 }
 
 impl Why {
-    const ALL: [Why; 8] = [
+    const ALL: [Why; 9] = [
         Why::User,
         Why::Source,
         Why::Form,
@@ -40,6 +42,7 @@ impl Why {
         Why::DayOver,
         Why::Closed,
         Why::Bound,
+        Why::Blocked,
     ];
 
     /// What J says (session.md, Own blocks).
@@ -47,7 +50,7 @@ impl Why {
         match self {
             Why::User | Why::Source | Why::Form | Why::Key => RefusedCode::NotAuthorised,
             Why::Time => RefusedCode::Time,
-            Why::DayOver | Why::Closed => RefusedCode::NoSession,
+            Why::DayOver | Why::Closed | Why::Blocked => RefusedCode::NoSession,
             Why::Bound => RefusedCode::BoundElsewhere,
         }
     }
@@ -56,12 +59,12 @@ impl Why {
     pub fn text(self) -> &'static str {
         match self {
             Why::User => {
-                "no [[session]] of this trading day has this user; a new one begins with the next day"
+                "no [[session]] of this trading day has this user; `rialto admin add session` adds one at once"
             }
             Why::Source => "the allow list of this [[session]] does not have this address",
             Why::Form => "its login has a version or flags that this venue does not know",
             Why::Key => {
-                "the login is signed with another key, or for another address than gateway.public"
+                "the login is signed with another key (one that `rialto admin` gave out counts before the configured one), or for another address than gateway.public"
             }
             Why::Time => {
                 "the time in the login is more than 5 s off this host's clock, or not later than \
@@ -73,6 +76,9 @@ impl Why {
                  it from the next day on"
             }
             Why::Bound => "another program is logged in as this user",
+            Why::Blocked => {
+                "the user's firm is blocked; `rialto admin history` says by whom and why"
+            }
         }
     }
 }

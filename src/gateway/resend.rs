@@ -8,6 +8,7 @@
 
 use super::GatewayConfig;
 use super::asks::{self, Ask, ReplayAsk};
+use super::credentials::Credentials;
 use super::packets::{DATAGRAM_BYTES, seal};
 use super::translate::write_report;
 use crate::agent::Agent;
@@ -52,6 +53,7 @@ pub struct Resender<P: Port> {
     requests: Consumer,
     board: Arc<SessionBoard>,
     sessions: Vec<Index>,
+    credentials: Credentials,
     packets_max: usize,
     midnight: Nanos,
     /// Positions of the reports wanted, last first: reused by every request.
@@ -60,8 +62,6 @@ pub struct Resender<P: Port> {
 }
 
 struct Index {
-    name: SessionName,
-    key: [u8; 32],
     /// Position of report (i + 1) * STRIDE.
     noted: Vec<u64>,
     /// Latest report and its position.
@@ -79,12 +79,7 @@ impl<P: Port> Resender<P> {
         requests: Consumer,
         board: Arc<SessionBoard>,
     ) -> Resender<P> {
-        let sessions = config.sessions.iter().map(|s| Index {
-            name: s.name,
-            key: s.key,
-            noted: Vec::new(),
-            last: (0, 0),
-        });
+        let sessions = config.sessions.iter().map(|_| Index { noted: Vec::new(), last: (0, 0) });
         Resender {
             port,
             follower,
@@ -92,6 +87,7 @@ impl<P: Port> Resender<P> {
             requests,
             board,
             sessions: sessions.collect(),
+            credentials: Credentials::new(config),
             packets_max: config.replay_packets_max,
             midnight: config.midnight,
             found: Vec::new(),
@@ -163,7 +159,8 @@ impl<P: Port> Resender<P> {
             self.counters.broken_links.add(1);
             return Ok(());
         }
-        let session = &self.sessions[slot];
+        self.credentials.follow(ask.session, self.board.grant(ask.session));
+        let session = self.credentials.of(ask.session);
         let seal_key = (binding.flags & FLAG_PACKET_MAC != 0).then(|| {
             packet_keys(&session.key, &binding.client_nonce, &binding.server_nonce).server
         });

@@ -4,8 +4,9 @@
 //! and their order are session.md, Login 1-4. Must not know sockets or rings. All comparisons of
 //! secrets are constant-time (in `wire::session`).
 
-use super::{GatewayConfig, Network, Why};
-use crate::board::Binding;
+use super::credentials::Credentials;
+use super::{GatewayConfig, Why};
+use crate::board::{Binding, Grant};
 use crate::random::SplitMix64;
 use crate::types::*;
 use crate::wire::session::{
@@ -39,12 +40,9 @@ pub enum LoginVerdict {
 /// Users, keys and the memory of failures.
 pub struct Authenticator {
     public: SocketAddrV4,
-    gateway_key: [u8; 32],
     /// Sorted by name.
-    users: Box<[(User, SessionSlot)]>,
-    keys: Box<[[u8; 32]]>,
-    allow: Box<[Box<[Network]>]>,
-    open: Box<[bool]>,
+    users: Vec<(User, SessionSlot)>,
+    pub(super) credentials: Credentials,
     failures: Failures,
     /// [`SessionBoard::wall_ahead`](crate::board::SessionBoard::wall_ahead) at the last look.
     pub(super) wall_ahead: i64,
@@ -53,20 +51,27 @@ pub struct Authenticator {
 impl Authenticator {
     /// From the configuration.
     pub fn new(config: &GatewayConfig) -> Authenticator {
-        let sessions = &config.sessions;
-        let mut users: Vec<(User, SessionSlot)> =
-            sessions.iter().enumerate().map(|(i, s)| (s.user, SessionSlot(i as u16))).collect();
+        let slots = (0..).map(SessionSlot).zip(&config.sessions);
+        let mut users: Vec<_> = slots.map(|(slot, session)| (session.user, slot)).collect();
+        // What the spare slots leave is the room for their users.
+        users.retain(|(user, _)| !user.is_blank());
         users.sort();
         Authenticator {
             public: config.public,
-            gateway_key: config.gateway_key,
-            users: users.into(),
-            keys: sessions.iter().map(|s| s.key).collect(),
-            allow: sessions.iter().map(|s| s.allow.clone().into()).collect(),
-            open: sessions.iter().map(|s| s.open).collect(),
+            users,
+            credentials: Credentials::new(config),
             failures: Failures::new(),
             wall_ahead: 0,
         }
+    }
+
+    /// Takes what acts have set for a slot that exists. False: that is nothing new. O(users) for a new user.
+    pub(super) fn follow(&mut self, slot: SessionSlot, grant: Grant) -> bool {
+        let is_new = self.credentials.follow(slot, grant);
+        if let (true, Err(at)) = (is_new, self.users.binary_search(&(grant.user, slot))) {
+            self.users.insert(at, (grant.user, slot));
+        }
+        is_new
     }
 
     /// A login's time on the venue's own clock, which nobody sets: later logins have later ones. Clients sign
@@ -88,7 +93,7 @@ impl Authenticator {
 
     /// Key of a session; `slot` is one of [`Authenticator::slot_of`].
     pub fn key(&self, slot: SessionSlot) -> &[u8; 32] {
-        &self.keys[slot.0 as usize]
+        &self.credentials.of(slot).key
     }
 
     /// Judges an L. `binding` is the committed binding of its user, `NONE` for an unknown one.
@@ -127,7 +132,7 @@ impl Authenticator {
         let minute = (now.0 / MINUTE_NS) as u32;
         // A nonce that this source cannot have got from us proves nothing about the source: H,
         // whatever else is wrong, so that a spoofed L learns and costs nothing.
-        let (key, user, nonce) = (&self.gateway_key, &login.user, &login.server_nonce);
+        let (key, user, nonce) = (&self.credentials.gateway_key, &login.user, &login.server_nonce);
         if *nonce == [0; 16] || !verify_challenge(key, ip, port, user, minute, nonce) {
             return LoginVerdict::Challenge(challenge_nonce(key, ip, port, user, minute));
         }
@@ -147,8 +152,12 @@ impl Authenticator {
         if day_over {
             return LoginVerdict::Refuse(Why::DayOver);
         }
-        if !self.open[slot.0 as usize] {
+        let terms = self.credentials.of(slot);
+        if !terms.is_open() {
             return LoginVerdict::Refuse(Why::Closed);
+        }
+        if terms.grant.blocked {
+            return LoginVerdict::Refuse(Why::Blocked);
         }
         if binding.bound && login.flags & FLAG_GIVE_WAY != 0 {
             return LoginVerdict::Refuse(Why::Bound);
@@ -165,12 +174,11 @@ impl Authenticator {
     ) -> Result<SessionSlot, Why> {
         let known_flags = FLAG_CANCEL_ON_DISCONNECT | FLAG_PACKET_MAC | FLAG_GIVE_WAY;
         let well_formed = login.version == VERSION && login.flags & !known_flags == 0;
-        let index = slot.map_or(usize::MAX, |slot| slot.0 as usize);
-        let allowed =
-            self.allow.get(index).is_some_and(|list| list.iter().any(|n| n.contains(*from.ip())));
+        let terms = slot.map(|slot| self.credentials.of(slot));
+        let allowed = terms.is_some_and(|terms| terms.allows(*from.ip()));
         // An unknown user costs the same HMAC as a known one: the answer's time tells nothing.
         let nobody = [0; 32];
-        let key = self.keys.get(index).unwrap_or(&nobody);
+        let key = terms.map_or(&nobody, |terms| &terms.key);
         let signed = verify_login(key, block, self.public.ip().octets(), self.public.port());
         match slot {
             None => Err(Why::User),
@@ -302,7 +310,7 @@ impl Entropy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gateway::{Rate, SessionConfig};
+    use crate::gateway::{Network, Rate, SessionConfig};
     use std::net::Ipv4Addr;
 
     const PUBLIC: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 1), 9000);
@@ -310,6 +318,10 @@ mod tests {
     const NOW: Nanos = Nanos(1_700_000_000_000_000_000);
 
     fn authenticator() -> Authenticator {
+        Authenticator::new(&config())
+    }
+
+    fn config() -> GatewayConfig {
         let mut config = GatewayConfig::new(PUBLIC, [9; 32], Nanos(0));
         for (user, key) in [("ZULU01", 1), ("ALFA01", 2)] {
             config.sessions.push(SessionConfig {
@@ -321,7 +333,7 @@ mod tests {
                 open: true,
             });
         }
-        Authenticator::new(&config)
+        config
     }
 
     fn login(auth: &Authenticator, from: SocketAddrV4) -> Login {
@@ -331,8 +343,13 @@ mod tests {
     fn login_as(auth: &Authenticator, user: &str, from: SocketAddrV4) -> Login {
         let user = User::new(user).unwrap();
         let minute = (NOW.0 / MINUTE_NS) as u32;
-        let nonce =
-            challenge_nonce(&auth.gateway_key, from.ip().octets(), from.port(), &user, minute);
+        let nonce = challenge_nonce(
+            &auth.credentials.gateway_key,
+            from.ip().octets(),
+            from.port(),
+            &user,
+            minute,
+        );
         Login {
             version: 1,
             flags: 0,
@@ -377,7 +394,11 @@ mod tests {
             let l = Login { time: Nanos(time), ..good };
             assert_eq!(judge(&mut auth, &l, CLIENT, 2), refuse(Why::Time));
         }
-        auth.open[1] = false;
+        auth.follow(SessionSlot(1), Grant { blocked: true, ..Grant::configured(good.user) });
+        assert_eq!(judge(&mut auth, &good, CLIENT, 2), refuse(Why::Blocked));
+        let mut closed = config();
+        closed.sessions[1].open = false;
+        let mut auth = Authenticator::new(&closed);
         assert_eq!(judge(&mut auth, &good, CLIENT, 2), refuse(Why::Closed));
     }
 

@@ -81,8 +81,8 @@ pub struct Outbound {
 
 impl Outbound {
     /// Writes behind what the log already holds. `existing` reads the log from its first record to
-    /// its end (`Log::reader_unbounded`); events are compared with it until it is used up. `sessions`
-    /// as in Genesis. Marks what is there as committed only as commands are done again.
+    /// its end (`Log::reader_unbounded`); events are compared with it until it is used up. `sessions`:
+    /// `Genesis::sessions_max`. Marks what is there as committed only as commands are done again.
     pub fn new(
         writer: Writer,
         existing: Reader,

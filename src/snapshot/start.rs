@@ -100,9 +100,10 @@ fn fit(
     }
     let reports_fit = (0u16..).zip(&snapshot.trail.sessions).all(|(slot, session)| {
         let view = exchange.session(SessionSlot(slot));
-        view.is_some_and(|view| view.next_report == session.report + 1)
+        // A spare slot has had no report.
+        view.map_or(1, |view| view.next_report) == session.report + 1
     });
-    let count = exchange.genesis().sessions.len();
+    let count = exchange.genesis().sessions_max();
     let numbers_fit = exchange.last_feed() == snapshot.trail.feed;
     if !reports_fit || !numbers_fit || count != snapshot.trail.sessions.len() {
         return Err(SnapshotError::Inconsistent("exchange and trail"));

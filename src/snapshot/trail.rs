@@ -31,7 +31,7 @@ pub struct SessionTrail {
 /// All sessions, and the feed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Trail {
-    /// By slot.
+    /// By slot, also the spare ones.
     pub sessions: Vec<SessionTrail>,
     /// Last feed message, 0 = none.
     pub feed: u64,

@@ -493,7 +493,8 @@ fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway:
     for (i, spec) in genesis.sessions.iter().enumerate() {
         let name = genesis.downstream_name(SessionSlot(i as u16)).unwrap_or_default();
         // Sessions are the day's (Genesis); keys and rates are the configuration's. A user that the
-        // configuration no longer has is closed, and so is one that it gives to another firm.
+        // configuration no longer has is closed, and so is one that it gives to another firm. What
+        // acts have set comes before all this: egress has it from the roster.
         let found = config.sessions.iter().find(|s| s.spec.user == spec.user);
         let known = found.filter(|s| is_same_firm(config, &s.spec, genesis, spec));
         if found.is_some() && known.is_none() {

@@ -83,8 +83,9 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         switch: &Switch,
         times: &mut StartTimes<C>,
     ) -> Result<Front<P, C, K>, StartError> {
-        let FrontOptions { gateway, feed, repair, schedule, ends } = options;
+        let FrontOptions { mut gateway, feed, repair, schedule, ends } = options;
         let NodeLinks { timer_sequencer, receipts, events, control, status, resumed, .. } = links;
+        gateway.add_spare_sessions(links.sessions_max, feed.session);
         let board = SessionBoard::new(gateway.sessions.len());
         if status.halted_before().is_some() {
             board.halt();
@@ -102,6 +103,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
             receipts,
         };
         let mut egress = Egress::new(&gateway, ports.egress, times.clock.clone(), egress_links);
+        egress.follow_acts(links.roster);
         if let Some(resumed) = &resumed {
             resumed.egress(&mut egress)?;
         }

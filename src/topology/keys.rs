@@ -1,6 +1,7 @@
 //! The gateways' common key: the configured one, or the one that is kept in the data directory.
 //!
-//! Tokens of live sessions are computed from it, so it outlives a restart. Gateways on several machines
+//! Tokens, and the keys that acts give out, are computed from it, so it outlives a restart.
+//! Gateways on several machines
 //! need the same one, which then stands in the configuration. Must not know what it is for.
 
 use super::StartError;
@@ -28,7 +29,8 @@ pub(super) fn gateway_key(
             return text.and_then(parse_hex).ok_or_else(|| {
                 let why =
                     "it must contain a key of 64 hexadecimal digits. If you remove the file, the \
-                     next start makes a new key, and clients have to log in again";
+                     next start makes a new key, clients have to log in again, and each session whose key \
+                     `rialto admin` gave out needs a new one";
                 StoreError::NotALog { path, why: why.into() }.into()
             });
         }

@@ -15,6 +15,7 @@ use crate::clock::Clock;
 use crate::counters::ReceiptBoard;
 use crate::engine::Engine;
 use crate::exchange::genesis::{Genesis, StoredGenesis};
+use crate::exchange::roster::Roster;
 use crate::ring::{Producer, ring};
 use crate::sequencer::inbound::{Inbound, InboundOptions};
 use crate::store::{
@@ -67,6 +68,10 @@ pub struct NodeLinks {
     pub(super) status: Arc<EngineStatus>,
     /// What a snapshot tells the front's agents.
     pub(super) resumed: Option<Resumed>,
+    /// As it was at the snapshot; without one, as the day began.
+    pub(super) roster: Roster,
+    /// Sessions that the day may come to have.
+    pub(super) sessions_max: usize,
 }
 
 impl Node {
@@ -89,7 +94,8 @@ impl Node {
             begun,
         } = recovered;
         let Some((genesis, written)) = genesis else { return Err(NoExchange::NotBegun.into()) };
-        let sessions = genesis.genesis().sessions.len();
+        let sessions = genesis.genesis().sessions_max();
+        let roster = recover::roster(genesis.genesis(), snapshot.as_ref());
         let control = day.control().clone();
         let (command_log, event_log) =
             (day.log(LogIndex::Command).clone(), day.log(LogIndex::Event).clone());
@@ -158,6 +164,8 @@ impl Node {
             control,
             status: status.clone(),
             resumed,
+            roster,
+            sessions_max: sessions,
         };
         let genesis = genesis.genesis().clone();
         Ok((Node { day, genesis, inbound, engine, archiver, preparer, status }, links))

@@ -10,6 +10,7 @@ mod levels;
 mod orders;
 mod own_blocks;
 mod packets;
+mod requests;
 mod soup;
 
 use rialto::types::*;

@@ -43,7 +43,7 @@ fn the_longest_message_fills_its_buffer() {
     let longest = origin(&"i".repeat(64), &"k".repeat(64));
     let plain = order(1, b"\x05\x02ACC1\x05\x03\0\0\0\x01");
     let block = with(&plain, &longest);
-    assert_eq!(block.len(), WITH_ORIGIN_BYTES_MAX);
+    assert_eq!(block.len() + ouch::INSTRUCTIONS_BYTES_MAX, WITH_ORIGIN_BYTES_MAX);
     assert_eq!(split(&block), Some((longest, encode(&ouch::decode_inbound(&plain).unwrap()))));
     (0..block.len()).for_each(|cut| assert_eq!(split(&block[..cut]), None, "{cut} bytes"));
 }
@@ -78,7 +78,7 @@ fn the_event_log_has_the_origin_before_each_kind_of_answer() {
         with(&buy(1, 1_000), &origin("a", "k")),
         with(&replace(1, 2, 1_100), &origin("", "l")),
         with(&buy(3, 0), &origin("b", "")),
-        order(4, &[tag, b"\x02\x0CP"].concat()),
+        order(4, &[tag, b"\x02\x10Y"].concat()),
         order(5, &[tag, tag].concat()),
         order(6, b"\x03\xC9\x01\n"),
         buy(7, 1_000),

@@ -376,8 +376,8 @@ mod tests {
         let line = alarms.refusals(&refusals, at(2)).unwrap();
         assert_eq!(
             line,
-            "login refused: user \"A??[2J\" from 10.0.0.9:4000: no [[session]] of this trading day has this user; a new \
-             one begins with the next day"
+            "login refused: user \"A??[2J\" from 10.0.0.9:4000: no [[session]] of this trading day has this user; \
+             `rialto admin add session` adds one at once"
         );
         let user = rialto::types::User::new("ALFA01").unwrap();
         (0..3).for_each(|_| refusals.note(Refusal { user, from, why: Why::Key }));

@@ -5,13 +5,13 @@
 
 use super::BATCH;
 use super::deadlines::Deadlines;
-use crate::board::{Binding, SessionBoard};
+use crate::board::{Binding, Grant, SessionBoard};
 use crate::exchange::event::{Event, EventBody, EventHead, LoggedIn};
+use crate::exchange::roster::Roster;
 use crate::gateway::GatewayConfig;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
-use crate::gateway::tokens::Tokens;
 use crate::gateway::translate::{encode_report, report_of, response_of};
 use crate::planted::{self, Bug};
 use crate::store::Record;
@@ -22,8 +22,9 @@ use std::sync::Arc;
 /// The sessions, and who of them has something to do.
 pub(super) struct Table {
     pub(super) board: Arc<SessionBoard>,
-    tokens: Tokens,
-    credentials: Credentials,
+    pub(super) credentials: Credentials,
+    /// `None`: acts change no session.
+    pub(super) roster: Option<Roster>,
     pub(super) clients: Box<[Client]>,
     pub(super) memory: ReportMemory,
     pub(super) deadlines: Deadlines,
@@ -49,9 +50,13 @@ impl Table {
         let sessions = config.sessions.len();
         let kept = config.reports_kept.max(2 * BATCH);
         let clients = config.sessions.iter().map(|s| Client::new(s, config));
+        let users = config.sessions.iter().map(|s| s.user).take_while(|user| !user.is_blank());
+        for (slot, user) in (0..).map(SessionSlot).zip(users) {
+            board.set_grant(slot, &Grant::configured(user));
+        }
         Table {
             board,
-            tokens: Tokens::new(config),
+            roster: None,
             credentials: Credentials::new(config),
             clients: clients.collect(),
             memory: ReportMemory::new(sessions, kept),
@@ -95,6 +100,11 @@ impl Table {
     /// Takes any event into the tables. `live`: the time of this cycle, or `None` in recovery.
     #[inline(never)]
     pub(super) fn note(&mut self, event: &Event, time: Nanos, live: Option<Nanos>) {
+        if let EventBody::Enacted(enacted) = &event.body
+            && let Some(deed) = enacted.deed.deed()
+        {
+            self.enact(&deed);
+        }
         let is_kept = self.keep_report(event, time) || self.keep_response(event, time);
         self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
     }
@@ -172,11 +182,11 @@ impl Table {
         let client = &mut self.clients[slot.0 as usize];
         match &event.body {
             EventBody::LoggedIn(login) => {
-                let login = self.tokens.complete(slot, login);
-                client.log_in(&login, event.head.applied, live);
-                // Of before the start, with a key that has been withdrawn since: nothing more goes there,
+                let login = self.credentials.complete(slot, login);
+                // Its key was withdrawn by a restart, or by an act that overtook the login: nothing more goes there,
                 // and the timer ends the session.
                 let withdrawn = self.credentials.withdrawn(slot, &login);
+                client.log_in(&login, event.head.applied, live.filter(|_| !withdrawn));
                 client.bound = !withdrawn;
                 // Heard before it is bound: the timer may run on another thread, and ends who is bound and was
                 // last heard long ago.

@@ -84,6 +84,7 @@ impl<C: Commands> IngressState<C> {
         now: Nanos,
     ) -> LoginVerdict {
         self.counters.logins_received.add(1);
+        self.learn_users();
         let found = self.auth.slot_of(&login.user).map(|slot| {
             self.refresh(slot);
             (slot, self.sessions[slot.0 as usize].binding)
@@ -131,10 +132,11 @@ impl<C: Commands> IngressState<C> {
             return;
         }
         let nonces = [&login.client_nonce, &login.server_nonce];
-        let token = self.logged_tokens.as_ref().map(|t| t.token(slot, generation, nonces));
+        let token =
+            self.tokens_in_log.then(|| self.auth.credentials.token(slot, generation, nonces));
         // Days of core version 1 have tokens in their logs, and no marks.
         let credentials = match &token {
-            None => self.credentials.mark(slot),
+            None => self.auth.credentials.of(slot).mark,
             Some(_) => [0; 4],
         };
         let command = Command::Login(command::Login {

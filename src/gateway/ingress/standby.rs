@@ -5,7 +5,6 @@
 
 use super::logins::login_in;
 use super::{Ingress, IngressState};
-use crate::board::Binding;
 use crate::gateway::session_auth::LoginVerdict;
 use crate::gateway::{UNCOMMITTED_MAX, Why};
 use crate::net::Port;
@@ -41,10 +40,13 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         let state = &mut self.state;
         state.epoch = epoch;
         state.burst.begin(now);
-        for (slot, session) in (0..).map(SessionSlot).zip(&mut state.sessions) {
+        for slot in (0..state.sessions.len() as u16).map(SessionSlot) {
+            // A rate that an act has set must be known before the buckets are filled.
+            state.refresh(slot);
+            let session = &mut state.sessions[usize::from(slot.0)];
             // Egress may not have read all events yet. The exchange then ignores what is sequenced twice.
             session.pending.restart(state.board.applied(slot));
-            let (_, Binding { bound, .. }) = state.board.binding(slot);
+            let bound = session.binding.bound;
             session.catches_up_until = bound.then_some(now.plus(CATCH_UP_NS));
             session.throttle.refill(if bound { UNCOMMITTED_MAX as u64 } else { 0 });
             session.logins.refill(0);
@@ -65,7 +67,7 @@ impl<C: Commands> IngressState<C> {
             // Only the leader knows the present state of a session.
             LoginVerdict::Valid(_)
             | LoginVerdict::Again(_)
-            | LoginVerdict::Refuse(Why::DayOver | Why::Closed | Why::Bound) => {
+            | LoginVerdict::Refuse(Why::DayOver | Why::Closed | Why::Blocked | Why::Bound) => {
                 self.counters.not_leader.add(1);
                 self.refuse(from, RefusedCode::NotLeader, login.client_nonce);
             }

@@ -8,6 +8,7 @@ use crate::applier::{NoExchange, read_genesis};
 use crate::engine::{Engine, EngineError};
 use crate::exchange::event::Event;
 use crate::exchange::genesis::{Genesis, StoredGenesis};
+use crate::exchange::roster::Roster;
 use crate::gateway::{Egress, Resender, ResumedSession};
 use crate::guard::{Crash, Guard, Operator, Place, command_checksum};
 use crate::net::Port;
@@ -206,6 +207,14 @@ pub(in crate::topology) fn outbound(
     let outbound = Outbound::new(writer, existing, control, term, sessions);
     let positions = loaded.map_or(&[][..], |l| &l.snapshot.trail.sessions);
     outbound.resume(positions.iter().map(|s| s.position))
+}
+
+/// The roster at the place from which egress reads. It is no clone of the exchange's: a clone has no room to grow.
+pub(in crate::topology) fn roster(genesis: &Genesis, loaded: Option<&Loaded>) -> Roster {
+    let mut roster = Roster::of(genesis);
+    let records = loaded.map_or(&[][..], |loaded| loaded.exchange.journal().records());
+    records.iter().filter(|record| record.is_done()).for_each(|record| roster.apply(&record.deed));
+    roster
 }
 
 /// The engine, and what the other agents take.

@@ -191,6 +191,11 @@ fn targets() -> Vec<Target> {
     for (name, sample) in OWN_NAMES.into_iter().zip(OWN_SAMPLES) {
         targets.push(Target { name, sample, decode: decode_own, answers: PLAIN });
     }
+    let mut plain =
+        |name, sample, decode| targets.push(Target { name, sample, decode, answers: PLAIN });
+    plain("OUCH requests CDE", request_bytes, decode_request);
+    plain("OUCH responses XGK", response_bytes, decode_response);
+    plain("OUCH instructions O", instructed_bytes, decode_instructions);
     targets
 }
 
@@ -380,6 +385,51 @@ fn decode_outbound(bytes: &[u8]) -> &'static str {
             "ok"
         }
     }
+}
+
+fn request_bytes(random: &mut Random) -> Vec<u8> {
+    samples::request_bytes(random, 7)
+}
+
+fn decode_request(bytes: &[u8]) -> &'static str {
+    let Ok(request) = ouch::Request::decode(bytes) else { return "refused" };
+    let mut again = [0; ouch::REQUEST_BYTES_MAX];
+    let len = request.encode(&mut again);
+    assert!(
+        again[..len] == *bytes || again[..len] == [bytes, &[0, 0]].concat(),
+        "nothing is ignored"
+    );
+    "ok"
+}
+
+fn response_bytes(random: &mut Random) -> Vec<u8> {
+    let request = ouch::Request::decode(&request_bytes(random)).unwrap();
+    let mut bytes = [0; ouch::OUTBOUND_BYTES_MAX];
+    let len = ouch::Response::new(random.draw() >> 17, request).encode(&mut bytes);
+    bytes[..len].to_vec()
+}
+
+fn decode_response(bytes: &[u8]) -> &'static str {
+    let Ok(response) = ouch::Response::decode(bytes) else { return "refused" };
+    let mut again = [0; ouch::OUTBOUND_BYTES_MAX];
+    let len = response.encode(&mut again);
+    assert_eq!(ouch::Response::decode(&again[..len]), Ok(response));
+    "ok"
+}
+
+fn instructed_bytes(random: &mut Random) -> Vec<u8> {
+    samples::instructed_bytes(random, 7)
+}
+
+fn decode_instructions(bytes: &[u8]) -> &'static str {
+    let mut again = [0; 128];
+    let Some((found, plain)) = ouch::split_instructions(bytes, &mut again[..120]) else {
+        return "refused";
+    };
+    let plain = plain.to_vec();
+    let len = found.put(&mut again, plain.len());
+    assert_eq!(ouch::split_instructions(&again[..len], &mut [0; 120]), Some((found, &plain[..])));
+    "ok"
 }
 
 fn decode_own(bytes: &[u8]) -> &'static str {

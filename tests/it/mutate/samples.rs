@@ -122,6 +122,29 @@ pub fn inbound_bytes(random: &mut Random, urn: u32, live: &[u32]) -> Vec<u8> {
     bytes
 }
 
+/// C, D or E.
+pub fn request_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
+    let (urn, firm) = (Urn(urn), Alpha(*random.pick(&[*b"    ", *b"A01 ", *b"NONE"])));
+    let symbol = Symbol::new(*random.pick(&SYMBOLS)).unwrap_or_default();
+    let side = *random.pick(&[None, Some(b'B'), Some(b'S'), Some(0)]);
+    let request = match random.below(3) {
+        0 => ouch::Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side }),
+        kind => ouch::Request::SwitchEntry(ouch::SwitchEntry { urn, firm, enable: kind == 1 }),
+    };
+    let mut bytes = vec![0; request.size()];
+    request.encode(&mut bytes);
+    bytes
+}
+
+/// An O that is post-only or asks for self-match prevention, mostly.
+pub fn instructed_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
+    let mut bytes = [0; ouch::INBOUND_BYTES_MAX + ouch::INSTRUCTIONS_BYTES_MAX];
+    let len = Inbound::Enter(enter(random, urn)).encode(&mut bytes);
+    let self_match = ouch::SelfMatch::from_letter(*random.pick(b"*NWOBD"));
+    let len = ouch::Instructions::new(random.one_in(2), self_match).put(&mut bytes, len);
+    bytes[..len].to_vec()
+}
+
 /// Report number `kind` of nine.
 pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
     let timestamp = random.draw() >> 17;

@@ -9,7 +9,7 @@ use rialto::agent::Agent;
 use rialto::board::{EngineStatus, SessionBoard};
 use rialto::clock::{Clock, ManualClock};
 use rialto::engine::{Engine, EngineError};
-use rialto::exchange::command::Command;
+use rialto::exchange::command::{COMMAND_BYTES_MAX, Command};
 use rialto::exchange::event::Event;
 use rialto::exchange::genesis::*;
 use rialto::gateway::*;
@@ -104,6 +104,7 @@ impl Options {
         let mut config = GatewayConfig::new(GATEWAY, GATEWAY_KEY, MIDNIGHT);
         config.long_ids = genesis.rules().unwrap().long_ids();
         config.acts = genesis.rules().unwrap().acts();
+        config.tokens_in_log = genesis.core_version == 1;
         config.reports_kept = self.reports_kept;
         config.replay_bytes_per_second = self.replay_rate;
         config.sessions = (0..self.sessions)
@@ -378,10 +379,15 @@ impl Venue {
 
     /// Sequences a command from outside the rings (EndOfDay, SymbolState).
     pub fn command(&mut self, command: &Command) {
-        let mut bytes = [0; 256];
+        self.append(command);
+        self.settle();
+    }
+
+    /// The same, but no agent runs yet.
+    pub fn append(&mut self, command: &Command) {
+        let mut bytes = [0; COMMAND_BYTES_MAX];
         let (kind, len) = command.encode(&mut bytes);
         self.inbound.append_now(kind, &bytes[..len], self.clock.now()).unwrap();
-        self.settle();
     }
 
     /// A client of session `slot` at 10.0.1.(slot + 1), port 5000.
