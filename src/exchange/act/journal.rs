@@ -23,6 +23,7 @@ pub fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
 pub struct Journal {
     records: Vec<Record>,
     room: usize,
+    seed: u64,
     /// Operator and id -> index of the record.
     ids: Names,
     /// Indexes of the requests that nobody has decided, oldest first.
@@ -33,10 +34,6 @@ pub struct Journal {
     transfers: Vec<(u64, Seq)>,
 }
 
-fn id_key(by: Operator, id: u64) -> u64 {
-    fold(&by.0) ^ id
-}
-
 impl Journal {
     /// The empty journal of a day. Allocates room for all its acts.
     pub fn of(genesis: &Genesis) -> Journal {
@@ -44,6 +41,7 @@ impl Journal {
         let mut journal = Journal {
             records: Vec::with_capacity(room),
             room,
+            seed: genesis.hash_seed,
             ids: Names::new(room, genesis.hash_seed),
             waiting: Vec::with_capacity(WAITING_MAX),
             transfer_ids: Names::new(room + earlier.len(), genesis.hash_seed),
@@ -53,6 +51,15 @@ impl Journal {
         journal
     }
 
+    /// With the day's seed, which members do not know: nobody can choose an id that stands for another one's act.
+    fn id_key(&self, by: Operator, id: u64) -> u64 {
+        let mut bytes = [0; 32];
+        bytes[..8].copy_from_slice(&self.seed.to_le_bytes());
+        bytes[8..24].copy_from_slice(&by.0);
+        bytes[24..].copy_from_slice(&id.to_le_bytes());
+        fold(&bytes)
+    }
+
     /// All records, oldest first. Those that [`Record::is_done`] are the changes of the day, in their order.
     pub fn records(&self) -> &[Record] {
         &self.records
@@ -60,7 +67,7 @@ impl Journal {
 
     /// The record of the act with this id. O(1).
     pub fn by_id(&self, by: Operator, id: u64) -> Option<&Record> {
-        self.ids.get(id_key(by, id)).map(|at| &self.records[usize::from(at)])
+        self.ids.get(self.id_key(by, id)).map(|at| &self.records[usize::from(at)])
     }
 
     /// The requests that can be approved at `now`, oldest first.
@@ -96,7 +103,7 @@ impl Journal {
         let at = self.records.len() as u16;
         if unrecorded
             || self.records.len() == self.room
-            || !self.ids.insert(id_key(acted.by, acted.id), at)
+            || !self.ids.insert(self.id_key(acted.by, acted.id), at)
         {
             return;
         }
