@@ -7,6 +7,7 @@
 //! | module | job |
 //! |---|---|
 //! | `dice` | choices from a seed |
+//! | `deeds` | random acts, and requests of sessions |
 //! | `plan` | what a seed draws: features, faults, incidents, configuration |
 //! | `world` | processes, threads, time, crashes: runs a plan |
 //! | `shrink` | a failing plan -> a smaller one |
@@ -16,6 +17,7 @@
 
 pub mod actors;
 pub mod cluster;
+pub mod deeds;
 mod dice;
 pub mod observe;
 mod outcome;

@@ -1,5 +1,5 @@
 //! The exchange against its naive model: after every command the same events, heads included, the
-//! same state hash, and both keep their invariants. Days have the newest core version or the first one.
+//! same state hash, and both keep their invariants. Days have any core version.
 //!
 //! Every choice comes from one number. `RIALTO_MODEL_SEED=N` runs that day alone, and
 //! `RIALTO_MODEL_DAYS=N` more days than the usual ones.
@@ -12,8 +12,9 @@ mod source;
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
+use rialto::exchange::act::*;
 use rialto::exchange::command::*;
-use rialto::exchange::genesis::CORE_VERSION;
+use rialto::exchange::genesis::{CORE_VERSION, SessionSpec};
 use rialto::types::*;
 
 use crate::length;
@@ -21,6 +22,10 @@ use day::Kind;
 use flow::Flow;
 use pair::Pair;
 use source::{Bytes, Xorshift};
+
+/// Core versions of days: half of them have the newest.
+const ANY: &[u16] = &[CORE_VERSION, 2, CORE_VERSION, 1];
+const KINDS: [Kind; 4] = [Kind::Ample, Kind::Scarce, Kind::Wide, Kind::Crowded];
 
 /// Commands of one seeded day; orders pile up over twice as many.
 fn commands(kind: Kind) -> usize {
@@ -40,22 +45,33 @@ fn run_day(kind: Kind, seed: u64) -> Pair {
 /// The same day with an exchange that restarts from a snapshot after every `every` commands (0 = none).
 fn run_day_restarted(kind: Kind, seed: u64, every: u64) -> Pair {
     let mut source = Xorshift::new(seed);
-    let genesis = day::draw(kind, &mut source);
-    let mut flow = Flow::draw(kind, &mut source);
-    let mut pair = Pair::new(&genesis);
+    let mut pair = Pair::new(&day::draw(kind, ANY, &mut source));
     pair.note(format!("RIALTO_MODEL_SEED={seed} cargo test --test it model::{}", kind.test()));
     if every > 0 {
         pair.restart_often(every);
     }
-    for _ in 0..commands(kind) {
-        flow.step(&mut pair, &mut source);
+    play(kind, pair, &mut source)
+}
+
+/// Draws the commands of a day. Few follow when the market is closed for good.
+fn play(kind: Kind, mut pair: Pair, source: &mut Xorshift) -> Pair {
+    let mut flow = Flow::draw(kind, source);
+    let mut left = commands(kind);
+    while left > 0 {
+        flow.step(&mut pair, source);
+        let is_over = ["Close", "System C"].iter().any(|&what| pair.seen().contains_key(what));
+        left = if is_over { left.min(60) } else { left } - 1;
     }
     flow.finish(&mut pair);
     pair
 }
 
+/// The value of an environment variable.
+fn number(name: &str) -> Option<u64> {
+    std::env::var(name).ok()?.parse().ok()
+}
+
 fn run_days(kind: Kind) {
-    let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     if let Some(seed) = number("RIALTO_MODEL_SEED") {
         run_day(kind, seed);
         return;
@@ -94,7 +110,7 @@ fn crowded_days() {
 #[test]
 fn restarts_from_snapshots_change_nothing() {
     let (mut restarts, mut in_mass_actions) = (0, 0);
-    for kind in [Kind::Ample, Kind::Scarce, Kind::Wide, Kind::Crowded] {
+    for kind in KINDS {
         // The second crowded day has the mass actions.
         let crowded = kind == Kind::Crowded;
         for seed in if crowded { length(1, 0)..2 } else { 0..length(1, 8) } {
@@ -117,7 +133,7 @@ proptest! {
         steps in prop::collection::vec(prop::array::uniform24(any::<u8>()), 1..160),
     ) {
         let mut source = Bytes::new(&setup);
-        let genesis = day::draw(kind, &mut source);
+        let genesis = day::draw(kind, ANY, &mut source);
         let mut flow = Flow::draw(kind, &mut source);
         let mut pair = Pair::new(&genesis);
         for step in &steps {
@@ -140,7 +156,7 @@ fn worked_cases() {
 
 fn work_cases(core_version: u16) {
     let mut source = Xorshift::new(1);
-    let mut genesis = day::draw(Kind::Ample, &mut source);
+    let mut genesis = day::draw(Kind::Ample, &[2], &mut source);
     (genesis.core_version, genesis.tick_ranges) = (core_version, Vec::new());
     genesis.symbols[0].tick = 10;
     genesis.symbols[0].lot = 1;
@@ -192,7 +208,7 @@ fn work_cases(core_version: u16) {
     pair.apply(&Command::Phase(Phase::Open));
     pair.apply(&enter(b'S', 100, 1_000, false));
     // A market buy holds cash at the protection price, 1,025, which is off the tick: one unit is
-    // missing for ten shares, and nine are bought (from itself: nothing prevents that yet).
+    // missing for ten shares, and nine are bought (from itself: it asks for no prevention).
     let market = u64::from(Price::MARKET.0);
     pair.apply(&enter(b'B', 10, market, true));
     assert_eq!(pair.seen().get("Rejected 0020"), Some(&1));
@@ -213,7 +229,7 @@ fn a_mass_cancel_that_ends_exactly() {
 }
 
 fn end_a_mass_cancel_exactly(core_version: u16) {
-    let mut genesis = day::draw(Kind::Ample, &mut Xorshift::new(1));
+    let mut genesis = day::draw(Kind::Ample, &[2], &mut Xorshift::new(1));
     (genesis.core_version, genesis.tick_ranges) = (core_version, Vec::new());
     let spec = genesis.sessions[0];
     genesis.sessions = vec![spec; 2];
@@ -269,22 +285,120 @@ fn end_a_mass_cancel_exactly(core_version: u16) {
     pair.compare_views();
 }
 
-/// What the days are worth: everything that an exchange can say is said often enough.
-#[test]
-fn days_see_everything() {
-    let mut seen = BTreeMap::<String, u64>::new();
-    for kind in [Kind::Ample, Kind::Scarce, Kind::Wide, Kind::Crowded] {
-        for seed in 100..100 + length(2, 8) {
-            for (what, count) in run_day(kind, seed).seen() {
-                *seen.entry(what.clone()).or_default() += count;
-            }
+/// Days of these core versions until they have had 2,000,000 commands, or `RIALTO_MODEL_COMMANDS`; far fewer without
+/// optimisation. Every eighth day goes through snapshots. Returns how often each thing was said.
+fn run_many(versions: &[u16]) -> BTreeMap<String, u64> {
+    let wanted = number("RIALTO_MODEL_COMMANDS").unwrap_or(length(8_000, 2_000_000));
+    let (mut seen, mut commands) = (BTreeMap::new(), 0);
+    for seed in 100.. {
+        let mut source = Xorshift::new(seed);
+        let kind = KINDS[seed as usize % 7 % 4];
+        let mut pair = Pair::new(&day::draw(kind, versions, &mut source));
+        pair.note(format!("day {seed}, {kind:?}"));
+        pair.checks_every = 16;
+        if seed % 8 == 7 {
+            pair.restart_often(seed % 200 + 20);
+        }
+        let pair = play(kind, pair, &mut source);
+        for (what, count) in pair.seen() {
+            *seen.entry(what.clone()).or_default() += count;
+        }
+        commands += pair.seq;
+        if commands >= wanted {
+            break;
         }
     }
+    println!("{commands} commands of core versions {versions:?} agree: {seen:#?}");
+    seen
+}
+
+#[test]
+fn days_of_the_old_rules_see_everything() {
+    let seen = run_many(&[1, 2]);
+    assert_all_of_orders(&seen);
+    let new =
+        ["Acted", "Looked", "MassCanceled", "EntrySwitched", "Canceled G new", "Canceled Q new"];
+    assert_eq!(new.map(|what| seen.get(what)), [None; 6]);
+}
+
+#[test]
+fn days_of_the_new_rules_see_everything() {
+    let seen = run_many(&[CORE_VERSION]);
+    assert_all_of_orders(&seen);
+    let said = "Halt; Resume; Close; AddFirm; AddAccount; AddSession; AddSymbol; Verify; Deposit; Withdraw; \
+        Block; Unblock; Cancel; NewKey; Disconnect; Restrict; SetPrevention; Split; Dividend; Shown; \
+        Done; Requested; Repeated; second person: Done; second person: Declined; second person: Refused; \
+        Looked 0; Looked 1; Looked 2; Looked 11; SessionEnded 4; SessionEnded 5; SessionEnded 6; \
+        Disabled 000c; NotVerified 000c; Restricted 0022; Collar 0026; OpenOrders 0020; FirmLimit 001e; \
+        FirmLimit 001f; FirmLimit 0025; EntrySwitched; MassCanceled; MassCanceled later; Swept; Swept later; \
+        request Rejected 000c; request Rejected 0009; request Rejected 0017; request Rejected 0029; \
+        Canceled by 6; Canceled by 7; Canceled G new; Canceled Z new; Canceled Q new; Canceled Q resting; \
+        Canceled Q new, in part; Canceled Q resting, in part";
+    let limits = Limit::ALL.iter().filter(|limit| **limit != Limit::Restricted);
+    // Looked has the first, the admin port says the second, and `waiting_has_its_limits` reaches the others.
+    let elsewhere =
+        [Refusal::Unreadable, Refusal::DayEnded, Refusal::TooManyRequests, Refusal::TooManyCancels];
+    let refusals = Refusal::ALL.iter().filter(|refusal| !elsewhere.contains(refusal));
+    let all = (said.split("; ").map(String::from))
+        .chain(limits.map(|limit| format!("SetLimit {limit:?}")))
+        .chain(refusals.map(|refusal| format!("Refused({refusal:?})")));
+    let missing = Vec::from_iter(all.filter(|what| !seen.contains_key(what)));
+    // The few days without optimisation do not come to everything.
+    assert!(missing.len() as u64 <= length(40, 0), "never said: {missing:?}");
+}
+
+/// As many requests and sweeps wait as may, one more is refused, and all of them come through a snapshot.
+#[test]
+fn waiting_has_its_limits() {
+    let mut genesis = day::draw(Kind::Ample, &[2], &mut Xorshift::new(1));
+    (genesis.core_version, genesis.admin.room.acts) = (CORE_VERSION, 2_000);
+    let (spec, symbol) = (genesis.sessions[0], genesis.symbols[0].symbol);
+    let user = |number| Alpha::new(&format!("U{number}")).unwrap();
+    genesis.sessions = (0..64).map(|number| SessionSpec { user: user(number), ..spec }).collect();
+    let firm = genesis.firms[usize::from(spec.firm)];
+    let mut pair = Pair::new(&genesis);
+    pair.checks_every = 100;
+    let act = |pair: &mut Pair, member, deed: Deed| {
+        let (id, by, why) = (pair.seq, Alpha::new("ANNA").unwrap(), Why::NONE);
+        let act = Act { id, by, member, lapse_seconds: 60, deed: deed.pack(), why };
+        pair.apply(&Command::Act(&act.bytes()));
+    };
+    pair.apply(&Command::Mode(Mode::Halt));
+    for number in 0..257 {
+        act(&mut pair, Alpha::BLANK, Deed::Dividend { symbol, per_share: Price(number) });
+    }
+    for (member, times) in [(firm, 17), (Alpha::BLANK, 257)] {
+        (0..times)
+            .for_each(|_| act(&mut pair, member, Deed::Cancel { target: Target::Firm(firm) }));
+    }
+    for session in (0..64).map(SessionSlot) {
+        pair.apply(&login(session, 1, 1));
+        for number in 1..=17 {
+            let (client_seq, received) = (u64::from(number), Nanos(0));
+            let head =
+                MessageHead { session, verdict: 0, body: 0, generation: 1, client_seq, received };
+            let (firm, symbol, side, zero) = Default::default();
+            let request = MassCancel { urn: Urn(number), firm, symbol, side, zero };
+            pair.apply(&Command::Message(head, MessageBody::MassCancel(request)));
+        }
+    }
+    pair.restart_often(1_000);
+    pair.apply(&Command::Mode(Mode::Normal));
+    pair.apply(&Command::Continue);
+    pair.compare_views();
+    let refused = ["Refused(TooManyRequests)", "Refused(TooManyCancels)", "request Rejected 000a"];
+    // The last session finds the 1,024 places of members taken.
+    assert_eq!(refused.map(|what| pair.seen()[what]), [1, 2, 63 + 17]);
+    assert_eq!((pair.seen()["Swept later"], pair.restarts()), (1, 2));
+}
+
+/// What the days are worth: everything that an exchange can say about orders is said often enough.
+fn assert_all_of_orders(seen: &BTreeMap<String, u64>) {
     let rows = [
         ("Accepted", 5000),
         ("Applied", 2000),
         ("CancelRefused", 20),
-        ("Canceled E resting", 500),
+        ("Canceled by 5", 500),
         ("Canceled I new", 500),
         ("Canceled K new", 20),
         ("Canceled U resting", 500),
@@ -305,7 +419,7 @@ fn days_see_everything() {
         "0002", "0003", "0007", "0008", "0009", "000a", "000c", "000d", "000f", "0013", "0014",
         "0015", "0017", "001d", "001e", "001f", "0020", "0022", "0025", "0026", "0029",
     ];
-    // Two days of a kind do not come to every reason.
+    // The few days without optimisation do not come to every reason.
     let rejected = reasons.map(|reason| (format!("Rejected {reason}"), length(0, 20)));
     let rows = rows.map(|(what, least)| (what.to_string(), length(1, least)));
     for (what, least) in rows.into_iter().chain(rejected) {

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Cause, Naive, Order};
-use crate::exchange::event::{Canceled, Executed};
+use crate::exchange::act::{Limit, Prevention, Target};
+use crate::exchange::event::{Canceled, CanceledBy, Executed};
 use crate::types::*;
 
 /// Ticks of one price page.
@@ -14,6 +15,12 @@ const NEAR_PAGES_KEPT: usize = 8;
 const SMALL_POOL: usize = 16;
 /// How many pages away from a best price is still near.
 const NEAR: u32 = 2;
+/// Pages of a symbol that was added today at most.
+const ADDED_POOL: usize = 64;
+/// Resting orders that fill or kill looks at one by one at most.
+const LOOKED_AT_MAX: u64 = 10_000;
+
+const PREVENTED: Cause = Cause { reason: b'Q', by: CanceledBy::Prevention, refused: 0 };
 
 impl Naive {
     pub(super) fn levels_of(&self, locate: Locate, side: Side) -> &super::Levels {
@@ -46,14 +53,32 @@ impl Naive {
         self.best_price(locate, side.opposite()).is_some_and(|p| Self::is_within(side, limit, p))
     }
 
-    /// Shares that an order of `side` with this limit could get now.
-    pub(super) fn available(&self, locate: Locate, side: Side, limit: u32) -> u64 {
-        self.orders
-            .values()
-            .filter(|o| o.locate == locate && o.side == side.opposite())
-            .filter(|o| Self::is_within(side, limit, o.price.0))
-            .map(|o| u64::from(o.open))
-            .sum()
+    /// What happens when an incoming order meets a resting one; `None`: they trade.
+    fn prevention(&self, taker: &Order, maker: &Order) -> Prevention {
+        let firm = self.firm_of_account(taker.account);
+        let default = self.controls.preventions.get(&firm).copied();
+        let asked = Prevention::of_flags(taker.flags).or(default);
+        asked.filter(|_| self.firm_of_account(maker.account) == firm).unwrap_or(Prevention::None)
+    }
+
+    /// Fill or kill: true when all of an incoming order would be executed.
+    pub(super) fn would_fill(&self, taker: &Order) -> bool {
+        let mut most = self.controls.limit(Target::Market, Limit::Matches);
+        if most != u64::MAX || self.prevention(taker, taker) != Prevention::None {
+            most = most.min(LOOKED_AT_MAX);
+        }
+        let mut found = 0;
+        for (looked_at, view) in (1..).zip(self.orders(taker.locate, taker.side.opposite())) {
+            if looked_at > most || !Self::is_within(taker.side, taker.price.0, view.price.0) {
+                break;
+            }
+            match self.prevention(taker, &self.orders[&view.order_ref]) {
+                Prevention::None => found += u64::from(view.open.0),
+                Prevention::Oldest => {}
+                _ => break,
+            }
+        }
+        found >= u64::from(taker.open)
     }
 
     /// The live order of a session under this client reference.
@@ -101,6 +126,17 @@ impl Naive {
         self.report_canceled(order_ref, &order, order.open, 0, cause, true);
     }
 
+    /// Cancels some or all shares of a resting order. It keeps its place.
+    pub(super) fn reduce(&mut self, order_ref: OrderRef, shares: u32, cause: Cause) {
+        let order = self.orders.get_mut(&order_ref).expect("an open order");
+        if shares == order.open {
+            return self.cancel_resting(order_ref, cause);
+        }
+        order.open -= shares;
+        let order = *order;
+        self.report_canceled(order_ref, &order, shares, order.open, cause, true);
+    }
+
     pub(super) fn report_canceled(
         &mut self,
         order_ref: OrderRef,
@@ -132,28 +168,59 @@ impl Naive {
     }
 
     /// Trades an incoming order, which is not on the book, while it crosses: best price first,
-    /// oldest first, at the price of the resting order.
-    pub(super) fn trade(&mut self, taker_ref: OrderRef, taker: &mut Order) {
+    /// oldest first, at the price of the resting order. Returns why the rest of it must be canceled, if it must.
+    pub(super) fn trade(&mut self, taker_ref: OrderRef, taker: &mut Order) -> Option<Cause> {
+        let mut met = 0;
         while taker.open > 0 && self.crosses(taker.locate, taker.side, taker.price.0) {
+            if met == self.controls.limit(Target::Market, Limit::Matches) {
+                return Some(Cause { reason: b'Z', by: CanceledBy::MatchLimit, refused: 0 });
+            }
+            met += 1;
             let resting = taker.side.opposite();
             let price = self.best_price(taker.locate, resting).expect("it crosses");
             let maker_ref = self.levels_of(taker.locate, resting)[&price][0];
-            let maker = self.orders.get_mut(&maker_ref).expect("an open order");
+            let maker = self.orders[&maker_ref];
             let quantity = maker.open.min(taker.open);
-            for order in [&mut *maker, &mut *taker] {
-                order.open -= quantity;
-                order.executed += quantity;
+            match self.prevention(taker, &maker) {
+                Prevention::None => self.execute(maker_ref, taker_ref, taker, quantity),
+                Prevention::Newest => return Some(PREVENTED),
+                Prevention::Oldest => self.cancel_resting(maker_ref, PREVENTED),
+                Prevention::Both => {
+                    self.cancel_resting(maker_ref, PREVENTED);
+                    return Some(PREVENTED);
+                }
+                Prevention::Decrement => {
+                    self.reduce(maker_ref, quantity, PREVENTED);
+                    taker.open -= quantity;
+                    self.report_canceled(taker_ref, taker, quantity, taker.open, PREVENTED, false);
+                }
             }
-            let maker = *maker;
-            if maker.open == 0 {
-                self.remove(maker_ref);
-            }
-            self.matches += 1;
-            self.last[taker.locate.0 as usize - 1] = Some(Price(price));
-            self.settle(&maker, taker, price, quantity);
-            self.report_executed(maker_ref, &maker, price, quantity, b'A');
-            self.report_executed(taker_ref, taker, price, quantity, b'R');
         }
+        None
+    }
+
+    /// One match.
+    fn execute(
+        &mut self,
+        maker_ref: OrderRef,
+        taker_ref: OrderRef,
+        taker: &mut Order,
+        quantity: u32,
+    ) {
+        let maker = self.orders.get_mut(&maker_ref).expect("an open order");
+        for order in [&mut *maker, &mut *taker] {
+            order.open -= quantity;
+            order.executed += quantity;
+        }
+        let (maker, price) = (*maker, maker.price.0);
+        if maker.open == 0 {
+            self.remove(maker_ref);
+        }
+        self.matches += 1;
+        self.last[taker.locate.0 as usize - 1] = Some(Price(price));
+        self.settle(&maker, taker, price, quantity);
+        self.report_executed(maker_ref, &maker, price, quantity, b'A');
+        self.report_executed(taker_ref, taker, price, quantity, b'R');
     }
 
     fn report_executed(
@@ -206,7 +273,7 @@ impl Naive {
     /// Price step at `price`.
     pub(super) fn tick_at(&self, locate: Locate, price: u32) -> u32 {
         let ranges = self.genesis.tick_ranges.iter().filter(|range| range.locate == locate);
-        let mut tick = self.genesis.symbols[locate.0 as usize - 1].tick;
+        let mut tick = self.today.symbols[locate.0 as usize - 1].tick;
         for (number, range) in ranges.enumerate() {
             if number == 0 || range.from.0 <= price {
                 tick = range.tick;
@@ -232,12 +299,15 @@ impl Naive {
     pub(super) fn has_page(&self, locate: Locate, price: u32) -> bool {
         let page_of = |price: u32| self.prices_below(locate, price) / PAGE_TICKS;
         let page = page_of(price);
-        let orders = self.orders.values().filter(|o| o.locate == locate);
-        let used: BTreeSet<u32> = orders.map(|o| page_of(o.price.0)).collect();
+        let prices = self.books[locate.0 as usize - 1].iter().flat_map(|levels| levels.keys());
+        let used: BTreeSet<u32> = prices.map(|&price| page_of(price)).collect();
         if used.contains(&page) {
             return true;
         }
-        let pool = self.genesis.capacities.price_pages_max as usize;
+        let mut pool = self.genesis.capacities.price_pages_max as usize;
+        if locate.0 as usize > self.genesis.symbols.len() {
+            pool = pool.min(ADDED_POOL);
+        }
         let left = pool - used.len();
         let near = [Side::Buy, Side::Sell].into_iter().any(|side| {
             self.best_price(locate, side).is_some_and(|best| page_of(best).abs_diff(page) <= NEAR)

@@ -6,19 +6,24 @@
 //! day limit is taken and which price pages are in use are summed over the open orders each time
 //! they are asked for. It is slow on purpose, and it stays: when both disagree, the rules decide.
 //!
-//! Shares types, command, event, genesis, views and hash functions with the fast exchange, and no
+//! Shares types, command, event, deeds, genesis, views and hash functions with the fast exchange, and no
 //! code; it must not know how the fast one works, except for the two things that show in its answers:
 //! which arena slot an order gets (it is part of the reference) and when the price pages run out.
 
+mod act;
 mod book;
+mod controls;
+mod judge;
 mod order;
 mod session;
+mod sweep;
 #[cfg(test)]
 mod tests;
 mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::exchange::act::{Act, Limit, Record, Target};
 use crate::exchange::command::{Command, Mode, Phase, SymbolState};
 use crate::exchange::event::*;
 use crate::exchange::genesis::{Genesis, GenesisError};
@@ -56,6 +61,8 @@ struct Order {
     executed: u32,
     capacity: u8,
     cross: u8,
+    /// Its flags, of which those for post-only and prevention count; 0 in a day without them.
+    flags: u8,
 }
 
 /// What an account owns; how much of it is held follows from its open orders.
@@ -92,6 +99,18 @@ struct Session {
     last_urn: u32,
 }
 
+impl Session {
+    const NEW: Session = Session {
+        bound: false,
+        cancel_on_disconnect: false,
+        generation: 0,
+        login_time: None,
+        next: 1,
+        next_report: 1,
+        last_urn: 0,
+    };
+}
+
 /// Resting orders of a side by price, oldest first.
 type Levels = BTreeMap<u32, VecDeque<OrderRef>>;
 
@@ -99,13 +118,19 @@ type Levels = BTreeMap<u32, VecDeque<OrderRef>>;
 #[derive(Clone)]
 pub struct Naive {
     genesis: Genesis,
+    /// The same with what acts have added, and with the bands of now.
+    today: Genesis,
+    controls: controls::Controls,
+    records: Vec<Record>,
+    /// Those that wait, the next one first.
+    sweeps: Vec<sweep::Sweep>,
     day: Day,
     phase: Phase,
     mode: Mode,
     said_open: bool,
     said_close: bool,
-    /// By locate - 1.
-    halted: Vec<bool>,
+    /// Lowest and highest price of each book, by locate - 1.
+    book_prices: Vec<(u32, u32)>,
     /// Price of the last match, by locate - 1.
     last: Vec<Option<Price>>,
     /// The last second that was said.
@@ -147,22 +172,18 @@ impl Naive {
             }
             Account { cash: spec.cash.0, shares, executed: vec![0; symbols] }
         });
-        let sessions = genesis.sessions.iter().map(|_| Session {
-            bound: false,
-            cancel_on_disconnect: false,
-            generation: 0,
-            login_time: None,
-            next: 1,
-            next_report: 1,
-            last_urn: 0,
-        });
-        Ok(Naive {
+        let prices = genesis.symbols.iter().map(|spec| (spec.price_min.0, spec.price_max.0));
+        let mut naive = Naive {
+            today: genesis.clone(),
+            controls: controls::Controls::default(),
+            records: Vec::new(),
+            sweeps: Vec::new(),
             day: Day::New,
             phase: Phase::PreOpen,
             mode: Mode::Normal,
             said_open: false,
             said_close: false,
-            halted: vec![false; symbols],
+            book_prices: prices.collect(),
             last: vec![None; symbols],
             second: 0,
             rules: genesis.rules()?,
@@ -170,7 +191,7 @@ impl Naive {
             received: Nanos(0),
             books: vec![Default::default(); symbols],
             accounts: accounts.collect(),
-            sessions: sessions.collect(),
+            sessions: vec![Session::NEW; genesis.sessions.len()],
             orders: BTreeMap::new(),
             free_slots: Vec::new(),
             slots_used: 0,
@@ -182,7 +203,21 @@ impl Naive {
             seq: Seq(0),
             chain: state_hash::CHAIN_START,
             genesis: genesis.clone(),
-        })
+        };
+        for account in &genesis.accounts {
+            naive.controls.set_bounds(Target::Account(account.name), account.limits.into());
+        }
+        for reference in &genesis.references {
+            let key = (Target::Symbol(naive.symbol(reference.locate)), Limit::Reference, false);
+            naive.controls.set_limit(key, reference.price.0.into());
+        }
+        for band in &genesis.admin.bands {
+            let key = (Target::Symbol(naive.symbol(band.locate)), Limit::Band, false);
+            naive.controls.set_limit(key, band.percent.into());
+            naive.book_prices[band.locate.0 as usize - 1] = (band.price_min.0, band.price_max.0);
+        }
+        genesis.admin.standing.iter().for_each(|record| naive.set(record.deed));
+        Ok(naive)
     }
 
     /// Applies one command; its events go to `sink` in order. The first command is Genesis.
@@ -218,6 +253,9 @@ impl Naive {
             (Day::Running, Command::Phase(phase)) => self.on_phase(*phase),
             (Day::Running, Command::SymbolState(state)) => self.on_symbol_state(state),
             (Day::Running, Command::Mode(mode)) => self.on_mode(*mode),
+            (Day::Running, Command::Act(bytes)) if self.rules.acts() => {
+                self.on_act(&Act::get(*bytes).expect("any bytes are an act"), time);
+            }
             (Day::Running | Day::Ending, Command::Continue) => self.on_continue(),
             (Day::Running, Command::EndOfDay) => self.on_end_of_day(),
             // After EndOfDay nothing but Continue does anything.
@@ -252,14 +290,11 @@ impl Naive {
     fn on_genesis(&mut self) {
         self.day = Day::Running;
         self.say(System { code: b'O', zero: [0; 7] });
-        for (i, spec) in self.genesis.symbols.clone().iter().enumerate() {
+        for (i, spec) in self.today.symbols.clone().iter().enumerate() {
             let locate = Locate(i as u16 + 1);
             self.say(Directory { locate, zero: [0; 2], lot: spec.lot, symbol: spec.symbol });
         }
-        for (i, spec) in self.genesis.symbols.clone().iter().enumerate() {
-            let (locate, symbol) = (Locate(i as u16 + 1), spec.symbol);
-            self.say(TradingAction { locate, state: b'T', zero: 0, reason: Alpha::BLANK, symbol });
-        }
+        self.locates().for_each(|locate| self.say_state(locate));
         self.say(System { code: b'S', zero: [0; 7] });
         for slot in self.slots() {
             self.report(slot, SessionMark { code: b'S', zero: [0; 7] });
@@ -275,6 +310,9 @@ impl Naive {
     }
 
     fn on_phase(&mut self, phase: Phase) {
+        if self.controls.closed {
+            return;
+        }
         self.phase = phase;
         if phase == Phase::Open && !self.said_open {
             self.said_open = true;
@@ -297,13 +335,16 @@ impl Naive {
         if !known || !matches!(m.state, b'H' | b'T') {
             return;
         }
-        self.halted[m.locate.0 as usize - 1] = m.state == b'H';
-        if m.state == b'T' && self.mode != Mode::Normal {
-            self.say_mode(m.locate);
+        let (locate, symbol) = (m.locate, self.symbol(m.locate));
+        if m.state == b'H' {
+            self.controls.halts.insert(Target::Symbol(symbol), m.reason);
         } else {
-            let symbol = self.genesis.symbols[m.locate.0 as usize - 1].symbol;
-            let (locate, state, reason) = (m.locate, m.state, m.reason);
-            self.say(TradingAction { locate, state, zero: 0, reason, symbol });
+            self.controls.halts.remove(&Target::Symbol(symbol));
+        }
+        if self.halt_of(locate).is_none() && self.mode == Mode::Normal {
+            self.say(TradingAction { locate, state: b'T', zero: 0, reason: m.reason, symbol });
+        } else {
+            self.say_state(locate);
         }
     }
 
@@ -312,23 +353,22 @@ impl Naive {
             return;
         }
         self.mode = mode;
-        for i in 0..self.halted.len() {
-            if !self.halted[i] {
-                self.say_mode(Locate(i as u16 + 1));
+        for locate in self.locates() {
+            if self.halt_of(locate).is_none() {
+                self.say_state(locate);
             }
         }
     }
 
-    /// The state of a symbol that only the exchange's mode keeps from trading, if anything does.
-    fn say_mode(&mut self, locate: Locate) {
-        let (state, reason) = match self.mode {
-            Mode::Normal => (b'T', "    "),
-            Mode::CancelOnly => (b'P', "O1  "),
-            Mode::Halt => (b'H', "O1  "),
+    /// The state of a symbol, by its halt or else by the exchange's mode.
+    fn say_state(&mut self, locate: Locate) {
+        let (state, reason) = match (self.halt_of(locate), self.mode) {
+            (Some(code), _) => (b'H', code),
+            (None, Mode::Normal) => (b'T', Alpha::BLANK),
+            (None, Mode::CancelOnly) => (b'P', Alpha(*b"O1  ")),
+            (None, Mode::Halt) => (b'H', Alpha(*b"O1  ")),
         };
-        let symbol = self.genesis.symbols[locate.0 as usize - 1].symbol;
-        let reason = Alpha::new(reason).expect("four letters");
-        self.say(TradingAction { locate, state, zero: 0, reason, symbol });
+        self.say(TradingAction { locate, state, zero: 0, reason, symbol: self.symbol(locate) });
     }
 
     fn slots(&self) -> impl Iterator<Item = SessionSlot> + use<> {

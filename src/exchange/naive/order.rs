@@ -1,8 +1,9 @@
 //! Orders: new, replace and cancel, with every check in the order in which it is answered.
 
 use super::{Cause, Naive, Order};
+use crate::exchange::act::Limit;
 use crate::exchange::command::*;
-use crate::exchange::event::{Accepted, CancelRefused, CanceledBy, Replaced, Rested};
+use crate::exchange::event::{Accepted, Barred, CancelRefused, CanceledBy, Replaced, Rested};
 use crate::exchange::genesis::SymbolSpec;
 use crate::types::*;
 
@@ -15,13 +16,25 @@ const TIF_IOC: u8 = b'3';
 
 /// What kind of order it is, as far as its price decides.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Pricing {
+pub(super) enum Pricing {
     /// Trades at this price or better.
     Limit(u32),
     /// Market order: trades as far as this protection price.
     Market(u32),
     /// Market order with nobody on the other side: there is nothing to measure protection from.
     MarketAlone,
+}
+
+/// Why an order is refused.
+pub(super) struct No {
+    pub reason: RejectReason,
+    pub barred: Option<Barred>,
+}
+
+impl From<RejectReason> for No {
+    fn from(reason: RejectReason) -> No {
+        No { reason, barred: None }
+    }
 }
 
 /// A new order that has passed all checks, or the new half of a replace.
@@ -38,8 +51,8 @@ impl Naive {
             return;
         }
         match self.check_enter(slot, m) {
-            Err(reason) => {
-                self.reject_enter(slot, m, self.code(reason, [m.iso, m.cross, m.tif]));
+            Err(No { reason, barred }) => {
+                self.reject_enter(slot, m, self.code(reason, [m.iso, m.cross, m.tif]), barred);
             }
             Ok(incoming) => {
                 let order_ref = self.take_ref();
@@ -76,60 +89,63 @@ impl Naive {
         }
     }
 
-    fn check_enter(&self, slot: SessionSlot, m: &Enter) -> Result<Incoming, RejectReason> {
-        use RejectReason as No;
+    fn check_enter(&self, slot: SessionSlot, m: &Enter) -> Result<Incoming, No> {
+        use RejectReason as R;
         if self.phase != Phase::Open || self.is_entry_closed(slot) {
-            return Err(No::DestinationClosed);
+            return Err(R::DestinationClosed.into());
         }
         match self.mode {
             Mode::Normal => {}
-            Mode::CancelOnly => return Err(No::CancelsOnly),
-            Mode::Halt => return Err(No::Halted),
+            Mode::CancelOnly => return Err(R::CancelsOnly.into()),
+            Mode::Halt => return Err(R::Halted.into()),
         }
-        let index = self.genesis.symbols.iter().position(|s| s.symbol == m.symbol);
-        let index = index.ok_or(No::Symbol)?;
+        let index = self.today.symbols.iter().position(|s| s.symbol == m.symbol);
+        let index = index.ok_or(R::Symbol)?;
         let locate = Locate(index as u16 + 1);
-        if self.halted[index] {
-            return Err(No::Halted);
+        if self.halt_of(locate).is_some() {
+            return Err(R::Halted.into());
         }
-        let side = Side::from_letter(m.side).ok_or(No::Side)?;
+        let side = Side::from_letter(m.side).ok_or(R::Side)?;
         if !self.is_display(m.display) {
-            return Err(No::Display);
+            return Err(R::Display.into());
         }
         if !matches!(m.capacity, b'A' | b'P' | b'R' | b'O') {
-            return Err(No::Other);
+            return Err(R::Other.into());
         }
         if m.iso != b'N' || m.cross != b'N' || !matches!(m.tif, TIF_DAY | TIF_IOC) {
-            return Err(No::OrderType);
+            return Err(R::OrderType.into());
         }
-        let spec = self.genesis.symbols[index];
+        let spec = self.today.symbols[index];
         let quantity = m.quantity.0;
         if quantity == 0 || quantity >= QUANTITY_END || !quantity.is_multiple_of(spec.lot) {
-            return Err(No::Quantity);
+            return Err(R::Quantity.into());
         }
         let minimum = if m.flags & FLAG_MIN_QUANTITY != 0 { m.min_quantity.0 } else { 0 };
         if minimum != 0 && (m.tif != TIF_IOC || minimum != quantity) {
-            return Err(No::OrderType);
+            return Err(R::OrderType.into());
         }
         let pricing = self.check_price(&spec, locate, side, m.price, m.tif)?;
         let account = self.check_account(slot, m)?;
-        self.check_limits(account, locate, side, quantity, pricing, None)?;
-        if m.tif == TIF_DAY && self.orders.len() == self.genesis.capacities.orders_max as usize {
-            return Err(No::ProcessingError);
-        }
-        self.check_capacity(locate, pricing, m.tif)?;
-        let order = Order {
+        let mut order = Order {
             session: slot,
             urn: m.urn,
             account,
             locate,
             side,
-            price: Price(pricing.limit()),
+            price: Price(0),
             open: quantity,
             executed: 0,
             capacity: m.capacity,
             cross: m.cross,
+            flags: if self.rules.acts() { m.flags } else { 0 },
         };
+        let pricing = self.check_controls(&order, pricing, m.tif == TIF_DAY, None)?;
+        self.check_limits(account, locate, side, quantity, pricing, None)?;
+        if m.tif == TIF_DAY && self.orders.len() == self.genesis.capacities.orders_max as usize {
+            return Err(R::ProcessingError.into());
+        }
+        self.check_capacity(locate, pricing, m.tif)?;
+        order.price = Price(pricing.limit());
         Ok(Incoming { order, pricing, tif: m.tif, fill_or_kill: minimum != 0 })
     }
 
@@ -150,10 +166,10 @@ impl Naive {
                 return Ok(Pricing::MarketAlone);
             };
             let limit = match side {
-                Side::Buy => best.saturating_add(spec.protection),
-                Side::Sell => best.saturating_sub(spec.protection),
+                Side::Buy => best.saturating_add(spec.protection).min(*band.end()),
+                Side::Sell => best.saturating_sub(spec.protection).max(*band.start()),
             };
-            return Ok(Pricing::Market(limit.clamp(*band.start(), *band.end())));
+            return Ok(Pricing::Market(limit));
         }
         if price == 0 || price > u64::from(Price::MAX.0) {
             return Err(RejectReason::Price);
@@ -169,11 +185,11 @@ impl Naive {
     }
 
     fn check_account(&self, slot: SessionSlot, m: &Enter) -> Result<AccountSlot, RejectReason> {
-        let session = &self.genesis.sessions[slot.0 as usize];
+        let session = &self.today.sessions[slot.0 as usize];
         if m.flags & FLAG_ACCOUNT == 0 {
             return Ok(session.default_account);
         }
-        let accounts = &self.genesis.accounts;
+        let accounts = &self.today.accounts;
         match accounts.iter().position(|a| a.name == m.account && a.firm == session.firm) {
             Some(index) => Ok(AccountSlot(index as u16)),
             None => Err(RejectReason::FirmNotAuthorised),
@@ -190,22 +206,22 @@ impl Naive {
         pricing: Pricing,
         without: Option<OrderRef>,
     ) -> Result<(), RejectReason> {
-        let limits = self.genesis.accounts[account.0 as usize].limits;
-        let over = |amount: u64, limit: u64| limit != 0 && amount > limit;
+        let target = self.account_target(account);
+        let over = |amount: u64, limit| amount > self.controls.limit(target, limit);
         let cost = match pricing {
             Pricing::MarketAlone => None,
             Pricing::Limit(price) | Pricing::Market(price) => {
                 Some(u64::from(price) * u64::from(quantity))
             }
         };
-        if over(u64::from(quantity), u64::from(limits.order_quantity_max)) {
+        if over(u64::from(quantity), Limit::OrderQuantity) {
             return Err(RejectReason::SharesThreshold);
         }
-        if cost.is_some_and(|cost| over(cost, limits.order_notional_max.0)) {
+        if cost.is_some_and(|cost| over(cost, Limit::OrderNotional)) {
             return Err(RejectReason::MaxNotional);
         }
         let counted = self.day_shares(account, locate, without);
-        if over(counted + u64::from(quantity), limits.day_shares_max) {
+        if over(counted + u64::from(quantity), Limit::DayShares) {
             return Err(RejectReason::VolumeLimit);
         }
         let enough = match side {
@@ -255,29 +271,25 @@ impl Naive {
     fn work(&mut self, order_ref: OrderRef, incoming: Incoming) {
         let on_book = self.rests_at_once(&incoming);
         let Incoming { mut order, pricing, tif, fill_or_kill } = incoming;
-        let mut left_reason = match pricing {
-            Pricing::Limit(_) => CancelReason::Immediate,
-            Pricing::Market(_) | Pricing::MarketAlone => CancelReason::Collar,
+        let by_terms = |reason| Some(Cause { reason, by: CanceledBy::Terms, refused: 0 });
+        let crosses = self.crosses(order.locate, order.side, order.price.0);
+        let stopped = if crosses && order.flags & FLAG_POST_ONLY != 0 {
+            by_terms(b'G')
+        } else if fill_or_kill && !self.would_fill(&order) {
+            by_terms(b'I')
+        } else {
+            self.trade(order_ref, &mut order)
         };
-        let available = match pricing {
-            Pricing::MarketAlone => 0,
-            _ => self.available(order.locate, order.side, order.price.0),
-        };
-        if fill_or_kill && available < u64::from(order.open) {
-            left_reason = CancelReason::Immediate;
-        } else if available > 0 {
-            self.trade(order_ref, &mut order);
-        }
+        let immediate = by_terms(if matches!(pricing, Pricing::Limit(_)) { b'I' } else { b'K' });
         if order.open == 0 {
             self.give_back(order_ref);
-        } else if tif == TIF_IOC {
+        } else if let Some(cause) = stopped.or(immediate.filter(|_| tif == TIF_IOC)) {
             self.give_back(order_ref);
-            let cause = Cause { reason: left_reason as u8, by: CanceledBy::Terms, refused: 0 };
             self.report_canceled(order_ref, &order, order.open, 0, cause, false);
         } else {
             self.rest(order_ref, order);
             if !on_book {
-                let symbol = self.genesis.symbols[order.locate.0 as usize - 1].symbol;
+                let symbol = self.today.symbols[order.locate.0 as usize - 1].symbol;
                 self.say(Rested {
                     order_ref,
                     price: order.price,
@@ -293,24 +305,15 @@ impl Naive {
 
     pub(super) fn on_cancel(&mut self, slot: SessionSlot, m: &Cancel) {
         let Some(order_ref) = self.find(slot, m.urn) else { return };
-        let halted = self.mode == Mode::Halt;
-        let order = self.orders.get_mut(&order_ref).expect("an open order");
+        let order = self.orders[&order_ref];
         let wanted = m.quantity.0.saturating_sub(order.executed);
         if wanted >= order.open {
             return;
         }
-        if halted {
-            self.report(slot, CancelRefused { urn: m.urn });
-            return;
+        if self.mode == Mode::Halt {
+            return self.report(slot, CancelRefused { urn: m.urn });
         }
-        if wanted == 0 {
-            self.cancel_resting(order_ref, by_client(0));
-            return;
-        }
-        let decrement = order.open - wanted;
-        order.open = wanted;
-        let order = *order;
-        self.report_canceled(order_ref, &order, decrement, wanted, by_client(0), true);
+        self.reduce(order_ref, order.open - wanted, by_client(0));
     }
 
     pub(super) fn on_replace(&mut self, slot: SessionSlot, m: &Replace) {
@@ -320,11 +323,11 @@ impl Naive {
         }
         let old = self.orders[&old_ref];
         if self.is_entry_closed(slot) {
-            self.reject_replace(slot, m, &old, RejectReason::DestinationClosed as u16);
+            self.reject_replace(slot, m, &old, RejectReason::DestinationClosed.into());
             return;
         }
-        if self.phase != Phase::Open || self.halted[old.locate.0 as usize - 1] {
-            self.reject_replace(slot, m, &old, RejectReason::ReplaceNotAllowed as u16);
+        if self.phase != Phase::Open || self.halt_of(old.locate).is_some() {
+            self.reject_replace(slot, m, &old, RejectReason::ReplaceNotAllowed.into());
             return;
         }
         if self.mode != Mode::Normal {
@@ -332,12 +335,16 @@ impl Naive {
                 Mode::Halt => RejectReason::Halted,
                 _ => RejectReason::CancelsOnly,
             };
-            self.reject_replace(slot, m, &old, why as u16);
+            self.reject_replace(slot, m, &old, why.into());
             return;
+        }
+        if self.is_disabled(slot, old.account) {
+            let no = No { reason: RejectReason::FirmNotAuthorised, barred: Some(Barred::Disabled) };
+            return self.reject_replace(slot, m, &old, no);
         }
         let incoming = match self.check_replace(old_ref, m) {
             Ok(incoming) => incoming,
-            Err(reason) => {
+            Err(No { reason, .. }) => {
                 let reason = self.code(reason, [m.iso, b'N', m.tif]);
                 self.cancel_resting(old_ref, by_client(reason));
                 return;
@@ -359,7 +366,7 @@ impl Naive {
                 price: Price(m.price as u32),
                 locate: order.locate,
                 account: order.account,
-                symbol: self.genesis.symbols[order.locate.0 as usize - 1].symbol,
+                symbol: self.today.symbols[order.locate.0 as usize - 1].symbol,
                 cl_ord_id: m.cl_ord_id,
                 side: order.side,
                 tif: m.tif,
@@ -399,23 +406,25 @@ impl Naive {
 
     /// The new half of a replace. To the client it does not show which check fails: the answer is always
     /// Canceled.
-    fn check_replace(&self, old_ref: OrderRef, m: &Replace) -> Result<Incoming, RejectReason> {
-        use RejectReason as No;
+    fn check_replace(&self, old_ref: OrderRef, m: &Replace) -> Result<Incoming, No> {
+        use RejectReason as R;
         let old = self.orders[&old_ref];
-        let spec = self.genesis.symbols[old.locate.0 as usize - 1];
+        let spec = self.today.symbols[old.locate.0 as usize - 1];
         if !self.is_display(m.display) {
-            return Err(No::Display);
+            return Err(R::Display.into());
         }
         if m.iso != b'N' || !matches!(m.tif, TIF_DAY | TIF_IOC) {
-            return Err(No::OrderType);
+            return Err(R::OrderType.into());
         }
         let total = m.quantity.0;
         let open = total.saturating_sub(old.executed);
         if total >= QUANTITY_END || open == 0 || !open.is_multiple_of(spec.lot) {
-            return Err(No::Quantity);
+            return Err(R::Quantity.into());
         }
         let pricing = self.check_price(&spec, old.locate, old.side, m.price, m.tif)?;
         let without = Some(old_ref);
+        let pricing =
+            self.check_controls(&Order { open, ..old }, pricing, m.tif == TIF_DAY, without)?;
         self.check_limits(old.account, old.locate, old.side, open, pricing, without)?;
         self.check_capacity(old.locate, pricing, m.tif)?;
         let order = Order { urn: m.urn, price: Price(pricing.limit()), open, ..old };
@@ -430,7 +439,7 @@ fn by_client(refused: u16) -> Cause {
 
 impl Pricing {
     /// Price up to which it trades; 0, and not used, for a market order that stands alone.
-    fn limit(self) -> u32 {
+    pub(super) fn limit(self) -> u32 {
         match self {
             Pricing::Limit(price) | Pricing::Market(price) => price,
             Pricing::MarketAlone => 0,

@@ -1,5 +1,6 @@
 //! Sessions: sequence numbers of blocks, logins, and the two actions that run over many orders.
 
+use super::order::No;
 use super::{Cause, Day, MASS_CANCEL_MAX, Naive, Order};
 use crate::exchange::command::*;
 use crate::exchange::event;
@@ -85,7 +86,7 @@ impl Naive {
             }
             MessageBody::Enter(m) if throttled => {
                 if self.consume(slot, m.urn) {
-                    self.reject_enter(slot, m, RejectReason::PortRate as u16);
+                    self.reject_enter(slot, m, RejectReason::PortRate as u16, None);
                 }
             }
             MessageBody::Replace(m) if throttled => {
@@ -97,6 +98,23 @@ impl Naive {
                         let cause = Cause { reason: CancelReason::System as u8, by, refused: 0 };
                         self.cancel_resting(old, cause);
                     }
+                }
+            }
+            MessageBody::MassCancel(MassCancel { urn, .. })
+            | MessageBody::SwitchEntry(SwitchEntry { urn, .. })
+                if (ok || throttled) && self.rules.acts() =>
+            {
+                if !self.consume(slot, *urn) {
+                    return;
+                }
+                let done = match body {
+                    MessageBody::MassCancel(m) => self.on_mass_cancel(slot, m),
+                    MessageBody::SwitchEntry(m) if ok || m.enable == 0 => self.on_switch(slot, m),
+                    _ => Err(RejectReason::PortRate),
+                };
+                if let Err(reason) = done {
+                    let blank = self.rejected(*urn, ClOrdId::BLANK, reason as u16);
+                    self.report(slot, event::Rejected { request: 1, ..blank });
                 }
             }
             MessageBody::Unparsed(m)
@@ -148,9 +166,15 @@ impl Naive {
         }
     }
 
-    pub(super) fn reject_enter(&mut self, slot: SessionSlot, m: &Enter, why: u16) {
-        let default = self.genesis.sessions[slot.0 as usize].default_account;
-        let default = self.genesis.accounts[default.0 as usize].name;
+    pub(super) fn reject_enter(
+        &mut self,
+        slot: SessionSlot,
+        m: &Enter,
+        why: u16,
+        barred: Option<event::Barred>,
+    ) {
+        let default = self.today.sessions[slot.0 as usize].default_account;
+        let default = self.today.accounts[default.0 as usize].name;
         let rejected = event::Rejected {
             price: m.price,
             quantity: m.quantity,
@@ -158,28 +182,24 @@ impl Naive {
             account: if m.flags & FLAG_ACCOUNT == 0 { default } else { m.account },
             side: m.side,
             capacity: m.capacity,
+            barred: barred.map_or(0, |cause| cause as u8),
             ..self.rejected(m.urn, m.cl_ord_id, why)
         };
         self.report(slot, rejected);
     }
 
     /// Refuses a replace, which uses its reference up; the order stays.
-    pub(super) fn reject_replace(
-        &mut self,
-        slot: SessionSlot,
-        m: &Replace,
-        order: &Order,
-        why: u16,
-    ) {
+    pub(super) fn reject_replace(&mut self, slot: SessionSlot, m: &Replace, order: &Order, no: No) {
         self.consume(slot, m.urn);
         let rejected = event::Rejected {
             price: m.price,
             quantity: m.quantity,
-            symbol: self.genesis.symbols[order.locate.0 as usize - 1].symbol,
-            account: self.genesis.accounts[order.account.0 as usize].name,
+            symbol: self.today.symbols[order.locate.0 as usize - 1].symbol,
+            account: self.today.accounts[order.account.0 as usize].name,
             side: order.side.letter(),
             capacity: order.capacity,
-            ..self.rejected(m.urn, m.cl_ord_id, why)
+            barred: no.barred.map_or(0, |cause| cause as u8),
+            ..self.rejected(m.urn, m.cl_ord_id, no.reason as u16)
         };
         self.report(slot, rejected);
     }
@@ -190,7 +210,11 @@ impl Naive {
     }
 
     pub(super) fn on_login(&mut self, m: &Login) {
-        let Some(s) = self.sessions.get_mut(m.session.0 as usize) else { return };
+        let known = (m.session.0 as usize) < self.sessions.len();
+        if !known || self.controls.is_blocked(self.firm_of_session(m.session)) {
+            return;
+        }
+        let s = self.session_mut(m.session);
         let next_generation = s.generation.checked_add(1) == Some(m.generation);
         let later = s.login_time.is_none_or(|last| m.login_time > last);
         if !next_generation || !later {
@@ -243,7 +267,7 @@ impl Naive {
         }
     }
 
-    fn end_binding(&mut self, slot: SessionSlot, by: event::EndedBy) {
+    pub(super) fn end_binding(&mut self, slot: SessionSlot, by: event::EndedBy) {
         let s = self.session_mut(slot);
         s.bound = false;
         let generation = s.generation;
@@ -288,14 +312,17 @@ impl Naive {
 
     /// True when the engine has to issue Continue.
     pub fn continue_wanted(&self) -> bool {
-        self.day == Day::Ending || (!self.closing.is_empty() && self.mode != Mode::Halt)
+        let waits = !self.closing.is_empty() || !self.sweeps.is_empty();
+        self.day == Day::Ending || (waits && self.mode != Mode::Halt)
     }
 
     pub(super) fn on_continue(&mut self) {
         if self.day == Day::Ending {
             self.expire_some();
-        } else {
+        } else if !self.closing.is_empty() {
             self.cancel_some(None);
+        } else if self.mode != Mode::Halt {
+            self.sweep_on();
         }
     }
 
@@ -303,6 +330,7 @@ impl Naive {
         self.day = Day::Ending;
         // What a disconnected session still had open expires with all the rest.
         self.closing.clear();
+        self.sweeps.clear();
         self.expire_some();
     }
 
@@ -332,7 +360,7 @@ impl Naive {
     }
 
     /// Open orders of a session, oldest first.
-    fn orders_of(&self, slot: SessionSlot) -> Vec<OrderRef> {
+    pub(super) fn orders_of(&self, slot: SessionSlot) -> Vec<OrderRef> {
         self.orders.iter().filter(|(_, o)| o.session == slot).map(|(r, _)| *r).collect()
     }
 }

@@ -1,6 +1,7 @@
 //! Reading the naive exchange: the same views as the fast one, its state hash, and `check`.
 
-use super::{Day, Naive, Order};
+use super::{Account, Day, Naive, Order};
+use crate::exchange::act::{Deed, Limit, Target};
 use crate::exchange::genesis::Genesis;
 use crate::exchange::state_hash;
 use crate::exchange::view::*;
@@ -10,6 +11,34 @@ impl Naive {
     /// The day as it was at its start.
     pub fn genesis(&self) -> &Genesis {
         &self.genesis
+    }
+
+    /// Symbols, firms, accounts and sessions with those that acts have added, and the bands of now. All else, such as
+    /// cash and limits, is as at the start.
+    pub fn today(&self) -> &Genesis {
+        &self.today
+    }
+
+    /// The limit that applies now, if there is one.
+    pub fn limit(&self, target: Target, limit: Limit) -> Option<u64> {
+        Some(self.controls.limit(target, limit)).filter(|&most| most != u64::MAX)
+    }
+
+    /// The deeds that would end each halt, block and restriction, and verify each account.
+    pub fn remedies(&self) -> Vec<Deed> {
+        let controls = &self.controls;
+        let halts = controls.halts.keys().map(|&target| Deed::Resume { target });
+        let blocks = controls.blocks.iter().map(|&(firm, own)| Deed::Unblock { firm, own });
+        let unverified = controls.unverified.iter();
+        let unverified = unverified.map(|&account| Deed::Verify { account, verified: true });
+        let restrictions = controls.restrictions.iter();
+        let restrictions = restrictions.map(|&(target, symbol, own)| Deed::Restrict {
+            target,
+            symbol,
+            on: false,
+            own,
+        });
+        halts.chain(blocks).chain(unverified).chain(restrictions).collect()
     }
 
     /// Best price and its shares, bid then offer; none for an unknown symbol.
@@ -157,12 +186,12 @@ impl Naive {
             for side in [Side::Buy, Side::Sell] {
                 for (&price, queue) in &book[side.index()] {
                     assert!(!queue.is_empty(), "an empty level");
-                    let spec = &self.genesis.symbols[i];
+                    let (lowest, highest) = self.book_prices[i];
                     assert!(
                         price.is_multiple_of(self.tick_at(locate, price)),
                         "a level off the tick"
                     );
-                    assert!((spec.price_min.0..=spec.price_max.0).contains(&price), "out of band");
+                    assert!((lowest..=highest).contains(&price), "outside the book");
                     for order_ref in queue {
                         let o = &self.orders[order_ref];
                         assert_eq!((o.locate, o.side, o.price.0), (locate, side, price));
@@ -181,18 +210,32 @@ impl Naive {
         }
     }
 
-    /// Cash and shares only change hands. (That held is at most owned, the subtractions in
+    /// What all accounts together own of a symbol, or of cash.
+    pub(super) fn total(&self, asset: Option<Locate>) -> u64 {
+        let owned = |a: &Account| asset.map_or(a.cash, |locate| a.shares[locate.0 as usize - 1]);
+        self.accounts.iter().map(owned).sum()
+    }
+
+    /// Cash and shares only change hands, or come and go by acts. (That held is at most owned, the subtractions in
     /// `cash_free` and `shares_free` check: overflow panics.)
     fn check_conserved(&self) {
-        let opening: u64 = self.genesis.accounts.iter().map(|a| a.cash.0).sum();
-        assert_eq!(self.accounts.iter().map(|a| a.cash).sum::<u64>(), opening, "cash");
-        for i in 0..self.books.len() {
-            let locate = Locate(i as u16 + 1);
+        for asset in self.locates().map(Some).chain([None]) {
             let accounts = self.genesis.accounts.iter();
-            let positions = accounts.flat_map(|a| a.positions.iter()).filter(|p| p.0 == locate);
-            let opening: u64 = positions.map(|p| p.1).sum();
-            let now: u64 = self.accounts.iter().map(|a| a.shares[i]).sum();
-            assert_eq!(now, opening, "shares");
+            let mut expected: u64 = match asset {
+                None => accounts.map(|a| a.cash.0).sum(),
+                Some(locate) => {
+                    accounts.flat_map(|a| &a.positions).filter(|p| p.0 == locate).map(|p| p.1).sum()
+                }
+            };
+            let name = asset.map_or(Symbol::BLANK, |locate| self.symbol(locate));
+            for record in self.records.iter().filter(|record| record.is_done()) {
+                match record.deed {
+                    Deed::Deposit { symbol, amount, .. } if symbol == name => expected += amount,
+                    Deed::Withdraw { symbol, amount, .. } if symbol == name => expected -= amount,
+                    _ => {}
+                }
+            }
+            assert_eq!(self.total(asset), expected, "cash or shares: {asset:?}");
         }
     }
 }

@@ -8,11 +8,9 @@ use crate::broker::{NewOrder, OwnOrder, ReplaceOrder, TimeInForce};
 use crate::config::Config;
 use crate::exchange::genesis::SymbolSpec;
 use crate::sim::Dice;
+use crate::sim::deeds::CENTRE;
 use crate::sim::plan::{Feature, Plan};
 use crate::types::*;
-
-/// The price that everything turns around: 10.00.
-const CENTRE: u32 = 100_000;
 
 /// What a broker wants.
 #[derive(Clone, Copy, Debug)]

@@ -1,7 +1,11 @@
 //! Draws the Genesis of a day: few symbols, accounts and sessions, so that everything collides.
 
+use rialto::exchange::Naive;
+use rialto::exchange::act::{Act, transfer_marks};
+use rialto::exchange::command::Command;
 use rialto::exchange::genesis::*;
 use rialto::exchange::ticks::TickRange;
+use rialto::sim::{Dice, deeds};
 use rialto::types::*;
 
 use super::source::Source;
@@ -48,8 +52,41 @@ fn ranges(locate: Locate, spec: &SymbolSpec, source: &mut impl Source) -> Vec<Ti
     vec![range(0, spec.tick), range(border, large)]
 }
 
-/// Symbols, firms, accounts, sessions and table sizes of one day.
-pub fn draw(kind: Kind, source: &mut impl Source) -> Genesis {
+/// Room for acts, a band around a reference price, and what acts of earlier days have left.
+fn administer(genesis: &mut Genesis, source: &mut impl Source) {
+    let [symbols, accounts, sessions] = [0; 3].map(|_| source.pick(&[2, 1, 0]));
+    let acts = source.pick(&[400, 400, 400, 40]);
+    genesis.admin.room = Room { symbols, accounts, sessions, acts };
+    let mut dice = Dice::new(source.below(1 << 16), "earlier days");
+    let SymbolSpec { tick, price_min, price_max, .. } = genesis.symbols[0];
+    if dice.percent(40) {
+        let (locate, price) = (Locate(1), Price(price_min.0.midpoint(price_max.0)));
+        genesis.references.push(Reference { locate, price, configured: price });
+        let (price_min, price_max) = (Price(tick), Price(2 * price_max.0));
+        genesis.admin.bands.push(Band { locate, percent: 100_000, price_min, price_max });
+    }
+    // What stands is what an exchange has really done.
+    let mut before = Naive::new(genesis).expect("a consistent genesis");
+    let mut apply = |seq, command: &Command<'_>| {
+        before.apply(Seq(seq), genesis.midnight, command, &mut Vec::new());
+    };
+    apply(1, &Command::Genesis(&genesis.encode()));
+    let names = deeds::Names::of(genesis);
+    for id in 0..dice.pick(&[0, 5, 30]) {
+        let (by, member, why) = Default::default();
+        let deed = names.deed(&mut dice).pack();
+        apply(2 + id, &Command::Act(&Act { id, by, member, lapse_seconds: 0, deed, why }.bytes()));
+    }
+    for record in before.records().iter().filter(|record| record.is_done()) {
+        genesis.admin.transfers.extend(transfer_marks(&record.deed));
+        if !record.deed.needs_second() {
+            genesis.admin.standing.push(*record);
+        }
+    }
+}
+
+/// Symbols, firms, accounts, sessions and table sizes of one day. It has one of these core versions.
+pub fn draw(kind: Kind, versions: &[u16], source: &mut impl Source) -> Genesis {
     let symbols: Vec<SymbolSpec> = (0..1 + source.below(3) as usize)
         .map(|i| {
             let tick = source.pick(&[1, 10, 25, 100]);
@@ -121,10 +158,10 @@ pub fn draw(kind: Kind, source: &mut impl Source) -> Genesis {
         Kind::Wide => (300, source.pick(&[1, 5, 15, 16, 17, 18, 20, 24])),
         Kind::Crowded => (source.pick(&[600, 1_500]), 8),
     };
-    let core_version = source.pick(&[CORE_VERSION, 2, 1]);
+    let core_version = source.pick(versions);
     let tick_ranges = (1..).map(Locate).zip(&symbols).filter(|_| core_version > 1);
     let tick_ranges = tick_ranges.flat_map(|(locate, spec)| ranges(locate, spec, source)).collect();
-    let genesis = Genesis {
+    let mut genesis = Genesis {
         core_version,
         midnight: Nanos(1_700_000_000_000_000_000),
         day_of_year: 42,
@@ -141,6 +178,9 @@ pub fn draw(kind: Kind, source: &mut impl Source) -> Genesis {
         openings: Vec::new(),
         admin: Default::default(),
     };
+    if genesis.rules().is_ok_and(|rules| rules.acts()) {
+        administer(&mut genesis, source);
+    }
     genesis.check().expect("a drawn genesis is consistent");
     genesis
 }

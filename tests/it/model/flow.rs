@@ -1,8 +1,11 @@
 //! Draws commands: mostly sensible ones, relative to what the model holds now, and every way of
 //! being wrong often enough to matter.
 
+use rialto::exchange::act::{Act, Deed};
 use rialto::exchange::command::*;
 use rialto::exchange::view::{OrderView, SessionView};
+use rialto::sim::Dice;
+use rialto::sim::deeds::{self, Names};
 use rialto::types::*;
 
 use super::day::Kind;
@@ -17,6 +20,8 @@ pub struct Flow {
     login_times: Vec<u64>,
     /// Commands since views were last compared.
     since_views: u32,
+    /// Share of the orders with post-only or a prevention, in percent.
+    special: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,11 +39,14 @@ enum What {
     Symbol,
     Mode,
     Continue,
+    Act,
+    Request,
+    Wait,
     EndOfDay,
 }
 
 /// Weight of each on an ordinary day. Enter stands first: it is what exhausted bytes choose.
-const WHAT: [(What, u64); 14] = [
+const WHAT: [(What, u64); 17] = [
     (What::Enter, 480),
     (What::Replace, 160),
     (What::Cancel, 140),
@@ -52,6 +60,9 @@ const WHAT: [(What, u64); 14] = [
     (What::Symbol, 10),
     (What::Mode, 12),
     (What::Continue, 10),
+    (What::Act, 80),
+    (What::Request, 20),
+    (What::Wait, 4),
     (What::EndOfDay, 0),
 ];
 
@@ -69,7 +80,8 @@ impl Flow {
         }
         // Some days end early, and what comes after is to be ignored.
         weights[WHAT.len() - 1] = if source.once_in(8) { 2 } else { 0 };
-        Flow { weights, kind, login_times: vec![0; 16], since_views: 0 }
+        let special = source.pick(&[30, 0, 5, 90]);
+        Flow { weights, kind, login_times: vec![0; 16], since_views: 0, special }
     }
 
     /// Draws one command and applies it.
@@ -79,9 +91,14 @@ impl Flow {
             self.since_views = 0;
             pair.compare_views();
         }
-        let sessions = pair.naive.genesis().sessions.len() as u64;
+        let sessions = pair.naive.today().sessions.len() as u64;
         let mut session = SessionSlot(source.below(sessions) as u16);
         let mut view = pair.naive.session(session).expect("a session of genesis");
+        // More orders than one step cancels: now sweeps begin, also while others go on.
+        let sweeps_in = if pair.naive.continue_wanted() { 12 } else { 150 };
+        if pair.naive.open_orders() > 350 && source.once_in(sweeps_in) {
+            return sweep(pair, source, session, &view);
+        }
         if pair.naive.continue_wanted() {
             // While a mass cancel goes on: its session comes back, trades, and is lost again.
             let closing = (0..sessions as u16)
@@ -95,13 +112,13 @@ impl Flow {
             }
             match source.below(16) {
                 1..4 => return pair.apply(&Command::Continue),
-                4 | 5 if view.bound => {
+                4 | 5 if view.bound && view.entry_closed => {
                     let generation = view.generation;
                     let zero = [0; 2];
                     let down = SessionDown { session, zero, generation };
                     return pair.apply(&Command::SessionDown(down));
                 }
-                6 if source.once_in(4) => return pair.apply(&Command::EndOfDay),
+                6 if source.once_in(12) => return pair.apply(&Command::EndOfDay),
                 _ => {}
             }
         }
@@ -174,11 +191,29 @@ impl Flow {
             }
             What::Continue => pair.apply(&Command::Continue),
             What::EndOfDay => pair.apply(&Command::EndOfDay),
+            What::Act => {
+                let act = deeds::act(&mut dice(pair, source), &pair.naive, Nanos(pair.time));
+                pair.apply_as(&Command::Act(&act.bytes()), source.once_in(200));
+            }
+            What::Wait => {
+                // The next command decides a request in its last nanosecond, or in the first one after it.
+                let now = Nanos(pair.time + 1_001);
+                let soon = pair.naive.requests(now).map(|request| request.acted);
+                let soon = soon.filter(|request| request.lapses < now.plus(5_000_000_000)).last();
+                let Some(request) = soon else { return pair.time += 300_000_000 };
+                pair.time = request.lapses.0 - 1_000 - source.below(2);
+                let approval = act_of(pair, source, Deed::Approve { request: request.number });
+                pair.apply(&Command::Act(&approval.bytes()));
+            }
             message => {
                 let body = match message {
                     What::Replace => replace(pair, source, session, &view),
                     What::Cancel => cancel(pair, source, session),
                     What::Query => MessageBody::Query,
+                    What::Request => {
+                        let urn = new_urn(source, &view);
+                        Names::of(pair.naive.today()).request(&mut dice(pair, source), urn)
+                    }
                     What::Unparsed => unparsed(source, &view),
                     _ => self.enter(pair, source, &view),
                 };
@@ -224,14 +259,14 @@ impl Flow {
     }
 
     fn enter(&self, pair: &Pair, source: &mut impl Source, view: &SessionView) -> MessageBody {
-        let genesis = pair.naive.genesis();
+        let genesis = pair.naive.today();
         let index = source.below(genesis.symbols.len() as u64) as usize;
         let locate = Locate(index as u16 + 1);
         let side = source.pick(b"BS");
         let mut price = price(pair, source, locate);
         let spec = genesis.symbols[index];
         let tick = u64::from(spec.tick);
-        let middle = u64::from((spec.price_min.0 + spec.price_max.0) / 2 / spec.tick) * tick;
+        let middle = u64::from(spec.price_min.0.midpoint(spec.price_max.0) / spec.tick) * tick;
         // Prices that rest: close by on crowded days, whole pages away on wide ones.
         let away = match self.kind {
             Kind::Crowded if source.below(12) > 0 => 1 + source.below(12),
@@ -246,7 +281,8 @@ impl Flow {
         let immediate =
             source.below(6) == 5 || (price == u64::from(Price::MARKET.0) && source.below(4) > 0);
         let urn = new_urn(source, view);
-        let mut flags = 0;
+        let special = source.below(100) + self.special >= 100;
+        let mut flags = if special { deeds::flags(&mut dice(pair, source)) } else { 0 };
         let mut min_quantity = 0;
         if immediate && source.below(2) == 1 || source.once_in(100) {
             flags |= FLAG_MIN_QUANTITY;
@@ -286,7 +322,7 @@ impl Flow {
         pair.compare_views();
         // The day may end in the middle of mass cancels.
         if self.kind == Kind::Crowded {
-            for session in (0..pair.naive.genesis().sessions.len() as u16).map(SessionSlot) {
+            for session in (0..pair.naive.today().sessions.len() as u16).map(SessionSlot) {
                 let generation = pair.naive.session(session).map_or(0, |view| view.generation);
                 let zero = [0; 2];
                 pair.apply(&Command::SessionDown(SessionDown { session, zero, generation }));
@@ -306,6 +342,33 @@ impl Flow {
         assert_eq!(pair.naive.open_orders(), 0);
         pair.compare_views();
     }
+}
+
+/// Dice for the choices of one command.
+fn dice(pair: &Pair, source: &mut impl Source) -> Dice {
+    Dice::new(pair.time ^ source.below(1 << 16) << 40, "command")
+}
+
+/// A random act, with this deed in the place of its own.
+fn act_of(pair: &Pair, source: &mut impl Source, deed: Deed) -> Act {
+    Act { deed: deed.pack(), ..deeds::act(&mut dice(pair, source), &pair.naive, Nanos(pair.time)) }
+}
+
+/// A mass cancel of the session, of an operator or of a risk officer.
+fn sweep(pair: &mut Pair, source: &mut impl Source, session: SessionSlot, view: &SessionView) {
+    let (names, mut dice) = (Names::of(pair.naive.today()), dice(pair, source));
+    let deed = match source.below(8) {
+        0..3 => {
+            let urn = new_urn(source, view);
+            let mut requests = std::iter::repeat_with(|| names.request(&mut dice, urn));
+            let body = requests.find(|body| matches!(body, MessageBody::MassCancel(_)));
+            return send(pair, source, session, view, body.expect("they never end"));
+        }
+        3 => Deed::Block { firm: dice.pick(&names.firms), cancel: true, own: false },
+        _ => Deed::Cancel { target: names.target(&mut dice, b"MSFAU") },
+    };
+    let act = act_of(pair, source, deed);
+    pair.apply(&Command::Act(&act.bytes()));
 }
 
 /// Mostly `value`, sometimes one beside it or far off.
@@ -360,10 +423,7 @@ fn send(
         0 => Command::MessageFrom(head, body, &origin),
         _ => Command::Message(head, body),
     };
-    if source.once_in(200) {
-        return pair.apply_void(&command);
-    }
-    pair.apply(&command);
+    pair.apply_as(&command, source.once_in(200));
 }
 
 /// Mostly the next client reference, sometimes a gap, a used one, or the last there is.
@@ -382,7 +442,7 @@ fn new_urn(source: &mut impl Source, view: &SessionView) -> Urn {
 
 /// A price of the symbol: near the market, anywhere in its band, or no price at all.
 fn price(pair: &Pair, source: &mut impl Source, locate: Locate) -> u64 {
-    let spec = pair.naive.genesis().symbols[locate.0 as usize - 1];
+    let spec = pair.naive.today().symbols[locate.0 as usize - 1];
     let ticks = u64::from((spec.price_max.0 - spec.price_min.0) / spec.tick + 1);
     let tick = u64::from(spec.tick);
     let low = u64::from(spec.price_min.0);
@@ -393,7 +453,7 @@ fn price(pair: &Pair, source: &mut impl Source, locate: Locate) -> u64 {
         33 => low + source.pick(&[0, ticks - 1]) * tick,
         34 => source.pick(&[
             0,
-            low - tick,
+            low.saturating_sub(tick),
             u64::from(spec.price_max.0) + tick,
             middle + 1,
             u64::from(Price::MAX.0),
@@ -411,7 +471,7 @@ fn price(pair: &Pair, source: &mut impl Source, locate: Locate) -> u64 {
 }
 
 fn quantity(pair: &Pair, source: &mut impl Source, locate: Locate) -> u32 {
-    let lot = pair.naive.genesis().symbols[locate.0 as usize - 1].lot;
+    let lot = pair.naive.today().symbols[locate.0 as usize - 1].lot;
     match source.below(40) {
         36 => 200 * lot,
         37 => source.pick(&[0, 999_999, 1_000_000, u32::MAX, 999_990]),
@@ -431,7 +491,7 @@ fn old_order(
     source: &mut impl Source,
     session: SessionSlot,
 ) -> (Urn, Option<OrderView>) {
-    let locates = (1..=pair.naive.genesis().symbols.len() as u16).map(Locate);
+    let locates = (1..=pair.naive.today().symbols.len() as u16).map(Locate);
     let mine: Vec<OrderView> = locates
         .flat_map(|locate| [(locate, Side::Buy), (locate, Side::Sell)])
         .flat_map(|(locate, side)| pair.naive.orders(locate, side))

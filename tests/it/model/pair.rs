@@ -1,9 +1,11 @@
 //! Both exchanges side by side: the same command to each, and every answer compared.
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Debug, Write};
 
-use rialto::exchange::command::Command;
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::act::Deed;
+use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody};
+use rialto::exchange::event::{Barred, Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::{Exchange, Naive};
 use rialto::types::*;
@@ -13,7 +15,10 @@ pub struct Pair {
     fast: Exchange,
     /// The model; flows look at it to choose what to do next.
     pub naive: Naive,
-    seq: u64,
+    /// Commands so far.
+    pub seq: u64,
+    /// State hashes and invariants are compared after every so many commands; events always.
+    pub checks_every: u64,
     /// Time of the last command.
     pub time: u64,
     note: String,
@@ -42,6 +47,7 @@ impl Pair {
             fast: Exchange::new(genesis).expect("a consistent genesis"),
             naive: Naive::new(genesis).expect("a consistent genesis"),
             seq: 0,
+            checks_every: 1,
             time: genesis.midnight.0,
             note: String::new(),
             seen: BTreeMap::new(),
@@ -106,22 +112,20 @@ impl Pair {
 
     /// Applies one command, as it comes out of its record, and compares everything cheap.
     pub fn apply(&mut self, command: &Command<'_>) {
-        self.do_apply(command, false);
+        self.apply_as(command, false);
     }
 
-    /// The same, as void.
-    pub fn apply_void(&mut self, command: &Command<'_>) {
-        self.do_apply(command, true);
-    }
-
-    fn do_apply(&mut self, command: &Command<'_>, void: bool) {
-        let mut record = vec![0; 65_536];
+    /// The same, perhaps as void.
+    pub fn apply_as(&mut self, command: &Command<'_>, void: bool) {
+        let is_genesis = matches!(command, Command::Genesis(_));
+        let mut record = vec![0; if is_genesis { 65_536 } else { COMMAND_BYTES_MAX }];
         let (kind, len) = command.encode(&mut record);
         let command = Command::decode(kind, &record[..len]).expect("what was encoded decodes");
         self.seq += 1;
         self.time += 1_000;
         let (seq, time) = (Seq(self.seq), Nanos(self.time));
 
+        let checks = self.seq.is_multiple_of(self.checks_every);
         self.fast_events.clear();
         self.naive_events.clear();
         let fast_events = &mut self.fast_events;
@@ -131,13 +135,14 @@ impl Pair {
                 false => fast.apply(seq, time, &command, fast_events),
                 true => fast.apply_void(seq, time, &command, fast_events),
             }
-            fast.check();
+            if checks {
+                fast.check();
+            }
         }));
         match void {
             false => self.naive.apply(seq, time, &command, &mut self.naive_events),
             true => self.naive.apply_void(seq, time, &command, &mut self.naive_events),
         }
-        self.naive.check();
 
         let place = || format!("\n{}\ncommand {} = {command:?}", self.note, self.seq);
         assert!(survived.is_ok(), "the exchange panicked{}", place());
@@ -151,14 +156,19 @@ impl Pair {
                 self.naive_events.get(at)
             );
         }
-        assert_eq!(self.fast.state_hash(), self.naive.state_hash(), "state hash{}", place());
+        if checks {
+            self.naive.check();
+            assert_eq!(self.fast.state_hash(), self.naive.state_hash(), "state hash{}", place());
+        }
         let wanted = [self.fast.continue_wanted(), self.naive.continue_wanted()];
         assert_eq!(wanted[0], wanted[1], "continue wanted{}", place());
         if wanted[1] {
             *self.seen.entry("a mass action goes on".to_string()).or_default() += 1;
         }
         for event in &self.naive_events {
-            *self.seen.entry(says(&event.body)).or_default() += 1;
+            for what in says(&event.body, &command) {
+                *self.seen.entry(what).or_default() += 1;
+            }
             let mut bytes = vec![0; event.size()];
             event.encode(&mut bytes);
             assert_eq!(Event::decode(event.body.kind(), &bytes).as_ref(), Some(event));
@@ -169,8 +179,12 @@ impl Pair {
     /// Compares all that can be read of both.
     pub fn compare_views(&self) {
         let (fast, naive) = (&self.fast, &self.naive);
-        let genesis = naive.genesis();
-        assert_eq!(fast.genesis(), genesis);
+        let (genesis, now) = (naive.today(), Nanos(self.time));
+        assert_eq!(fast.genesis(), naive.genesis());
+        let listed = fast.roster().symbols.iter().map(|listing| listing.spec);
+        assert_eq!(Vec::from_iter(listed), genesis.symbols, "symbols\n{}", self.note);
+        assert_eq!(fast.journal().records(), naive.records(), "records\n{}", self.note);
+        assert!(fast.journal().waiting(now).eq(naive.requests(now)), "requests\n{}", self.note);
         assert_eq!(fast.open_orders(), naive.open_orders(), "open orders\n{}", self.note);
         for locate in (1..=genesis.symbols.len() as u16).map(Locate) {
             assert_eq!(fast.best(locate), naive.best(locate), "best\n{}", self.note);
@@ -199,18 +213,55 @@ impl Pair {
     }
 }
 
-/// Kind of an event, with its reason.
-fn says(body: &EventBody) -> String {
-    match body {
+/// The name of an enum's variant.
+fn variant(value: &impl Debug) -> String {
+    /// Takes the first word, and spares the time for the fields.
+    struct Word(String);
+    impl Write for Word {
+        fn write_str(&mut self, text: &str) -> fmt::Result {
+            self.0 += text;
+            Err(fmt::Error)
+        }
+    }
+    let mut word = Word(String::new());
+    let _ = write!(word, "{value:?}"); // it always ends early
+    word.0
+}
+
+/// Kind of an event, with its reason; and what else is worth counting about it.
+fn says(body: &EventBody, command: &Command<'_>) -> impl Iterator<Item = String> {
+    let kind = match body {
         EventBody::Rejected(e) => format!("Rejected {:04x}", e.reason),
         EventBody::Canceled(e) => {
             format!("Canceled {} {}", e.reason as char, ["new", "resting"][e.was_resting as usize])
         }
         EventBody::SessionEnded(e) => format!("SessionEnded {}", e.by),
         EventBody::System(e) => format!("System {}", e.code as char),
-        other => {
-            let text = format!("{other:?}");
-            text.split('(').next().unwrap_or_default().to_string()
+        other => variant(other),
+    };
+    let is_later = matches!(command, Command::Continue);
+    let more = match body {
+        EventBody::Rejected(e) => match command.message() {
+            Some((_, MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_))) => {
+                Some(format!("request {kind}"))
+            }
+            _ => Barred::from_byte(e.barred).map(|cause| format!("{cause:?} {:04x}", e.reason)),
+        },
+        EventBody::Canceled(e) if e.reason == b'Q' && e.leaves.0 > 0 => {
+            Some(format!("{kind}, in part"))
         }
-    }
+        EventBody::Canceled(e) => Some(format!("Canceled by {}", e.by)),
+        EventBody::Swept(_) | EventBody::MassCanceled(_) if is_later => {
+            Some(format!("{kind} later"))
+        }
+        EventBody::Acted(e) if e.asked_by.is_blank() => Some(format!("{:?}", e.outcome())),
+        EventBody::Acted(e) => Some(format!("second person: {}", variant(&e.outcome()))),
+        EventBody::Looked(e) => Some(format!("Looked {}", e.refusal)),
+        EventBody::Enacted(e) => e.deed.deed().map(|deed| match deed {
+            Deed::SetLimit { limit, .. } => format!("SetLimit {limit:?}"),
+            deed => variant(&deed),
+        }),
+        _ => None,
+    };
+    [kind].into_iter().chain(more)
 }

@@ -1,0 +1,240 @@
+//! Whether a deed can be done now: the table "Deeds" of `acts.md`, each row from left to right.
+
+use super::Naive;
+use super::sweep::Asker;
+use crate::exchange::act::Refusal::*;
+use crate::exchange::act::*;
+use crate::exchange::genesis::TOTAL_MAX;
+use crate::types::*;
+
+/// Ticks from 0 to the highest price of a book at most.
+const TICKS_MAX: u32 = 1 << 25;
+const LOT_MAX: u32 = 100_000;
+const SPLIT_MAX: u32 = 10_000;
+
+type Verdict = Result<(), Refusal>;
+
+pub(super) fn refuse_if(wrong: bool, refusal: Refusal) -> Verdict {
+    if wrong { Err(refusal) } else { Ok(()) }
+}
+
+fn is_name<const N: usize>(name: Alpha<N>) -> bool {
+    let last = name.0.iter().rposition(|&byte| byte != b' ');
+    last.is_some_and(|last| name.0[..=last].iter().all(|byte| (b'!'..=b'~').contains(byte)))
+}
+
+fn check_range(limit: Limit, value: u64) -> Verdict {
+    let most = match limit {
+        Limit::Collar | Limit::Band => WHOLE,
+        Limit::Reference | Limit::PriceMin | Limit::PriceMax => Price::MAX.0,
+        Limit::OrderNotional | Limit::DayShares => return Ok(()),
+        _ => u32::MAX,
+    };
+    refuse_if(value > u64::from(most), BadValue)
+}
+
+fn check_bounds(bounds: Bounds) -> Verdict {
+    Limit::OF_MEMBERS.into_iter().zip(bounds.0).try_for_each(|(l, value)| check_range(l, value))
+}
+
+impl Naive {
+    pub(super) fn check_known(&self, target: Target) -> Verdict {
+        match target {
+            Target::Market => Ok(()),
+            Target::Symbol(name) => refuse_if(self.locate(name).is_none(), UnknownSymbol),
+            Target::Firm(name) => refuse_if(!self.today.firms.contains(&name), UnknownFirm),
+            Target::Account(name) => refuse_if(self.account_slot(name).is_none(), UnknownAccount),
+            Target::Session(name) => refuse_if(self.session_slot(name).is_none(), UnknownUser),
+        }
+    }
+
+    /// What the risk officer of `member` may ask for; an operator of the venue has a blank there.
+    pub(super) fn check_allowed(&self, member: FirmName, deed: &Deed) -> Verdict {
+        let is_own = |target| self.firm_of(target) == Some(member);
+        let allowed = match *deed {
+            Deed::Block { firm, .. }
+            | Deed::Unblock { firm, .. }
+            | Deed::SetPrevention { firm, .. } => is_own(Target::Firm(firm)),
+            Deed::Cancel { target } | Deed::Show { target } | Deed::Restrict { target, .. } => {
+                is_own(target)
+            }
+            Deed::SetLimit { target, limit, .. } => {
+                Limit::OF_MEMBERS.contains(&limit) && is_own(target)
+            }
+            _ => false,
+        };
+        refuse_if(!member.is_blank() && !allowed, NotAllowed)
+    }
+
+    fn check_new(&self, target: Target) -> Verdict {
+        let (today, first, room) = (&self.today, &self.genesis, self.genesis.admin.room);
+        let (printable, added, spare) = match target {
+            Target::Market => unreachable!("no deed adds it"),
+            Target::Symbol(name) => {
+                (is_name(name), today.symbols.len() - first.symbols.len(), room.symbols)
+            }
+            Target::Firm(name) => {
+                (is_name(name), today.firms.len() - first.firms.len(), room.accounts)
+            }
+            Target::Account(name) => {
+                (is_name(name), today.accounts.len() - first.accounts.len(), room.accounts)
+            }
+            Target::Session(name) => {
+                (is_name(name), today.sessions.len() - first.sessions.len(), room.sessions)
+            }
+        };
+        refuse_if(!printable, BadValue)?;
+        refuse_if(self.check_known(target).is_ok(), NameTaken)?;
+        refuse_if(added == usize::from(spare), NoRoom)
+    }
+
+    /// Row 9 of an act: names, values and spare places.
+    pub(super) fn check_deed(&self, deed: &Deed) -> Verdict {
+        let is_halted = |target| self.controls.halts.contains_key(&target);
+        let check_haltable = |target| {
+            self.check_known(target)?;
+            refuse_if(!matches!(target, Target::Market | Target::Symbol(_)), WrongTarget)
+        };
+        match *deed {
+            Deed::Halt { target, code } => {
+                check_haltable(target)?;
+                refuse_if(!code.is_blank() && !is_name(code), BadValue)
+            }
+            Deed::Resume { target } => {
+                check_haltable(target)?;
+                refuse_if(!is_halted(target) && is_halted(Target::Market), MarketHalted)?;
+                refuse_if(!is_halted(target), NotHalted)
+            }
+            Deed::AddFirm { firm, bounds, .. } => {
+                self.check_new(Target::Firm(firm))?;
+                check_bounds(bounds)
+            }
+            Deed::AddAccount { account, firm, bounds, .. } => {
+                self.check_new(Target::Account(account))?;
+                self.check_known(Target::Firm(firm))?;
+                check_bounds(bounds)
+            }
+            Deed::AddSession { user, firm, account, rate, burst, allow, .. } => {
+                self.check_new(Target::Session(user))?;
+                self.check_known(Target::Firm(firm))?;
+                self.check_known(Target::Account(account))?;
+                refuse_if(self.firm_of(Target::Account(account)) != Some(firm), OtherFirm)?;
+                refuse_if(rate == 0 || burst == 0 || allow.networks().count() == 0, BadValue)
+            }
+            Deed::AddSymbol {
+                symbol,
+                tick,
+                lot,
+                price_min,
+                price_max,
+                protection,
+                band,
+                reference,
+            } => {
+                self.check_new(Target::Symbol(symbol))?;
+                let (min, max) = (price_min.0, price_max.0);
+                let prices = [tick, min, max, protection, reference.0];
+                refuse_if(prices.iter().any(|&price| price > Price::MAX.0), BadValue)?;
+                refuse_if(
+                    band > WHOLE || [tick, min, lot].contains(&0) || lot > LOT_MAX,
+                    BadValue,
+                )?;
+                let off_tick = !min.is_multiple_of(tick) || !max.is_multiple_of(tick);
+                refuse_if(off_tick || min > max || max / tick > TICKS_MAX, OffTick)?;
+                refuse_if(band != 0 && reference.0 == 0, NoReference)
+            }
+            Deed::Verify { account, .. } => self.check_known(Target::Account(account)),
+            Deed::Deposit { account, symbol, amount, id }
+            | Deed::Withdraw { account, symbol, amount, id } => {
+                self.check_known(Target::Account(account))?;
+                if !symbol.is_blank() {
+                    self.check_known(Target::Symbol(symbol))?;
+                }
+                refuse_if(amount == 0 || id.is_blank(), BadValue)
+            }
+            Deed::Block { firm, .. } | Deed::SetPrevention { firm, .. } => {
+                self.check_known(Target::Firm(firm))
+            }
+            Deed::Unblock { firm, own } => {
+                self.check_known(Target::Firm(firm))?;
+                refuse_if(!self.controls.is_blocked(firm), NotBlocked)?;
+                refuse_if(own && self.controls.blocks.contains(&(firm, false)), BlockedByVenue)
+            }
+            Deed::Cancel { target } | Deed::Show { target } => self.check_known(target),
+            Deed::NewKey { user, .. } | Deed::Disconnect { user } => {
+                self.check_known(Target::Session(user))
+            }
+            Deed::SetLimit { target, limit, value, own } => {
+                self.check_known(target)?;
+                self.check_limit(target, limit, value, own)
+            }
+            Deed::Restrict { target, symbol, .. } => {
+                self.check_known(target)?;
+                refuse_if(!matches!(target, Target::Firm(_) | Target::Account(_)), WrongTarget)?;
+                self.check_known(Target::Symbol(symbol))
+            }
+            Deed::Split { symbol, new, old } => {
+                self.check_known(Target::Symbol(symbol))?;
+                refuse_if(new.min(old) == 0 || new.max(old) > SPLIT_MAX, BadValue)
+            }
+            Deed::Dividend { symbol, per_share } => {
+                self.check_known(Target::Symbol(symbol))?;
+                refuse_if(per_share > Price::MAX, BadValue)
+            }
+            Deed::Close {} | Deed::Approve { .. } | Deed::Decline { .. } => Ok(()),
+        }
+    }
+
+    fn check_limit(&self, target: Target, limit: Limit, value: u64, own: bool) -> Verdict {
+        use Limit::*;
+        let of_its_kind: &[Limit] = match target {
+            Target::Market => &[Matches],
+            Target::Symbol(_) => &[Band, Reference, PriceMin, PriceMax],
+            Target::Firm(_) | Target::Account(_) => &Limit::OF_MEMBERS,
+            Target::Session(_) => &[Rate, Burst],
+        };
+        refuse_if(!of_its_kind.contains(&limit), WrongTarget)?;
+        check_range(limit, value)?;
+        let of_venue = self.controls.value(target, limit, false);
+        refuse_if(own && of_venue != 0 && value > of_venue, AboveVenue)?;
+        let Target::Symbol(symbol) = target else { return Ok(()) };
+        let (locate, price) = (self.locate(symbol).expect("it is known"), value as u32);
+        if limit == Band {
+            return refuse_if(value != 0 && self.of_symbol(locate, Reference) == 0, NoReference);
+        }
+        if value == 0 {
+            return refuse_if(limit == Reference && self.of_symbol(locate, Band) != 0, NoReference);
+        }
+        let (lowest, highest) = self.book_prices[locate.0 as usize - 1];
+        refuse_if(price < lowest || price > highest, OutsideBook)?;
+        let (min, max) = self.outermost(locate);
+        let off_tick = !price.is_multiple_of(self.tick_at(locate, price));
+        refuse_if(limit == PriceMin && (off_tick || price > max), OffTick)?;
+        refuse_if(limit == PriceMax && (off_tick || price < min), OffTick)
+    }
+
+    /// Row 11 of an act: money, room for a sweep, the login.
+    pub(super) fn check_possible(&self, member: FirmName, deed: &Deed) -> Verdict {
+        match *deed {
+            Deed::Deposit { symbol, amount, .. } => {
+                refuse_if(amount > TOTAL_MAX - self.total(self.locate(symbol)), TooMuch)
+            }
+            Deed::Withdraw { account, symbol, amount, .. } => {
+                let slot = self.account_slot(account).expect("it is known");
+                let free = match self.locate(symbol) {
+                    None => self.cash_free(slot, None),
+                    Some(locate) => self.shares_free(slot, locate, None),
+                };
+                refuse_if(amount > free, NotEnough)
+            }
+            Deed::Cancel { .. } | Deed::Block { cancel: true, .. } => {
+                refuse_if(!self.may_sweep(Asker::of(member)), TooManyCancels)
+            }
+            Deed::Disconnect { user } => {
+                let slot = self.session_slot(user).expect("it is known");
+                refuse_if(!self.state_of(slot).bound, NotLoggedIn)
+            }
+            _ => Ok(()),
+        }
+    }
+}

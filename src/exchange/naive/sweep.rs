@@ -1,0 +1,184 @@
+//! Sweeps, the mass cancels that somebody asks for, and the other request of a session: the switch of order entry.
+
+use super::controls::mark;
+use super::{Cause, Naive};
+use crate::exchange::act::{FirmName, Target};
+use crate::exchange::command::{MassCancel, Mode, SwitchEntry};
+use crate::exchange::event::{CanceledBy, EntrySwitched, MassCanceled, Swept};
+use crate::types::*;
+
+/// A step ends when it has counted so much.
+const STEP: u32 = 1_024;
+/// Sweeps that wait at most: of operators, of all members, of one session or one firm's risk officers.
+const OF_OPERATORS: usize = 256;
+const OF_MEMBERS: usize = 1_024;
+const OF_ONE: usize = 16;
+
+/// Who asks for a sweep.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Asker {
+    Operator,
+    Officer(FirmName),
+    Session(SessionSlot),
+}
+
+impl Asker {
+    /// Of an act with this `member`.
+    pub(super) fn of(member: FirmName) -> Asker {
+        if member.is_blank() { Asker::Operator } else { Asker::Officer(member) }
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Sweep {
+    asker: Asker,
+    /// The command that asked, and the request if it was a session's.
+    number: Seq,
+    request: Option<MassCancel>,
+    /// It cancels the orders that are of all these targets, and of this side.
+    targets: Vec<Target>,
+    side: Option<Side>,
+    /// The sessions that it has not left yet, each with the orders that it looks at there, oldest first.
+    sessions: Vec<(SessionSlot, Vec<OrderRef>)>,
+    /// How many orders of the first of these sessions are behind it.
+    behind: usize,
+    count: u32,
+}
+
+impl Naive {
+    pub(super) fn may_sweep(&self, asker: Asker) -> bool {
+        let own = self.sweeps.iter().filter(|sweep| sweep.asker == asker).count();
+        let of_members = self.sweeps.iter().filter(|sweep| sweep.asker != Asker::Operator).count();
+        match asker {
+            Asker::Operator => own < OF_OPERATORS,
+            _ => own < OF_ONE && of_members < OF_MEMBERS,
+        }
+    }
+
+    pub(super) fn sweep_for_act(&mut self, asker: Asker, target: Target) {
+        self.begin_sweep(asker, None, vec![target], None);
+    }
+
+    pub(super) fn on_mass_cancel(
+        &mut self,
+        slot: SessionSlot,
+        m: &MassCancel,
+    ) -> Result<(), RejectReason> {
+        let mut targets = vec![self.session_target(slot), self.named(slot, m.firm)?];
+        if !m.symbol.is_blank() {
+            self.locate(m.symbol).ok_or(RejectReason::Symbol)?;
+            targets.push(Target::Symbol(m.symbol));
+        }
+        let side = Side::from_letter(m.side);
+        if side.is_none() && m.side != 0 {
+            return Err(RejectReason::Side);
+        }
+        if !self.may_sweep(Asker::Session(slot)) {
+            return Err(RejectReason::ProcessingError);
+        }
+        self.begin_sweep(Asker::Session(slot), Some(*m), targets, side);
+        Ok(())
+    }
+
+    pub(super) fn on_switch(
+        &mut self,
+        slot: SessionSlot,
+        m: &SwitchEntry,
+    ) -> Result<(), RejectReason> {
+        let target = self.named(slot, m.firm)?;
+        mark(&mut self.controls.disabled, target, m.enable == 0);
+        let enable = u8::from(m.enable != 0);
+        self.report(slot, EntrySwitched { urn: m.urn, firm: m.firm, enable, zero: [0; 3] });
+        Ok(())
+    }
+
+    /// What the field `firm` of a session's request means: an account of its firm, or the session.
+    fn named(&self, slot: SessionSlot, name: AccountName) -> Result<Target, RejectReason> {
+        let firm = self.firm_of_session(slot);
+        if self.firm_of(Target::Account(name)) == Some(firm) {
+            Ok(Target::Account(name))
+        } else if name.is_blank() || name == firm {
+            Ok(self.session_target(slot))
+        } else {
+            Err(RejectReason::FirmNotAuthorised)
+        }
+    }
+
+    /// The first of `targets` decides which sessions it visits.
+    fn begin_sweep(
+        &mut self,
+        asker: Asker,
+        request: Option<MassCancel>,
+        targets: Vec<Target>,
+        side: Option<Side>,
+    ) {
+        let (mut sessions, firm) = (Vec::new(), self.firm_of(targets[0]));
+        for slot in self.slots() {
+            if matches!(targets[0], Target::Session(_)) && targets[0] != self.session_target(slot) {
+                continue;
+            }
+            let looks = firm.is_none_or(|firm| firm == self.firm_of_session(slot));
+            sessions.push((slot, if looks { self.orders_of(slot) } else { Vec::new() }));
+        }
+        let number = self.seq;
+        let sweep = Sweep { asker, number, request, targets, side, sessions, behind: 0, count: 0 };
+        let left = if self.mode == Mode::Halt { Some(sweep) } else { self.step(sweep) };
+        let Some(sweep) = left else { return };
+        self.sweeps.push(sweep);
+        self.sweeps.sort_by_key(|sweep| sweep.asker != Asker::Operator);
+        // Only one that stays the first keeps its place in a session.
+        for (at, sweep) in self.sweeps.iter_mut().enumerate() {
+            if at > 0 || sweep.number == number {
+                sweep.behind = 0;
+            }
+        }
+    }
+
+    /// One step of the first sweep that waits.
+    pub(super) fn sweep_on(&mut self) {
+        if self.sweeps.is_empty() {
+            return;
+        }
+        let first = self.sweeps.remove(0);
+        if let Some(first) = self.step(first) {
+            self.sweeps.insert(0, first);
+        }
+    }
+
+    /// Returns the sweep unless it is finished.
+    fn step(&mut self, mut sweep: Sweep) -> Option<Sweep> {
+        let (reason, by) = match sweep.asker {
+            Asker::Operator => (b'S', CanceledBy::Operator),
+            Asker::Officer(_) => (b'S', CanceledBy::Officer),
+            Asker::Session(_) => (b'U', CanceledBy::Client),
+        };
+        let mut counted = 0;
+        while let Some((_, orders)) = sweep.sessions.first() {
+            if counted >= STEP {
+                return Some(sweep);
+            }
+            let Some(&order_ref) = orders.get(sweep.behind) else {
+                sweep.sessions.remove(0);
+                (sweep.behind, counted) = (0, counted + 1);
+                continue;
+            };
+            sweep.behind += 1;
+            let Some(order) = self.orders.get(&order_ref) else { continue };
+            let is_of_all = sweep.targets.iter().all(|&target| self.is_of(order, target));
+            if is_of_all && sweep.side.is_none_or(|side| side == order.side) {
+                self.cancel_resting(order_ref, Cause { reason, by, refused: 0 });
+                (sweep.count, counted) = (sweep.count + 1, counted + 4);
+            } else {
+                counted += 1;
+            }
+        }
+        let count = sweep.count;
+        match (sweep.asker, sweep.request) {
+            (Asker::Session(slot), Some(MassCancel { urn, firm, symbol, side, .. })) => {
+                self.report(slot, MassCanceled { urn, firm, symbol, count, side, zero: [0; 3] });
+            }
+            _ => self.say(Swept { act: sweep.number, count, zero: [0; 4] }),
+        }
+        None
+    }
+}
