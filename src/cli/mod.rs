@@ -3,6 +3,7 @@
 
 #[cfg(feature = "planted-bugs")]
 mod bugs;
+mod admin;
 mod audit;
 mod capture;
 mod cluster;
@@ -55,6 +56,7 @@ enum Command {
     /// Checks a configuration and reports every error in it, or prints an example
     Config(config::Arguments),
     Cluster(cluster::Arguments),
+    Admin(Box<admin::Arguments>),
     Order(order::Arguments),
     Feed(feed::Arguments),
     Serve(serve::Arguments),
@@ -94,6 +96,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Run(a) => run::run(a),
         Command::Config(a) => config::run(a),
         Command::Cluster(a) => cluster::run(a),
+        Command::Admin(a) => admin::run(*a),
         Command::Order(a) => order::run(a),
         Command::Feed(a) => feed::run(a),
         Command::Serve(a) => serve::run(a),

@@ -123,7 +123,8 @@ fn check_majority(path: &Path, place: &Place, command: Seq) -> anyhow::Result<()
     }
 }
 
-fn read_key(path: &Path) -> anyhow::Result<[u8; 32]> {
+/// An operator's key, from a file that only its owner may read.
+pub(super) fn read_key(path: &Path) -> anyhow::Result<[u8; 32]> {
     let text = std::fs::read_to_string(path)
         .with_context(|| format!("--key-file {} cannot be read", path.display()))?;
     if std::fs::metadata(path)?.mode() & 0o077 != 0 {

@@ -308,6 +308,8 @@ pub struct Config {
     pub hot: HotTier,
     /// Whether the hot tier may be an ordinary directory.
     pub degraded_allowed: bool,
+    /// Its keys are public.
+    pub test_keys: bool,
     /// Days for which `rialto days remove` keeps an ended day; 0 = for ever.
     pub keep_days: u32,
     /// Durability level.

@@ -160,6 +160,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         data: venue.data,
         hot: venue.hot,
         degraded_allowed: venue.degraded_allowed,
+        test_keys: venue.test_keys,
         keep_days: venue.keep_days,
         durability: venue.durability,
         zone_offset_minutes: venue.hours.zone_offset_minutes,
@@ -202,6 +203,7 @@ struct Venue {
     data: PathBuf,
     hot: HotTier,
     degraded_allowed: bool,
+    test_keys: bool,
     keep_days: u32,
     durability: Durability,
     hours: Hours,
@@ -232,8 +234,8 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
     );
     let degraded_allowed = s.flag("degraded", false);
     let keep_days = s.number("keep_days", Some(0), 0..=36_500, "days, 0 = for ever");
-    s.flag("test_keys", false);
     let matches = read_matches(&mut s);
+    let test_keys = s.flag("test_keys", false);
     let hours = read_hours(&mut s, base);
     s.finish(faults);
     Some(Venue {
@@ -242,6 +244,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
         data: data?,
         hot: hot?,
         degraded_allowed,
+        test_keys,
         keep_days: keep_days? as u32,
         durability: durability?,
         hours: hours?,

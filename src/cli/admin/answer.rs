@@ -1,0 +1,202 @@
+//! Sends acts, and says what became of them: as sentences, or as one JSON object.
+
+use super::Console;
+use crate::cli::text::{counted, say, with_causes};
+use crate::cli::voice::complain;
+use rialto::admin::{self, Answer, Sweep};
+use rialto::exchange::act::{Deed, Outcome, Record};
+use rialto::types::{Alpha, Nanos};
+use serde_json::{Value, json};
+use std::process::ExitCode;
+
+/// Sends the deeds one after the other, and stops at the first one that fails.
+///
+/// The JSON object is that of the last act. With several deeds, `earlier` has the others and `not_sent` the rest.
+pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode> {
+    let (mut objects, mut failed) = (Vec::new(), false);
+    for (deed, n) in deeds.iter().zip(0..) {
+        let (object, text) =
+            match console.client.act(console.id.wrapping_add(n), *deed, console.why) {
+                Ok(answer) => {
+                    failed = matches!(answer.record.acted.outcome(), Outcome::Refused(_));
+                    (answer_json(&answer), sentences(&answer))
+                }
+                Err(error) => {
+                    failed = true;
+                    let unknown = matches!(error, admin::Error::Unknown { .. });
+                    let (outcome, mut reason) = failure(&error.into());
+                    let mut object = json!({ "outcome": outcome, "deed": deed.to_string() });
+                    if unknown {
+                        reason += &format!(
+                            "\nTo do so, run the same command with --act-id {}",
+                            console.id
+                        );
+                        object["act_id"] = console.id.to_string().into();
+                    }
+                    object["refusal"] = reason.as_str().into();
+                    (object, format!("{deed}: {reason}"))
+                }
+            };
+        objects.push(object);
+        match (console.json, failed) {
+            (true, _) => {}
+            (false, true) => complain(&format!("rialto: {text}")),
+            (false, false) => say!("{text}"),
+        }
+        if failed {
+            break;
+        }
+    }
+    let not_sent = Vec::from_iter(deeds[objects.len()..].iter().map(Deed::to_string));
+    match objects.pop().filter(|_| console.json) {
+        Some(mut last) if deeds.len() > 1 => {
+            (last["earlier"], last["not_sent"]) = (objects.into(), not_sent.into());
+            say!("{last:#}");
+        }
+        Some(only) => say!("{only:#}"),
+        None => not_sent.iter().for_each(|deed| complain(&format!("not sent: {deed}"))),
+    }
+    Ok(ExitCode::from(u8::from(failed)))
+}
+
+/// Outcome and reason of what has no record. After `unknown` the act may have happened; after `failed` it has not.
+pub fn failure(error: &anyhow::Error) -> (&'static str, String) {
+    let outcome = match error.downcast_ref() {
+        Some(admin::Error::Unknown { .. }) => "unknown",
+        Some(admin::Error::Refused(_)) => "refused",
+        _ => "failed",
+    };
+    (outcome, with_causes(error).lines().map(plain).collect::<Vec<_>>().join("\n"))
+}
+
+fn sentences(answer: &Answer) -> String {
+    let Record { acted, deed, .. } = &answer.record;
+    let (number, request) = (acted.number.0, acted.request.0);
+    let mut text = match acted.outcome() {
+        Outcome::Done if request != 0 => {
+            format!("done, act {number}: {deed} (request {request} of {})", acted.asked_by)
+        }
+        Outcome::Done => format!("done, act {number}: {deed}"),
+        Outcome::Requested => format!(
+            "not done yet, request {number} waits for a second person: {deed}\n\
+             Another operator must run `rialto admin approve {number}` within {}.",
+            span(acted.lapses.since(acted.time))
+        ),
+        Outcome::Declined => {
+            format!("declined, act {number}: {deed} (request {request} of {})", acted.asked_by)
+        }
+        Outcome::Repeated if request == 0 => {
+            format!("nothing changed, act {number} repeats one of an earlier day: {deed}")
+        }
+        Outcome::Repeated => format!("nothing changed, act {number} repeats act {request}: {deed}"),
+        Outcome::Refused(refusal) => format!("refused, act {number}: {deed}: {}", refusal.text()),
+    };
+    match answer.sweep {
+        Sweep::None => {}
+        Sweep::Canceled(count) => text += &format!("\n{} canceled", counted(count.into(), "order")),
+        Sweep::Running => {
+            text +=
+                "\nThe exchange still cancels orders. `rialto admin limit` shows how many are open."
+        }
+        Sweep::Unknown => {
+            text += "\nThe number of canceled orders is not known. `rialto admin limit` shows how many are open."
+        }
+    }
+    match (answer.key, deed, acted.outcome()) {
+        (Some(key), ..) => {
+            text += &format!("\nThe session's key is shown only this once:\n{}", hex(&key))
+        }
+        (None, Deed::AddSession { .. }, Outcome::Requested) => {
+            text += " That operator gets the session's key."
+        }
+        _ => {}
+    }
+    text
+}
+
+fn answer_json(answer: &Answer) -> Value {
+    let mut object = record_json(&answer.record);
+    object["act_id"] = answer.record.acted.id.to_string().into();
+    match answer.sweep {
+        Sweep::None => {}
+        Sweep::Canceled(count) => object["canceled"] = count.into(),
+        Sweep::Running | Sweep::Unknown => object["canceled"] = Value::Null,
+    }
+    if let Some(key) = answer.key {
+        object["key"] = hex(&key).into();
+    }
+    object
+}
+
+/// The fields of docs/admin.md.
+pub fn record_json(Record { acted, deed, why }: &Record) -> Value {
+    let (outcome, refusal) = match acted.outcome() {
+        Outcome::Done => ("done", None),
+        Outcome::Requested => ("requested", None),
+        Outcome::Declined => ("declined", None),
+        Outcome::Repeated => ("repeated", None),
+        Outcome::Refused(refusal) => ("refused", Some(refusal.text())),
+    };
+    let transfer = match deed {
+        Deed::Deposit { id, .. } | Deed::Withdraw { id, .. } => Some(id.text()),
+        _ => None,
+    };
+    json!({
+        "number": acted.number.0,
+        "time": utc(acted.time),
+        "by": name(acted.by),
+        "member": name(acted.member),
+        "deed": deed.to_string(),
+        "why": why.to_string(),
+        "outcome": outcome,
+        "refusal": refusal,
+        "request": (acted.request.0 != 0).then_some(acted.request.0),
+        "asked_by": name(acted.asked_by),
+        "expires": utc(acted.lapses),
+        "id": transfer,
+    })
+}
+
+/// `None` for a blank one.
+pub fn name<const N: usize>(name: Alpha<N>) -> Option<String> {
+    (!name.is_blank()).then(|| name.text())
+}
+
+/// RFC 3339; `None` for 0.
+pub fn utc(time: Nanos) -> Option<String> {
+    let stamp = jiff::Timestamp::from_nanosecond(time.0.into()).ok().filter(|_| time.0 != 0)?;
+    Some(format!("{stamp:.9}"))
+}
+
+fn span(ns: u64) -> String {
+    match ns / 1_000_000_000 {
+        seconds @ ..120 => counted(seconds, "second"),
+        seconds => counted(seconds / 60, "minute"),
+    }
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// `text` without the characters that control a terminal, end a line, or change the direction of writing.
+pub fn plain(text: &str) -> String {
+    let controls = |c: char| {
+        c.is_control()
+            || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    };
+    text.chars()
+        .map(|c| if controls(c) { c.escape_unicode().to_string() } else { c.into() })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_reason_cannot_control_the_terminal() {
+        assert_eq!(
+            super::plain("é \"<b>\" \x1b[2J\u{9b}\u{202e}"),
+            "é \"<b>\" \\u{1b}[2J\\u{9b}\\u{202e}"
+        );
+    }
+}

@@ -1,0 +1,186 @@
+//! The commands that only look: acts, requests, sessions, and what exists.
+//!
+//! Each makes its rows once, as JSON objects. The table for people shows some of their fields.
+
+use super::Console;
+use super::answer::{name, plain, record_json, utc};
+use super::verbs::{Listed, Look};
+use crate::cli::practice;
+use crate::cli::text::{money, say, time_of_day};
+use anyhow::Context;
+use rialto::admin::{AccountRow, FirmRow, SessionRow, SymbolRow};
+use rialto::exchange::act::{Outcome, Record, Recorder};
+use rialto::exchange::event::Event;
+use rialto::store::{DayView, LogIndex};
+use rialto::types::{Nanos, Seq};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::process::ExitCode;
+
+const ACTS: &[&str] = &["number", "time", "by", "outcome", "deed", "why"];
+const REQUESTS: &[&str] = &["number", "time", "expires", "by", "deed", "why"];
+const HALTS: &[&str] = &["time", "by", "deed", "why"];
+const SESSIONS: &[&str] =
+    &["user", "firm", "account", "state", "address", "since", "heard", "rate"];
+const SYMBOLS: &[&str] = &["symbol", "halted", "price_min", "price_max", "reference", "lot"];
+const FIRMS: &[&str] = &["firm", "blocked_by_venue", "blocked_by_itself", "self_match"];
+const ACCOUNTS: &[&str] = &["account", "firm", "verified", "verified_by", "verified_at"];
+
+/// JSON has times in UTC. People get the venue's time of day, as in `rialto log`.
+#[derive(Clone, Copy)]
+struct Form {
+    json: bool,
+    midnight: Nanos,
+}
+
+pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
+    let client = &mut console.client;
+    let form = Form { json: console.json, midnight: client.venue()?.midnight };
+    match look {
+        Look::History { last, .. } => {
+            form.print("acts", ACTS, client.history(Seq(0), last.unwrap_or(usize::MAX))?, Form::act)
+        }
+        Look::Requests => form.print("requests", REQUESTS, client.requests()?, Form::act),
+        Look::Who => form.print("sessions", SESSIONS, client.sessions()?, Form::session),
+        Look::List { what } => match what {
+            Listed::Halts => form.print("halts", HALTS, client.halts()?, Form::act),
+            Listed::Symbols => form.print("symbols", SYMBOLS, client.symbols()?, Form::symbol),
+            Listed::Firms => form.print("firms", FIRMS, client.firms()?, Form::firm),
+            Listed::Accounts => form.print("accounts", ACCOUNTS, client.accounts()?, Form::account),
+        },
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The acts of a day, from its event log. `day` is a directory, or the name of one in the data directory.
+pub fn stored_history(
+    config: &Path,
+    day: &str,
+    last: Option<usize>,
+    json: bool,
+) -> anyhow::Result<ExitCode> {
+    let dir =
+        if Path::new(day).is_dir() { day.into() } else { practice::load(config)?.data.join(day) };
+    let view = DayView::open(&dir).with_context(|| {
+        format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())
+    })?;
+    let form = Form { json, midnight: rialto::replay::genesis(&view)?.midnight };
+    let (mut events, mut recorder) = (view.log(LogIndex::Event).reader()?, Recorder::default());
+    let mut records = Vec::new();
+    while let Some(stored) = events.next()? {
+        records.extend(
+            Event::decode(stored.kind, stored.payload).and_then(|event| recorder.take(&event.body)),
+        );
+    }
+    records.drain(..records.len().saturating_sub(last.unwrap_or(usize::MAX)));
+    form.print("acts", ACTS, records, Form::act);
+    Ok(ExitCode::SUCCESS)
+}
+
+impl Form {
+    fn print<T>(self, what: &str, columns: &[&str], items: Vec<T>, row: fn(Form, T) -> Value) {
+        let rows = Vec::from_iter(items.into_iter().map(|item| row(self, item)));
+        match (self.json, rows.is_empty()) {
+            (true, _) => say!("{:#}", json!({ what: rows })),
+            (false, true) => say!("no {what}"),
+            (false, false) => table(columns, &rows),
+        }
+    }
+
+    fn time(self, time: Nanos) -> Option<String> {
+        let whole_seconds = |text: String| text.split('.').next().unwrap_or_default().to_string();
+        match utc(time)? {
+            text if self.json => Some(text),
+            text if time < self.midnight => Some(whole_seconds(text) + "Z"),
+            _ => Some(whole_seconds(time_of_day(time.since(self.midnight)))),
+        }
+    }
+
+    fn act(self, record: Record) -> Value {
+        let (mut row, Record { acted, deed, .. }) = (record_json(&record), record);
+        (row["time"], row["expires"]) =
+            (self.time(acted.time).into(), self.time(acted.lapses).into());
+        if self.json {
+            return row;
+        }
+        if !acted.member.is_blank() {
+            row["by"] = format!("{} of {}", acted.by, acted.member).into();
+        }
+        row["deed"] = match (acted.outcome(), acted.request.0) {
+            (Outcome::Refused(refusal), _) => format!("{deed}: {}", refusal.text()),
+            (_, 0) => deed.to_string(),
+            (Outcome::Repeated, earlier) => format!("{deed} (as act {earlier})"),
+            (_, request) => format!("{deed} (request {request} of {})", acted.asked_by),
+        }
+        .into();
+        row
+    }
+
+    fn session(self, row: SessionRow) -> Value {
+        let state = match (row.logged_in, row.blocked) {
+            (true, _) => "logged in",
+            (false, true) => "blocked",
+            (false, false) => "out",
+        };
+        json!({
+            "user": row.user.text(),
+            "firm": row.firm.text(),
+            "account": row.account.text(),
+            "state": state,
+            "logged_in": row.logged_in,
+            "address": row.address().map(|address| address.to_string()),
+            "since": self.time(row.since).filter(|_| row.logged_in),
+            "heard": self.time(row.heard),
+            "rate": row.rate,
+            "burst": row.burst,
+        })
+    }
+
+    fn symbol(self, row: SymbolRow) -> Value {
+        json!({
+            "symbol": row.symbol.text(),
+            "halted": row.halted,
+            "price_min": money(row.price_min.0.into()),
+            "price_max": money(row.price_max.0.into()),
+            "reference": (row.reference.0 != 0).then(|| money(row.reference.0.into())),
+            "lot": row.lot,
+        })
+    }
+
+    fn firm(self, row: FirmRow) -> Value {
+        json!({
+            "firm": row.firm.text(),
+            "blocked_by_venue": row.blocked_by_venue,
+            "blocked_by_itself": row.blocked_by_itself,
+            "self_match": row.prevention.text(),
+        })
+    }
+
+    fn account(self, row: AccountRow) -> Value {
+        json!({
+            "account": row.account.text(),
+            "firm": row.firm.text(),
+            "verified": row.verified,
+            "verified_by": name(row.verified_by),
+            "verified_at": self.time(row.verified_at),
+        })
+    }
+}
+
+/// Prints these fields of the rows, each column as wide as its longest cell.
+pub fn table(columns: &[&str], rows: &[Value]) {
+    let cell = |value: &Value| match value {
+        Value::Null => "-".into(),
+        Value::Bool(yes) => if *yes { "yes" } else { "no" }.into(),
+        Value::String(text) => plain(text),
+        other => other.to_string(),
+    };
+    let mut lines = vec![Vec::from_iter(columns.iter().map(|column| column.to_string()))];
+    lines.extend(rows.iter().map(|row| columns.iter().map(|&column| cell(&row[column])).collect()));
+    let width = |at: usize| lines.iter().map(|line| line[at].chars().count()).max().unwrap_or(0);
+    let widths = Vec::from_iter((0..columns.len()).map(width));
+    for line in &lines {
+        let cells = line.iter().zip(&widths).map(|(cell, &width)| format!("{cell:width$}  "));
+        say!("{}", String::from_iter(cells).trim_end());
+    }
+}

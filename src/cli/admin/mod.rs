@@ -1,0 +1,190 @@
+//! `rialto admin`: an operator, or a member's risk officer, changes and inspects a running venue.
+//!
+//! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds` and `limit` make deeds
+//! of them, `answer` prints what became of an act, and `look` prints lists.
+
+mod answer;
+mod deeds;
+mod limit;
+mod look;
+mod verbs;
+
+use super::text::{say, with_causes};
+use super::{practice, void};
+use anyhow::{Context, bail, ensure};
+use clap::Args;
+use rialto::admin::{self, Client};
+use rialto::config::{Config, parse_address};
+use rialto::exchange::act::{Operator, Why};
+use serde_json::json;
+use std::net::SocketAddrV4;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+use verbs::Verb;
+
+/// Changes a running venue: halts, members, cash and shares, limits, keys
+///
+/// Each act is a command in the log, with the operator's name, the time and the reason. If the venue
+/// asks for two people, an act that moves money or cannot be undone waits until another operator
+/// approves it. In a cluster the command finds the leader.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  rialto admin halt ALPH --why \"news pending\"
+  rialto admin resume ALPH
+  rialto admin add symbol NEWC
+  rialto admin deposit B001 --shares 100 --symbol NEWC
+  rialto admin block ALFA --cancel
+  rialto admin limit A001 --order-quantity-max 5000
+  rialto admin history
+  rialto admin who --address 10.1.0.5:9002 --operator ANNA --key-file anna.key
+
+Exit code 0: done, or the request waits. 1: refused, or no answer; the message says why.
+2: wrong use of the command.")]
+pub struct Arguments {
+    #[command(subcommand)]
+    verb: Verb,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Options of all commands", next_display_order = 100)]
+struct Common {
+    /// Reason for the record, at most 120 bytes. The reason of a halt is public
+    #[arg(long, global = true, value_name = "TEXT")]
+    why: Option<String>,
+    /// Print one JSON object, also for a refusal
+    #[arg(long, global = true)]
+    json: bool,
+    /// Configuration file with the address of the admin port and the operators
+    #[arg(long, global = true, default_value = practice::DEFAULT_PATH, value_name = "FILE")]
+    config: PathBuf,
+    /// Who signs: the name of an [[operator]] [default: the one with the key of --key-file, or the
+    /// only one; with test_keys the first one]
+    #[arg(long, global = true, value_name = "NAME")]
+    operator: Option<String>,
+    /// File with the operator's key (64 hex digits); only its owner may have read permission
+    #[arg(long, global = true, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Admin port, instead of the configuration's; for a cluster, one for each node. With --operator
+    /// and --key-file no configuration is needed
+    #[arg(long, global = true, value_name = "IP:PORT", value_delimiter = ',', value_parser = parse_address)]
+    address: Vec<SocketAddrV4>,
+    /// Give up after this time without an answer
+    #[arg(long, global = true, value_name = "MS", default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..=3_600_000))]
+    timeout_ms: u64,
+    /// Repeat an act whose outcome is unknown: the id from the error message. The act happens at most once
+    #[arg(long, global = true, value_name = "ID")]
+    act_id: Option<u64>,
+}
+
+/// A connection to the admin port, and what all acts of one command share.
+struct Console {
+    client: Client,
+    why: Why,
+    json: bool,
+    /// Of the command's first act.
+    id: u64,
+}
+
+pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    perform(a.verb, &a.common).or_else(|error| {
+        let (outcome, reason) = answer::failure(&error);
+        match a.common.json {
+            true => say!("{:#}", json!({ "outcome": outcome, "refusal": reason })),
+            false => super::voice::complain(&format!("rialto: {reason}")),
+        }
+        Ok(ExitCode::FAILURE)
+    })
+}
+
+fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
+    let only_looks = match &verb {
+        Verb::Limit(arguments) => arguments.only_looks(),
+        verb => matches!(verb, Verb::Look(_)),
+    };
+    ensure!(
+        !only_looks || (common.why.is_none() && common.act_id.is_none()),
+        "--why and --act-id belong to acts, and this command changes nothing"
+    );
+    match verb {
+        Verb::Look(verbs::Look::History { day: Some(day), last }) => {
+            look::stored_history(&common.config, &day, last, common.json)
+        }
+        Verb::Look(look) => look::run(look, &mut Console::open(common)?),
+        Verb::Limit(arguments) => limit::run(&arguments, &mut Console::open(common)?),
+        Verb::Act(act) => {
+            let mut console = Console::open(common)?;
+            let deed = deeds::of(&act, console.id)?;
+            answer::perform(&mut console, &[deed])
+        }
+    }
+}
+
+impl Console {
+    fn open(common: &Common) -> anyhow::Result<Console> {
+        let why = Why::new(common.why.as_deref().unwrap_or_default()).with_context(|| {
+            format!(
+                "--why must be one line of at most {} bytes, without control characters",
+                Why::BYTES_MAX
+            )
+        })?;
+        let client = connect(common)?.with_timeout(Duration::from_millis(common.timeout_ms));
+        let id = common.act_id.map_or_else(admin::new_id, Ok)?;
+        Ok(Console { client, why, json: common.json, id })
+    }
+}
+
+fn connect(common: &Common) -> anyhow::Result<Client> {
+    let key = common.key_file.as_deref().map(void::read_key).transpose()?;
+    let name: Option<Operator> =
+        common.operator.as_deref().map(|name| deeds::name("--operator", name)).transpose()?;
+    if let (Some(name), Some(key), false) = (name, key, common.address.is_empty()) {
+        return Ok(Client::new(common.address.clone(), name, key)?);
+    }
+    let config = practice::load(&common.config).map_err(|error| {
+        let error = with_causes(&error.into());
+        anyhow::anyhow!(
+            "{error}\nWithout the configuration, give --address, --operator and --key-file"
+        )
+    })?;
+    let (name, key) = signer(&config, name, key)?;
+    Ok(match common.address.is_empty() {
+        true => Client::of(&config, name, key)?,
+        false => Client::new(common.address.clone(), name, key)?,
+    })
+}
+
+/// Name and key of who signs. The record has the name, so only a venue of test keys has a default among several.
+fn signer(
+    config: &Config,
+    name: Option<Operator>,
+    key: Option<[u8; 32]>,
+) -> anyhow::Result<(Operator, [u8; 32])> {
+    let path = config.path.display();
+    let Some(admin) = &config.admin else {
+        bail!(
+            "{path} has no [admin], so the venue takes no acts. `rialto config example` shows the table"
+        );
+    };
+    let mut fitting = admin.operators.iter().filter(|operator| match (name, key) {
+        (Some(name), _) => operator.name == name,
+        (None, Some(key)) => operator.key == key,
+        (None, None) => operator.firm.is_none(),
+    });
+    let names =
+        Vec::from_iter(admin.operators.iter().map(|operator| operator.name.text())).join(", ");
+    match (fitting.next(), fitting.next(), name) {
+        (Some(operator), other, _) if other.is_none() || config.test_keys => {
+            Ok((operator.name, key.unwrap_or(operator.key)))
+        }
+        (None, _, Some(name)) => {
+            bail!("--operator {name} is not in {path}; its operators are {names}")
+        }
+        (None, _, None) if key.is_some() => {
+            bail!("--key-file has the key of no operator in {path}")
+        }
+        _ => bail!("say who you are with --operator; the operators in {path} are {names}"),
+    }
+}

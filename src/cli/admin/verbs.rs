@@ -1,0 +1,330 @@
+//! The commands of `rialto admin`, with their options and their help.
+//!
+//! Values stay texts here, so that a wrong one is refused like any other act: with exit code 1, and as JSON if asked.
+
+use super::limit::LimitArguments;
+use clap::{Arg, ArgGroup, Args, Subcommand, ValueEnum};
+use serde::Serialize;
+
+#[derive(Subcommand, Debug)]
+pub enum Verb {
+    #[command(flatten)]
+    Act(Act),
+    Limit(Box<LimitArguments>),
+    #[command(flatten)]
+    Look(Look),
+}
+
+#[derive(Subcommand, Debug)]
+pub enum Act {
+    /// Refuses new orders in a symbol, or in the whole market; open orders stay and can be canceled
+    Halt {
+        #[command(flatten)]
+        scope: Scope,
+        /// ITCH reason for the feed, such as T1
+        #[arg(long)]
+        code: Option<String>,
+    },
+    /// Ends the halt of a symbol, or of the whole market
+    Resume(Scope),
+    /// Adds a firm, an account, a session or a symbol; options are the keys of the configuration
+    #[command(subcommand)]
+    Add(Box<Add>),
+    /// Marks an account as verified, so that it can trade
+    Verify {
+        /// The account
+        account: String,
+        /// Mark it as not verified
+        #[arg(long)]
+        undo: bool,
+    },
+    /// Adds cash or shares to an account
+    Deposit(Transfer),
+    /// Takes cash or shares from an account, except what its open orders hold
+    Withdraw(Transfer),
+    /// The kill switch: ends all sessions of a firm, and refuses its logins
+    Block {
+        /// The firm
+        firm: String,
+        /// Also cancel its open orders
+        #[arg(long)]
+        cancel: bool,
+    },
+    /// Lets a blocked firm log in again
+    Unblock {
+        /// The firm
+        firm: String,
+    },
+    /// Cancels the open orders of a firm, an account, a session or a symbol, and prints their number
+    #[command(mut_group("Flags", |group| group.required(true)))]
+    Cancel(Flags),
+    /// Replaces the key of a session, ends its login, and prints the new key once
+    NewKey {
+        /// The session's user
+        user: String,
+    },
+    /// Ends the login of a session; it may log in again
+    Disconnect {
+        /// The session's user
+        user: String,
+    },
+    /// Closes the market for the rest of the day; this cannot be undone
+    Close,
+    /// Splits a symbol from the next day on: holdings and reference price change
+    Split {
+        /// The symbol
+        symbol: String,
+        /// New shares for old ones: 2:1 doubles them, 1:10 is a reverse split, 1:1 withdraws today's split
+        #[arg(value_name = "NEW:OLD")]
+        ratio: String,
+    },
+    /// Pays cash on the next day for each share that is held at the close
+    Dividend {
+        /// The symbol
+        symbol: String,
+        /// Amount for each share, such as 0.25; 0 withdraws today's dividend
+        #[arg(allow_negative_numbers = true)]
+        amount: String,
+    },
+    /// Agrees to the request of another operator, which then takes effect
+    Approve {
+        /// The request's number, as `requests` shows it
+        id: String,
+    },
+    /// Ends a request without effect; also your own
+    Decline {
+        /// The request's number, as `requests` shows it
+        id: String,
+    },
+}
+
+#[derive(Subcommand, Debug)]
+pub enum Look {
+    /// Lists the requests that wait for a second person
+    Requests,
+    /// Lists the day's acts: who did what, when and why
+    History {
+        /// Only the newest N
+        #[arg(long, value_name = "N")]
+        last: Option<usize>,
+        /// Read this day (name or directory) from the logs on this host; the venue need not run
+        #[arg(long)]
+        day: Option<String>,
+    },
+    /// Lists the sessions: who is logged in, from where, since when
+    Who,
+    /// Lists symbols, firms, accounts or halts, as acts have left them
+    List {
+        /// What to list
+        #[arg(value_enum)]
+        what: Listed,
+    },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Listed {
+    Symbols,
+    Firms,
+    Accounts,
+    Halts,
+}
+
+#[derive(Args, Debug)]
+#[group(required = true, multiple = false)]
+pub struct Scope {
+    /// The symbol
+    pub symbol: Option<String>,
+    /// The whole market
+    #[arg(long)]
+    pub market: bool,
+}
+
+/// At most one name, with its kind.
+#[derive(Args, Debug)]
+#[group(multiple = false)]
+pub struct Flags {
+    /// A firm, with all its accounts
+    #[arg(long)]
+    pub firm: Option<String>,
+    /// An account
+    #[arg(long)]
+    pub account: Option<String>,
+    /// A session
+    #[arg(long)]
+    pub user: Option<String>,
+    /// A symbol
+    #[arg(long)]
+    pub symbol: Option<String>,
+    /// The whole market
+    #[arg(long)]
+    pub market: bool,
+}
+
+#[derive(Args, Debug)]
+#[command(allow_negative_numbers = true, group = ArgGroup::new("what").required(true))]
+pub struct Transfer {
+    /// The account
+    pub account: String,
+    /// Amount of cash, such as 100.00
+    #[arg(long, value_name = "AMOUNT", group = "what", conflicts_with = "symbol")]
+    pub cash: Option<String>,
+    /// Number of shares
+    #[arg(long, value_name = "N", group = "what", requires = "symbol")]
+    pub shares: Option<String>,
+    /// Symbol of the shares
+    #[arg(long)]
+    pub symbol: Option<String>,
+    /// Your reference, at most 48 characters. A second transfer with it changes nothing [default: a
+    /// new one, which is printed]
+    #[arg(long, value_name = "TEXT")]
+    pub id: Option<String>,
+}
+
+/// An option that is named after a key of the configuration also takes the key's own spelling: `--price_max`.
+pub fn with_key_alias(option: Arg) -> Arg {
+    let key = option.get_id().clone();
+    if key.as_str().contains('_') { option.alias(clap::builder::Str::from(key)) } else { option }
+}
+
+#[derive(Subcommand, Debug)]
+pub enum Add {
+    /// Adds a firm
+    Firm(NewFirm),
+    /// Adds an account, without cash and shares
+    Account(NewAccount),
+    /// Adds a session, and prints its key once
+    Session(NewSession),
+    /// Adds a symbol, of which nobody has shares yet
+    Symbol(NewSymbol),
+}
+
+#[derive(Args, Debug, Serialize)]
+pub struct MemberLimits {
+    /// Firm or account: shares of an order
+    #[arg(long, value_name = "SHARES")]
+    order_quantity_max: Option<String>,
+    /// Firm or account: price x shares of an order
+    #[arg(long, value_name = "AMOUNT")]
+    order_notional_max: Option<String>,
+    /// Firm or account: shares of one symbol that are executed today or open
+    #[arg(long, value_name = "SHARES")]
+    day_shares_max: Option<String>,
+    /// Firm or account: open orders
+    #[arg(long, value_name = "ORDERS")]
+    open_orders_max: Option<String>,
+    /// Firm or account: distance of a limit price from the last price
+    #[arg(long, value_name = "PERCENT")]
+    collar_percent: Option<String>,
+}
+
+#[derive(Args, Debug, Serialize)]
+pub struct SessionLimits {
+    /// Session: messages per second
+    #[arg(long, value_name = "N")]
+    rate: Option<String>,
+    /// Session: messages at once
+    #[arg(long, value_name = "N")]
+    burst: Option<String>,
+}
+
+#[derive(Args, Debug, Serialize)]
+pub struct SymbolLimits {
+    /// Symbol: the middle of the band
+    #[arg(long, value_name = "PRICE")]
+    reference: Option<String>,
+    /// Symbol: distance of a limit price from the reference price
+    #[arg(long, value_name = "PERCENT")]
+    band_percent: Option<String>,
+    /// Symbol: lowest limit price
+    #[arg(long, value_name = "PRICE")]
+    price_min: Option<String>,
+    /// Symbol: highest limit price
+    #[arg(long, value_name = "PRICE")]
+    price_max: Option<String>,
+}
+
+// The hidden options are keys that no act can set. `config::added` says what to do instead.
+
+#[derive(Args, Debug, Serialize)]
+#[command(mut_args = with_key_alias, allow_negative_numbers = true)]
+pub struct NewFirm {
+    /// 1 to 4 characters of A-Z and 0-9
+    pub name: String,
+    #[command(flatten)]
+    #[serde(flatten)]
+    limits: MemberLimits,
+    /// Self-match prevention of orders that ask for none: none (default), newest, oldest, both, decrement
+    #[arg(long, value_name = "MODE")]
+    self_match: Option<String>,
+    #[arg(long, hide = true)]
+    restricted: Option<String>,
+}
+
+#[derive(Args, Debug, Serialize)]
+#[command(mut_args = with_key_alias, allow_negative_numbers = true)]
+pub struct NewAccount {
+    /// 1 to 4 characters of A-Z and 0-9
+    pub name: String,
+    /// Its firm (required)
+    #[arg(long)]
+    firm: Option<String>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    limits: MemberLimits,
+    /// It cannot trade before `rialto admin verify`
+    #[arg(long)]
+    #[serde(skip)]
+    pub unverified: bool,
+    #[arg(long, hide = true, conflicts_with = "unverified")]
+    verified: Option<bool>,
+    #[arg(long, hide = true)]
+    cash: Option<String>,
+    #[arg(long, hide = true)]
+    shares: Option<String>,
+    #[arg(long, hide = true)]
+    positions: Option<String>,
+    #[arg(long, hide = true)]
+    restricted: Option<String>,
+}
+
+#[derive(Args, Debug, Serialize)]
+#[command(allow_negative_numbers = true)]
+pub struct NewSession {
+    /// 1 to 6 characters of A-Z and 0-9
+    pub user: String,
+    /// Its firm (required)
+    #[arg(long)]
+    firm: Option<String>,
+    /// Its default account (required)
+    #[arg(long)]
+    account: Option<String>,
+    /// Sources that may log in, at most 8: 10.0.0.7,10.1.0.0/16 (required)
+    #[arg(long, value_name = "NETWORKS", value_delimiter = ',')]
+    allow: Option<Vec<String>>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    limits: SessionLimits,
+    #[arg(long, hide = true)]
+    key: Option<String>,
+}
+
+#[derive(Args, Debug, Serialize)]
+#[command(mut_args = with_key_alias, allow_negative_numbers = true)]
+pub struct NewSymbol {
+    /// 1 to 8 characters, such as BRK.B
+    pub name: String,
+    /// Price step [default: 0.01]
+    #[arg(long, value_name = "PRICE")]
+    tick: Option<String>,
+    /// Order quantities are multiples of this [default: 1]
+    #[arg(long, value_name = "SHARES")]
+    lot: Option<String>,
+    /// How far market orders trade from the best price [default: 5.00]
+    #[arg(long, value_name = "PRICE")]
+    protection: Option<String>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    limits: SymbolLimits,
+    #[arg(long, hide = true)]
+    ticks: Option<String>,
+}
