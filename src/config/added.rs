@@ -4,10 +4,11 @@
 //! exchange checks that.
 
 use super::accounts::{BURST_DEFAULT, RATE_DEFAULT};
+use super::controls::{read_bounds, read_prevention};
 use super::symbols::read_symbol;
-use super::table::{Fault, Section, decimal};
-use super::value::{Table, Value};
-use crate::exchange::act::{Allow, Bounds, Deed, Limit, Prevention, WHOLE};
+use super::table::{Fault, Section};
+use super::value::Table;
+use crate::exchange::act::{Allow, Deed, Limit, Prevention, WHOLE};
 use crate::types::*;
 
 /// What can be added: the tables `[[firm]]`, `[[account]]`, `[[session]]` and `[[symbol]]`.
@@ -70,16 +71,15 @@ pub fn added(kind: Addition, name: &str, mut keys: Table) -> Result<Deed, Vec<Fa
 }
 
 fn firm(s: &mut Section) -> Option<Deed> {
-    let (firm, bounds) = (s.alpha("name", None, "the firm"), bounds(s));
-    let prevention = s
-        .text_with("self_match", Some(Prevention::None), PREVENTIONS, |text| prevention(text).ok());
-    Some(Deed::AddFirm { firm: firm?, bounds, prevention: prevention? })
+    let (firm, bounds) = (s.alpha("name", None, "the firm"), read_bounds(s));
+    let prevention = read_prevention(s);
+    Some(Deed::AddFirm { firm: firm?, bounds: bounds?, prevention: prevention? })
 }
 
 fn account(s: &mut Section) -> Option<Deed> {
     let (account, firm) = (s.alpha("name", None, "the account"), s.alpha("firm", None, "its firm"));
-    let (bounds, verified) = (bounds(s), s.flag("verified", true));
-    Some(Deed::AddAccount { account: account?, firm: firm?, bounds, verified })
+    let (bounds, verified) = (read_bounds(s), s.flag("verified", true));
+    Some(Deed::AddAccount { account: account?, firm: firm?, bounds: bounds?, verified })
 }
 
 fn session(s: &mut Section) -> Option<Deed> {
@@ -126,61 +126,40 @@ fn symbol(s: &mut Section) -> Option<Deed> {
     })
 }
 
-fn bounds(s: &mut Section) -> Bounds {
-    Bounds(Limit::OF_MEMBERS.map(|limit| {
-        match s.take(limit.text()).map(|value| read_limit(limit, &value)) {
-            Some(Err(fault)) => {
-                s.fault(&fault.key, fault.value, fault.allowed);
-                0
-            }
-            read => read.and_then(Result::ok).unwrap_or(0),
-        }
-    }))
-}
-
 const RATE_MAX: u64 = 10_000_000;
-const PREVENTIONS: &str = "must be none, newest, oldest, both or decrement";
 
 /// A value of `self_match`.
 #[doc(hidden)]
 pub fn prevention(text: &str) -> Result<Prevention, Fault> {
-    let found = Prevention::ALL.iter().copied().find(|prevention| prevention.text() == text);
-    found.ok_or_else(|| Fault {
-        key: "self_match".into(),
-        value: Some(format!("{text:?}")),
-        allowed: PREVENTIONS.into(),
-    })
+    let (mut s, mut faults) =
+        (Section::new("", [("self_match".into(), text.into())].into()), Vec::new());
+    let read = read_prevention(&mut s);
+    s.finish(&mut faults);
+    // A value that is not read has its fault.
+    read.ok_or_else(|| faults.remove(0))
 }
 
 /// The value of `Deed::SetLimit` for a text such as `5000`, `12.50`, `2.5%` or `none`: all that [`Limit::value_text`] makes.
 #[doc(hidden)]
 pub fn limit_value(limit: Limit, text: &str) -> Result<u64, Fault> {
-    read_limit(limit, &text.into())
-}
-
-fn read_limit(limit: Limit, value: &Value) -> Result<u64, Fault> {
     use Limit::*;
     let (what, decimals, most) = match limit {
         OrderQuantity => ("a whole number of shares", 0, 999_999),
         OrderNotional => ("an amount with at most 4 decimals", 4, 1 << 62),
         DayShares => ("a whole number of shares", 0, 1 << 40),
-        OpenOrders | Matches | Restricted => ("a whole number of orders", 0, u32::MAX.into()),
+        OpenOrders | Restricted => ("a whole number of orders", 0, 1 << 28),
+        Matches => ("a whole number of orders", 0, 999_999),
         Collar | Band => ("a percentage such as 10 or 7.5", 4, WHOLE.into()),
         Rate | Burst => ("a whole number of messages", 0, RATE_MAX),
         Reference | PriceMin | PriceMax => {
             ("a price with at most 4 decimals", 4, Price::MAX.0.into())
         }
     };
-    let read = match value.as_str() {
-        Some("none") => Some(0),
-        Some(text) if matches!(limit, Collar | Band) => {
-            parse_decimal(text.strip_suffix('%').unwrap_or(text), 4)
-        }
-        _ => decimal(value, decimals),
-    };
+    let digits = text.strip_suffix('%').filter(|_| matches!(limit, Collar | Band)).unwrap_or(text);
+    let read = if text == "none" { Some(0) } else { parse_decimal(digits, decimals) };
     read.filter(|&number| number <= most).ok_or_else(|| Fault {
         key: limit.text().into(),
-        value: Some(value.to_string()),
+        value: Some(format!("{text:?}")),
         allowed: format!("must be {what}, at most {}; or none", limit.value_text(most)),
     })
 }
@@ -218,7 +197,7 @@ mod tests {
             (
                 Firm,
                 "NEWF",
-                "collar_percent=2.5% self_match=both",
+                "collar_percent=2.5 self_match=both",
                 "Add firm NEWF, collar_percent 2.5%, self_match both",
             ),
             (Firm, "NEWFIRM", "self_match=all lot=1", "name self_match lot"),

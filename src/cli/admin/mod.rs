@@ -10,7 +10,7 @@ mod look;
 mod verbs;
 
 use super::text::{say, with_causes};
-use super::{practice, void};
+use super::{find, practice, void};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto::admin::{self, Client};
@@ -102,13 +102,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
     let only_looks = match &verb {
         Verb::Limit(arguments) => arguments.only_looks(),
-        verb => matches!(verb, Verb::Look(_)),
+        verb => matches!(verb, Verb::Look(_) | Verb::Find(_)),
     };
     ensure!(
         !only_looks || (common.why.is_none() && common.act_id.is_none()),
         "--why and --act-id belong to acts, and this command changes nothing"
     );
     match verb {
+        Verb::Find(arguments) => find::run(arguments, &common.config, common.json),
         Verb::Look(verbs::Look::History { day: Some(day), last }) => {
             look::stored_history(&common.config, &day, last, common.json)
         }

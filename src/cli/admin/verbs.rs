@@ -3,6 +3,7 @@
 //! Values stay texts here, so that a wrong one is refused like any other act: with exit code 1, and as JSON if asked.
 
 use super::limit::LimitArguments;
+use crate::cli::find;
 use clap::{Arg, ArgGroup, Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -13,6 +14,7 @@ pub enum Verb {
     Limit(Box<LimitArguments>),
     #[command(flatten)]
     Look(Look),
+    Find(find::Arguments),
 }
 
 #[derive(Subcommand, Debug)]
