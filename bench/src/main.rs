@@ -83,6 +83,9 @@ enum Command {
     /// Measures what a cluster costs: round trip, highest rate and CPU time without a cluster, with
     /// one voter and with three; as root also over AF_XDP
     Cluster(wire::cluster::ClusterArgs),
+    /// Measures other firms' orders while a million orders are canceled, and an order with many
+    /// matches
+    Bounded(wire::bounded::BoundedArgs),
     /// Measures how long a subscriber who joins late takes to have the exact books
     Join(join::JoinArgs),
     /// One attacker of `flood`
@@ -168,6 +171,7 @@ fn main() -> ExitCode {
         Command::Fairness(args) => wire::fairness::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),
         Command::Cluster(args) => wire::cluster::run(&args),
+        Command::Bounded(args) => wire::bounded::run(&args),
         Command::Join(args) => join::run(&args),
         Command::Attacker(args) => flood::attack(&args),
     };

@@ -6,6 +6,7 @@
 
 mod again;
 mod args;
+pub mod bounded;
 mod chart;
 mod client;
 pub mod cluster;

@@ -234,14 +234,26 @@ pub fn configure(
     client: Ipv4Addr,
     setting: &Setting,
 ) -> Result<(), String> {
+    configure_with(dir, hot, client, setting, 400_000, "")
+}
+
+/// The same with room for so many orders, and with further tables.
+pub fn configure_with(
+    dir: &Path,
+    hot: &Path,
+    client: Ipv4Addr,
+    setting: &Setting,
+    orders_max: u32,
+    tables: &str,
+) -> Result<(), String> {
     let config = dir.join(CONFIG);
     std::fs::create_dir_all(dir)
-        .and_then(|()| std::fs::write(&config, text(hot, client, setting)))
+        .and_then(|()| std::fs::write(&config, text(hot, client, setting, orders_max) + tables))
         .map_err(|e| format!("write {}: {e}", config.display()))
 }
 
 /// The configuration: everything that orders pass on one spinning thread, services beside it.
-fn text(hot: &Path, client: Ipv4Addr, setting: &Setting) -> String {
+fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> String {
     let Setting { path, cpus, sessions, gateway, groups, .. } = setting;
     let repair = repair_server(*gateway);
     // The CPUs need not be isolated: whoever asks for it here has been told.
@@ -260,7 +272,7 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting) -> String {
     let _ = write!(
         t,
         "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n\n\
-         [capacity]\norders_max = 400000\nsegment_mib = {}\nhot_segments_max = {}\n\n\
+         [capacity]\norders_max = {orders_max}\nsegment_mib = {}\nhot_segments_max = {}\n\n\
          [gateway]\nlisten = \"{gateway}\"\n{shared_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
          [network]\npath = \"{path}\"\n\n{snapshots}[observe]\nstages = true\n\n{realtime}\

@@ -13,6 +13,7 @@ use super::args::CommonArgs;
 use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
 use super::{search, sustain, write_json};
+pub(super) use nodes::free_ports;
 use nodes::{Load, Site, Trial};
 
 #[derive(Args)]

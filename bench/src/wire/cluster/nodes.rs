@@ -285,7 +285,7 @@ fn used(nodes: &[Venue]) -> Result<Vec<Used>, String> {
 }
 
 /// The first of `count` UDP ports in a row that nobody on this host has.
-fn free_ports(count: u16) -> Result<u16, String> {
+pub fn free_ports(count: u16) -> Result<u16, String> {
     let is_free = |port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
     let mut firsts = (17_000..18_000).step_by(count.into());
     let found = firsts.find(|first| (*first..first + count).all(is_free));

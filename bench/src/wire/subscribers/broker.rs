@@ -8,15 +8,15 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::net::{Port, UdpPort};
 use rialto::types::Nanos;
 use rialto::wire::mold::{self, Packet, PacketBuilder};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
 use crate::wire::client::{Outcome, PATIENCE_NS, Seat, answer, session_of};
 use crate::wire::login;
 use crate::wire::place::check_interrupt;
 
-/// Where it sends from.
-const PORT: u16 = 7_100;
+/// Where it sends from, on a host of its own.
+pub const PORT: u16 = 7_100;
 /// Orders of a session that may be without an answer before the oldest is given up.
 const REFERENCES: usize = 8_192;
 /// Longest datagram.
@@ -38,10 +38,13 @@ pub struct Broker {
 
 impl Broker {
     /// Logs so many sessions in.
-    pub fn log_in(own: Ipv4Addr, server: SocketAddrV4, sessions: u32) -> Result<Broker, String> {
+    pub fn log_in(
+        own: SocketAddrV4,
+        server: SocketAddrV4,
+        sessions: u32,
+    ) -> Result<Broker, String> {
         let clock = SystemClock::new();
-        let mut port =
-            UdpPort::bind(SocketAddrV4::new(own, PORT)).map_err(|error| error.to_string())?;
+        let mut port = UdpPort::bind(own).map_err(|error| error.to_string())?;
         let seats = login::seats(&mut port, server, &clock, sessions, || {})?;
         let socket = port.poll_fd().ok_or("a socket without a descriptor")?;
         stamp_arrivals(socket)?;

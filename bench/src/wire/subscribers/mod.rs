@@ -14,6 +14,7 @@ mod told;
 use clap::Args;
 use rialto::clock::{Clock, SystemClock};
 use rialto::types::Nanos;
+use std::net::SocketAddrV4;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::thread::ScopedJoinHandle;
 use std::time::Duration;
@@ -24,7 +25,7 @@ use super::place::{Place, check_interrupt, take_cpu};
 use super::rows::{Plan, enter, gateway, setting};
 use super::venue::Venue;
 use super::write_json;
-use broker::Broker;
+pub(super) use broker::Broker;
 use crowd::Heard;
 use repair::{Outage, Repaired};
 
@@ -202,7 +203,11 @@ fn trade(
             // permission, the subscribers' threads delay it.
             let _ = take_cpu(plan.cpus.client, Some(1));
             // Anew each time: sessions end while nobody sends.
-            let mut broker = Broker::log_in(place.client(), gateway(place), plan.sessions)?;
+            let mut broker = Broker::log_in(
+                SocketAddrV4::new(place.client(), broker::PORT),
+                gateway(place),
+                plan.sessions,
+            )?;
             // Each order makes one message, or is half of a pair that makes two.
             let lost = broker.trade(LOST_RATE, LOST_PACKED, args.messages)?;
             let mut out = broker.trade(args.rate, 1, args.rate * seconds)?;
