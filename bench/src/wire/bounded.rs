@@ -83,7 +83,7 @@ pub fn run(args: &BoundedArgs) -> Result<(), String> {
         cluster: None,
     };
     let tables = format!(
-        "\n[admin]\nlisten = \"{admin}\"\n\n[[operator]]\nname = \"BENCH\"\nkey = \"{}\"\n",
+        "\n[admin]\nlisten = \"{admin}\"\ntwo_people = false\n\n[[operator]]\nname = \"BENCH\"\nkey = \"{}\"\n",
         "ad".repeat(32)
     );
     let orders_max = args.orders + ROUNDS * args.matches_max + 10_000;
