@@ -4,7 +4,8 @@
 
 `--still`: the crowd does not trade. `--public`: the listener without trading. `--prefix`: as behind a proxy,
 everything is below /venue/. Key `alfa-1`, secret `SECRET` below.
-POST /mock with JSON changes what it does: {"market": "halted"}, {"symbol": "ALPH", "state": "halted"},
+POST /mock with JSON changes what it does: {"market": "halted"}, {"symbol": "ALPH", "state": "halted"}, {"add": "NEWC"},
+an operator's halt with {"halt": {"reason": "News"}} beside either of the first two,
 {"silent": true} (streams say nothing more), {"drop": true} (cuts all streams), {"down": true} (refuses new ones),
 {"next": "late"} (no answer to the next order in time), {"next": {"code": ..., "detail": ...}} (refused),
 {"gap": true} (one message of a book is lost), {"day": "2026-12-24-A"} (that day begins: nothing has traded yet),
@@ -18,6 +19,7 @@ POST /mock with JSON changes what it does: {"market": "halted"}, {"symbol": "ALP
 
 import asyncio
 import base64
+import dataclasses
 import hashlib
 import hmac
 import json
@@ -94,7 +96,7 @@ class Mock:
         candles = book.candles
         return {
             "symbol": symbol, "last": None if self.morning else text(book.last), "change": text(change),
-            "state": book.state,
+            "state": book.state, "halt": book.halt,
             "change_percent": f"{change * 100 / book.previous:.2f}", "previous_close": text(book.previous),
             "open": text(candles[0][1]), "high": text(max(c[2] for c in candles)),
             "low": text(min(c[3] for c in candles)), "volume": sum(c[5] for c in candles), "turnover": None,
@@ -308,10 +310,17 @@ class Mock:
     def control(self, wish: dict[str, object]) -> dict[str, object]:
         if "market" in wish:
             self.state = {"market": wish["market"], "since": stamp(time.time())}
+            if "halt" in wish:
+                self.state.update(halt=wish["halt"], cancels=True)
+        if "add" in wish:
+            self.market.books[wish["add"]] = dataclasses.replace(self.market.books["NOVA"], symbol=wish["add"])
+            self.market.seq += 1
+            self.state["symbols_seq"] = self.market.seq
         if "cluster" in wish:
             self.state["cluster"] = wish["cluster"]
         if "symbol" in wish:
             book = self.market.books[wish["symbol"]]
+            book.halt = wish.get("halt")
             book.state, book.last = wish.get("state", book.state), units(wish.get("last", text(book.last)))
         if "day" in wish:
             self.day, self.market.match, self.market.executions = wish["day"], 0, []

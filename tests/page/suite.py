@@ -287,6 +287,15 @@ def a_halt_closes_what_the_exchange_refuses(browser: Browser) -> None:
             "ALPH is halted. You can cancel orders, not place or change them."
         )
         expect(cancel).to_be_enabled()
+        server.does(symbol="ALPH", halt={"reason": "<i>News</i> pending"})
+        expect(shown.locator(".status")).to_contain_text("ALPH is halted. Reason: <i>News</i> pending. You can")
+        server.does(market="halted", halt={"reason": "Fire drill."})
+        expect(shown.locator(".status")).to_contain_text("Reason: Fire drill. You can cancel orders")
+        expect(cancel).to_be_enabled()
+        expect(change).to_be_disabled()
+        shot(shown, "halted-by-operator")
+        server.does(add="NEWC")
+        expect(shown.get_by_role("option", name="NEWC")).to_be_visible()
 
 
 @check

@@ -20,6 +20,7 @@ let stream;
 let missing = new Set(); // what must arrive before the link is live
 let gapTimer;
 let traded = { day: "", seq: 0 }; // through which event of which day the trades are known
+let listed = { day: "", seq: 0 }; // the same for the symbols and their rules
 const viewers = { asked: 0, taken: 0 }; // numbers of the requests of loadViewer
 const others = new Map(); // channel -> handler of another module
 let refused = () => {}; // called when the stream does not take the login
@@ -113,11 +114,13 @@ export function reload() {
 async function loadSymbols() {
   try {
     await loadViewer(); // first: no price appears without its delay
-    const [hours, { symbols }, { statistics }] = await Promise.all(
+    const [hours, list, { statistics }] = await Promise.all(
       ["/v1/hours", "/v1/symbols", "/v1/statistics"].map((target) => read(target)),
     );
+    const { symbols } = list;
     setZone(hours.zone);
-    set({ hours, symbols: new Map(symbols.map((entry) => [entry.symbol, specification(entry)])) });
+    set({ hours });
+    takeSymbols(list);
     takeStatistics(statistics, new Map(symbols.map((entry) => [entry.symbol, entry.state])));
     arrived("symbols");
     const wanted = get().symbol ?? named();
@@ -127,6 +130,21 @@ async function loadSymbols() {
     if (problem.status === undefined) throw problem;
     setTimeout(() => missing.has("symbols") && loadSymbols(), 1000);
   }
+}
+
+function takeSymbols({ day, seq, symbols }) {
+  listed = { day, seq };
+  set({ symbols: new Map(symbols.map((entry) => [entry.symbol, specification(entry)])) });
+}
+
+/** An operator has added a symbol or changed a band. If the request fails, the next status causes another one. */
+async function followSymbols({ day, symbols_seq }) {
+  const isNews = (seq) => day === listed.day && seq > listed.seq;
+  if (!isNews(symbols_seq)) return;
+  const list = await read("/v1/symbols").catch(() => null);
+  if (list?.day !== day || !isNews(list.seq)) return;
+  takeSymbols(list);
+  if (!get().symbol) show(list.symbols[0]?.symbol);
 }
 
 function specification(entry) {
@@ -150,6 +168,7 @@ function takeStatistics(rows, states) {
       percent: last == null || !base ? null : Math.round(((last - base) * 10_000) / base), // hundredths of a per cent
       high: units(row.high), low: units(row.low), volume: row.volume,
       state: row.state ?? states?.get(row.symbol) ?? before?.state ?? "open",
+      halt: row.halt, // an operator's: {reason, since}
     });
   }
   set({ statistics });
@@ -191,6 +210,7 @@ const handlers = {
       read("/v1/hours").then((hours) => set({ hours }), () => {});
       say(`Market ${status.market}.`, "assertive");
     }
+    followSymbols(status);
     arrived("status");
   },
   statistics: (message) => takeStatistics(message.statistics),

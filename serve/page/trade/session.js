@@ -11,6 +11,7 @@ import { executionWords, orderWords, takenWords } from "./words.js";
 
 const KEPT = "rialto-key"; // in sessionStorage, only if the person asked for it
 const ANSWERS_MAX = 50;
+const REFRESH_MS = 5000;
 const CHECK_MS = 1000; // before a refused login is tried again
 
 /** Logs in; `keep` until the tab is closed. */
@@ -154,6 +155,9 @@ function answerExecutions(added) {
     return text;
   });
 }
+
+// Deposits, withdrawals and new limits come with no order and no execution.
+setInterval(() => get().link.state === "live" && !document.hidden && refresh(), REFRESH_MS);
 
 let asking = false;
 let again = false;

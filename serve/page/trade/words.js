@@ -33,18 +33,27 @@ export function changedWords(order) {
 /** What the exchange took: a new order, or the change of an old one. */
 export const takenWords = (order) => (order.replaces ? changedWords(order) : `${orderWords(order)} accepted`);
 
+/** ": " and the server's words, unless the order only found no more shares, as its sender expects. */
+const because = ({ reason }) => (reason && !reason.startsWith("no more shares") ? `: ${reason}` : "");
+
+/** " Reason: News pending." for an operator's halt that has one; else empty. */
+export const haltWords = (halt) => (halt?.reason ? ` Reason: ${halt.reason.replace(/(?<![.!?])$/, ".")}` : "");
+
+/** True while the exchange has halted itself. During an operator's halt it takes cancels. */
+export const refusesCancels = (status) => status?.market === "halted" && !status.cancels;
+
 /** What became of an order that was just answered: the first sentence is the title. */
 export function outcomeWords(order) {
   const all = shares(order.shares);
   if (order.status === "rejected") return `Rejected: ${order.reason ?? "the exchange gave no reason"}.`;
   if (!order.executed) {
     if (order.open) return `${orderWords(order)} accepted.`;
-    return `Nothing traded. ${orderWords(order)} was canceled.`;
+    return `Nothing traded. ${orderWords(order)} was canceled${because(order)}.`;
   }
   if (order.executed === order.shares) return `${did[order.side]} ${all} ${order.symbol} at ${paid(order)}.`;
   const part = `${did[order.side]} ${shares(order.executed)} of ${all} ${order.symbol} at ${paid(order)}.`;
   const rest = shares(order.shares - order.executed);
-  return order.open ? `${part} ${shares(order.open)} wait at ${decimal(units(order.price))}.` : `${part} ${rest} were canceled.`;
+  return order.open ? `${part} ${shares(order.open)} wait at ${decimal(units(order.price))}.` : `${part} ${rest} were canceled${because(order)}.`;
 }
 
 /** "the best prices", "5 levels": what somebody sees of a book. */
@@ -68,13 +77,14 @@ export function refusalWords(problem, order, facts) {
   const { limits, left, available, cost, spec } = facts;
   switch (problem.code) {
     case "volume_limit":
-      if (left == null) break;
+      if (left == null || left >= order.shares) break; // the firm's limit, or one that was just lowered
       return {
         title: `Rejected: daily limit for ${order.symbol}`,
         text: `Your limit is ${shares(limits.day_shares)} shares a day; ${shares(left)} are left. ${gone}`,
         fix: left > 0 && left < order.shares ? { label: `Change to ${shares(left)} shares`, ticket: { shares: shares(left) } } : undefined,
       };
     case "fat_finger":
+      if (!(units(order.price) < spec.priceMin || units(order.price) > spec.priceMax)) break; // the collar, or a new band
       return {
         title: "Rejected: price outside the band",
         text: `Prices from ${decimal(spec.priceMin, spec.places)} to ${decimal(spec.priceMax, spec.places)} are taken. ${gone}`,

@@ -3,10 +3,11 @@
 import { setting } from "../state/settings.js";
 import { set } from "../state/store.js";
 import { city, clock, day, hour, span } from "../state/times.js";
-import { elsewhere, opening } from "../trade/words.js";
+import { elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 
 const BACK_SHOWN_MS = 5000;
+const CANCELS = "You can cancel orders, not place or change them.";
 const HALT = "Nothing trades. The exchange refuses new orders, changes and cancels until trading resumes.";
 
 /** What is wrong: {title, text}, or null. The first trouble hides the others. */
@@ -26,13 +27,16 @@ function trouble({ link, status, symbol, statistics, orders, session, cancelAt, 
   const away = elsewhere(status.cluster);
   // Who only reads needs no other host while this one follows a leader.
   if (away && (status.trading || !status.cluster.leader)) return { title: away.title, text: `${away.text}${mine("can still trade.")}` };
+  const halt = statistics.get(symbol)?.halt;
+  const meaning = session ? CANCELS : "Nothing trades.";
   if (status.market === "halted") {
     const since = status.since ? ` at ${clock(status.since)}` : "";
-    return { title: `Market halted${since}.`, text: `${HALT}${mine("keep their places.").replace("order keep their places", "order keeps its place")}` };
+    const text = refusesCancels(status) ? HALT : meaning;
+    return { title: `Market halted${since}.${haltWords(status.halt ?? halt)}`, text: `${text}${mine("keep their places.").replace("order keep their places", "order keeps its place")}` };
   }
   if (status.market === "cancels only") return { title: "The exchange takes cancels only.", text: "" };
-  if (statistics.get(symbol)?.state === "halted") {
-    return { title: `${symbol} is halted.`, text: session ? "You can cancel orders, not place or change them." : "Nothing trades." };
+  if (statistics.get(symbol)?.state === "halted" && status.market !== "closed") {
+    return { title: `${symbol} is halted.${haltWords(halt)}`, text: meaning };
   }
   return null;
 }
@@ -51,7 +55,7 @@ export function Status({ state }) {
   if (wrong) {
     const wait = Math.max(Math.ceil((link.retryAt - now) / 1000), 0);
     return html`<header class="status trouble"><b class="wide">${venue}</b>
-      <span class="what"><b>${wrong.title}</b> ${wrong.text}</span>
+      <span class="what" title="${wrong.title} ${wrong.text}"><b>${wrong.title}</b> ${wrong.text}</span>
       <span class="end">${link.state === "lost" ? (wait ? `Trying again in ${wait} s` : "Trying again") : time}</span></header>`;
   }
   const back = link.backAt && now - link.backAt < BACK_SHOWN_MS;

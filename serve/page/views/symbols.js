@@ -3,6 +3,7 @@
 import { show } from "../market/feed.js";
 import { decimal } from "../state/numbers.js";
 import { set } from "../state/store.js";
+import { haltWords } from "../trade/words.js";
 import { html, useState } from "../vendor/htm-preact.js";
 import { Delay, direction, memo, moveFocus, percent } from "./parts.js";
 
@@ -14,7 +15,7 @@ const Row = memo(({ symbol, places, statistics: s = {}, chosen, stop }) => {
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
     <span>${symbol}</span><span class="last">${decimal(s.price, places)}</span>
-    <span class="change ${halted ? "halted" : direction(s.percent)}">${change}</span>
+    <span class="change ${halted ? "halted" : direction(s.percent)}" title=${haltWords(s.halt).trim()}>${change}</span>
   </button>`;
 });
 

@@ -7,7 +7,7 @@ import { clock, dated, sortable } from "../state/times.js";
 import { loadOlder } from "../trade/lists.js";
 import { openProfit } from "../trade/own.js";
 import { cancel, cancelAll, openChange, placeAgain } from "../trade/send.js";
-import { orderWords, sideWord } from "../trade/words.js";
+import { orderWords, refusesCancels, sideWord } from "../trade/words.js";
 import { html, useEffect } from "../vendor/htm-preact.js";
 import { Delay, focusDrawn, memo, moveFocus, Profit } from "./parts.js";
 import { Table } from "./table.js";
@@ -26,7 +26,7 @@ function OpenOrders({ state }) {
   const last = (row) => statistics.get(row.symbol)?.price;
   const away = (row) => (last(row) == null ? null : Math.abs(last(row) - units(row.price)));
   const priced = (row, price) => decimal(price, symbols.get(row.symbol)?.places);
-  const noCancel = link.state !== "live" || status?.exchange !== "running" || status?.market === "halted";
+  const noCancel = link.state !== "live" || status?.exchange !== "running" || refusesCancels(status);
   const noChange = noCancel || status?.market !== "open";
   const columns = [
     { id: "time", name: "Time", sort: (row) => sortable(row.created), view: (row) => clock(row.created) },
@@ -147,7 +147,7 @@ export function Tables({ state }) {
     ["balances", "Balances", html`<${Balances} state=${state} />`],
   ];
   const view = tabs.find(([name]) => name === tab)[2];
-  const closed = !open || link.state !== "live" || status?.exchange !== "running" || status?.market === "halted";
+  const closed = !open || link.state !== "live" || status?.exchange !== "running" || refusesCancels(status);
   return html`<section class="tables" aria-label="My orders">
     <div class="tabs"><div role="tablist" onKeyDown=${moveFocus}>
       ${tabs.map(([name, text]) => html`<button role="tab" data-stop id="tab-${name}" aria-selected=${String(name === tab)} aria-controls="rows"
