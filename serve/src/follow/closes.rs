@@ -1,10 +1,11 @@
 //! The previous close of each symbol: the one part of the records that the day's log does not have.
 //!
-//! It is the last price of the newest earlier day on which the symbol traded. It comes from files alone, so it does not
-//! depend on when the services ran. A symbol with a price band needs none: its reference price is in Genesis.
+//! It is the last price of the newest earlier day on which the symbol traded, after the splits and dividends since then.
+//! It comes from files alone, so it does not depend on when the services ran.
+//! A symbol with a price band needs none: its reference price is in Genesis.
 
-use crate::history::index;
-use rialto::exchange::closing::Closing;
+use crate::history::{actions, index};
+use rialto::exchange::closing::CorporateAction;
 use rialto::exchange::genesis::Genesis;
 use rialto::store::{day_names, files};
 use rialto::types::*;
@@ -24,33 +25,66 @@ pub(super) fn before(data: &Path, own: &Path, day: &str, genesis: &Genesis) -> C
     let days = [data, &stored].map(|dir| day_names(&*files(), dir).unwrap_or_default());
     let days: BTreeSet<&String> = days.iter().flatten().filter(|name| ***name < *day).collect();
     let mut closes = Closes::new();
+    // The newest first.
+    let mut since: Vec<CorporateAction> = Vec::new();
+    let mut next = day;
     for name in days.into_iter().rev() {
         if missing.is_empty() {
             break;
         }
         // The services' files are smaller, and stay when the exchange's day is removed.
-        let last = of_files(&stored.join(name)).or_else(|| of_closing(&data.join(name)));
-        closes.extend(last.into_iter().flatten().filter(|(symbol, _)| missing.remove(symbol)));
+        let found = of_files(own, name).or_else(|| of_closing(&data.join(name)));
+        let (last, actions) = found.unwrap_or_default();
+        // Names begin with the date.
+        if name.get(..10) != next.get(..10) {
+            since.extend(actions);
+        }
+        next = name;
+        for (symbol, price) in last.into_iter().filter(|(symbol, _)| missing.remove(symbol)) {
+            let own = since.iter().rev().filter(|action| action.symbol == symbol);
+            closes.insert(symbol, own.fold(price, |price, action| action.adjusted(price)));
+        }
     }
     closes
 }
 
-fn of_files(dir: &Path) -> Option<Closes> {
-    let candles = index::candles(dir).ok()?;
-    Some(candles.into_iter().map(|(symbol, candle)| (symbol, candle.close)).collect())
+fn of_files(own: &Path, day: &str) -> Option<(Closes, Vec<CorporateAction>)> {
+    let candles = index::candles(&own.join("public/days").join(day)).ok()?;
+    let closes = candles.into_iter().map(|(symbol, candle)| (symbol, candle.close));
+    Some((closes.collect(), actions::read(own, day).ok()?))
 }
 
-fn of_closing(dir: &Path) -> Option<Closes> {
-    let closing = Closing::decode(&std::fs::read(dir.join("closing")).ok()?).ok()?;
-    Some(closing.symbols.into_iter().filter_map(|(symbol, price)| Some((symbol, price?))).collect())
+fn of_closing(dir: &Path) -> Option<(Closes, Vec<CorporateAction>)> {
+    let closing = actions::closing(dir)?;
+    let closes = closing.symbols.into_iter().filter_map(|(symbol, price)| Some((symbol, price?)));
+    Some((closes.collect(), closing.actions))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::records::Records;
-    use crate::report::tests::store_as;
+    use crate::records::tests::{Day, acts::name};
+    use crate::report::tests::{store_as, store_day};
+    use rialto::exchange::act::Deed;
     use rialto::exchange::genesis::Reference;
+
+    #[test]
+    fn a_close_follows_splits_and_dividends_also_of_quiet_days() {
+        let home = tempfile::tempdir().unwrap();
+        let (data, own) = (home.path().join("data"), home.path().join("serve"));
+        let symbol = name("ALPH");
+        let mut traded = Day::with_room(1, &[]);
+        (0..400).for_each(|_| traded.step());
+        traded.act(Deed::Dividend { symbol, per_share: Price(1_0000) }, "");
+        let traded = store_day(home.path(), "2026-03-05", traded).exchange;
+        let mut quiet = Day::with_room(2, &[]);
+        quiet.act(Deed::Split { symbol, new: 4, old: 1 }, "");
+        store_day(home.path(), "2026-03-06", quiet);
+        let expected = Price((traded.last_price(Locate(1)).unwrap().0 - 1_0000) / 4);
+        let close = |day| before(&data, &own, day, traded.genesis())[&symbol];
+        assert_eq!([close("2026-03-09"), close("2026-03-06-B")], [expected, Price(expected.0 * 4)]);
+    }
 
     #[test]
     fn a_close_outlasts_quiet_days_and_yields_to_the_reference() {

@@ -2,15 +2,17 @@
 //!
 //! The store writes a small file for each day: what its purchases have made of each average price. The files of all
 //! earlier days, oldest first, give the averages of the morning. Shares whose purchase is in no file count at the first
-//! price that the files have for their symbol.
+//! price that the files have for their symbol. A split changes the averages after its day.
 
-use super::unreadable;
+use super::{actions, unreadable};
 use crate::http::Problem;
 use crate::records::accounts::{Average, Basis};
 use crate::values::Day;
 use anyhow::Context;
+use rialto::exchange::act::Deed;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -29,7 +31,7 @@ pub type Averages = BTreeMap<String, Average>;
 struct Written {
     /// By symbol, in 1/10,000: the reference price, or else that of the first trade.
     prices: BTreeMap<String, u32>,
-    /// Every account of the day, with the symbols that it has traded.
+    /// Every account of the day, with the symbols that it has traded or transferred.
     accounts: BTreeMap<String, BTreeMap<String, Basis>>,
 }
 
@@ -37,6 +39,8 @@ struct Written {
 pub struct CostsOfDay {
     genesis: Genesis,
     prices: BTreeMap<Locate, Price>,
+    /// Of the newest trade.
+    last: BTreeMap<Locate, Price>,
     /// With the shares that are held.
     traded: BTreeMap<(AccountSlot, Locate), (u64, Basis)>,
 }
@@ -45,34 +49,71 @@ impl CostsOfDay {
     /// Before the day's first event.
     pub fn new(genesis: &Genesis) -> CostsOfDay {
         let prices = genesis.references.iter().map(|known| (known.locate, known.price)).collect();
-        CostsOfDay { genesis: genesis.clone(), prices, traded: BTreeMap::new() }
-    }
-
-    /// Takes the next event. O(log positions).
-    pub fn take(&mut self, event: &Event) {
-        let EventBody::Executed(e) = &event.body else { return };
-        let Some(account) = self.genesis.accounts.get(usize::from(e.account.0)) else { return };
-        self.prices.entry(e.locate).or_insert(e.price);
-        let (held, basis) = self.traded.entry((e.account, e.locate)).or_insert_with(|| {
-            let morning = account.positions.iter().find(|(locate, _)| *locate == e.locate);
-            (morning.map_or(0, |(_, shares)| *shares), Basis::default())
-        });
-        match e.side {
-            Side::Buy => {
-                basis.buy(*held, e.price, e.quantity);
-                *held += u64::from(e.quantity.0);
-            }
-            Side::Sell => *held = held.saturating_sub(e.quantity.0.into()),
+        CostsOfDay {
+            genesis: genesis.clone(),
+            prices,
+            last: BTreeMap::new(),
+            traded: BTreeMap::new(),
         }
     }
 
-    /// Writes the file into `dir`, and returns when the disk has it.
-    pub fn write(self, dir: &Path) -> anyhow::Result<()> {
+    /// Takes the next event; `roster` is that before it. O(log positions).
+    pub fn take(&mut self, event: &Event, roster: &Roster) {
+        match &event.body {
+            EventBody::Executed(e) => {
+                self.prices.entry(e.locate).or_insert(e.price);
+                self.last.insert(e.locate, e.price);
+                let (held, basis) = self.position(e.account, e.locate);
+                match e.side {
+                    Side::Buy => {
+                        basis.buy(*held, e.price, e.quantity);
+                        *held += u64::from(e.quantity.0);
+                    }
+                    Side::Sell => *held = held.saturating_sub(e.quantity.0.into()),
+                }
+            }
+            EventBody::Enacted(e) => _ = e.deed.deed().and_then(|deed| self.enact(deed, roster)),
+            _ => {}
+        }
+    }
+
+    fn enact(&mut self, deed: Deed, roster: &Roster) -> Option<()> {
+        match deed {
+            Deed::AddSymbol { reference, .. } if reference.0 > 0 => {
+                self.prices.insert(Locate(roster.symbols.len() as u16 + 1), reference);
+            }
+            Deed::Deposit { account, symbol, amount, .. } => {
+                let locate = roster.locate(symbol)?;
+                let last = self.last.get(&locate).copied();
+                let (held, basis) = self.position(roster.account(account)?, locate);
+                basis.deposit(*held, last, amount);
+                *held += amount;
+            }
+            Deed::Withdraw { account, symbol, amount, .. } => {
+                let (held, _) = self.position(roster.account(account)?, roster.locate(symbol)?);
+                *held = held.saturating_sub(amount);
+            }
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn position(&mut self, account: AccountSlot, locate: Locate) -> &mut (u64, Basis) {
+        self.traded.entry((account, locate)).or_insert_with(|| {
+            let account = self.genesis.accounts.get(usize::from(account.0));
+            let mut morning = account.into_iter().flat_map(|account| &account.positions);
+            let morning = morning.find(|(of, _)| *of == locate);
+            (morning.map_or(0, |(_, shares)| *shares), Basis::default())
+        })
+    }
+
+    /// Writes the file into `dir`, and returns when the disk has it. `roster`: as the day has ended.
+    pub fn write(self, dir: &Path, roster: &Roster) -> anyhow::Result<()> {
         let name = |locate: Locate| {
-            Some(self.genesis.symbols.get(usize::from(locate.0).checked_sub(1)?)?.symbol.text())
+            Some(roster.symbols.get(usize::from(locate.0).checked_sub(1)?)?.spec.symbol.text())
         };
         let prices = self.prices.iter().filter_map(|(at, price)| Some((name(*at)?, price.0)));
-        let accounts = (0..).map(AccountSlot).zip(&self.genesis.accounts).map(|(slot, spec)| {
+        let accounts = (0..).map(AccountSlot).zip(&roster.accounts).map(|(slot, spec)| {
             let own = self.traded.range((slot, Locate(0))..=(slot, Locate(u16::MAX)));
             let own = own.filter_map(|((_, locate), (_, basis))| Some((name(*locate)?, *basis)));
             (spec.name.text(), own.collect())
@@ -91,7 +132,7 @@ pub struct Costs {
     known: Mutex<BTreeMap<AccountName, Known>>,
 }
 
-/// The days, each with whether it had the file, and the averages after them.
+/// The days and today, each with whether it had the file, and the averages when today begins.
 type Known = (Vec<(Day, bool)>, Arc<Averages>);
 
 /// What is read of a day's public figures.
@@ -107,17 +148,26 @@ impl Costs {
         Costs { data: data.into(), known: Mutex::default() }
     }
 
-    /// The averages after `days`, which ascend. Blocks.
-    pub fn after(&self, days: Vec<Day>, account: AccountName) -> Result<Arc<Averages>, Problem> {
+    /// The averages after `days`, which ascend, when `today` begins. Blocks.
+    pub fn after(
+        &self,
+        days: Vec<Day>,
+        today: Day,
+        account: AccountName,
+    ) -> Result<Arc<Averages>, Problem> {
         // A day of release 0.2.0 may get its file later.
-        let days: Vec<_> = days.into_iter().map(|day| (day, self.path(day).exists())).collect();
+        let days = days.into_iter().map(|day| (day, self.path(day).exists()));
+        let days: Vec<_> = days.chain([(today, false)]).collect();
         let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, averages)) = known().get(&account).filter(|(of, _)| *of == days) {
             return Ok(averages.clone());
         }
         let mut averages = Averages::new();
-        for (day, _) in &days {
+        for ((day, _), (next, _)) in days.iter().zip(&days[1..]) {
             self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
+            if day.date() != next.date() {
+                self.split(*day, &mut averages).map_err(unreadable(*day))?;
+            }
         }
         let averages = Arc::new(averages);
         known().insert(account, (days, averages.clone()));
@@ -149,10 +199,19 @@ impl Costs {
         }
         Ok(())
     }
+
+    fn split(&self, day: Day, averages: &mut Averages) -> anyhow::Result<()> {
+        for action in actions::read(&self.data, &day.to_string())? {
+            if let Some(average) = averages.get_mut(&action.symbol.text()) {
+                *average = average.split(action.new, action.old);
+            }
+        }
+        Ok(())
+    }
 }
 
 /// `None` = there is no such file.
-fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+pub(super) fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
     let read = || match std::fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => anyhow::Ok(None),
         bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),

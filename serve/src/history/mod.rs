@@ -6,6 +6,7 @@
 //! [`accounts`] and [`costs`] read the private files: an account's orders, executions and average prices.
 
 pub mod accounts;
+pub mod actions;
 mod candles;
 pub mod costs;
 mod database;

@@ -272,7 +272,10 @@ fn records_say_what_the_exchange_says() {
                 day.check_changes();
             }
         }
-        assert!(day.matches.iter().all(|matches| matches.len() > 50), "orders meet");
+        assert!(
+            day.matches[..SYMBOLS as usize].iter().all(|matches| matches.len() > 50),
+            "orders meet"
+        );
         day.check_trades();
         day.apply(&Command::Mode(Mode::CancelOnly));
         assert_eq!(day.records.state(), MarketState::CancelsOnly);

@@ -1,10 +1,13 @@
-//! What executions make of the day's opening balances, against what the exchange closed with.
+//! What executions and transfers make of the day's opening balances, against what the exchange closed with.
 //!
-//! Consumes the Genesis, the executions and the closing balances; produces a line for each account and for each of its
+//! Consumes the Genesis, the executions, the transfers and the closing balances; produces a line for each account and for each of its
 //! symbols. All sums are exact and cannot overflow: they are wider than any number of a day.
 
+use super::acts::firm_of;
 use rialto::exchange::closing::Closing;
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
+use rialto::types::AccountSlot;
 use std::collections::BTreeMap;
 
 /// Cash or shares of one account over the day; cash in 1/10,000 of the currency.
@@ -18,6 +21,10 @@ pub struct Balance {
     pub delivered: i128,
     /// Fees, below 0 = rebates; 0 for shares.
     pub fees: i128,
+    /// What acts have added.
+    pub deposited: i128,
+    /// What acts have taken.
+    pub withdrawn: i128,
     /// What the exchange says that is left; `None` = it does not know the account.
     pub closing: Option<i128>,
 }
@@ -25,10 +32,10 @@ pub struct Balance {
 impl Balance {
     /// What should be left.
     pub fn expected(&self) -> i128 {
-        self.opening + self.received - self.delivered - self.fees
+        self.opening + self.received - self.delivered - self.fees + self.deposited - self.withdrawn
     }
 
-    /// What the exchange has more than the executions explain.
+    /// What the exchange has more than executions and transfers explain.
     pub fn difference(&self) -> i128 {
         self.closing.unwrap_or(0) - self.expected()
     }
@@ -36,7 +43,9 @@ impl Balance {
     /// True when there is nothing to say.
     pub fn is_empty(&self) -> bool {
         let closing = self.closing.unwrap_or(0);
-        [self.opening, self.received, self.delivered, closing].iter().all(|shares| *shares == 0)
+        [self.opening, self.received, self.delivered, self.deposited, closing]
+            .iter()
+            .all(|shares| *shares == 0)
     }
 }
 
@@ -69,13 +78,15 @@ pub struct Balances {
 }
 
 impl Balances {
-    /// Those with which the day began.
-    pub fn opening(genesis: &Genesis) -> Balances {
+    /// Those with which the day began. `roster`: as the day has ended; an account that was added began with nothing.
+    pub fn opening(genesis: &Genesis, roster: &Roster) -> Balances {
         let mut all = Balances::default();
+        for (account, slot) in roster.accounts.iter().zip((0..).map(AccountSlot)) {
+            all.firms.insert(account.name.text(), firm_of(roster, slot));
+            all.cash.insert(account.name.text(), Balance::default());
+        }
         for account in &genesis.accounts {
             let name = account.name.text();
-            let firm = genesis.firms.get(usize::from(account.firm));
-            all.firms.insert(name.clone(), firm.map_or("?".into(), |firm| firm.text()));
             all.cash.entry(name.clone()).or_default().opening = account.cash.0.into();
             for (locate, shares) in &account.positions {
                 let symbol = genesis.symbols.get(usize::from(locate.0).wrapping_sub(1));
@@ -96,6 +107,21 @@ impl Balances {
         *(if side.buys { &mut cash.delivered } else { &mut cash.received }) += paid;
         let held = self.shares.entry((side.account, side.symbol)).or_default();
         *(if side.buys { &mut held.received } else { &mut held.delivered }) += shares;
+    }
+
+    /// Adds a deposit or a withdrawal: shares of `symbol`, or cash without one.
+    pub fn transfer(
+        &mut self,
+        account: String,
+        symbol: Option<String>,
+        deposits: bool,
+        amount: i64,
+    ) {
+        let of = match symbol {
+            Some(symbol) => self.shares.entry((account, symbol)).or_default(),
+            None => self.cash.entry(account).or_default(),
+        };
+        *(if deposits { &mut of.deposited } else { &mut of.withdrawn }) += i128::from(amount);
     }
 
     /// Sets beside them what the exchange closed with. A holding of nothing does not stand there.

@@ -4,10 +4,11 @@
 //! moment goes on where the database says, and nothing is there twice or missing. A database that is damaged, or that
 //! belongs to another log, is made again: the log has everything.
 
+use super::acts;
 use super::check::CHECKED;
 use super::files::{self, FilesError, Outcome, SUMMARY};
 use super::rows::Rows;
-use super::schema::STEPS;
+use super::schema::{STEPS, WITH_ACTS};
 use super::step;
 use crate::database::{DatabaseError, Writer, open_reader};
 use crate::events::{self, Entry, Item};
@@ -114,7 +115,9 @@ impl DayReport<'_> {
         let compared = !matches!(outcome, Outcome::NotCompared | Outcome::NoBalances)
             || self.closing().is_none();
         let complete = ["executions.csv", "positions.csv", "cash.csv", SUMMARY];
-        let complete = complete.iter().all(|name| self.dir.join(name).is_file());
+        let steps: i64 = db.query_row("PRAGMA user_version", [], |row| row.get(0)).ok()?;
+        let newer = acts::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_ACTS);
+        let complete = complete.iter().chain(newer).all(|name| self.dir.join(name).is_file());
         (mark.log_id == log_id && compared && complete).then_some(outcome)
     }
 
@@ -188,7 +191,8 @@ impl DayReport<'_> {
                 }
                 Some(Item::Begins { day, .. }) if day == self.day => {
                     let view = follower.day().ok_or(ReportError::Gone)?;
-                    let begun = rows.insert(Rows::new(self.day, genesis(view)?));
+                    let begun = Rows::new(db, self.day, genesis(view)?);
+                    let begun = rows.insert(begun.map_err(|error| db.fault(error))?);
                     begun.fill_order_ids(db).map_err(|error| db.fault(error))?;
                 }
                 Some(Item::Begins { .. } | Item::Gone(_)) => return Err(ReportError::Gone),
@@ -230,7 +234,7 @@ impl DayReport<'_> {
             return Err(db.damaged().into());
         }
         let closing = self.closing();
-        let outcome = files::write(&db, &self.dir, self.day, rows.genesis(), closing.as_ref());
+        let outcome = files::write(&db, &self.dir, self.day, rows, closing.as_ref());
         let outcome = outcome.map_err(|error| match error {
             FilesError::Sqlite(error) => db.fault(error).into(),
             FilesError::Io(error) => ReportError::Directory(self.dir.clone(), error),

@@ -1,14 +1,14 @@
-//! The files of a day for settlement: executions, positions, cash, and a summary that says whether they are right.
+//! The files of a day for settlement: executions, acts, transfers, positions, cash, and a summary that says whether they are right.
 //!
 //! CSV after RFC 4180, decimals as text. Each file is written under another name, synced and renamed; the summary comes
 //! last, so a directory that has it has everything. The same tables always make the same bytes.
 
 use super::balances::{Balance, Balances, Side, decimal};
-use super::step;
+use super::rows::Rows;
+use super::{acts, step};
 use crate::database::{DatabaseError, check_room};
 use crate::values::Time;
 use rialto::exchange::closing::{Close, Closing};
-use rialto::exchange::genesis::Genesis;
 use rialto::types::Nanos;
 use rusqlite::{Connection, Row};
 use std::fs::File;
@@ -22,8 +22,10 @@ pub const SUMMARY: &str = "summary.csv";
 const EXECUTIONS: &str = "day,seq,match,other_seq,other_firm,received,time,firm,account,session,symbol,side,quantity,\
                           price,amount,fee,capacity,liquidity,reference,urn,client_order,client_order_id,\
                           order_id,api_key";
-const POSITIONS: &str = "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference";
-const CASH: &str = "day,firm,account,opening,received,paid,fees,expected,exchange,difference";
+const POSITIONS: &str =
+    "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference,deposited,withdrawn";
+const CASH: &str =
+    "day,firm,account,opening,received,paid,fees,expected,exchange,difference,deposited,withdrawn";
 const SUMMARY_HEAD: &str = "day,result,close,matches,shares,amount,differences";
 
 /// Days of this core version and later ones leave closing balances.
@@ -93,10 +95,13 @@ pub fn write(
     db: &Connection,
     dir: &Path,
     day: &str,
-    genesis: &Genesis,
+    rows: &Rows,
     closing: Option<&Closing>,
 ) -> Result<Outcome, FilesError> {
-    let mut balances = Balances::opening(genesis);
+    let genesis = rows.genesis();
+    let mut balances = Balances::opening(genesis, rows.roster());
+    acts::write(db, dir, &mut balances)?;
+    acts::write_adjustments(dir, day, &balances, closing)?;
     let (mut sides, mut shares, mut amount) = (0_u64, 0_i128, 0_i128);
     let mut out = Draft::new(dir, "executions.csv", EXECUTIONS)?;
     let mut select = db.prepare(
@@ -129,7 +134,8 @@ pub fn write(
         let numbers = [b.opening, b.received, b.delivered, b.expected()].map(|n| n.to_string());
         let said = [b.closing.unwrap_or(0), b.difference()].map(|n| known(b, n.to_string()));
         let names = [day.into(), firm, account.clone(), symbol.clone()];
-        out.line(&[&names[..], &numbers, &said].concat())?;
+        let moved = [b.deposited, b.withdrawn].map(|n| n.to_string());
+        out.line(&[&names[..], &numbers, &said, &moved].concat())?;
     }
     out.finish()?;
     let mut out = Draft::new(dir, "cash.csv", CASH)?;
@@ -137,7 +143,8 @@ pub fn write(
         let firm = balances.firms.get(account).cloned().unwrap_or_default();
         let numbers = [b.opening, b.received, b.delivered, b.fees, b.expected()].map(decimal);
         let said = [b.closing.unwrap_or(0), b.difference()].map(|n| known(b, decimal(n)));
-        out.line(&[&[day.into(), firm, account.clone()][..], &numbers, &said].concat())?;
+        let moved = [b.deposited, b.withdrawn].map(decimal);
+        out.line(&[&[day.into(), firm, account.clone()][..], &numbers, &said, &moved].concat())?;
     }
     out.finish()?;
     let outcome = match closing {
@@ -262,14 +269,14 @@ pub fn writer<W: io::Write>(out: W) -> csv::Writer<W> {
 }
 
 /// A CSV file that gets its name when it is complete.
-struct Draft {
+pub(super) struct Draft {
     out: csv::Writer<File>,
     draft: std::path::PathBuf,
     path: std::path::PathBuf,
 }
 
 impl Draft {
-    fn new(dir: &Path, name: &str, head: &str) -> io::Result<Draft> {
+    pub fn new(dir: &Path, name: &str, head: &str) -> io::Result<Draft> {
         let (draft, path) = (dir.join(format!("{name}.tmp")), dir.join(name));
         let file =
             File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
@@ -278,11 +285,11 @@ impl Draft {
         Ok(Draft { out, draft, path })
     }
 
-    fn line(&mut self, fields: &[String]) -> io::Result<()> {
+    pub fn line(&mut self, fields: &[String]) -> io::Result<()> {
         Ok(self.out.write_record(fields)?)
     }
 
-    fn finish(mut self) -> io::Result<()> {
+    pub fn finish(mut self) -> io::Result<()> {
         self.out.flush()?;
         self.out.get_ref().sync_all()?;
         step();

@@ -1,10 +1,11 @@
-//! Reports for settlement, tax and compliance: every order and execution of a day, made after the day has ended.
+//! Reports for settlement, tax and compliance: every order, execution and act of a day, made after the day has ended.
 //!
 //! Consumes the exchange's data directory; produces a directory for each day in the services' private data, with a
 //! database and CSV files. Works on a thread of its own, one day after the other, the newest first; also days that ended
 //! while it was down. An error or a panic of one day keeps none of the others. A second thread reads the databases of
 //! older reports again (`check`). Must not know the other services.
 
+mod acts;
 mod balances;
 mod check;
 mod day;

@@ -4,13 +4,17 @@
 //! nothing but the first side of a match until the second comes, and the origin of an order until its answer comes. So
 //! memory does not grow with the day.
 
+use super::acts::{Acts, firm_of};
 use crate::events::Origins;
-use crate::records::accounts::{DayCode, OrderId, OrderKey};
+use crate::records::accounts::{DayCode, OrderId, OrderKey, canceled_by_text};
 use rialto::broker::{cancel_text, reject_text};
+use rialto::exchange::act::Prevention;
+use rialto::exchange::command::FLAG_POST_ONLY;
 use rialto::exchange::event::{
-    Accepted, Canceled, CanceledBy, Event, EventBody, Executed, NO_SESSION, Rejected, Replaced,
+    Accepted, Barred, Canceled, Event, EventBody, Executed, Rejected, Replaced,
 };
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use rusqlite::{Connection, OptionalExtension, Result, params};
 use std::collections::BTreeMap;
@@ -19,6 +23,7 @@ use std::collections::BTreeMap;
 pub struct Rows {
     day: String,
     genesis: Genesis,
+    acts: Acts,
     code: DayCode,
     first_side: Option<(Seq, Nanos, Event)>,
     origins: Origins,
@@ -47,10 +52,19 @@ struct OrderRow {
 }
 
 impl Rows {
-    /// Of the day of this name.
-    pub fn new(day: &str, genesis: Genesis) -> Rows {
+    /// Of the day of this name, behind the rows that `db` has.
+    pub fn new(db: &Connection, day: &str, genesis: Genesis) -> Result<Rows> {
+        let acts = Acts::new(db, &genesis)?;
         let (code, origins) = (DayCode::new(day, genesis.incarnation), Origins::default());
-        Rows { day: day.into(), genesis, code, first_side: None, origins, origin_from: None }
+        Ok(Rows {
+            day: day.into(),
+            genesis,
+            acts,
+            code,
+            first_side: None,
+            origins,
+            origin_from: None,
+        })
     }
 
     /// Gives their `order_id` to rows that release 0.2.0 wrote, in a transaction of its own. O(1) if there are none.
@@ -82,22 +96,28 @@ impl Rows {
         &self.genesis
     }
 
+    /// The day's names after the last event.
+    pub fn roster(&self) -> &Roster {
+        &self.acts.roster
+    }
+
     /// Through which event the tables are complete, when `last` was applied: the first side of a match waits for the
-    /// second, and an origin for its order.
+    /// second, an origin for its order, and an act for its outcome.
     pub fn complete(&self, last: Seq) -> Seq {
         let waits = self.first_side.as_ref().map(|(first, ..)| *first).or(self.origin_from);
-        waits.map_or(last, |first| Seq(first.0 - 1))
+        waits.or(self.acts.waits_from).map_or(last, |first| Seq(first.0 - 1))
     }
 
     /// Takes the next event. O(log orders).
     pub fn apply(&mut self, db: &Connection, seq: Seq, time: Nanos, event: &Event) -> Result<()> {
+        self.acts.apply(db, &self.day, seq, &event.body)?;
         let origin = &self.origins.follow(event);
         self.origin_from = self.origin_from.or(Some(seq)).filter(|_| self.origins.is_waiting());
         let arrival = Arrival { seq, time, session: event.head.session, origin };
         match &event.body {
             EventBody::Accepted(m) => self.accepted(db, arrival, m),
             EventBody::Replaced(m) => self.replaced(db, arrival, m),
-            EventBody::Rejected(m) => self.rejected(db, arrival, m),
+            EventBody::Rejected(m) if m.is_order() => self.rejected(db, arrival, m),
             EventBody::Canceled(m) => canceled(db, time, m),
             EventBody::Executed(m) => match self.first_side.take() {
                 Some((first_seq, _, Event { body: EventBody::Executed(first), .. }))
@@ -144,6 +164,8 @@ impl Rows {
             long_text(&origin.client_id),
             self.order_id(session, m.urn),
             long_text(&origin.key),
+            (m.flags & FLAG_POST_ONLY != 0).then_some(1),
+            Prevention::of_flags(m.flags).map(Prevention::text),
         ])?;
         Ok(())
     }
@@ -151,8 +173,11 @@ impl Rows {
     /// The new order has a row of its own: its reference and its numbers are new.
     fn replaced(&self, db: &Connection, arrival: Arrival<'_>, m: &Replaced) -> Result<()> {
         let Arrival { seq, time, session, origin } = arrival;
-        let sql = "UPDATE orders SET state = 'replaced', leaves = 0, changed_ns = ?2 WHERE reference = ?1";
-        db.prepare_cached(sql)?.execute(params![number(m.old_ref.0), number(time.0)])?;
+        let sql = "UPDATE orders SET state = 'replaced', leaves = 0, changed_ns = ?2 WHERE reference = ?1 \
+                   RETURNING post_only, self_match";
+        let old = params![number(m.old_ref.0), number(time.0)];
+        let kept = db.prepare_cached(sql)?.query_row(old, |row| row.try_into()).optional()?;
+        let (post_only, self_match): (Option<i64>, Option<String>) = kept.unwrap_or_default();
         let (firm, account) = self.account(m.account);
         insert(db)?.execute(params![
             self.day,
@@ -180,6 +205,8 @@ impl Rows {
             long_text(&origin.client_id),
             self.order_id(session, m.urn),
             long_text(&origin.key),
+            post_only,
+            self_match,
         ])?;
         Ok(())
     }
@@ -187,8 +214,8 @@ impl Rows {
     /// What it asked for stands as it was sent: it may name no symbol or account that exists.
     fn rejected(&self, db: &Connection, arrival: Arrival<'_>, m: &Rejected) -> Result<()> {
         let Arrival { seq, time, session, origin } = arrival;
-        let user = self.genesis.sessions.get(usize::from(session.0));
-        let firm = user.and_then(|user| self.genesis.firms.get(usize::from(user.firm)));
+        let user = self.roster().sessions.get(usize::from(session.0));
+        let firm = user.and_then(|user| self.roster().firms.get(usize::from(user.spec.firm)));
         let price = i64::try_from(m.price).ok();
         let price = price.filter(|price| *price > 0 && *price != i64::from(Price::MARKET.0));
         insert(db)?.execute(params![
@@ -198,7 +225,7 @@ impl Rows {
             None::<i64>,
             known(m.received),
             number(time.0),
-            firm.map(|firm| firm.text()),
+            firm.map(|firm| firm.name.text()),
             text(&m.account),
             self.session(session),
             text(&m.symbol),
@@ -213,10 +240,12 @@ impl Rows {
             "rejected",
             0,
             format!("0x{:04X}", m.reason),
-            reject_text(m.reason),
+            Barred::from_byte(m.barred).map_or(reject_text(m.reason), Barred::text),
             long_text(&origin.client_id),
             self.order_id(session, m.urn),
             long_text(&origin.key),
+            None::<i64>,
+            None::<String>,
         ])?;
         Ok(())
     }
@@ -250,7 +279,7 @@ impl Rows {
         // Without the order the tables are not those of this log.
         let order = order.ok_or(rusqlite::Error::QueryReturnedNoRows)?;
         let (firm, account) = self.account(m.account);
-        let symbol = self.genesis.symbols.get(usize::from(m.locate.0).wrapping_sub(1));
+        let symbol = self.roster().symbols.get(usize::from(m.locate.0).wrapping_sub(1));
         let sql = "INSERT INTO executions VALUES \
                    (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         db.prepare_cached(sql)?.execute(params![
@@ -264,7 +293,7 @@ impl Rows {
             firm,
             account,
             order.session,
-            symbol.map_or("?".into(), |spec| spec.symbol.text()),
+            symbol.map_or("?".into(), |listing| listing.spec.symbol.text()),
             side(m.side),
             m.quantity.0,
             m.price.0,
@@ -289,15 +318,12 @@ impl Rows {
 
     /// Names of an account's firm and of the account.
     fn account(&self, slot: AccountSlot) -> (String, String) {
-        let account = self.genesis.accounts.get(usize::from(slot.0));
-        let firm = account.and_then(|account| self.genesis.firms.get(usize::from(account.firm)));
-        let or_unknown = |name: Option<String>| name.unwrap_or("?".into());
-        (or_unknown(firm.map(|f| f.text())), or_unknown(account.map(|a| a.name.text())))
+        let account = self.roster().accounts.get(usize::from(slot.0));
+        (firm_of(self.roster(), slot), account.map_or("?".into(), |account| account.name.text()))
     }
 
     fn session(&self, slot: SessionSlot) -> Option<String> {
-        let session = self.genesis.sessions.get(usize::from(slot.0)).filter(|_| slot != NO_SESSION);
-        session.map(|session| session.user.text())
+        self.roster().sessions.get(usize::from(slot.0)).map(|session| session.spec.user.text())
     }
 }
 
@@ -305,21 +331,14 @@ fn insert(db: &Connection) -> Result<rusqlite::CachedStatement<'_>> {
     db.prepare_cached(
         "INSERT INTO orders (day, seq, reference, replaces, received_ns, time_ns, firm, account, session, symbol, \
          side, quantity, price, time_in_force, min_quantity, capacity, urn, client_order, state, leaves, reason_code, \
-         reason, changed_ns, client_order_id, order_id, api_key) \
+         reason, changed_ns, client_order_id, order_id, api_key, post_only, self_match) \
          VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, \
-         ?6, ?23, ?24, ?25)",
+         ?6, ?23, ?24, ?25, ?26, ?27)",
     )
 }
 
 fn canceled(db: &Connection, time: Nanos, m: &Canceled) -> Result<()> {
-    let by = match m.by {
-        by if by == CanceledBy::Client as u8 => Some("client"),
-        by if by == CanceledBy::Terms as u8 => Some("terms"),
-        by if by == CanceledBy::Throttle as u8 => Some("throttle"),
-        by if by == CanceledBy::Disconnect as u8 => Some("disconnect"),
-        by if by == CanceledBy::EndOfDay as u8 => Some("end of day"),
-        _ => None,
-    };
+    let by = canceled_by_text(m.by);
     // A replace that was refused says more than the cancel that came of it.
     let (code, reason) = match m.refused {
         0 => (char::from(m.reason).to_string(), cancel_text(m.reason)),
@@ -337,7 +356,7 @@ fn canceled(db: &Connection, time: Nanos, m: &Canceled) -> Result<()> {
 }
 
 /// SQLite's integers have a sign; none of the exchange's numbers reaches it.
-fn number(number: u64) -> i64 {
+pub(super) fn number(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
@@ -374,6 +393,6 @@ fn long_text(text: &LongText) -> Option<&str> {
 }
 
 /// Days of core version 1 have zeros where the field is not known.
-fn text<const N: usize>(name: &Alpha<N>) -> Option<String> {
+pub(super) fn text<const N: usize>(name: &Alpha<N>) -> Option<String> {
     Some(name.text()).filter(|text| !text.is_empty() && name.0 != [0; N])
 }

@@ -73,4 +73,42 @@ ALTER TABLE executions ADD COLUMN client_order_id TEXT;
 ALTER TABLE executions ADD COLUMN order_id TEXT;
 ALTER TABLE executions ADD COLUMN api_key TEXT;
 ",
+    "
+ALTER TABLE orders ADD COLUMN post_only INTEGER;
+ALTER TABLE orders ADD COLUMN self_match TEXT;
+CREATE TABLE acts (
+    day           TEXT NOT NULL,
+    number        INTEGER NOT NULL,    -- its command
+    time_ns       INTEGER NOT NULL,
+    who           TEXT NOT NULL,       -- asked for it
+    second_person TEXT,                -- approved or declined it
+    member        TEXT,                -- firm of the risk officer who signed it
+    request       INTEGER,             -- the act that it decides or repeats
+    kind          TEXT NOT NULL,
+    target        TEXT,
+    deed          TEXT NOT NULL,
+    why           TEXT,
+    outcome       TEXT NOT NULL,       -- done, requested, declined, repeated, refused
+    refusal       TEXT,
+    canceled      INTEGER,             -- orders
+    packed        BLOB NOT NULL,       -- the deed as the log has it
+    PRIMARY KEY (day, number)
+) STRICT, WITHOUT ROWID;
+CREATE TABLE transfers (
+    day           TEXT NOT NULL,
+    number        INTEGER NOT NULL,    -- its act
+    time_ns       INTEGER NOT NULL,
+    firm          TEXT NOT NULL,
+    account       TEXT NOT NULL,
+    kind          TEXT NOT NULL,       -- deposit, withdraw
+    symbol        TEXT,                -- NULL = cash
+    shares        INTEGER,
+    cash          INTEGER,
+    transfer_id   TEXT NOT NULL,
+    PRIMARY KEY (day, number)
+) STRICT, WITHOUT ROWID;
+",
 ];
+
+/// Reports with so many steps or more have acts and transfers.
+pub const WITH_ACTS: i64 = 3;

@@ -3,15 +3,17 @@
 //! Consumes the files of complete reports, of any release, and nothing else; produces CSV in pieces, so memory does not
 //! grow with the day. Everything here blocks. Must not know who asks.
 
+use super::acts;
 use super::files::{SUMMARY, plain, writer};
 use csv::ByteRecord;
 use rialto::store::is_day;
 use std::fs::File;
-use std::io;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 /// The files that a statement has.
-pub const FILES: [&str; 3] = ["executions.csv", "positions.csv", "cash.csv"];
+pub const FILES: [&str; 5] =
+    ["executions.csv", "positions.csv", "cash.csv", "transfers.csv", "adjustments.csv"];
 /// Columns that tell of the other side of a match.
 const OF_OTHERS: [&[u8]; 2] = [b"other_seq", b"other_firm"];
 /// Rows that are read for one piece: about 1 MB.
@@ -43,9 +45,15 @@ fn is_complete(own: &Path, day: &str) -> io::Result<bool> {
     Ok(is_day(day) && reports(own).join(day).join(SUMMARY).try_exists()?)
 }
 
+/// False for a report of release 0.2.0, whose day had none.
+fn knows_acts(dir: &Path) -> io::Result<bool> {
+    let mut cash = csv::Reader::from_path(dir.join("cash.csv"))?;
+    Ok(cash.byte_headers()?.iter().any(|name| name == b"deposited"))
+}
+
 /// One file of a statement, while it is read.
 pub struct Statement {
-    file: csv::Reader<File>,
+    file: csv::Reader<Box<dyn Read + Send>>,
     /// The firm's name, and the same as `executions.csv` writes it.
     firm: [String; 2],
     firm_column: usize,
@@ -61,7 +69,12 @@ impl Statement {
         if !FILES.contains(&file) || !is_complete(own, day)? {
             return Ok(None);
         }
-        let mut file = csv::Reader::from_path(reports(own).join(day).join(file))?;
+        let dir = reports(own).join(day);
+        let bytes: Box<dyn Read + Send> = match acts::FILES.iter().find(|(name, _)| *name == file) {
+            Some((_, head)) if !knows_acts(&dir)? => Box::new(head.as_bytes()),
+            _ => Box::new(File::open(dir.join(file))?),
+        };
+        let mut file = csv::Reader::from_reader(bytes);
         let head = file.byte_headers()?.clone();
         let firm_column = head.iter().position(|name| name == b"firm");
         Ok(Some(Statement {
@@ -101,7 +114,7 @@ impl Statement {
 #[cfg(test)]
 mod tests {
     use super::super::day::DayReport;
-    use super::super::tests::{DAY, make, store};
+    use super::super::tests::{DAY, make, store_acts};
     use super::*;
 
     fn read(own: &Path, file: &str, firm: &str) -> io::Result<String> {
@@ -114,19 +127,19 @@ mod tests {
     fn each_row_is_in_the_statement_of_its_firm_and_names_no_other() {
         let home = tempfile::tempdir().unwrap();
         let own = home.path();
-        let random = store(own, 21, 1_000);
+        let random = store_acts(own, DAY);
         let dir = reports(own).join(DAY);
         assert_eq!(days(own).unwrap(), [""; 0]);
         make(&DayReport { data: &own.join("data"), day: DAY, dir: dir.clone() });
         assert_eq!(days(own).unwrap(), [DAY]);
         let firms: Vec<_> =
-            random.exchange.genesis().firms.iter().map(|firm| firm.text()).collect();
+            random.exchange.roster().firms.iter().map(|firm| firm.name.text()).collect();
         for file in FILES {
             let mut rows = 0;
             for firm in &firms {
                 let text = read(own, file, firm).unwrap();
                 assert!(text.starts_with("day,") && !text.contains("other_"), "{text}");
-                assert!(firms.iter().all(|name| text.contains(name) == (name == firm)), "{text}");
+                assert!(firms.iter().all(|name| !text.contains(name) || name == firm), "{text}");
                 rows += text.lines().count() - 1;
             }
             let all = std::fs::read_to_string(dir.join(file)).unwrap();
@@ -135,10 +148,16 @@ mod tests {
         }
         let is_there =
             |day: &str, file: &str| Statement::open(own, day, file, &firms[0]).unwrap().is_some();
-        assert!(!is_there(DAY, SUMMARY) && !is_there(DAY, "report.db"));
+        assert!(
+            !is_there(DAY, "acts.csv") && !is_there(DAY, SUMMARY) && !is_there(DAY, "report.db")
+        );
         assert!(!is_there(&format!("{DAY}/../{DAY}"), FILES[0]));
 
+        std::fs::remove_file(dir.join(FILES[3])).unwrap();
+        assert!(read(own, FILES[3], &firms[0]).is_err(), "the file is lost");
         std::fs::write(dir.join(FILES[2]), "day,firm,account\r\n2026-03-06,AL").unwrap();
+        let of_old_report = read(own, FILES[3], &firms[0]).unwrap();
+        assert_eq!(of_old_report, format!("{}\r\n", acts::FILES[1].1));
         assert!(read(own, FILES[2], &firms[0]).is_err(), "a row is cut");
         std::fs::remove_file(dir.join(SUMMARY)).unwrap();
         assert!(!is_there(DAY, FILES[0]) && days(own).unwrap().is_empty());

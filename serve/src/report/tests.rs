@@ -1,5 +1,6 @@
 //! Random days of the exchange itself, written as an exchange writes them, and what their reports say.
 
+mod acts;
 mod ids;
 
 use super::check::{CHECKED, Checker};
@@ -45,6 +46,18 @@ pub fn store(home: &Path, seed: u64, steps: usize) -> RandomDay {
 /// The same under another name.
 pub fn store_as(home: &Path, name: &str, seed: u64, steps: usize) -> RandomDay {
     let (random, day) = store_open(home, name, seed, steps);
+    end(&random, day);
+    random
+}
+
+/// The day of [`RandomDay::with_acts`].
+pub fn store_acts(home: &Path, name: &str) -> RandomDay {
+    store_day(home, name, RandomDay::with_acts(1))
+}
+
+/// Ends an open day, and stores it.
+pub fn store_day(home: &Path, name: &str, random: RandomDay) -> RandomDay {
+    let (random, day) = write_open(home, name, random);
     end(&random, day);
     random
 }
@@ -109,7 +122,7 @@ fn content(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let files = files.filter(|path| path.extension().is_some_and(|extension| extension == "csv"));
     let mut content: BTreeMap<_, _> =
         files.map(|path| (path.file_name().unwrap().into(), fs::read(&path).unwrap())).collect();
-    for table in ["progress", "orders", "executions"] {
+    for table in ["progress", "orders", "executions", "acts", "transfers"] {
         content.insert(
             PathBuf::from(table),
             rows(dir, &format!("SELECT * FROM {table}")).into_bytes(),
@@ -166,7 +179,7 @@ fn sums_of_random_days_are_the_closing_balances() {
 #[test]
 fn killed_between_any_two_steps_it_comes_to_the_same() {
     let home = tempfile::tempdir().unwrap();
-    store(home.path(), 7, 400);
+    store_acts(home.path(), DAY);
     let data = home.path().join("data");
     let whole = report(&data, &home.path().join("whole"));
     make(&whole);
@@ -244,8 +257,8 @@ fn other_balances_are_told_by_account_and_symbol() {
         let line = text.split("\r\n").find(|line| line.contains(account));
         assert!(line.is_some_and(|line| line.ends_with(end)), "{line:?}");
     };
-    ends("cash.csv", &format!(",{},", closing.accounts[0].name), ",1.2345");
-    ends("positions.csv", &format!(",{},{symbol},", closing.accounts[1].name), ",-7");
+    ends("cash.csv", &format!(",{},", closing.accounts[0].name), ",1.2345,0.0000,0.0000");
+    ends("positions.csv", &format!(",{},{symbol},", closing.accounts[1].name), ",-7,0,0");
     ends("summary.csv", "not reconciled", ",2");
     fs::remove_file(file).unwrap();
     assert_eq!(make(&report), Outcome::NotCompared);

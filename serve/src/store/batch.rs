@@ -6,7 +6,7 @@ use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use std::collections::BTreeMap;
 
-/// What is needed of a day's Genesis.
+/// What is needed of a day's Genesis, with the symbols that acts have added.
 #[derive(Clone, Debug, Default)]
 pub struct DayNames {
     symbols: Vec<String>,
@@ -19,6 +19,16 @@ impl DayNames {
     pub fn new(genesis: &Genesis) -> DayNames {
         let symbols = genesis.symbols.iter().map(|spec| spec.symbol.text()).collect();
         DayNames { symbols, midnight: genesis.midnight }
+    }
+
+    /// Names a known locate, or the next one.
+    pub fn list(&mut self, locate: Locate, symbol: String) {
+        let index = usize::from(locate.0).wrapping_sub(1);
+        if index == self.symbols.len() {
+            self.symbols.push(symbol);
+        } else if let Some(known) = self.symbols.get_mut(index) {
+            *known = symbol;
+        }
     }
 
     /// A symbol's name; blank where a damaged record names none.
@@ -45,6 +55,8 @@ pub fn trade_of(seq: Seq, time: Nanos, event: &Event) -> Option<(Locate, Trade)>
 /// See the module's head.
 #[derive(Clone, Debug, Default)]
 pub struct Batch {
+    /// Symbols that were listed, each with its event.
+    pub symbols: Vec<(Seq, Locate, Symbol)>,
     /// In order.
     pub trades: Vec<(Locate, Trade)>,
     /// Of these trades alone, by length, symbol and start.
@@ -57,6 +69,9 @@ impl Batch {
     /// Takes the next event of a day.
     pub fn take(&mut self, seq: Seq, time: Nanos, event: &Event, midnight: Nanos) {
         self.time = time;
+        if let EventBody::Directory(e) = &event.body {
+            self.symbols.push((seq, e.locate, e.symbol));
+        }
         if let Some((locate, trade)) = trade_of(seq, time, event) {
             self.trades.push((locate, trade));
             self.add_to_candles(locate, &trade, midnight);
@@ -77,6 +92,7 @@ impl Batch {
 
     /// Forgets everything, and keeps the memory for trades.
     pub fn clear(&mut self) {
+        self.symbols.clear();
         self.trades.clear();
         self.candles.clear();
     }

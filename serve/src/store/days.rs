@@ -12,9 +12,10 @@ use super::tape::Tape;
 use crate::database::{Health, check_room, private_directory, public_directory};
 use crate::events::{self, Entry, Item};
 use crate::finished;
-use crate::history::costs;
 use crate::history::index;
+use crate::history::{actions, costs};
 use anyhow::{Context, bail};
+use rialto::exchange::event::EventBody;
 use rialto::replay::genesis;
 use rialto::store::{
     Bookmark, DayView, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
@@ -173,6 +174,9 @@ impl Days {
             match events::next(&mut follower)? {
                 Some(Item::Event(Entry { event: None, .. })) => {}
                 Some(Item::Event(Entry { seq, time, event: Some(event) })) => {
+                    if let EventBody::Directory(e) = &event.body {
+                        tape.list(e.locate, e.symbol);
+                    }
                     if let Some((locate, trade)) = trade_of(seq, time, &event) {
                         tape.take(locate, &trade)?;
                     }
@@ -192,6 +196,9 @@ impl Days {
         let figures = tape.finish()?;
         mbo.finish()?;
         orders.finish()?;
+        if let Some(closing) = actions::closing(&self.exchange.join(day)) {
+            actions::write(&private.path, &closing.actions)?;
+        }
         summary::write(&public.path, &figures)?;
         index::write(&public.path)?;
         std::fs::write(public.path.join(LOG), log_line(log_id))?;
@@ -275,7 +282,9 @@ impl Drop for Draft {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::tests::{DAY, store};
+    use crate::history::{Parquet, costs::Costs};
+    use crate::report::tests::{DAY, store, store_acts};
+    use crate::values::Day;
 
     #[test]
     fn a_day_with_the_name_of_another_one_gets_its_own_files() {
@@ -292,6 +301,48 @@ mod tests {
             std::fs::read(data.join("public/days").join(DAY).join("trades.parquet")).unwrap()
         });
         assert_ne!(trades[0], trades[1]);
+    }
+
+    #[test]
+    fn the_files_have_what_acts_have_added() {
+        let home = tempfile::tempdir().unwrap();
+        store_acts(home.path(), DAY);
+        let data = home.path().join("serve");
+        std::fs::create_dir(&data).unwrap();
+        let health = Arc::new(Health::new("files of past days"));
+        let days = Days { exchange: home.path().join("data"), data: data.clone(), health };
+        days.make_all(&mut Done::default(), &AtomicBool::new(false)).unwrap();
+        let public = data.join("public/days").join(DAY);
+        let candles = index::candles(&public).unwrap();
+        let added = candles.iter().find(|(symbol, _)| symbol.text() == "NEWC");
+        assert_eq!(added.map(|(_, candle)| candle.volume), Some(30));
+
+        let dbn = zstd::decode_all(File::open(public.join("mbo.dbn.zst")).unwrap()).unwrap();
+        let length = u32::from_le_bytes(dbn[4..8].try_into().unwrap());
+        let (header, records) = dbn.split_at(8 + length as usize);
+        assert_eq!(header.windows(5).filter(|name| name == b"NEWC\0").count(), 2);
+        let of_added = records.chunks(56).filter(|record| record[4] == 6);
+        assert_eq!(of_added.map(|record| record[38]).collect::<Vec<_>>(), b"RATFCCC");
+
+        let file = Parquet::open(&data.join("private/days").join(DAY).join(orders::FILE)).unwrap();
+        let rows = file.find(0, "session", "NEWF01").unwrap();
+        let column = |name| {
+            let texts = file.texts(0, name, &rows).unwrap().into_iter().flatten();
+            texts.map(|text| text.as_utf8().unwrap().to_string()).collect::<Vec<_>>()
+        };
+        for (name, value) in [("firm", "NEWF"), ("account", "N001"), ("symbol", "NEWC")] {
+            assert_eq!(column(name), [value; 9]);
+        }
+        assert_eq!(column("self_match"), ["decrement"]);
+        assert_eq!(column("canceled_by")[1..], ["self-match prevention", "terms", "end of day"]);
+
+        // 10.60 before the split.
+        let account = AccountName::new("N001").unwrap();
+        let (costs, day) = (Costs::new(&data), Day::of(DAY).unwrap());
+        let average = |today| {
+            costs.after(vec![day], Day::of(today).unwrap(), account).unwrap()["NEWC"].times(1)
+        };
+        assert_eq!(["2026-03-09", "2026-03-06-B"].map(average), [5_3000, 10_6000]);
     }
 
     #[test]

@@ -10,8 +10,8 @@ use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use std::fs::File;
-use std::io::{BufWriter, Write};
-use std::path::Path;
+use std::io::{self, BufWriter, Read, Write};
+use std::path::{Path, PathBuf};
 
 /// Name of the file.
 pub const MBO: &str = "mbo.dbn.zst";
@@ -45,6 +45,13 @@ pub struct Mbo {
     /// Records of the newest command: which of them are the last ones of their symbols is known with the next command.
     held: Vec<(Locate, [u8; RECORD])>,
     command: Seq,
+    path: PathBuf,
+    /// Of the first and the last event.
+    times: (Nanos, Nanos),
+    /// By locate - 1.
+    symbols: Vec<Symbol>,
+    /// The header that is written.
+    header: Vec<u8>,
 }
 
 /// What a record says.
@@ -56,6 +63,9 @@ struct Told {
     shares: u32,
 }
 
+/// The first record of a symbol: its book is empty.
+const CLEAR: Told = Told { action: b'R', side: b'N', order_ref: 0, price: NO_PRICE, shares: 0 };
+
 impl Mbo {
     /// Makes the file in `dir`. The day's events happened from `first` to `last`.
     pub fn create(
@@ -66,12 +76,15 @@ impl Mbo {
         let path = dir.join(MBO);
         let file = File::create(&path).with_context(|| path.display().to_string())?;
         let mut out = BufWriter::with_capacity(1 << 16, zstd::Encoder::new(file, 0)?);
-        out.write_all(&header(genesis, first, last))?;
+        let symbols: Vec<Symbol> = genesis.symbols.iter().map(|spec| spec.symbol).collect();
+        let times = (first, last);
+        let header = header(&symbols, times);
+        out.write_all(&header)?;
         let resting = Slots::new(genesis.capacities.orders_max);
-        let mut mbo = Mbo { out, resting, held: Vec::new(), command: Seq(0) };
+        let mut mbo =
+            Mbo { out, resting, held: Vec::new(), command: Seq(0), path, times, symbols, header };
         for locate in (1..).take(genesis.symbols.len()).map(Locate) {
-            let clear = Told { action: b'R', side: b'N', order_ref: 0, price: NO_PRICE, shares: 0 };
-            mbo.put(Seq(0), first, locate, &clear)?;
+            mbo.put(Seq(0), first, locate, &CLEAR)?;
             mbo.end_command()?;
         }
         Ok(mbo)
@@ -84,6 +97,10 @@ impl Mbo {
             self.command = event.head.command;
         }
         match &event.body {
+            EventBody::Directory(e) if usize::from(e.locate.0) == self.symbols.len() + 1 => {
+                self.symbols.push(e.symbol);
+                self.put(seq, time, e.locate, &CLEAR)
+            }
             EventBody::Accepted(e) if e.on_book == 1 => {
                 let order = Resting { price: e.price, open: e.quantity };
                 self.add(seq, time, e.locate, (e.order_ref, e.side, order))
@@ -198,8 +215,24 @@ impl Mbo {
     pub fn finish(mut self) -> anyhow::Result<()> {
         self.end_command()?;
         let encoder = self.out.into_inner().map_err(std::io::IntoInnerError::into_error)?;
-        Ok(encoder.finish()?.sync_all()?)
+        let mut file = encoder.finish()?;
+        let header = header(&self.symbols, self.times);
+        if header != self.header {
+            file = replace_header(&self.path, self.header.len(), &header)?;
+        }
+        Ok(file.sync_all()?)
     }
+}
+
+/// The header lists all symbols, and those that acts have added are known only at the end. Copies the file once.
+fn replace_header(path: &Path, old_bytes: usize, header: &[u8]) -> io::Result<File> {
+    let mut old = zstd::Decoder::new(File::open(path)?)?;
+    old.read_exact(&mut vec![0; old_bytes])?;
+    std::fs::remove_file(path)?;
+    let mut new = zstd::Encoder::new(File::create(path)?, 0)?;
+    new.write_all(header)?;
+    io::copy(&mut old, &mut new)?;
+    new.finish()
 }
 
 fn told(action: u8, side: Side, order_ref: OrderRef, price: Price, shares: Quantity) -> Told {
@@ -218,7 +251,7 @@ fn dbn_side(letter: u8) -> u8 {
 }
 
 /// Names, and which symbol has which number on these dates (UTC).
-fn header(genesis: &Genesis, first: Nanos, last: Nanos) -> Vec<u8> {
+fn header(symbols: &[Symbol], (first, last): (Nanos, Nanos)) -> Vec<u8> {
     let mut body = Vec::new();
     body.extend(DATASET);
     body.extend(0u16.to_le_bytes()); // schema: MBO
@@ -229,15 +262,15 @@ fn header(genesis: &Genesis, first: Nanos, last: Nanos) -> Vec<u8> {
     body.extend((NAME as u16).to_le_bytes());
     body.extend([0; 53]);
     body.extend(0u32.to_le_bytes()); // no schema definition
-    let count = (genesis.symbols.len() as u32).to_le_bytes();
+    let count = (symbols.len() as u32).to_le_bytes();
     body.extend(count);
-    for spec in &genesis.symbols {
-        body.extend(name(&spec.symbol.text()));
+    for symbol in symbols {
+        body.extend(name(&symbol.text()));
     }
     body.extend([0; 8]); // no symbols that are known in part, or not at all
     body.extend(count);
-    for (locate, spec) in (1u32..).zip(&genesis.symbols) {
-        body.extend(name(&spec.symbol.text()));
+    for (locate, symbol) in (1u32..).zip(symbols) {
+        body.extend(name(&symbol.text()));
         body.extend(1u32.to_le_bytes());
         body.extend(date(first.0 / DAY_NS).to_le_bytes());
         body.extend(date(last.0 / DAY_NS + 1).to_le_bytes());

@@ -9,6 +9,7 @@ use crate::database::{AFTER_ERROR, DatabaseError, Health, Writer, public_directo
 use crate::events::{self, Entry, Item};
 use crate::history::DATABASE;
 use rialto::clock::{Clock, SystemClock};
+use rialto::exchange::event::EventBody;
 use rialto::replay::genesis;
 use rialto::store::{Bookmark, DayView, Follower, LogIndex, Start, UpTo, files, newest_days};
 use rialto::types::*;
@@ -148,6 +149,9 @@ impl Writing<'_> {
                 self.records += 1;
                 // Kinds that this release does not know are no trades.
                 if let Some(event) = event {
+                    if let EventBody::Directory(e) = &event.body {
+                        self.names.list(e.locate, e.symbol.text());
+                    }
                     self.batch.take(seq, time, &event, self.names.midnight);
                 }
             }
@@ -160,6 +164,7 @@ impl Writing<'_> {
                     // Another day may have had this name.
                     self.take_back(Seq(1))?;
                 }
+                tables::read_symbols(&self.writer, &day, &mut self.names)?;
                 // While nothing can be written it begins again each second.
                 if self.health.fault().is_none() {
                     tracing::info!("store: writing day {day}");
@@ -235,7 +240,7 @@ impl Writing<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::tests::store_as;
+    use crate::report::tests::{store_acts, store_as};
     use std::path::Path;
 
     /// Days in the tables that have trades.
@@ -268,6 +273,42 @@ mod tests {
             read(&mut writing);
             assert_eq!(days(&writing), all[..count]);
         }
+    }
+
+    #[test]
+    fn an_added_symbol_keeps_its_name_over_a_restart() {
+        let home = tempfile::tempdir().unwrap();
+        let live = live(home.path());
+        let day = store_acts(home.path(), "2026-03-06");
+        let added = day.records.market.symbols().last().unwrap();
+        let mut writing = live.open(0).unwrap();
+        while writing.names.locate("NEWC").is_none() {
+            assert!(writing.step().unwrap());
+        }
+        writing.write(false).unwrap();
+        drop(writing);
+        let mut writing = live.open(0).unwrap();
+        read(&mut writing);
+        let sql = "SELECT sum(shares) FROM trades WHERE symbol = 'NEWC'";
+        let shares: i64 = writing.writer.query_row(sql, [], |row| row.get(0)).unwrap();
+        assert_eq!(shares as u64, added.statistics.volume);
+    }
+
+    #[test]
+    fn a_database_without_the_table_of_symbols_continues() {
+        let home = tempfile::tempdir().unwrap();
+        let live = live(home.path());
+        let day = store_as(home.path(), "2026-03-06", 1, 400);
+        let mut writing = live.open(0).unwrap();
+        (0..200).for_each(|_| _ = writing.step().unwrap());
+        writing.write(false).unwrap();
+        writing.writer.execute_batch("DROP TABLE symbols; PRAGMA user_version = 3").unwrap();
+        drop(writing);
+        let mut writing = live.open(0).unwrap();
+        read(&mut writing);
+        let sql = "SELECT count(*) FROM trades WHERE symbol != ''";
+        let trades: i64 = writing.writer.query_row(sql, [], |row| row.get(0)).unwrap();
+        assert_eq!(trades as u64, day.records.tally.totals().trades);
     }
 
     #[test]

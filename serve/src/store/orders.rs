@@ -6,11 +6,14 @@ use super::columns::{Cell, Table};
 use super::slots::Slots;
 use crate::events::Origins;
 use crate::history::costs::CostsOfDay;
-use crate::records::accounts::{DayCode, OrderId, OrderKey};
+use crate::records::accounts::{DayCode, OrderId, OrderKey, canceled_by_text};
 use parquet::data_type::ByteArray;
 use rialto::broker::{cancel_text, reject_text};
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::act::Prevention;
+use rialto::exchange::command::FLAG_POST_ONLY;
+use rialto::exchange::event::{Barred, Event, EventBody};
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use std::path::{Path, PathBuf};
 
@@ -46,12 +49,18 @@ const ORDERS: &str = "message orders {
     OPTIONAL BYTE_ARRAY api_key (STRING);
     OPTIONAL INT64 min_shares;
     OPTIONAL BYTE_ARRAY replace_refused (STRING);
+    OPTIONAL INT64 post_only;
+    OPTIONAL BYTE_ARRAY self_match (STRING);
+    OPTIONAL BYTE_ARRAY cause (STRING);
+    OPTIONAL BYTE_ARRAY canceled_by (STRING);
 }";
 
 /// The file.
 pub struct Orders {
     table: Table,
     day: ByteArray,
+    roster: Roster,
+    /// The names of the roster as cells take them.
     symbols: Vec<ByteArray>,
     accounts: Vec<ByteArray>,
     /// Firm and user of each session.
@@ -86,6 +95,9 @@ struct Row<'a> {
     origin: Origin,
     min_shares: Option<Quantity>,
     replace_refused: Option<&'static str>,
+    flags: u8,
+    barred: u8,
+    canceled_by: u8,
 }
 
 impl Default for Row<'_> {
@@ -111,6 +123,9 @@ impl Default for Row<'_> {
             origin: Origin::default(),
             min_shares: None,
             replace_refused: None,
+            flags: 0,
+            barred: 0,
+            canceled_by: 0,
         }
     }
 }
@@ -118,23 +133,34 @@ impl Default for Row<'_> {
 impl Orders {
     /// Makes the file in `dir`.
     pub fn create(dir: &Path, day: &str, genesis: &Genesis) -> anyhow::Result<Orders> {
-        let text = |name: String| ByteArray::from(name.as_str());
-        let firm = |firm: u16| genesis.firms.get(usize::from(firm)).map(|name| name.text());
-        let sessions = genesis.sessions.iter().map(|session| {
-            (text(firm(session.firm).unwrap_or_default()), text(session.user.text()))
-        });
-        Ok(Orders {
+        let mut orders = Orders {
             table: Table::create(&dir.join(FILE), ORDERS)?,
             day: day.into(),
-            symbols: genesis.symbols.iter().map(|spec| text(spec.symbol.text())).collect(),
-            accounts: genesis.accounts.iter().map(|spec| text(spec.name.text())).collect(),
-            sessions: sessions.collect(),
+            roster: Roster::of(genesis),
+            symbols: Vec::new(),
+            accounts: Vec::new(),
+            sessions: Vec::new(),
             first: Slots::new(genesis.capacities.orders_max),
             code: DayCode::new(day, genesis.incarnation),
             origins: Origins::default(),
             costs: CostsOfDay::new(genesis),
             dir: dir.into(),
-        })
+        };
+        orders.take_names();
+        Ok(orders)
+    }
+
+    /// Takes the names that are new in the roster.
+    fn take_names(&mut self) {
+        let Orders { roster, symbols, accounts, sessions, .. } = self;
+        let text = |name: String| ByteArray::from(name.as_str());
+        symbols
+            .extend(roster.symbols[symbols.len()..].iter().map(|new| text(new.spec.symbol.text())));
+        accounts.extend(roster.accounts[accounts.len()..].iter().map(|new| text(new.name.text())));
+        sessions.extend(roster.sessions[sessions.len()..].iter().map(|new| {
+            let firm = roster.firms.get(usize::from(new.spec.firm)).map(|firm| firm.name.text());
+            (text(firm.unwrap_or_default()), text(new.spec.user.text()))
+        }));
     }
 
     fn symbol(&self, locate: Locate) -> Cell {
@@ -149,8 +175,15 @@ impl Orders {
     /// Takes the next event; those that are about no order leave no row.
     pub fn take(&mut self, seq: Seq, time: Nanos, event: &Event) -> anyhow::Result<()> {
         let origin = self.origins.follow(event);
-        self.costs.take(event);
+        self.costs.take(event, &self.roster);
         let row = match &event.body {
+            EventBody::Enacted(e) => {
+                if let Some(deed) = e.deed.deed() {
+                    self.roster.apply(&deed);
+                }
+                self.take_names();
+                return Ok(());
+            }
             EventBody::Accepted(e) => {
                 self.first.put(e.order_ref, e.order_ref);
                 Row {
@@ -166,6 +199,7 @@ impl Orders {
                     price: limit(e.price),
                     shares: e.quantity,
                     open_shares: Some(e.quantity),
+                    flags: e.flags,
                     min_shares: Some(e.min_quantity).filter(|shares| shares.0 > 0),
                     time_in_force: e.tif,
                     capacity: e.capacity,
@@ -200,6 +234,7 @@ impl Orders {
                 open_shares: Some(e.leaves),
                 capacity: e.capacity,
                 reason: Some(cancel_text(e.reason)),
+                canceled_by: e.by,
                 replace_refused: (e.refused != 0).then(|| reject_text(e.refused)),
                 ..Row::default()
             },
@@ -224,7 +259,7 @@ impl Orders {
                     ..Row::default()
                 }
             }
-            EventBody::Rejected(e) => Row {
+            EventBody::Rejected(e) if e.is_order() => Row {
                 event: "rejected",
                 received: e.received,
                 account: text(&e.account),
@@ -237,6 +272,7 @@ impl Orders {
                 shares: e.quantity,
                 capacity: e.capacity,
                 reason: Some(reject_text(e.reason)),
+                barred: e.barred,
                 ..Row::default()
             },
             _ => return Ok(()),
@@ -278,12 +314,16 @@ impl Orders {
             long(&row.origin.key),
             row.min_shares.into(),
             row.replace_refused.into(),
+            (row.flags & FLAG_POST_ONLY != 0).then_some(1_u64).into(),
+            Prevention::of_flags(row.flags).map(Prevention::text).into(),
+            Barred::from_byte(row.barred).map(Barred::text).into(),
+            canceled_by_text(row.canceled_by).into(),
         ])
     }
 
     /// Completes the files.
     pub fn finish(self) -> anyhow::Result<()> {
-        self.costs.write(&self.dir)?;
+        self.costs.write(&self.dir, &self.roster)?;
         self.table.finish()
     }
 }

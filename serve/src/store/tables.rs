@@ -11,8 +11,12 @@ use rialto::types::*;
 use rusqlite::{Transaction, TransactionBehavior, params};
 
 /// Each release adds steps at the end.
-pub const STEPS: [&str; 3] =
-    [include_str!("tables.sql"), include_str!("views.sql"), include_str!("by_symbol.sql")];
+pub const STEPS: [&str; 4] = [
+    include_str!("tables.sql"),
+    include_str!("views.sql"),
+    include_str!("by_symbol.sql"),
+    include_str!("symbols.sql"),
+];
 
 /// Events whose trades are removed at once: some 10 ms.
 const REMOVED_AT_ONCE: i64 = 100_000;
@@ -56,6 +60,20 @@ pub fn marks(writer: &Writer) -> Result<Vec<Bookmark>, DatabaseError> {
     Ok(rows.into_iter().filter_map(mark).collect())
 }
 
+/// Tells `names` the symbols that the tables have of `day`.
+pub fn read_symbols(writer: &Writer, day: &str, names: &mut DayNames) -> Result<(), DatabaseError> {
+    let mut read = || {
+        let sql = "SELECT locate, symbol FROM symbols WHERE day = ?1 ORDER BY locate";
+        let mut query = writer.prepare(sql)?;
+        let mut rows = query.query([day])?;
+        while let Some(row) = rows.next()? {
+            names.list(Locate(row.get(0)?), row.get(1)?);
+        }
+        Ok(())
+    };
+    read().map_err(|error| writer.fault(error))
+}
+
 /// Writes what was read up to `mark`.
 pub fn write(
     writer: &mut Writer,
@@ -65,10 +83,20 @@ pub fn write(
     ended: bool,
 ) -> Result<(), DatabaseError> {
     transact(writer, |transaction| {
+        write_symbols(transaction, batch, &mark.day)?;
         write_trades(transaction, names, batch, &mark.day)?;
         write_candles(transaction, names, batch, &mark.day)?;
         note(transaction, mark, batch.time, ended)
     })
+}
+
+fn write_symbols(transaction: &Transaction<'_>, batch: &Batch, day: &str) -> rusqlite::Result<()> {
+    let sql = "INSERT OR REPLACE INTO symbols (day, locate, symbol, seq) VALUES (?1, ?2, ?3, ?4)";
+    let mut insert = transaction.prepare_cached(sql)?;
+    for (seq, locate, symbol) in &batch.symbols {
+        insert.execute(params![day, locate.0, symbol.text(), int(seq.0)])?;
+    }
+    Ok(())
 }
 
 fn write_trades(
@@ -154,11 +182,12 @@ pub fn take_back(
 ) -> Result<(), DatabaseError> {
     transact(writer, |transaction| {
         let day = &mark.day;
+        write_symbols(transaction, batch, day)?;
         write_trades(transaction, names, batch, day)?;
-        transaction.execute(
-            "DELETE FROM trades WHERE day = ?1 AND seq > ?2",
-            params![day, int(mark.seq.0)],
-        )?;
+        for table in ["symbols", "trades"] {
+            let sql = format!("DELETE FROM {table} WHERE day = ?1 AND seq > ?2");
+            transaction.execute(&sql, params![day, int(mark.seq.0)])?;
+        }
         transaction.execute("DELETE FROM candles WHERE day = ?1", [day])?;
         let mut stay = Batch::default();
         let mut rows = transaction.prepare(
@@ -216,6 +245,7 @@ pub fn remove_part(writer: &mut Writer, day: &str) -> Result<bool, DatabaseError
             return Ok(false);
         }
         transaction.execute("DELETE FROM candles WHERE day = ?1", [day])?;
+        transaction.execute("DELETE FROM symbols WHERE day = ?1", [day])?;
         transaction.execute("DELETE FROM days WHERE day = ?1", [day])?;
         Ok(true)
     })

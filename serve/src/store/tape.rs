@@ -47,6 +47,17 @@ struct Traded {
     statistics: Statistics,
 }
 
+impl Traded {
+    fn new(symbol: Symbol) -> Traded {
+        Traded {
+            name: symbol.text().as_str().into(),
+            candles: Resolution::all().map(|_| None).collect(),
+            long: Vec::new(),
+            statistics: Statistics::new(None),
+        }
+    }
+}
+
 /// Both files.
 pub struct Tape {
     trades: Table,
@@ -59,19 +70,20 @@ pub struct Tape {
 impl Tape {
     /// Makes the files in `dir`.
     pub fn create(dir: &Path, day: &str, genesis: &Genesis) -> anyhow::Result<Tape> {
-        let symbol = |spec: &rialto::exchange::genesis::SymbolSpec| Traded {
-            name: spec.symbol.text().as_str().into(),
-            candles: Resolution::all().map(|_| None).collect(),
-            long: Vec::new(),
-            statistics: Statistics::new(None),
-        };
         Ok(Tape {
             trades: Table::create(&dir.join("trades.parquet"), TRADES)?,
             candles: Table::create(&dir.join("candles.parquet"), CANDLES)?,
             day: day.into(),
             midnight: genesis.midnight,
-            symbols: genesis.symbols.iter().map(symbol).collect(),
+            symbols: genesis.symbols.iter().map(|spec| Traded::new(spec.symbol)).collect(),
         })
+    }
+
+    /// Takes a symbol of the directory; only the next locate is news.
+    pub fn list(&mut self, locate: Locate, symbol: Symbol) {
+        if usize::from(locate.0) == self.symbols.len() + 1 {
+            self.symbols.push(Traded::new(symbol));
+        }
     }
 
     /// Takes the next trade.

@@ -95,8 +95,7 @@ fn a_candle_that_release_0_2_began_goes_on_without_a_turnover() {
     let (path, (morning, rest)) = (dir.path().join("a.db"), day.log.split_at(day.log.len() / 2));
     let mut writer = Writer::open(&path, &tables::STEPS).unwrap();
     write(&mut writer, &day, morning);
-    let old =
-        "DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; PRAGMA user_version = 2";
+    let old = "DROP TABLE symbols; DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; PRAGMA user_version = 2";
     writer.execute_batch(old).unwrap();
     drop(writer);
     let mut writer = Writer::open(&path, &tables::STEPS).unwrap();

@@ -56,7 +56,7 @@ impl Trading {
             let days = history.past(today)?.into_iter();
             let days = days.map(|(day, has_files)| has_files.then_some(day).ok_or(day));
             let days = days.collect::<Result<Vec<_>, _>>().map_err(not_ready)?;
-            history.costs.after(days, name)
+            history.costs.after(days, today, name)
         });
         let morning = morning.await;
         self.read_account(caller, |records, account| {

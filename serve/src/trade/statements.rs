@@ -100,7 +100,7 @@ async fn statement_days(
 #[utoipa::path(get, path = "/v1/statements/{day}/{file}", tag = "trading",
     params(
         ("day" = String, Path, description = "Name of the day", example = "2026-12-23"),
-        ("file" = String, Path, description = "`executions.csv`, `positions.csv` or `cash.csv`", example = "cash.csv"),
+        ("file" = String, Path, description = "One of the `files` of `/v1/statements`", example = "cash.csv"),
     ),
     responses(
         (status = 200, description = "The firm's rows", content_type = "text/csv", body = String),

@@ -5,6 +5,9 @@ use crate::records::accounts::*;
 use anyhow::{Context, bail};
 use parquet::data_type::ByteArray;
 use rialto::broker::{cancel_text, reject_text};
+use rialto::exchange::act::Prevention;
+use rialto::exchange::command::FLAG_POST_ONLY;
+use rialto::exchange::event::Barred;
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use std::collections::BTreeMap;
@@ -35,7 +38,7 @@ enum Step {
     Entered(Order),
     Replaced(Order),
     Executed { number: MatchNumber, traded: (Price, Quantity), leaves: Quantity, added: bool },
-    Canceled { leaves: Quantity, reason: Reason },
+    Canceled { leaves: Quantity, reason: Reason, by: u8 },
 }
 
 /// Open orders by their chains.
@@ -60,7 +63,10 @@ impl Row {
                 order.execute(self.at, traded.0, traded.1, leaves);
                 execution = Some(Execution::new(&order, number, traded, added));
             }
-            Step::Canceled { leaves, reason } => order.cancel(self.at, leaves, reason),
+            Step::Canceled { leaves, reason, by } => {
+                order.cancel(self.at, leaves, reason);
+                order.canceled_by = by;
+            }
         }
         changed(&order);
         if order.is_open() {
@@ -76,7 +82,7 @@ static CANCELS: LazyLock<BTreeMap<&str, u8>> =
 static REJECTS: LazyLock<BTreeMap<&str, u16>> =
     LazyLock::new(|| (0..=u16::MAX).map(|number| (reject_text(number), number)).collect());
 
-const NUMBERS: [&str; 9] = [
+const NUMBERS: [&str; 10] = [
     "seq",
     "time",
     "order_id",
@@ -86,8 +92,9 @@ const NUMBERS: [&str; 9] = [
     "open_shares",
     "match_number",
     "min_shares",
+    "post_only",
 ];
-const TEXTS: [&str; 13] = [
+const TEXTS: [&str; 16] = [
     "event",
     "firm",
     "session",
@@ -101,6 +108,9 @@ const TEXTS: [&str; 13] = [
     "sent_client_order_id",
     "api_order_id",
     "replace_refused",
+    "self_match",
+    "cause",
+    "canceled_by",
 ];
 
 /// The rows of a group that belong to `owner`, in their order. Blocks.
@@ -122,9 +132,19 @@ fn text_of(bytes: &ByteArray) -> &str {
     bytes.as_utf8().unwrap_or_default()
 }
 
+/// The byte that has this text, or 0. Bytes count from 1, without gaps.
+fn byte_of(text: &str, text_of: impl Fn(u8) -> Option<&'static str>) -> u8 {
+    let mut known = (1..=u8::MAX).map_while(|byte| Some((byte, text_of(byte)?)));
+    known.find(|(_, known)| *known == text).map_or(0, |(byte, _)| byte)
+}
+
 /// From the values of [`NUMBERS`] and [`TEXTS`]. `None` = another firm has only written the account's name.
-fn row(numbers: [Option<u64>; 9], texts: [&str; 13], owner: &Owner) -> anyhow::Result<Option<Row>> {
-    let [seq, time, chain, urn, price, shares, leaves, number, minimum] = numbers;
+fn row(
+    numbers: [Option<u64>; 10],
+    texts: [&str; 16],
+    owner: &Owner,
+) -> anyhow::Result<Option<Row>> {
+    let [seq, time, chain, urn, price, shares, leaves, number, minimum, post_only] = numbers;
     let [
         event,
         firm,
@@ -139,6 +159,9 @@ fn row(numbers: [Option<u64>; 9], texts: [&str; 13], owner: &Owner) -> anyhow::R
         long_id,
         id,
         refused,
+        self_match,
+        cause,
+        by,
     ] = texts;
     let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));
     let letter = |text: &str| text.bytes().next().unwrap_or(0);
@@ -170,6 +193,10 @@ fn row(numbers: [Option<u64>; 9], texts: [&str; 13], owner: &Owner) -> anyhow::R
         order.cl_ord_id = ClOrdId::new(short_id).filter(|_| !is_service).unwrap_or(ClOrdId::BLANK);
         order.client_id = LongText::new(long_id).unwrap_or_default();
         order.capacity = letter(capacity);
+        let prevention = Prevention::ALL.iter().find(|known| known.text() == self_match);
+        order.flags =
+            prevention.map_or(0, |known| known.flags()) | post_only.map_or(0, |_| FLAG_POST_ONLY);
+        order.barred = byte_of(cause, |byte| Barred::from_byte(byte).map(Barred::text));
         anyhow::Ok(order)
     };
     let step = match event {
@@ -187,11 +214,13 @@ fn row(numbers: [Option<u64>; 9], texts: [&str; 13], owner: &Owner) -> anyhow::R
             leaves,
             added: liquidity == "A",
         },
-        "canceled" if refused.is_empty() => {
-            let reason = Reason::Canceled(CANCELS.get(reason).copied().unwrap_or(0));
-            Step::Canceled { leaves, reason }
+        "canceled" => {
+            let reason = match refused {
+                "" => Reason::Canceled(CANCELS.get(reason).copied().unwrap_or(0)),
+                refused => Reason::ReplaceRefused(rejection(refused)),
+            };
+            Step::Canceled { leaves, reason, by: byte_of(by, canceled_by_text) }
         }
-        "canceled" => Step::Canceled { leaves, reason: Reason::ReplaceRefused(rejection(refused)) },
         _ => bail!("the event {event:?} is not known to this release"),
     };
     Ok(Some(Row { at, chain: chain.unwrap_or(0), step }))

@@ -156,7 +156,8 @@ fn a_day_without_files_is_not_left_out() {
 fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
     let (pair, data) = stored();
     let name = AccountName::new("A1").unwrap();
-    let morning = Costs::new(data.path()).after(vec![day()], name).unwrap();
+    let morning =
+        Costs::new(data.path()).after(vec![day()], Day::last_of(day().date() + 1), name).unwrap();
     let account = pair.accounts.account(name).unwrap();
     for (locate, position) in &account.ledger.positions {
         let first = pair.log.iter().find_map(|(_, _, event)| match event.body {
@@ -190,8 +191,11 @@ fn a_new_account_takes_no_price_from_the_days_before_it() {
         Day::of(name.split('/').nth(2).unwrap()).unwrap()
     });
     for (account, price) in [("OLD", 1_0000), ("NEW", 3_0000)] {
-        let morning =
-            Costs::new(data.path()).after(days.into(), AccountName::new(account).unwrap());
+        let morning = Costs::new(data.path()).after(
+            days.into(),
+            Day::last_of(days[2].date() + 1),
+            AccountName::new(account).unwrap(),
+        );
         assert_eq!(morning.unwrap()["ALPH"], Price(price).into());
     }
 }

@@ -93,7 +93,8 @@ impl Day {
         OrderKey { session: SessionSlot(session as u16), urn }
     }
 
-    fn add_names(&mut self) {
+    /// Adds the firm NEWF with the account N001 and the session NEWF01, and the symbol NEWC.
+    pub(crate) fn add_names(&mut self) {
         let (firm, account, bounds) = (name("NEWF"), name("N001"), Bounds::default());
         let allow = Allow::new([([127, 0, 0, 1], 32)]).unwrap();
         self.done(Deed::AddFirm { firm, bounds, prevention: Prevention::None });

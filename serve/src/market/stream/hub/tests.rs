@@ -3,7 +3,9 @@
 use super::*;
 use crate::events::Entry;
 use crate::records::Records;
+use crate::records::tests::acts::{halt, name};
 use crate::records::tests::{Day, Row};
+use rialto::exchange::act::{Deed, Target};
 use rialto::exchange::command::{Command, Phase};
 use rialto::types::{Locate, Side, Symbol, parse_price};
 use serde_json::Value;
@@ -111,6 +113,40 @@ impl Kept {
         let [bids, asks] = &self.sides;
         [bids.iter().rev().map(row).collect(), asks.iter().map(row).collect()]
     }
+}
+
+#[test]
+fn halts_and_added_symbols_are_news_and_other_acts_are_not() {
+    let mut market = Market { day: Day::with_room(3, &[]), ..Market::new() };
+    market.begin("2026-03-06");
+    let clients = [Channel::Statistics, Channel::Status].map(|channel| market.connect(channel));
+    let news = |market: &mut Market| {
+        (0..10).for_each(|_| market.round(0));
+        let [statistics, status] = clients.each_ref().map(|client| read(client).pop());
+        (statistics.map(|message| message["statistics"].clone()), status.unwrap())
+    };
+    assert!(news(&mut market).0.unwrap()[0]["halt"].is_null());
+
+    market.day.act(Deed::Block { firm: name("ALFA"), cancel: false, own: false }, "secret");
+    assert_eq!(news(&mut market).0, None);
+    market.day.act(halt(Target::Symbol(alph()), "T1"), "<news>");
+    let (rows, status) = news(&mut market);
+    let [row] = &rows.as_ref().and_then(Value::as_array).unwrap()[..] else { panic!("{rows:?}") };
+    assert_eq!(
+        [&row["state"], &row["halt"]["reason"], &row["halt"]["code"]],
+        ["halted", "<news>", "T1"]
+    );
+    assert!(status["halt"].is_null() && status["symbols_seq"] == 0);
+
+    market.day.act(halt(Target::Market, ""), "fire");
+    market.day.add_names();
+    let (rows, status) = news(&mut market);
+    let added = rows.unwrap().as_array_mut().unwrap().pop().unwrap();
+    assert_eq!(
+        [&added["symbol"], &added["halt"]["reason"], &status["halt"]["reason"]],
+        ["NEWC", "fire", "fire"]
+    );
+    assert!(status["symbols_seq"].as_u64() > Some(0));
 }
 
 #[test]
