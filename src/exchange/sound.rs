@@ -90,9 +90,7 @@ impl Genesis {
             roster.accounts.len(),
             roster.sessions.len(),
         ];
-        let listed =
-            [self.symbols.len(), self.firms.len(), self.accounts.len(), self.sessions.len()];
-        ensure(lengths == listed, "a standing deed adds what Genesis does not list")
+        ensure(lengths == self.counts(), "a standing deed adds what Genesis does not list")
     }
 
     fn check_prices(&self) -> Checked {

@@ -261,3 +261,29 @@ fn find_shows_the_way_of_an_order_by_each_of_its_ids() {
     assert_has(&run(&world, "admin find my-order --day 2025-01-02", 0), &["rejected"]);
     assert_eq!(find(&world, &trade)["found"][0]["steps"], steps);
 }
+
+#[test]
+fn a_day_that_is_given_up_leaves_its_acts_and_splits_once() {
+    for (hours, shares) in [(1, 100_000), (24, 200_000)] {
+        let mut world = World::open(&with_room(TEXT));
+        world.firms.clear();
+        let split = Deed::Split { symbol: name("AAPL"), new: 2, old: 1 };
+        act(&mut world, &[split, Deed::Block { firm: name("F01"), cancel: false, own: false }]);
+        world.run(2 * SECOND);
+        world.crash();
+        std::fs::remove_dir_all(&world.hot).unwrap();
+        world.configure(|text| {
+            with_room(text).must_replace("[venue]", "[venue]\nincarnation = \"B\"")
+        });
+        world.clock.advance(hours * HOUR);
+        world.start().unwrap();
+        let genesis = &world.venue().genesis;
+        assert_eq!(genesis.incarnation, b'B');
+        assert!(Roster::of(genesis).firms[1].blocked());
+        assert_eq!(opening(genesis)["A00"].1["AAPL"], shares);
+        if hours == 1 {
+            assert!(next_morning(&mut world).firms[1].blocked());
+            assert_eq!(opening(&world.venue().genesis)["A00"].1["AAPL"], 200_000);
+        }
+    }
+}
