@@ -259,8 +259,9 @@ fn serve(
         watch_disk(config, run, &clock);
         let state = if over { State::Over } else { State::Running };
         let state = (state, clock.wall());
-        let now =
+        let mut now =
             status(config, &venue, &scheduling, (&run.sandbox, &run.shadows, &run.disk), state);
+        now.inside_recent_ns = minutes.recent(&venue.inside, clock.now());
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
         minutes.look(&venue, clock.now());

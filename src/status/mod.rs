@@ -52,6 +52,9 @@ pub struct Status {
     pub hot_tier_waits: Option<i32>,
     /// From receiving a datagram to handing over its report.
     pub inside_ns: Percentiles,
+    /// The same of the last 5 s that are complete. Since 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inside_recent_ns: Option<Recent>,
     /// By stage; empty unless stages are measured.
     pub stages_ns: BTreeMap<String, Percentiles>,
     /// By agent. Since 0.2.0.
@@ -206,6 +209,15 @@ pub struct Percentiles {
     pub p999: u64,
     pub max: u64,
     pub samples: u64,
+}
+
+/// A distribution of the times in one period.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Recent {
+    #[serde(flatten)]
+    pub took: Percentiles,
+    /// End of the period, ms since 1970.
+    pub until_ms: u64,
 }
 
 /// The duty cycles of one agent that had work.

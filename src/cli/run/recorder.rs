@@ -1,4 +1,5 @@
-//! Writes `minutes.csv`: one line for each minute and agent that had work in it.
+//! Writes `minutes.csv`: one line for each minute and agent that had work in it. Also makes the recent latency for
+//! `status.json`.
 //!
 //! Consumes the distributions of a running venue's agents, which count from its start; produces what each minute has
 //! added. On the thread that writes `status.json`, never on one with agents. A file that cannot be written is no
@@ -7,6 +8,8 @@
 use crate::cli::minutes::{FILE, HEAD, Line};
 use rialto::agent::Duty;
 use rialto::config::date_text;
+use rialto::counters::Distribution;
+use rialto::status::{Percentiles, Recent};
 use rialto::topology::Venue;
 use rialto::types::Nanos;
 use std::collections::BTreeMap;
@@ -15,6 +18,8 @@ use std::io::Write;
 use std::path::PathBuf;
 
 const MINUTE_NS: u64 = 60_000_000_000;
+/// The period of `inside_recent_ns`.
+const RECENT_NS: u64 = 5_000_000_000;
 /// The file grows no further: 8 days of 12 agents that never rest.
 const FILE_BYTES_MAX: u64 = 12 << 20;
 
@@ -26,11 +31,28 @@ struct Known {
     overruns: u64,
 }
 
+impl Known {
+    /// Upper bounds and counts of what `all` has got since the last call.
+    fn added(&mut self, all: &Distribution) -> Vec<(u64, u64)> {
+        let mut added = Vec::new();
+        all.visit(|upper, count| {
+            let before = self.buckets.insert(upper, count).unwrap_or(0);
+            if count > before {
+                added.push((upper, count - before));
+            }
+        });
+        added
+    }
+}
+
 /// The file of a day, and where the minute that runs now began.
 pub struct Recorder {
     path: PathBuf,
     minute: u64,
     known: BTreeMap<&'static str, Known>,
+    /// The times of orders when the last period ended, and when that was.
+    inside: (Known, Nanos),
+    recent: Option<Recent>,
 }
 
 impl Recorder {
@@ -40,7 +62,23 @@ impl Recorder {
             path: venue.facts.day.join(FILE),
             minute: now.0 / MINUTE_NS,
             known: BTreeMap::new(),
+            inside: (Known::default(), now),
+            recent: None,
         }
+    }
+
+    /// What `inside` has got in the last complete period; `None` during the first one.
+    pub fn recent(&mut self, inside: &Distribution, now: Nanos) -> Option<Recent> {
+        if now.since(self.inside.1) >= RECENT_NS {
+            self.inside.1 = now;
+            let added = self.inside.0.added(inside);
+            let samples = added.iter().map(|(_, count)| count).sum();
+            let [p50, p90, p99, p999, max] =
+                [500, 900, 990, 999, 1_000].map(|per_mille| at(&added, samples, per_mille));
+            let took = Percentiles { p50, p90, p99, p999, max, samples };
+            self.recent = Some(Recent { took, until_ms: now.0 / 1_000_000 });
+        }
+        self.recent.clone()
     }
 
     /// Writes the minute down when it is over. Cheap otherwise: call it as often as you like.
@@ -75,13 +113,7 @@ impl Recorder {
     /// What the minute has added; `None`: the agent had nothing to do.
     fn line(&mut self, duty: &Duty) -> Option<Line> {
         let known = self.known.entry(duty.agent()).or_default();
-        let mut added = Vec::new();
-        duty.took().visit(|upper, count| {
-            let before = known.buckets.insert(upper, count).unwrap_or(0);
-            if count > before {
-                added.push((upper, count - before));
-            }
-        });
+        let added = known.added(duty.took());
         let overruns = duty.overruns();
         let new_overruns = overruns - std::mem::replace(&mut known.overruns, overruns);
         let cycles: u64 = added.iter().map(|(_, count)| count).sum();
@@ -121,6 +153,20 @@ fn minute_text(minute: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_recent_latency_has_nothing_of_earlier_periods() {
+        let (path, known, inside) = Default::default();
+        let mut recorder = Recorder { path, minute: 0, known, inside, recent: None };
+        let all = Distribution::new();
+        let mut look = |ns, seconds: u64| {
+            all.record(ns);
+            let recent = recorder.recent(&all, Nanos(seconds * 1_000_000_000));
+            recent.map(|recent| (recent.took.max, recent.took.samples))
+        };
+        let seen = [look(60, 1), look(50, 5), look(7, 6), look(9, 10)];
+        assert_eq!(seen, [None, Some((60, 2)), Some((60, 2)), Some((9, 2))]);
+    }
 
     #[test]
     fn quantiles_of_what_was_added() {

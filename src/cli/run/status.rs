@@ -137,6 +137,7 @@ pub(super) fn status(
         archive_waits: control.archive_waits(),
         hot_tier_waits: control.prepare_failed(),
         inside_ns: percentiles(&venue.inside),
+        inside_recent_ns: None,
         stages_ns: stages,
         duty_cycles_ns: duties,
         memory_locked: venue.memory_locked.text().into(),
