@@ -51,10 +51,24 @@ pub fn router(api: OpenApiRouter, page: Page) -> Router {
     })
 }
 
+/// Adds the operator's page to its routes. It uses parts of the trader's page.
+pub fn operators_router(routes: Router, page: Page) -> Router {
+    routes.fallback(move |method: Method, uri: Uri, headers: HeaderMap| async move {
+        let path = match uri.path() {
+            "/" | "/index.html" => "operator/index.html",
+            path => path,
+        };
+        let reads = method == Method::GET || method == Method::HEAD;
+        let found = page.answer(path, headers.get(header::IF_NONE_MATCH)).filter(|_| reads);
+        found.ok_or_else(|| Problem::not_found("not_found", "there is nothing at this path"))
+    })
+}
+
 fn static_file(page: &Page, method: &Method, uri: &Uri, headers: &HeaderMap) -> Response {
     let reads = method == Method::GET || method == Method::HEAD;
     let known = headers.get(header::IF_NONE_MATCH);
-    let found = if reads { page.answer(uri.path(), known) } else { None };
+    let is_operators = uri.path().trim_start_matches('/').starts_with("operator/");
+    let found = if reads && !is_operators { page.answer(uri.path(), known) } else { None };
     found.unwrap_or_else(|| {
         let detail = "there is nothing at this path; GET /v1/openapi.json lists what there is";
         Problem::not_found("not_found", detail).into_response()

@@ -19,7 +19,7 @@ use rialto::config::{
     Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, Table,
     overlap,
 };
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,6 +28,8 @@ use std::sync::Arc;
 pub const DEFAULT_PATH: &str = "rialto.toml";
 /// The exchange's example, which counts where there is no file: `rialto run` takes the same.
 const EXAMPLE: &str = include_str!("../../rialto.toml");
+/// The operator's page of the practice venue, if that port is free. A file has no such default.
+const PRACTICE_OPERATE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8082);
 
 /// What one address may ask of a listener, and all together.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -105,7 +107,11 @@ pub struct Config {
     pub trade: SocketAddr,
     /// Listener for metrics; `None` = there is none.
     pub metrics: Option<SocketAddr>,
-    /// TLS of the trading listener; `None` only on loopback.
+    /// Listener for the operator's page; `None` = there is none.
+    pub operate: Option<SocketAddr>,
+    /// There is no file: this is the built-in example.
+    pub is_practice: bool,
+    /// TLS of the listeners for trading and for operators; `None` only on loopback.
     pub tls: Option<TlsConfig>,
     /// Directory for the services' own files.
     pub data: PathBuf,
@@ -149,7 +155,8 @@ impl Config {
     /// Reads and checks a file. Without a file at the default path the built-in example counts.
     pub fn load(path: &Path) -> Result<Config, ConfigError> {
         if path == Path::new(DEFAULT_PATH) && path.symlink_metadata().is_err() {
-            return Config::parse(path, ExchangeConfig::parse(path, EXAMPLE)?, EXAMPLE);
+            let example = Config::parse(path, ExchangeConfig::parse(path, EXAMPLE)?, EXAMPLE)?;
+            return Ok(Config { operate: Some(PRACTICE_OPERATE), is_practice: true, ..example });
         }
         let text = serve::read_text(path)?;
         let values = serve::values_of(path, &text)?;
@@ -267,6 +274,17 @@ fn read(
              tls_key, or listen on 127.0.0.1 behind a proxy that has them",
         );
     }
+    let operate = address(&mut s, "operate");
+    if let Some(operate) = operate {
+        if [public, trade].into_iter().chain(metrics).any(|other| overlap(operate, other)) {
+            let allowed = "must differ from serve.public, serve.trade and serve.metrics";
+            s.fault("operate", Some(operate.to_string()), allowed);
+        } else if tls.is_none() && !operate.ip().is_loopback() {
+            let allowed = "takes acts without TLS, which is allowed on loopback only: set tls_certificate and \
+                           tls_key, or listen on 127.0.0.1 behind a proxy that has them";
+            s.fault("operate", Some(operate.to_string()), allowed);
+        }
+    }
     let data = serve::data(&mut s, path);
     if let Some(data) = data.as_ref().filter(|data| data.starts_with(&exchange.data)) {
         let allowed = "must not lie in the exchange's data directory (venue.data)";
@@ -312,6 +330,8 @@ fn read(
         public,
         trade,
         metrics,
+        operate,
+        is_practice: false,
         tls,
         data: data?,
         store,
@@ -483,6 +503,16 @@ mod tests {
         assert_eq!(faults("127.0.0.1:0"), None);
         assert!(faults("[::]:80").unwrap().contains("serve.metrics"));
         assert_eq!(faults("[::1]:80"), None);
+    }
+
+    #[test]
+    fn the_operators_address_is_their_own_and_needs_tls_beyond_loopback() {
+        let read = |keys: &str| parse(&format!("[serve]\n{keys}")).map(|config| config.operate);
+        assert_eq!(read(""), Ok(None));
+        assert_eq!(read("operate = '[::1]:80'"), Ok("[::1]:80".parse().ok()));
+        assert!(read("operate = '127.0.0.1:8081'").unwrap_err().contains("must differ"));
+        assert!(read("operate = '10.0.0.1:80'").unwrap_err().contains("without TLS"));
+        assert!(read("operate = '10.0.0.1:80'\ntls_certificate = 'a'\ntls_key = 'b'").is_ok());
     }
 
     #[test]

@@ -7,7 +7,7 @@
 //! allow; [`feeds`] sends multicast feeds of best prices, price levels and candles; [`snapshots`] gives the books to
 //! subscribers who join late; [`store`] keeps trades for SQL, and past days as files, which [`history`] reads; [`report`] makes the reports of
 //! ended days; [`saved`] states spare them the whole day after a restart; [`node`] says whether this host of a cluster trades and sends;
-//! [`metrics`] tells operators; [`http`] has the listeners; [`app`] puts the routes of a listener together,
+//! [`metrics`] tells operators, and [`operate`] is their page; [`http`] has the listeners; [`app`] puts the routes of a listener together,
 //! [`services`] all of it.
 
 pub mod values;
@@ -33,6 +33,7 @@ pub mod report;
 pub mod snapshots;
 pub mod store;
 pub mod metrics;
+pub mod operate;
 pub mod page;
 pub mod app;
 pub mod services;

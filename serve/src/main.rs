@@ -5,10 +5,11 @@ use clap::Parser;
 use rialto::host::aside::step_back;
 use rialto_serve::config::{Config, DEFAULT_PATH};
 use rialto_serve::host;
+use rialto_serve::operate::hex;
 use rialto_serve::page::Page;
 use rialto_serve::services::{self, Selection, Service};
 use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -34,7 +35,7 @@ struct Arguments {
     /// Check the configuration, and exit
     #[arg(long)]
     check: bool,
-    /// Run only these services: public, trade, feeds, store, report, metrics; api = public,trade
+    /// Run only these services: public, trade, feeds, store, report, metrics, operate; api = public,trade
     #[arg(long, value_name = "NAME,...")]
     only: Option<Selection>,
     /// Serve the page from this directory instead of the program's own files
@@ -78,7 +79,7 @@ fn run(a: Arguments) -> anyhow::Result<()> {
     let mut interrupt = catch(SignalKind::interrupt())?;
     let mut hang_up = catch(SignalKind::hangup())?;
     let running = services::start_only(&config, page, &selection)?;
-    if a.config == Path::new(DEFAULT_PATH) && !a.config.exists() {
+    if config.is_practice {
         println!("practice: no {DEFAULT_PATH}, so rialto-serve uses the built-in example");
     }
     // In another directory than the exchange, nothing else would say why there is no market.
@@ -89,9 +90,16 @@ fn run(a: Arguments) -> anyhow::Result<()> {
     if selection.has(Service::Public) {
         println!("market data: http://{}", running.public);
     }
+    let scheme = if config.tls.is_some() { "https" } else { "http" };
     if let Some(trade) = running.trade {
-        let scheme = if config.tls.is_some() { "https" } else { "http" };
         println!("trading: {scheme}://{trade}");
+    }
+    if let Some(operate) = running.operate {
+        println!("operator's page: {scheme}://{operate}");
+        // The example's keys are no secret.
+        if let Some(first) = config.exchange.operators.first().filter(|_| config.is_practice) {
+            println!("sign in there as {} with key {}", first.name, hex(&first.key));
+        }
     }
     if let Some(metrics) = running.metrics {
         println!("metrics: http://{metrics}/metrics");

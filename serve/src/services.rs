@@ -17,6 +17,7 @@ use crate::http::{Listener, Tls};
 use crate::market::{self, MarketData};
 use crate::metrics::{self, Part, Sources};
 use crate::node::{self, Node};
+use crate::operate;
 use crate::page::Page;
 use crate::report;
 use crate::snapshots;
@@ -41,6 +42,8 @@ pub struct Running {
     pub trade: Option<SocketAddr>,
     /// Where metrics are; `None` when nobody asked for them, or in another process.
     pub metrics: Option<SocketAddr>,
+    /// Where the operator's page is; `None` when nobody asked for it, or in another process.
+    pub operate: Option<SocketAddr>,
     /// Where subscribers who join late get the books; `None` when nobody does here.
     pub snapshots: Option<SocketAddr>,
     /// The records, for whoever runs the services in its own process.
@@ -61,7 +64,7 @@ pub struct Running {
 /// Reads the files that a start would read, so that an error in them is known before. An expired certificate is an error
 /// here; a start only warns of it.
 pub fn check(config: &Config) -> anyhow::Result<()> {
-    let tls = config.tls.as_ref().filter(|_| !config.keys.is_empty());
+    let tls = config.tls.as_ref().filter(|_| !config.keys.is_empty() || config.operate.is_some());
     tls.map_or(Ok(()), |tls| Tls::read(tls)?.check_date(SystemClock::new().wall()))
 }
 
@@ -74,7 +77,8 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
 pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow::Result<Running> {
     selection.check(config)?;
     let trades = selection.runs(Service::Trade, config);
-    let tls = config.tls.as_ref().filter(|_| trades).map(Tls::read).transpose()?;
+    let secured = trades || selection.runs(Service::Operate, config);
+    let tls = config.tls.as_ref().filter(|_| secured).map(Tls::read).transpose()?;
     if let Some(Err(error)) = tls.as_ref().map(|tls| tls.check_date(SystemClock::new().wall())) {
         tracing::warn!("{error}. Clients refuse it: renew it, and send SIGHUP");
     }
@@ -99,6 +103,7 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
         public: address(&bound.public)?.unwrap_or(config.public),
         trade: address(&bound.trade)?,
         metrics: address(&bound.metrics)?,
+        operate: address(&bound.operate)?,
         snapshots: bound.snapshots.as_ref().map(snapshots::Listener::address).transpose()?,
         live: Arc::new(Live::watching(watch).beside(node.clone()).with_hours(&config.exchange)),
         trading: None,
@@ -115,7 +120,14 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
         running.trading = Some(trade::start(config, &running.live, &running.stop_follow)?);
     }
     running.start_writers(config, selection).context(THREAD)?;
-    running.start_api(config, selection, page, [bound.public, bound.trade]).context(THREAD)?;
+    let listeners = [bound.public, bound.trade];
+    running.start_api(config, selection, page.clone(), listeners).context(THREAD)?;
+    if let Some(listener) = bound.operate {
+        running.parts.push(Part::operate(listener.traffic()));
+        let desk = operate::Desk::new(config, running.live.clone())?;
+        let routes = || app::operators_router(operate::router(desk), page);
+        running.threads.push(listener.start(running.stop.subscribe(), routes).context(THREAD)?);
+    }
     if selection.has(Service::Feeds) {
         running.start_feeds(config, node, bound.snapshots).context(THREAD)?;
     }
@@ -278,14 +290,17 @@ impl Running {
     /// Takes the API keys, the sessions for orders and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
     /// the one before. Open connections stay.
     pub fn reload(&self, config: &Config) {
-        let Some(trading) = &self.trading else {
+        if self.trading.is_none() && self.tls.is_none() {
             return tracing::info!(
                 "reload: this process has no API keys and no certificate; other changes need a restart"
             );
-        };
-        for line in self.entitlements.reload(config).into_iter().chain(trading.reload_keys(config))
-        {
-            tracing::warn!("reload: {line}");
+        }
+        if let Some(trading) = &self.trading {
+            for line in
+                self.entitlements.reload(config).into_iter().chain(trading.reload_keys(config))
+            {
+                tracing::warn!("reload: {line}");
+            }
         }
         match (&self.tls, &config.tls) {
             (Some(current), Some(files)) => {

@@ -5,10 +5,11 @@
 
 use super::client::{Answer, new_id, settle};
 use super::line::{Error, Line, Socket, Transport, running};
-use super::rows::{Row, Venue};
+use super::rows::{self, Row, SessionRow, Venue};
 use super::wire::{Head, MAC_BYTES, Topic, Wish, mask_input};
 use crate::config::Config;
-use crate::exchange::act::{Deed, Operator, Why};
+use crate::exchange::act::{Deed, Operator, Refusal, Target, Why};
+use crate::exchange::event::Shown;
 use std::path::PathBuf;
 
 /// A request that waits for its signature. The venue takes it for 30 s, and from one [`Relay`] only.
@@ -46,10 +47,38 @@ impl Relay {
         operator: Operator,
         act: Option<(u64, Deed, Why)>,
     ) -> Result<Prepared, Error> {
+        self.request(operator, if act.is_some() { Topic::Act } else { Topic::Venue }, act, 0)
+    }
+
+    /// The request for a page of [`Relay::limits`] of `target`, or without one of [`Relay::sessions`]. All pages of one
+    /// list have the same id. `cursor`: 0, or what the page before gave.
+    pub fn prepare_page(
+        &self,
+        operator: Operator,
+        target: Option<(u64, Target)>,
+        cursor: u64,
+    ) -> Result<Prepared, Error> {
+        match target {
+            Some((id, target)) => self.request(
+                operator,
+                Topic::Act,
+                Some((id, Deed::Show { target }, Why::NONE)),
+                cursor,
+            ),
+            None => self.request(operator, Topic::Sessions, None, cursor),
+        }
+    }
+
+    fn request(
+        &self,
+        operator: Operator,
+        topic: Topic,
+        act: Option<(u64, Deed, Why)>,
+        cursor: u64,
+    ) -> Result<Prepared, Error> {
         let day = u64::from_str_radix(&running(&self.data)?.day, 16).or(Err(Error::Unreadable))?;
-        let topic = if act.is_some() { Topic::Act } else { Topic::Venue };
         let time = self.line.transport.clock().wall();
-        let head = Head { time, ..Head::request(topic, operator, day, new_id()?) };
+        let head = Head { time, cursor, ..Head::request(topic, operator, day, new_id()?) };
         let body = act.map(|(id, deed, why)| Wish { id, deed: deed.pack(), why }.bytes());
         Ok(Prepared {
             bytes: head.with(&body.unwrap_or_default()),
@@ -68,6 +97,37 @@ impl Relay {
         assert!(request.act.is_none(), "the request was prepared with an act");
         let answer = self.line.call(request.nonce, None, |_| request.signed(signature));
         Venue::of(&answer.map_err(|failure| failure.error)?.1).ok_or(Error::Unreadable)
+    }
+
+    /// A page of `Client::sessions`, and the cursor of the next one; 0 after the last.
+    pub fn sessions(
+        &mut self,
+        request: &Prepared,
+        signature: [u8; MAC_BYTES],
+    ) -> Result<(Vec<SessionRow>, u64), Error> {
+        self.page(request, signature)
+    }
+
+    /// A page of `Client::show`, and the cursor of the next one; 0 after the last.
+    pub fn limits(
+        &mut self,
+        request: &Prepared,
+        signature: [u8; MAC_BYTES],
+    ) -> Result<(Vec<Shown>, u64), Error> {
+        self.page(request, signature)
+    }
+
+    fn page<R: Row>(
+        &mut self,
+        request: &Prepared,
+        signature: [u8; MAC_BYTES],
+    ) -> Result<(Vec<R>, u64), Error> {
+        let answer = self.line.call(request.nonce, None, |_| request.signed(signature));
+        let (head, body) = answer.map_err(|failure| failure.error)?;
+        if head.refusal != 0 {
+            return Err(Refusal::from_byte(head.refusal).map_or(Error::Unreadable, Error::Refused));
+        }
+        Ok((rows::read(&body).ok_or(Error::Unreadable)?, head.cursor))
     }
 
     /// As `Client::act`, but the answer's key is masked. After [`Error::Unknown`], prepare the act again with the same

@@ -13,12 +13,13 @@ pub const SERVE_PUBLIC: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 80
 pub const SERVE_TRADE: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 8081);
 
 /// Keys that name an address, beside those of `[feed]`, and what counts where they are missing.
-const KEYS: [(&str, Option<SocketAddrV4>); 15] = [
+const KEYS: [(&str, Option<SocketAddrV4>); 16] = [
     ("gateway.listen", None),
     ("admin.listen", None),
     ("serve.public", Some(SERVE_PUBLIC)),
     ("serve.trade", Some(SERVE_TRADE)),
     ("serve.metrics", None),
+    ("serve.operate", None),
     ("serve.snapshots.listen", None),
     ("serve.feeds.level1.a", None),
     ("serve.feeds.level1.b", None),

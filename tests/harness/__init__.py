@@ -4,6 +4,7 @@ from . import config
 from .api import Api
 from .cluster import Cluster, cluster_of
 from .network import LOOPBACK, Host, veth_pair
+from .operators import Operator
 from .process import LONG, REPOSITORY, Process, faketime, program, rialto, run, until
 from .venue import Node, Services, Venue
 from .witness import Witnesses
@@ -16,6 +17,7 @@ __all__ = [
     "Cluster",
     "Host",
     "Node",
+    "Operator",
     "Process",
     "Services",
     "Venue",

@@ -331,6 +331,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "report::Standing",
         ],
     ),
+    ("operate", &["config", "follow", "http", "records", "values"]),
     ("services", &["*"]),
     ("main", &[]),
 ];

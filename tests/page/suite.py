@@ -2,7 +2,7 @@
 
     tests/run page -- [--picture docs/page.png] [--only TEXT] [--shots DIRECTORY]
 
-With `--real`, which tests/run gives, a trader's day is checked on a real exchange. The other checks need
+With `--real`, which tests/run gives, the days of a trader and of two operators are checked on a real exchange. The other checks need
 states that a real exchange seldom has, and use the mock server. `--picture` checks `rialto demo --serve`,
 and makes README's picture of it.
 """
@@ -17,6 +17,7 @@ from pathlib import Path
 
 import demo
 import figures  # noqa: F401 (it adds its checks)
+import operator_day
 import trader_day
 from browser import launch, log_in, order, page, venue
 from checks import CHECKS, SHOTS, check, fits, shot
@@ -523,6 +524,8 @@ def main() -> None:
             run("market_is_live", lambda: market(browser, exchange and exchange.public))
         if exchange and wanted.only in "an_order_lives_on_a_real_exchange":
             run("an_order_lives_on_a_real_exchange", lambda: trader_day.an_order_lives(browser, exchange))
+        if wanted.real and wanted.only in "two_operators_run_the_market":
+            run("two_operators_run_the_market", lambda: operator_day.two_operators_run_the_market(browser))
         browser.close()
     if wanted.picture:
         with sync_playwright() as playwright:

@@ -22,10 +22,10 @@ export class Problem extends Error {
   }
 }
 
-/** Sends a request, signed if there is a key, and returns its JSON. */
-export async function request(method, target, content) {
+/** Sends a request, signed if there is a key, and returns its JSON. `more`: further headers. */
+export async function request(method, target, content, more = {}) {
   const body = content === undefined ? "" : JSON.stringify(content);
-  const headers = body ? { "Content-Type": "application/json" } : {};
+  const headers = body ? { "Content-Type": "application/json", ...more } : { ...more };
   const signed = await sign(method, target, body);
   if (signed) {
     headers["X-Rialto-Key"] = signed.key;

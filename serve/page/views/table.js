@@ -13,9 +13,9 @@ const compare = (a, b) => (a === b ? 0 : a == null ? 1 : b == null ? -1 : a < b 
 /**
  * `columns`: {id, name, sort(row), view(row), number}; `rows` have an `id`; `onKey(event, row)` gets the keys of a row;
  * `onHold(row)` gets a long press of a finger; `chosen(row)` marks rows; `end(row)` is the last cell, without a head.
- * `more`: what stands below the last row, if the server has older ones.
+ * `more`: what stands below the last row, if the server has older ones. `onPick(row)` gets a click on a row.
  */
-export function Table({ label, columns, rows, first, empty, onKey, onHold, chosen, end, rowLabel, more }) {
+export function Table({ label, columns, rows, first, empty, onKey, onHold, onPick, chosen, end, rowLabel, more }) {
   const [drawn, setDrawn] = useState(DRAWN);
   const hold = useRef();
   const [order, setOrder] = useState({ by: first, down: true });
@@ -57,7 +57,8 @@ export function Table({ label, columns, rows, first, empty, onKey, onHold, chose
     <tbody onPointerEnter=${enter} onPointerLeave=${leave} onfocusin=${enter} onfocusout=${leave} onKeyDown=${moveFocus}
       onPointerUp=${release} onPointerCancel=${release}>
       ${shown.map((row, index) => html`<tr key=${row.id} data-stop tabindex=${index ? -1 : 0} class=${row.gone ? "gone" : chosen?.(row) ? "chosen" : ""}
-          aria-label=${rowLabel?.(row)} onKeyDown=${(event) => row.gone || onKey?.(event, row)} onPointerDown=${(event) => row.gone || press(event, row)}>
+          aria-label=${rowLabel?.(row)} onKeyDown=${(event) => row.gone || onKey?.(event, row)} onPointerDown=${(event) => row.gone || press(event, row)}
+          onClick=${() => row.gone || onPick?.(row)}>
         ${columns.map(({ id, view, number }) => html`<td class="${id} ${number ? "number" : ""}">${view(row)}</td>`)}
         ${end && html`<td class="end">${row.gone ? "Not open any more" : end(row)}</td>`}</tr>`)}
     </tbody>

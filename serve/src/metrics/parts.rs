@@ -65,6 +65,11 @@ impl Part {
         })
     }
 
+    /// Of the listener for operators.
+    pub fn operate(traffic: Arc<Traffic>) -> Part {
+        Part::new("operate", move |_| day::traffic("operate", &traffic).into())
+    }
+
     /// Of the multicast feeds.
     pub fn feeds(counts: Arc<Counts>) -> Part {
         Part::new("feeds", move |_| day::feeds(&counts).into())

@@ -180,6 +180,8 @@ impl Day {
     }
 
     fn check_books(&mut self) {
+        let open = self.records.market.open_orders().iter().map(|&count| u64::from(count));
+        assert_eq!(open.sum::<u64>(), u64::from(self.exchange.open_orders()));
         for locate in (1..=SYMBOLS as u16).map(Locate) {
             let book = &self.records.market.symbol(locate).unwrap().book;
             for side in [Side::Buy, Side::Sell] {

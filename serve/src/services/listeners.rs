@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 /// Under a limit of memory, listeners leave this much to all else, or half of the limit if that is less.
 const OTHER_BYTES: u64 = 256 << 20;
-/// Connections of the listener for metrics at most: a few scrapers.
+/// Connections of the listeners for metrics and for operators at most: a few scrapers or browsers.
 const SCRAPERS_MAX: u32 = 64;
 
 /// `None` = not in this process.
@@ -19,10 +19,11 @@ pub struct Listeners {
     pub public: Option<Listener>,
     pub trade: Option<Listener>,
     pub metrics: Option<Listener>,
+    pub operate: Option<Listener>,
     pub snapshots: Option<snapshots::Listener>,
 }
 
-/// Binds those of the selected services. `tls`: the certificate of the trading listener.
+/// Binds those of the selected services. `tls`: the certificate of the listeners for trading and for operators.
 pub fn bind(
     config: &Config,
     selection: &Selection,
@@ -38,7 +39,15 @@ pub fn bind(
         bound.transpose()
     };
     let public = bind(Service::Public, Some(config.public))?;
-    let trade = bind(Service::Trade, Some(config.trade))?.map(|trade| trade.with_tls(tls));
+    let trade = bind(Service::Trade, Some(config.trade))?.map(|trade| trade.with_tls(tls.clone()));
+    let operate = match bind(Service::Operate, config.operate) {
+        // Nobody named that port, and another program may have it.
+        Err(_) if config.is_practice => {
+            bind(Service::Operate, config.operate.map(|usual| SocketAddr::new(usual.ip(), 0)))
+        }
+        bound => bound,
+    };
+    let operate = operate?.map(|operate| operate.with_tls(tls));
     let metrics = bind(Service::Metrics, config.metrics)?;
     let snapshots = if selection.has(Service::Feeds) { bind_snapshots(config)? } else { None };
 
@@ -47,7 +56,7 @@ pub fn bind(
     // One listener that is full leaves files for the other one, and for the logs.
     let (bytes, files) = ((bytes - OTHER_BYTES.min(bytes / 2)) / count, files / 4 * 3);
     let [public, trade] = [public, trade].map(|listener| Some(listener?.within(bytes, files)));
-    Ok(Listeners { public, trade, metrics, snapshots })
+    Ok(Listeners { public, trade, metrics, operate, snapshots })
 }
 
 fn access(config: &Config, service: Service) -> Access {
@@ -66,7 +75,8 @@ fn access(config: &Config, service: Service) -> Access {
         Service::Trade => open,
         _ => {
             let limits = Limits { connections_max: SCRAPERS_MAX, ..config.limits };
-            Access { origins: Vec::new(), prefix: None, limits, ..open }
+            let prefix = config.prefix.clone().filter(|_| service == Service::Operate);
+            Access { origins: Vec::new(), prefix, limits, ..open }
         }
     }
 }

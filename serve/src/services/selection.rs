@@ -25,13 +25,15 @@ pub enum Service {
     Report,
     /// The listener `serve.metrics`.
     Metrics,
+    /// The listener `serve.operate`.
+    Operate,
 }
 
 impl Service {
     /// All of them.
-    pub const ALL: [Service; 6] = {
+    pub const ALL: [Service; 7] = {
         use Service::*;
-        [Public, Trade, Feeds, Store, Report, Metrics]
+        [Public, Trade, Feeds, Store, Report, Metrics, Operate]
     };
 
     /// Its name in `--only`, in files and in metrics.
@@ -43,6 +45,7 @@ impl Service {
             Service::Store => "store",
             Service::Report => "report",
             Service::Metrics => "metrics",
+            Service::Operate => "operate",
         }
     }
 
@@ -53,6 +56,7 @@ impl Service {
             Service::Store if !config.store => Some("serve.store is false"),
             Service::Report if config.reports == Reports::Off => Some("serve.reports is \"off\""),
             Service::Metrics if config.metrics.is_none() => Some("serve.metrics is not set"),
+            Service::Operate if config.operate.is_none() => Some("serve.operate is not set"),
             _ => None,
         }
     }
@@ -122,6 +126,7 @@ impl Selection {
             (Service::Trade, ["records", "delayed"]),
             (Service::Public, ["public-records", "public-delayed"]),
             (Service::Metrics, ["metrics-records", "metrics-delayed"]),
+            (Service::Operate, ["operate-records", "operate-delayed"]),
         ];
         states.into_iter().find(|(service, _)| self.has(*service)).map(|(_, names)| names)
     }
@@ -188,7 +193,7 @@ mod tests {
     #[test]
     fn each_process_saves_states_of_its_own() {
         let names = Service::ALL.iter().filter_map(|service| only(service.name()).states());
-        assert_eq!(names.flatten().collect::<BTreeSet<_>>().len(), 6);
+        assert_eq!(names.flatten().collect::<BTreeSet<_>>().len(), 8);
         assert_eq!(only("api").states(), Selection::default().states());
         assert!("feeds,".parse::<Selection>().unwrap_err().contains("public, trade, feeds"));
     }

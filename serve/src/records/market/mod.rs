@@ -91,6 +91,10 @@ pub struct Market {
     symbols: Vec<SymbolRecords>,
     by_name: BTreeMap<Symbol, Locate>,
     orders: Orders,
+    /// Resting orders by session.
+    open: Vec<u32>,
+    /// The session of the last accepted order: `Rested` names none.
+    entering: SessionSlot,
     /// Of the whole market.
     pub halt: Option<Halt>,
     /// Event that last added a symbol or set one of its limits; 0 = none did.
@@ -107,6 +111,8 @@ impl Market {
             symbols: Vec::new(),
             by_name: BTreeMap::new(),
             orders: Orders::new(genesis.capacities.orders_max),
+            open: vec![0; genesis.sessions_max()],
+            entering: SessionSlot(0),
             halt: None,
             listed: Seq(0),
             midnight: genesis.midnight,
@@ -200,6 +206,11 @@ impl Market {
         &self.symbols
     }
 
+    /// Resting orders of each session, by slot.
+    pub fn open_orders(&self) -> &[u32] {
+        &self.open
+    }
+
     /// The ITCH state that all symbols have, if it is the same.
     pub fn common_state(&self) -> Option<u8> {
         let first = self.symbols.first()?.state;
@@ -207,8 +218,19 @@ impl Market {
     }
 
     pub(super) fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
-        let Market { orders, symbols, .. } = self;
+        let Market { orders, symbols, open, entering, .. } = self;
+        if matches!(event.body, EventBody::Accepted(_) | EventBody::Replaced(_)) {
+            *entering = event.head.session;
+        }
         orders.apply(event, |change| {
+            let (session, by) = match change.kind {
+                ChangeKind::Added => (*entering, 1),
+                ChangeKind::Reduced => (event.head.session, 0),
+                ChangeKind::Gone => (event.head.session, -1),
+            };
+            if let Some(open) = open.get_mut(usize::from(session.0)) {
+                *open = open.saturating_add_signed(by);
+            }
             let index = usize::from(change.locate.0).checked_sub(1);
             if let Some(symbol) = index.and_then(|index| symbols.get_mut(index)) {
                 symbol.book.change(seq, &change);

@@ -1,0 +1,85 @@
+// Every act that the page offers: its fields, and what it will do, in words. The exchange decides what is allowed.
+
+import { shares } from "../state/numbers.js";
+
+/** Kinds of targets: [kind, title, its list in the state]. The kind is also the field of a deed that names the target. */
+export const KINDS = [["market", "Market"], ["symbol", "Symbol", "symbols"], ["firm", "Firm", "firms"],
+  ["account", "Account", "accounts"], ["user", "Session", "sessions"]];
+
+/** "1 order", "1,204 orders" */
+export const count = (number, thing) => `${shares(number)} ${thing}${number === 1 ? "" : "s"}`;
+
+// A field is {name, label}, with `options` ([value, text]) for a choice, or `empty` (what no entry means) if it is optional.
+const choice = (name, label, ...options) => ({ name, label, options: options.map((o) => (Array.isArray(o) ? o : [o, o])) });
+const optional = (empty, ...names) => names.map((name) => ({ name, label: name, empty }));
+const MEMBER_LIMITS = ["order_quantity_max", "order_notional_max", "day_shares_max", "open_orders_max", "collar_percent"];
+const MODES = ["none", "newest", "oldest", "both", "decrement"];
+const FIRM = { name: "firm", label: "Firm" };
+const TRANSFER = [{ name: "amount", label: "Cash, or shares" }, { name: "symbol", label: "Symbol of the shares", empty: "cash" },
+  { name: "id", label: "Id of the transfer" }];
+const moved = ({ amount, symbol }) => `${amount || "…"} ${symbol ? `shares of ${symbol}` : "in cash"}`;
+const orders = (row) => (row?.open_orders == null ? "open orders" : count(row.open_orders, "open order"));
+
+// `says(target, values, row)` gives what happens, and the rest. `typed`: the target's name confirms it. `second`: it needs a
+// second person where the venue asks for one. `looks`: it changes nothing, and needs no reason.
+const halt = { label: "Halt", act: "halt", fields: [{ name: "code", label: "Reason code for the feed", empty: "none" }],
+  says: (it) => [`Trading stops at once in ${it}.`, "New orders and changes are refused. Open orders stay, and can be canceled. Traders see the reason."] };
+const resume = { label: "Resume", act: "resume", says: (it) => [`Trading resumes at once in ${it}.`, "Open orders have kept their places."] };
+const cancel = { label: "Cancel orders", title: "Cancel the orders of", act: "cancel", typed: true,
+  says: (it, _, row) => [`This cancels the ${orders(row)} of ${it}.`, "They cannot be brought back. New orders are still accepted."] };
+const limits = (...names) => [
+  { label: "Set limit", title: "Set a limit of", act: "limit", fields: [choice("limit", "Limit", ...names), { name: "value", label: "Value, or none" }],
+    says: (it, { limit, value }) => [`${limit} of ${it} becomes ${value || "…"}.`, "It applies at once. Open orders stay."] },
+  { label: "Limits", title: "Show the limits of", act: "show", looks: true, says: () => ["", "Asks the exchange for each limit and its present use."] },
+];
+const restrict = { label: "Restrict", title: "Restrict a symbol for", act: "restrict",
+  fields: [{ name: "symbol", label: "Symbol" }, choice("on", "It becomes", ["true", "restricted"], ["false", "allowed"])],
+  says: (it, { symbol, on }) => [`Orders of ${it} in ${symbol || "…"} are ${on === "true" ? "refused" : "accepted again"}.`, "Open orders stay."] };
+const add = (rest, ...fields) => ({ label: "Add", act: "add", adds: true, second: true, typed: true, fields,
+  says: (it) => [`This adds ${it}, also for later days.`, rest] });
+
+export const ACTS = {
+  market: [{ ...halt, typed: true }, { ...resume, says: () => ["Trading resumes at once.", "Symbols that are halted themselves stay halted."] }, cancel,
+    ...limits("matches_max"),
+    { label: "Close", act: "close", second: true, typed: true, says: () => ["Trading ends for today.", "The market cannot be opened again before the next day."] }],
+  symbol: [halt, resume, cancel, ...limits("band_percent", "reference", "price_min", "price_max"),
+    { label: "Split", act: "split", second: true, typed: true, fields: [{ name: "new", label: "New shares" }, { name: "old", label: "For old shares" }],
+      says: (it, v) => [`On the next day, holders of ${it} have ${v.new || "…"} shares for every ${v.old || "…"}.`, "Holdings and the reference price change. It replaces an earlier split of today."] },
+    { label: "Dividend", title: "Pay a dividend on", act: "dividend", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share" }],
+      says: (it, v) => [`Who holds ${it} at the close gets ${v.per_share || "…"} for each share on the next day.`, "It replaces an earlier dividend of today."] },
+    add("It trades at once. Nobody has shares of it until they are deposited.",
+      ...optional("default", "tick", "lot", "price_min", "price_max", "protection"), ...optional("none", "reference", "band_percent"))],
+  firm: [
+    { label: "Block", act: "block", typed: true, fields: [choice("cancel", "Open orders", ["true", "Cancel all"], ["false", "Keep"])],
+      says: (it, v, row) => [`All sessions of ${it} are disconnected at once${row ? ` (${row.logged_in} logged in)` : ""}, and cannot log in again.`,
+        `This ${v.cancel === "true" ? "cancels" : "keeps"} its ${orders(row)}. Other firms continue to trade.`] },
+    { label: "Unblock", act: "unblock", says: (it) => [`The sessions of ${it} can log in again.`, "This also ends a block by its own risk officer."] },
+    cancel, ...limits(...MEMBER_LIMITS), restrict,
+    { label: "Self-match", title: "Set self-match prevention of", act: "self_match", fields: [choice("mode", "Mode", ...MODES)],
+      says: (it, { mode }) => [`New orders of ${it} that name no mode get "${mode}".`, "Open orders keep theirs."] },
+    add("It needs an account and a session to trade.", ...optional("none", ...MEMBER_LIMITS), choice("self_match", "self_match", ...MODES))],
+  account: [
+    { label: "Deposit", title: "Deposit to", act: "deposit", second: true, typed: true, fields: TRANSFER,
+      says: (it, v) => [`This adds ${moved(v)} to ${it}.`, "A second transfer with this id changes nothing."] },
+    { label: "Withdraw", title: "Withdraw from", act: "withdraw", second: true, typed: true, fields: TRANSFER,
+      says: (it, v) => [`This takes ${moved(v)} from ${it}.`, "What open orders hold cannot be taken. A second transfer with this id changes nothing."] },
+    { label: "Verify", act: "verify", fields: [choice("verified", "It becomes", ["true", "verified"], ["false", "not verified"])],
+      says: (it, v) => [`Orders of ${it} are ${v.verified === "true" ? "accepted" : "refused"} from now on.`, "The record has your name and the time."] },
+    cancel, ...limits(...MEMBER_LIMITS), restrict,
+    add("It has no cash and no shares.", FIRM, choice("verified", "It is", ["true", "verified"], ["false", "not verified"]), ...optional("none", ...MEMBER_LIMITS))],
+  user: [
+    { label: "New key", title: "Replace the key of", act: "new_key", typed: true,
+      says: (it) => [`The old key of ${it} stops working, and its login ends at once.`, "The new key is shown here once."] },
+    { label: "Disconnect", act: "disconnect", says: (it) => [`The login of ${it} ends at once.`, "It may log in again."] },
+    cancel, ...limits("rate", "burst"),
+    add("Its key is shown once, when the act is done.", FIRM, { name: "account", label: "Default account" },
+      { name: "allow", label: "Networks that may log in" }, ...optional("default", "rate", "burst"))],
+};
+
+/** The second person's answer to a request, as an act whose target is the request's number. */
+export function decision(request, approves) {
+  const asked = `${request.by} asked${request.why ? `: ${request.why}` : "."}`;
+  return approves
+    ? { label: "Approve", act: "approve", request, typed: true, says: () => [`This takes effect at once: ${request.deed}.`, asked] }
+    : { label: "Decline", act: "decline", request, says: () => [`This does not happen: ${request.deed}.`, asked] };
+}

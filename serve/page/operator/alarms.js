@@ -1,0 +1,39 @@
+// What needs an operator now, as sentences. The thresholds are those of sysconfig/prometheus/rialto.rules.yml.
+
+const STATUS_OLD_MS = 1000;
+const BEHIND_MS = 1000;
+const BACKLOG_PERCENT = 25;
+const DISK_HOURS = 48;
+/** 0.01% of a day. */
+export const UNSERVED_MS = 8640;
+
+/** The exchange's status file, unless it says nothing about now. */
+export const current = (seen) => (seen.exchange === "running" && seen.status_age_ms <= STATUS_OLD_MS ? seen.status : null);
+
+export const backlog = (status) => Math.max(status.command_log.backlog_percent, status.event_log.backlog_percent);
+
+/** The worst first. */
+export function alarms({ seen, silent }) {
+  const status = current(seen);
+  const cluster = status?.cluster;
+  const runs = seen.exchange === "running";
+  return [
+    !runs && seen.exchange !== "ended" && `The exchange is ${seen.exchange}${seen.status?.cluster ? " on this host" : ""}.`,
+    runs && !status && "The exchange does not write status.json. It may be frozen, or its disk is full.",
+    status?.halted_before && `Command ${status.halted_before} crashed the exchange. It waits for operators.`,
+    status && status.mode !== "normal" && `The exchange ${status.mode === "halt" ? "has halted itself" : "takes cancels only"}.`,
+    cluster && cluster.level !== "full" && `The cluster's level is ${cluster.level}.`,
+    ...(cluster?.members ?? []).map((node) => node.role === "unreachable" && `Node ${node.id} does not answer.`),
+    runs && silent && `No act can be sent: ${silent}`,
+    status?.archive_error && `The archive has failed with error ${status.archive_error}.`,
+    status?.archive_waits && `The archiver cannot write: error ${status.archive_waits}.`,
+    status?.hot_tier_waits && `Shared memory takes no new segment: error ${status.hot_tier_waits}.`,
+    status && backlog(status) > BACKLOG_PERCENT && `${backlog(status)}% of the hot tier is not archived.`,
+    status?.snapshot.diverged && "The shadow computed other events than the exchange.",
+    status?.agents.nic?.link_down && "The network card has no link.",
+    status?.disk?.full_in_hours != null && status.disk.full_in_hours < DISK_HOURS && `The disk is full in ${status.disk.full_in_hours} hours.`,
+    seen.fault && `The log cannot be read, so tables and record are old: ${seen.fault}`,
+    seen.behind_ms > BEHIND_MS && `Tables and record are ${Math.round(seen.behind_ms / 1000)} s old.`,
+    seen.unserved_ms > UNSERVED_MS && "The exchange was unavailable for more than 0.01% of a day.",
+  ].filter(Boolean);
+}

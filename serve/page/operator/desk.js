@@ -1,0 +1,167 @@
+// The right column: one act at a time, its answer, and the requests that wait for a second person.
+
+import { shares } from "../state/numbers.js";
+import { get, set } from "../state/store.js";
+import { clock } from "../state/times.js";
+import { html } from "../vendor/htm-preact.js";
+import { Choice, focusDrawn, moveFocus } from "../views/parts.js";
+import { ACTS, count, decision, KINDS } from "./acts.js";
+import { act, newId, refresh } from "./link.js";
+
+const WHY_BYTES = 120;
+const OFFERED = 200; // names that the target's field suggests
+
+/** `sent`: the act as it was sent, until its answer is known. `answer`: {bad, title, text, limits}. */
+export const NO_DRAFT = { kind: "market", form: null, target: "", values: {}, why: "", typed: "", sent: null, busy: false, answer: null };
+
+const put = (parts) => set({ draft: { ...get().draft, ...parts } });
+
+/** What was confirmed is no longer what would be sent. Nothing changes while an answer is missing. */
+const edit = (parts) => get().draft.sent || put({ typed: "", answer: null, ...parts });
+
+export const chooseKind = (kind) => edit({ ...NO_DRAFT, kind });
+
+/** Makes a row of a table the target, but never while a confirmation is being typed. */
+export function chooseTarget(kind, target) {
+  const { draft } = get();
+  if (draft.typed) return;
+  edit(draft.kind === kind && !draft.form?.adds && !draft.form?.request ? { target } : { ...NO_DRAFT, kind, target });
+}
+
+function open(form) {
+  const values = Object.fromEntries((form.fields ?? []).map(({ name, options }) => [name, options?.[0][0] ?? ""]));
+  edit({ form, values, why: "", target: form.adds || get().draft.form?.adds ? "" : get().draft.target });
+  focusDrawn(".draft input, .draft .send");
+}
+
+function deedOf({ kind, form, target, values }) {
+  if (form.request) return { act: form.act, request: String(form.request.number) };
+  const entered = Object.entries(values).map(([name, value]) => [name, value.trim()]).filter(([, value]) => value);
+  const subject = form.adds ? { kind, name: target.trim() } : { [kind]: kind === "market" ? "true" : target.trim() };
+  return { act: form.act, ...subject, ...Object.fromEntries(entered) };
+}
+
+function told({ record, limits, canceled, is_canceling }) {
+  if (limits) return { title: limits.length ? "" : "No limits.", limits };
+  const { outcome, deed, refusal, lapses, request } = record;
+  const number = `Log number ${shares(record.number)}.`;
+  const orders = is_canceling ? "Orders are still being canceled." : canceled == null ? "" : `${count(canceled, "order")} canceled.`;
+  return {
+    done: { title: `Done: ${deed}.`, text: `${orders} ${number}` },
+    requested: { title: `Asked: ${deed}.`, text: `Nothing changes until another operator approves it, by ${clock(lapses)}. ${number}` },
+    declined: { title: `Declined: ${deed}.`, text: number },
+    repeated: { title: "Nothing changed.", text: `The same was asked for ${request ? `with log number ${shares(request)}` : "on an earlier day"}.` },
+    refused: { bad: true, title: `Refused: ${refusal}.`, text: `Nothing changed. ${number}` },
+  }[outcome];
+}
+
+/** Sends the draft. After a lost answer it sends the same again, with the same id. */
+async function send() {
+  const { draft, seen } = get();
+  const sent = draft.sent ?? { day: seen.day, wish: { id: newId(), why: draft.why.trim(), deed: deedOf(draft) } };
+  if (sent.day !== seen.day) {
+    return put({ answer: { bad: true, title: "Not sent: another day has begun.", text: `It would be a second act. Look in the record of ${sent.day}.` } });
+  }
+  put({ sent, busy: true, answer: null });
+  try {
+    const result = await act(sent.wish);
+    const answer = told(result);
+    if (result.key) set({ newKeys: [...get().newKeys, { deed: result.record.deed, key: result.key }] });
+    put({ sent: null, busy: false, typed: "", answer, ...(answer.bad || answer.limits ? {} : { form: null }) });
+    if (!get().draft.form) focusDrawn(".verbs button");
+    refresh().catch(() => {}); // the status line says why
+  } catch (problem) {
+    // An error of a repeat says nothing about the first attempt.
+    const unknown = problem.unknown || draft.sent;
+    const answer = unknown
+      ? { bad: true, title: "No answer. The act may be done.", text: `Sending it again is safe: it is the same act. Cause: ${problem.message}` }
+      : { bad: true, title: "Nothing changed:", text: problem.message };
+    put({ sent: unknown ? sent : null, busy: false, answer });
+  }
+}
+
+function Field({ label, value, options, empty, onEnter, ...more }) {
+  const onInput = (event) => onEnter(event.target.value);
+  return html`<label>${label}${options
+    ? html`<select value=${value} onInput=${onInput}>${options.map(([option, text]) => html`<option value=${option}>${text}</option>`)}</select>`
+    : html`<input value=${value} placeholder=${empty} onInput=${onInput} autocomplete="off" spellcheck=${false} ...${more} />`}</label>`;
+}
+
+function Draft({ state: { draft, seen, me } }) {
+  const { kind, form, values, why, typed, sent, busy } = draft;
+  const [, title, list] = KINDS.find(([name]) => name === kind);
+  const named = list && !form.request;
+  const name = form.request ? String(form.request.number) : named ? draft.target.trim() : "MARKET";
+  const it = form.request ? `request ${name}` : named ? `${title.toLowerCase()} ${name || "…"}` : "the market";
+  const rows = seen[list] ?? [];
+  const [main, rest] = form.says(it, values, named ? rows.find((row) => row.name === name) : { open_orders: seen.status?.open_orders });
+  const missing = [
+    !name && `Enter the ${title.toLowerCase()}.`,
+    ...(form.fields ?? []).map((field) => !field.empty && !values[field.name].trim() && `Enter: ${field.label}.`),
+    !form.looks && !form.request && !why.trim() && "Enter the reason.",
+    new TextEncoder().encode(why.trim()).length > WHY_BYTES && `The reason has more than ${WHY_BYTES} bytes.`,
+    form.typed && typed.trim() !== name && `Type ${name} to confirm.`,
+  ].find(Boolean);
+  const closed = busy || (missing && !sent);
+  const onSubmit = (event) => {
+    event.preventDefault();
+    if (!closed) send();
+  };
+  const heading = `${form.title ?? form.label} ${it}`;
+  return html`<form class="draft" onSubmit=${onSubmit} aria-label=${heading}>
+    <h2>${heading}</h2>
+    <fieldset disabled=${Boolean(sent)}>
+      <div class="fields">
+        ${named && html`<${Field} label=${title} value=${draft.target} list=${form.adds ? undefined : "names"} onEnter=${(target) => edit({ target })} />
+          <datalist id="names">${rows.filter((row) => row.name.startsWith(name)).slice(0, OFFERED).map((row) => html`<option value=${row.name} />`)}</datalist>`}
+        ${form.fields?.map(({ name, ...field }) => html`<${Field} key=${name} ...${field} value=${values[name]}
+          onEnter=${(value) => edit({ values: { ...get().draft.values, [name]: value } })} />`)}
+      </div>
+      ${!form.looks && html`<${Field} label="Why (kept in the record)" value=${why} empty=${form.request && "optional"} onEnter=${(why) => put({ why })} />`}
+      <p class="says"><b>${main}</b> ${rest}</p>
+      ${form.typed && html`<${Field} label="Type ${name || "the name"} to confirm" value=${typed} onEnter=${(typed) => put({ typed })} />`}
+    </fieldset>
+    <button class="send ${closed ? "closed" : ""}" aria-disabled=${String(Boolean(closed))}>
+      ${busy ? "Sending…" : sent ? "Send it again" : form.second && me.second ? "Ask a second operator" : heading}</button>
+    <p class="hint">${sent && !busy
+      ? html`<button type="button" class="link" onClick=${() => put({ sent: null, form: null, typed: "", answer: null })}>Stop trying: I will look in the record</button>`
+      : missing}</p>
+  </form>`;
+}
+
+function Answer({ answer }) {
+  return html`<div class="answer" role="status">${answer && html`<p class=${answer.bad ? "mark" : ""}><b>${answer.title}</b> ${answer.text}</p>`}
+    ${answer?.limits?.length > 0 && html`<table><thead><tr>${["Limit", "Venue", "Own", "Used"].map((head) => html`<th>${head}</th>`)}</tr></thead>
+      <tbody>${answer.limits.map((row) => html`<tr><td>${row.limit} ${row.symbol}</td><td>${row.venue || "none"}</td><td>${row.own}</td><td>${row.used}</td></tr>`)}</tbody></table>`}</div>`;
+}
+
+function Requests({ state: { seen, me, draft } }) {
+  const button = (request, text, approves) => html`<button class="small" disabled=${Boolean(draft.sent)} aria-label="${text} request ${request.number}"
+    onClick=${() => open(decision(request, approves))}>${text}…</button> `;
+  return html`<section class="requests" aria-label="Requests">
+    <h3>${seen.requests?.length ? "Waiting for approval" : "No request waits"}</h3>
+    ${seen.requests?.map((request) => html`<div key=${request.number}>
+      <p>${request.by === me.operator ? "You ask" : `${request.by} asks`}: <b>${request.deed}</b></p>
+      <p class="hint">${request.why}</p><p class="hint">Request ${request.number}. Asked at ${clock(request.time)}, lapses at ${clock(request.lapses)}.</p>
+      ${request.by !== me.operator && button(request, "Approve", true)}${button(request, "Decline", false)}
+    </div>`)}
+  </section>`;
+}
+
+export function Desk({ state }) {
+  const { draft, newKeys } = state;
+  return html`<aside class="desk login" aria-label="Acts">
+    <${Choice} label="Act on" value=${draft.kind} options=${KINDS} onChoose=${chooseKind} />
+    <div class="verbs" role="toolbar" aria-label="Act" onKeyDown=${moveFocus}>
+      ${ACTS[draft.kind].map((form, at) => html`<button class="small" data-stop tabindex=${at ? -1 : 0} disabled=${Boolean(draft.sent)}
+        aria-pressed=${String(form === draft.form)} onClick=${() => open(form)}>${form.label}</button>`)}
+    </div>
+    <div class="work">
+      ${newKeys.map((shown) => html`<div class="mark secret" role="alert"><b>${shown.deed}.</b> Copy the key now: it is not shown again.
+        <code>${shown.key}</code><button class="small" onClick=${() => set({ newKeys: newKeys.filter((other) => other !== shown) })}>I have copied it</button></div>`)}
+      ${draft.form ? html`<${Draft} state=${state} />` : !draft.answer && html`<p class="hint">Choose an act${draft.target && ` on ${draft.target}`}. A click on a row makes it the target.</p>`}
+      <${Answer} answer=${draft.answer} />
+    </div>
+    <${Requests} state=${state} />
+  </aside>`;
+}

@@ -1,0 +1,105 @@
+// The way to the exchange. The service makes the bytes of a request, this tab signs them, and the service sends them to
+// the admin port. A signature that the port accepts brings a pass, with which the state is read once a second.
+
+import { request } from "../net/rest.js";
+import { get, set } from "../state/store.js";
+import { setZone } from "../state/times.js";
+
+const STATE_MS = 1000;
+const RENEW_MS = 5000;
+
+let key = null; // CryptoKey, which the browser does not give out again
+let operator = "";
+let pass = "";
+
+const hex = (bytes) => Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+const unhex = (text) => Uint8Array.from(text.match(/../g), (pair) => parseInt(pair, 16));
+const mac = (text) => crypto.subtle.sign("HMAC", key, unhex(text));
+const ask = (method, target, content) => request(method, target, content, pass ? { Authorization: `Bearer ${pass}` } : {});
+
+/** The id of a new act. The exchange makes one act of all that come with it. */
+export const newId = () => hex(crypto.getRandomValues(new Uint8Array(8)));
+
+async function relay(wish) {
+  const { bytes, ticket } = await ask("POST", "/v1/prepare", { operator, ...wish }).catch((problem) => {
+    throw Object.assign(new Error(problem.message), { status: problem.status }); // nothing was sent, so nothing is unknown
+  });
+  return ask("POST", "/v1/send", { ticket, signature: hex(await mac(bytes)) });
+}
+
+/** A list of the port, page by page. */
+async function list(wish) {
+  const all = [];
+  let cursor = 0;
+  do {
+    const { rows, next } = await relay({ ...wish, cursor });
+    all.push(...rows);
+    cursor = next;
+  } while (cursor);
+  return all;
+}
+
+/** Sends {deed, why, id}, and returns the answer. A new key comes masked, so that the service cannot read it. */
+export async function act(wish) {
+  if (wish.deed.act === "show") return { limits: await list(wish) };
+  const answer = await relay(wish);
+  if (!answer.key) return answer;
+  const mask = new Uint8Array(await mac(answer.key.mask_of));
+  return { ...answer, key: hex(unhex(answer.key.masked).map((byte, at) => byte ^ mask[at])) };
+}
+
+async function prove() {
+  const answer = await relay({});
+  pass = answer.pass;
+  set({ me: { operator, second: answer.two_people }, silent: "" });
+}
+
+/** Asks where the sessions have logged in from, while their table is shown. Without an answer it shows no address. */
+export async function askWho() {
+  const rows = get().tab === "user" ? await list({ sessions: true }).catch(() => []) : [];
+  set({ who: new Map(rows.map((row) => [row.user, row])) });
+}
+
+/** Reads the state now. */
+export async function refresh() {
+  try {
+    const seen = await ask("GET", `/v1/state?acts=${get().actsWanted}`);
+    setZone(seen.status?.hours?.zone);
+    set({ seen, lost: "" });
+  } catch (problem) {
+    set({ lost: problem.message });
+    throw problem;
+  }
+}
+
+async function repeat(pause, work) {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, pause));
+    await work();
+  }
+}
+
+/** A key that the exchange no longer takes ends the visit. Silence does not: the state is wanted most then. */
+const renew = () => prove().then(askWho, ({ status, message }) => set(status === 403 ? { me: null, loginError: message } : { silent: message }));
+
+let started = false;
+
+export async function signIn(name, text) {
+  try {
+    if (!globalThis.crypto?.subtle) throw new Error("This browser signs acts on HTTPS pages only.");
+    if (!/^[0-9a-f]{64}$/i.test(text)) throw new Error("A key has 64 hexadecimal digits. Copy it again.");
+    [operator, key] = [name, await crypto.subtle.importKey("raw", unhex(text), { name: "HMAC", hash: "SHA-256" }, false, ["sign"])];
+    await prove();
+    await refresh();
+  } catch (problem) {
+    return set({ me: null, loginError: problem.message });
+  }
+  if (started) return;
+  started = true;
+  repeat(RENEW_MS, () => get().me && renew());
+  // A service that was started again knows no earlier pass.
+  repeat(STATE_MS, () => get().me && refresh().catch((problem) => problem.status === 401 && renew()));
+}
+
+/** Nothing of a visit is stored, so a reload forgets key, pass and state. */
+export const signOut = () => location.reload();

@@ -1,0 +1,120 @@
+//! The routes of the operator's page: the state of the venue, and the way to the admin port.
+//!
+//! Consumes the records, `status.json`, and requests that a browser has signed. Must not know an operator's key: the
+//! exchange checks each signature.
+
+mod deeds;
+mod guard;
+mod relay;
+mod state;
+mod trends;
+
+pub use guard::hex;
+
+use crate::config::Config;
+use crate::follow::Live;
+use crate::http::{Problem, Strict};
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, HeaderValue, header};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use guard::Guard;
+use rialto::clock::{Clock, SystemClock};
+use rialto::types::Nanos;
+use serde::Deserialize;
+use serde_json::Value;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use trends::{Counts, Trends};
+
+/// Records that are further behind say nothing about the last second.
+const BEHIND_MS: u64 = 1_000;
+
+/// What the routes share.
+pub struct Desk {
+    exchange: rialto::config::Config,
+    live: Arc<Live>,
+    clock: SystemClock,
+    guard: Guard,
+    tickets: Mutex<relay::Tickets>,
+    trends: Mutex<Trends>,
+}
+
+impl Desk {
+    /// Fails if the host has no random numbers.
+    pub fn new(config: &Config, live: Arc<Live>) -> anyhow::Result<Desk> {
+        Ok(Desk {
+            exchange: config.exchange.clone(),
+            live,
+            clock: SystemClock::new(),
+            guard: Guard::new(config.tls.is_none() && config.proxies.is_empty())?,
+            tickets: Mutex::default(),
+            trends: Mutex::default(),
+        })
+    }
+
+    fn sample(&self) {
+        let ms = |time: Nanos| time.0 / 1_000_000;
+        let recent = state::status(&self.live, &self.exchange.data)
+            .and_then(|(status, _)| status.inside_recent_ns);
+        let counts = self.live.read(|records| {
+            (records.day().clone(), Counts::of(&records.tally, ms(self.clock.now())))
+        });
+        let (day, counts) = counts.filter(|_| self.live.standing().behind_ms <= BEHIND_MS).unzip();
+        let mut trends = locked(&self.trends);
+        trends.note_latency(recent, ms(self.clock.wall()));
+        trends.note_counts(day.as_deref().zip(counts));
+    }
+}
+
+fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// All routes. Call it inside the listener's runtime: it starts the task that samples the trends.
+pub fn router(desk: Desk) -> Router {
+    let desk = Arc::new(desk);
+    let sampled = desk.clone();
+    tokio::spawn(async move {
+        loop {
+            sampled.sample();
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    });
+    Router::new()
+        .route("/v1/prepare", post(relay::prepare))
+        .route("/v1/send", post(relay::send))
+        .route("/v1/state", get(state))
+        .route_layer(from_fn_with_state(desk.clone(), admit))
+        .with_state(desk)
+}
+
+async fn admit(
+    State(desk): State<Arc<Desk>>,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    desk.guard.check_site(request.headers())?;
+    let mut response = next.run(request).await;
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    Ok(response)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Wanted {
+    /// So many of the newest acts; all if it is missing.
+    acts: Option<usize>,
+}
+
+async fn state(
+    State(desk): State<Arc<Desk>>,
+    headers: HeaderMap,
+    Strict(Wanted { acts }): Strict<Wanted>,
+) -> Result<Json<Value>, Problem> {
+    desk.guard.check_pass(&headers, desk.clock.now())?;
+    let (data, acts) = (&desk.exchange.data, acts.unwrap_or(usize::MAX));
+    Ok(Json(state::all(&desk.live, data, &locked(&desk.trends), acts, desk.clock.wall())))
+}

@@ -1,0 +1,224 @@
+//! `POST /v1/prepare` makes the bytes of a request to the admin port, and `POST /v1/send` sends them with the browser's
+//! signature.
+
+use super::guard::hex;
+use super::state::{named, record};
+use super::{Desk, deeds, locked};
+use crate::http::Problem;
+use crate::values::Time;
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use rialto::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, new_id};
+use rialto::clock::Clock;
+use rialto::exchange::act::{Deed, Limit, Operator, Why};
+use rialto::exchange::event::Shown;
+use rialto::types::parse_hex;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// Requests that wait for their signature at most; the oldest makes room. A browser signs within milliseconds.
+const TICKETS_MAX: usize = 4_096;
+
+/// Prepared requests by their ticket, oldest first. Each is sent once, so a request that somebody has seen is of no use.
+pub type Tickets = VecDeque<(String, Topic, Prepared)>;
+
+/// What a request asks for.
+#[derive(Clone, Copy)]
+pub enum Topic {
+    SignIn,
+    Sessions,
+    Limits,
+    Act,
+}
+
+/// With neither `deed` nor `sessions` it signs in.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Wish {
+    operator: String,
+    deed: Option<deeds::Fields>,
+    #[serde(default)]
+    why: String,
+    /// Of the act: 16 hexadecimal digits.
+    #[serde(default)]
+    id: String,
+    /// Asks where the sessions have logged in from.
+    #[serde(default)]
+    sessions: bool,
+    /// `next` of the list's last page.
+    #[serde(default)]
+    cursor: u64,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Signed {
+    ticket: String,
+    signature: String,
+}
+
+fn body<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Problem> {
+    serde_json::from_slice(bytes)
+        .map_err(|error| Problem::bad_request(format!("the body cannot be read: {error}")))
+}
+
+pub async fn prepare(
+    State(desk): State<Arc<Desk>>,
+    headers: HeaderMap,
+    bytes: Bytes,
+) -> Result<Json<Value>, Problem> {
+    let mut wish: Wish = body(&bytes)?;
+    // The name is not repeated: somebody may have typed the key there, and the detail is logged.
+    let operator = Operator::new(&wish.operator).ok_or_else(|| {
+        Problem::bad_request("an operator's name has 1 to 16 characters of A-Z, 0-9 and -")
+    })?;
+    if wish.deed.is_some() || wish.sessions {
+        desk.guard.check_pass(&headers, desk.clock.now())?;
+    }
+    let relay = Relay::of(&desk.exchange).map_err(problem)?;
+    let (topic, prepared) = match (wish.deed.take().map(deeds::read), wish.sessions) {
+        (None, false) => (Topic::SignIn, relay.prepare(operator, None)),
+        (None, true) => (Topic::Sessions, relay.prepare_page(operator, None, wish.cursor)),
+        (Some(_), true) => return Err(Problem::bad_request("give deed or sessions, not both")),
+        (Some(Err(fault)), _) => return Err(Problem::bad_request(fault)),
+        (Some(Ok(Deed::Show { target })), _) => {
+            (Topic::Limits, relay.prepare_page(operator, Some((wish.id()?, target)), wish.cursor))
+        }
+        (Some(Ok(deed)), _) => (Topic::Act, relay.prepare(operator, Some(wish.act(deed)?))),
+    };
+    let prepared = prepared.map_err(problem)?;
+    let ticket = format!("{:016x}", new_id().map_err(problem)?);
+    let answer = json!({"ticket": ticket, "bytes": hex(&prepared.bytes)});
+    let mut tickets = locked(&desk.tickets);
+    if tickets.len() == TICKETS_MAX {
+        tickets.pop_front();
+    }
+    tickets.push_back((ticket, topic, prepared));
+    Ok(Json(answer))
+}
+
+impl Wish {
+    fn id(&self) -> Result<u64, Problem> {
+        let id = parse_hex(&self.id).map(u64::from_be_bytes);
+        id.ok_or_else(|| Problem::bad_request("id: must have 16 hexadecimal digits"))
+    }
+
+    fn act(&self, deed: Deed) -> Result<(u64, Deed, Why), Problem> {
+        let decides = matches!(deed, Deed::Approve { .. } | Deed::Decline { .. });
+        let why = Why::new(self.why.trim()).filter(|why| decides || !why.is_empty()).ok_or_else(
+            || {
+                Problem::bad_request(format!(
+                    "why: must be one line of 1 to {} bytes",
+                    Why::BYTES_MAX
+                ))
+            },
+        )?;
+        Ok((self.id()?, deed, why))
+    }
+}
+
+pub async fn send(State(desk): State<Arc<Desk>>, bytes: Bytes) -> Result<Json<Value>, Problem> {
+    let Signed { ticket, signature } = body(&bytes)?;
+    let signature = parse_hex(&signature)
+        .ok_or_else(|| Problem::bad_request("signature: must have 64 hexadecimal digits"))?;
+    let taken = {
+        let mut tickets = locked(&desk.tickets);
+        tickets.iter().rposition(|(own, ..)| *own == ticket).and_then(|at| tickets.remove(at))
+    };
+    let (_, topic, prepared) = taken.ok_or_else(|| {
+        Problem::new(
+            StatusCode::CONFLICT,
+            "unknown_ticket",
+            "the ticket was used or has expired: prepare the request again",
+        )
+    })?;
+    let sent = tokio::task::spawn_blocking(move || ask(&desk, topic, &prepared, signature)).await;
+    let failed = |_| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "outcome_unknown", "the service has failed")
+    };
+    sent.map_err(failed)?.map(Json)
+}
+
+/// Blocks until the port has answered, for at most 10 s.
+fn ask(
+    desk: &Desk,
+    topic: Topic,
+    request: &Prepared,
+    signature: [u8; 32],
+) -> Result<Value, Problem> {
+    let mut relay = Relay::of(&desk.exchange).map_err(problem)?;
+    Ok(match topic {
+        Topic::SignIn => {
+            let venue = relay.venue(request, signature).map_err(problem)?;
+            if !venue.member.is_blank() {
+                let detail = "this page shows all firms, so it is for the venue's operators. A risk officer uses `rialto admin`";
+                return Err(Problem::new(StatusCode::FORBIDDEN, "risk_officer", detail));
+            }
+            json!({"pass": desk.guard.pass(desk.clock.now()), "two_people": venue.two_people})
+        }
+        Topic::Sessions => {
+            let (rows, next) = relay.sessions(request, signature).map_err(problem)?;
+            json!({"rows": rows.iter().filter_map(session).collect::<Value>(), "next": next})
+        }
+        Topic::Limits => {
+            let (rows, next) = relay.limits(request, signature).map_err(problem)?;
+            let rows = rows.iter().map(limit).collect::<Option<Value>>();
+            json!({"rows": rows.ok_or_else(|| problem(Error::Unreadable))?, "next": next})
+        }
+        Topic::Act => {
+            let answer = relay.act(request, signature).map_err(problem)?;
+            json!({
+                "record": record(&answer.record),
+                "canceled": match answer.sweep {
+                    Sweep::Canceled(count) => Some(count),
+                    _ => None,
+                },
+                "is_canceling": answer.sweep == Sweep::Running,
+                "key": answer.key.map(|masked| json!({"masked": hex(&masked), "mask_of": hex(&request.key_mask)})),
+            })
+        }
+    })
+}
+
+/// `None` unless it is logged in.
+fn session(row: &SessionRow) -> Option<Value> {
+    let from = row.address().filter(|_| row.logged_in)?;
+    Some(json!({"user": row.user.text(), "from": from.ip().to_string(), "since": Time(row.since)}))
+}
+
+fn limit(shown: &Shown) -> Option<Value> {
+    let limit = Limit::from_byte(shown.limit)?;
+    let text = |value: u64| match limit {
+        _ if value == 0 => String::new(),
+        Limit::Restricted => "yes".into(),
+        _ => limit.value_text(value),
+    };
+    Some(json!({
+        "limit": limit.text(),
+        "symbol": named(shown.symbol),
+        "venue": text(shown.venue),
+        "own": text(shown.own),
+        "used": text(shown.used),
+    }))
+}
+
+fn problem(error: Error) -> Problem {
+    let (status, code) = match &error {
+        // Its own text is for the command line.
+        Error::Unknown { why, .. } => {
+            return Problem::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "outcome_unknown",
+                why.to_string(),
+            );
+        }
+        Error::Denied(Denial::Key | Denial::Address) => (StatusCode::FORBIDDEN, "denied"),
+        Error::Refused(_) | Error::IdUsed(_) => (StatusCode::CONFLICT, "refused"),
+        _ => (StatusCode::SERVICE_UNAVAILABLE, "no_exchange"),
+    };
+    Problem::new(status, code, error.to_string())
+}

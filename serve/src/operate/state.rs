@@ -1,0 +1,223 @@
+//! `GET /v1/state`: the venue as the page shows it, from the records, `status.json` and the trends. What is not known is
+//! null or missing, never 0.
+
+use super::trends::Trends;
+use crate::follow::Live;
+use crate::records::{MarketState, Records};
+use crate::values::{Money, Time};
+use rialto::broker::reject_text;
+use rialto::exchange::act::{Limit, Outcome, Record};
+use rialto::exchange::roster::{Place, Roster};
+use rialto::status::Status;
+use rialto::types::*;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::sync::Arc;
+
+/// The status file of the day that the records have, and its age in ms.
+pub fn status(live: &Live, data: &Path) -> Option<(Status, u64)> {
+    let path = data.join(&*live.read(|records| records.day().clone())?).join("status.json");
+    let age = path.metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default();
+    Some((Status::read(&path).ok()?, age.as_millis() as u64))
+}
+
+/// One act. Texts are plain: the page never makes markup of them.
+pub fn record(Record { acted, deed, why }: &Record) -> Value {
+    let (outcome, refusal) = match acted.outcome() {
+        Outcome::Done => ("done", None),
+        Outcome::Requested => ("requested", None),
+        Outcome::Declined => ("declined", None),
+        Outcome::Repeated => ("repeated", None),
+        Outcome::Refused(refusal) => ("refused", Some(refusal.text())),
+    };
+    json!({
+        "number": acted.number.0,
+        "time": Time(acted.time),
+        "by": acted.by.text(),
+        "asked_by": named(acted.asked_by),
+        "member": named(acted.member),
+        "deed": deed.to_string(),
+        "why": why.to_string(),
+        "outcome": outcome,
+        "refusal": refusal,
+        "request": (acted.request.0 != 0).then_some(acted.request.0),
+        "lapses": (acted.lapses.0 != 0).then_some(Time(acted.lapses)),
+    })
+}
+
+/// `None` for a blank name.
+pub fn named<const N: usize>(name: Alpha<N>) -> Option<String> {
+    (!name.is_blank()).then(|| name.text())
+}
+
+/// Everything, with the newest `acts` acts. O(names + acts).
+pub fn all(live: &Live, data: &Path, trends: &Trends, acts: usize, now: Nanos) -> Value {
+    let standing = live.standing();
+    // Who is behind does not know what has happened since.
+    let is_current = standing.behind_records == 0;
+    let day =
+        live.read(|records| Day::of(records, acts, if is_current { now } else { records.time() }));
+    let mut state = day.map_or(json!({}), |day| day.json(trends));
+    let (status, age) = status(live, data).unzip();
+    let reason = |(count, code)| json!({"reason": reject_text(code), "code": code, "count": count});
+    for (key, value) in [
+        ("now", json!(now.0 / 1_000_000)),
+        ("exchange", json!(standing.exchange.text())),
+        ("behind_ms", json!(standing.behind_ms)),
+        ("fault", json!(standing.fault)),
+        ("status", json!(status)),
+        ("status_age_ms", json!(age)),
+        ("latency", json!(trends.latency)),
+        ("recent_seconds", json!(trends.seconds())),
+        (
+            "rejects",
+            json!(trends.reasons().map(|all| all.into_iter().map(reason).collect::<Vec<_>>())),
+        ),
+    ] {
+        state[key] = value;
+    }
+    state
+}
+
+/// What is copied under the lock of the records.
+struct Day {
+    name: Arc<str>,
+    market: MarketState,
+    unserved_ns: Option<u64>,
+    roster: Arc<Roster>,
+    /// By locate - 1: ITCH state, last price, volume.
+    symbols: Vec<(u8, Option<Price>, u64)>,
+    /// By slot.
+    logged_in: Vec<bool>,
+    open_orders: Vec<u32>,
+    acts_total: usize,
+    acts: Vec<Record>,
+    requests: Vec<Record>,
+}
+
+impl Day {
+    fn of(records: &Records, acts: usize, now: Nanos) -> Day {
+        let (tally, journal, symbols) =
+            (&records.tally, records.journal(), records.market.symbols());
+        Day {
+            name: records.day().clone(),
+            market: records.state(),
+            unserved_ns: tally.knows_outages().then(|| tally.unserved_ns(now)),
+            roster: records.roster().clone(),
+            symbols: symbols
+                .iter()
+                .map(|s| (s.state, s.statistics.last, s.statistics.volume))
+                .collect(),
+            logged_in: tally.logged_in().to_vec(),
+            open_orders: records.market.open_orders().to_vec(),
+            acts_total: journal.records().len(),
+            acts: journal.records().iter().rev().take(acts).copied().collect(),
+            requests: journal.waiting(now).copied().collect(),
+        }
+    }
+
+    fn json(&self, trends: &Trends) -> Value {
+        let (sessions, firms, all) = self.members(trends);
+        json!({
+            "day": &*self.name,
+            "market": match self.market {
+                MarketState::Closed => "closed",
+                MarketState::Open => "open",
+                MarketState::CancelsOnly => "cancels only",
+                MarketState::Halted => "halted",
+            },
+            "unserved_ms": self.unserved_ns.map(|ns| ns / 1_000_000),
+            "orders_per_second": all.map(|[orders, _]| orders),
+            "rejected": all.map(|[_, rejects]| rejects),
+            "sessions": sessions,
+            "firms": firms,
+            "accounts": self.accounts(),
+            "symbols": self.symbols(),
+            "acts_total": self.acts_total,
+            "acts": self.acts.iter().map(record).collect::<Value>(),
+            "requests": self.requests.iter().map(record).collect::<Value>(),
+        })
+    }
+
+    /// Sessions, firms, and the orders a second and rejects of all.
+    fn members(&self, trends: &Trends) -> (Value, Value, Option<[u64; 2]>) {
+        let Roster { sessions, firms, .. } = &*self.roster;
+        let known = |count: u64| trends.seconds().map(|_| count);
+        let (mut sums, mut all) = (vec![[0; 5]; firms.len()], [0; 2]);
+        let sessions = sessions.iter().enumerate().map(|(slot, session)| {
+            let logged_in = self.logged_in.get(slot) == Some(&true);
+            let open = self.open_orders.get(slot).copied().unwrap_or(0);
+            let [orders, rejects] = trends.of_session(slot).unwrap_or_default();
+            let firm = usize::from(session.spec.firm);
+            let own = [1, logged_in.into(), open.into(), orders, rejects];
+            sums[firm].iter_mut().zip(own).for_each(|(sum, own)| *sum += own);
+            all = [all[0] + orders, all[1] + rejects];
+            json!({
+                "name": session.spec.user.text(),
+                "firm": firms[firm].name.text(),
+                "logged_in": logged_in,
+                "open_orders": open,
+                "orders_per_second": known(orders),
+                "rejects": known(rejects),
+            })
+        });
+        let sessions = sessions.collect();
+        let firms = firms.iter().zip(sums).map(|(firm, [sessions, logged_in, open, orders, rejects])| {
+            json!({
+                "name": firm.name.text(),
+                "blocked": firm.blocked().then_some(if firm.blocks[0] { "the venue" } else { "itself" }),
+                "sessions": sessions,
+                "logged_in": logged_in,
+                "open_orders": open,
+                "open_percent": (open * 100).checked_div(firm.controls.bounds().of(Limit::OpenOrders)),
+                "orders_per_second": known(orders),
+                "rejects": known(rejects),
+            })
+        });
+        (sessions, firms.collect(), trends.seconds().map(|_| all))
+    }
+
+    fn accounts(&self) -> Value {
+        let roster = &self.roster;
+        let rows = roster.accounts.iter().zip(0..=u16::MAX).map(|(account, slot)| {
+            let mut limits = account.controls.bounds().to_string();
+            for (locate, _) in roster.restrictions(Place::Account(AccountSlot(slot))) {
+                limits += &format!(", no {}", roster.listing(locate).spec.symbol);
+            }
+            json!({
+                "name": account.name.text(),
+                "firm": roster.firms[usize::from(account.firm)].name.text(),
+                "verified": account.verified,
+                "limits": limits.trim_start_matches(", "),
+            })
+        });
+        rows.collect()
+    }
+
+    fn symbols(&self) -> Value {
+        let rows = self.roster.symbols.iter().zip(&self.symbols).map(
+            |(listing, &(state, last, volume))| {
+                let ((new, old), dividend) = (listing.split, listing.dividend.0.into());
+                let split = (new != old).then(|| format!("split {new} for {old}"));
+                let dividend = (dividend != 0)
+                    .then(|| format!("pays {}", Limit::Reference.value_text(dividend)));
+                json!({
+                    "name": listing.spec.symbol.text(),
+                    "state": match state {
+                        b'H' => "halted",
+                        b'P' => "cancels only",
+                        _ if self.market == MarketState::Closed => "closed",
+                        _ => "trading",
+                    },
+                    "halted": listing.halt.is_some(),
+                    "last": last.map(Money::from),
+                    "volume": volume,
+                    "price_min": Money::from(listing.spec.price_min),
+                    "price_max": Money::from(listing.spec.price_max),
+                    "next_day": split.into_iter().chain(dividend).collect::<Vec<_>>().join(", "),
+                })
+            },
+        );
+        rows.collect()
+    }
+}
