@@ -28,6 +28,7 @@ counters! {
         not_leader: "signed datagrams that came while this node did not lead",
         sequenced: "acts handed to the sequencer, repeats included",
         ring_full: "acts that found the ring to the sequencer full; the client repeats them",
+        read_errors: "times the event log could not be read; no request is answered until it can",
         acts: "acts that the exchange has answered, except those that only show limits",
         refused: "acts that the exchange has refused",
         unknown_name: "refused acts that name an unknown symbol, firm, account or user",

@@ -20,7 +20,7 @@ use crate::net::Port;
 use crate::ring::Producer;
 use crate::sequencer::inbound::submit;
 use crate::status;
-use crate::store::Reader;
+use crate::store::{ReadError, Reader};
 use crate::types::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
@@ -183,13 +183,10 @@ impl Service {
     }
 
     /// Reads on in the event log; false if more is waiting.
-    fn follow(&mut self, now: Nanos) -> bool {
+    fn follow(&mut self, now: Nanos) -> Result<bool, ReadError> {
         for _ in 0..EVENTS_MAX {
-            let record = match self.links.events.next() {
-                Ok(Some(record)) => record,
-                Ok(None) => return !self.links.events.is_held_up(),
-                // As for the other readers: a wrong answer is worse than none.
-                Err(error) => panic!("the admin port cannot read the event log: {error}"),
+            let Some(record) = self.links.events.next()? else {
+                return Ok(!self.links.events.is_held_up());
             };
             let event = Event::decode_with(record.kind, record.payload, |event| {
                 use EventBody::*;
@@ -209,7 +206,7 @@ impl Service {
                 self.on_answered(answered, now);
             }
         }
-        false
+        Ok(false)
     }
 
     fn on_answered(&mut self, answered: Answered, now: Nanos) {
@@ -410,8 +407,13 @@ impl<P: Port> Agent for Server<P> {
         let Server { service, port, .. } = self;
         // An answer must not be older than what the engine has committed.
         let done = match service.follow(now) {
-            true => port.receive(|bytes, from| service.on_datagram(bytes, from, now)),
-            false => 1,
+            Ok(true) => port.receive(|bytes, from| service.on_datagram(bytes, from, now)),
+            Ok(false) => 1,
+            // Trading goes on. The supervisor raises an alarm.
+            Err(_) => {
+                service.counters.read_errors.add(1);
+                port.receive(|_, _| {})
+            }
         };
         for (to, bytes) in service.outgoing.drain(..) {
             port.send(to, |out| {

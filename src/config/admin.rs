@@ -160,3 +160,67 @@ pub(super) fn read_admin(
     s.finish(faults);
     Some(AdminConfig { listen: listen?, two_people, request_seconds, operators })
 }
+
+#[cfg(all(test, feature = "cli"))]
+mod tests {
+    use super::*;
+    use crate::testing::MustReplace;
+
+    const EXAMPLE: &str = include_str!("../../rialto.toml");
+    const LISTEN: &str = "listen = \"127.0.0.1:0\"";
+
+    fn parse(text: &str) -> Result<Config, String> {
+        Config::parse("x.toml".as_ref(), text).map_err(|error| error.to_string())
+    }
+
+    #[track_caller]
+    fn assert_fault(text: &str, expected: &str) {
+        let told = parse(text).err().unwrap_or_default();
+        assert!(told.contains(expected) && told.lines().count() == 1, "{told}");
+    }
+
+    #[test]
+    fn a_risk_officer_is_no_second_person_and_cannot_void() {
+        let text = EXAMPLE.must_replace("two_people = false", "");
+        let config = parse(&text).unwrap();
+        assert!(config.operators.iter().map(|operator| &operator.name).eq(["OP-1", "OP-2"]));
+        assert_eq!(config.admin_addresses(), []);
+        let admin = config.admin.unwrap();
+        assert_eq!((admin.two_people, admin.request_seconds), (true, 900));
+        assert_eq!(admin.operator("ALFA-RISK").unwrap().firm, FirmName::new("ALFA"));
+
+        let officer =
+            |text: &str, name| text.must_replace(name, &format!("{name}\nfirm = \"BRVO\""));
+        let one = officer(&text, "name = \"OP-2\"");
+        assert_fault(&one, "admin.two_people = true: needs two tables [[operator]]");
+        assert_fault(&officer(&one, "name = \"OP-1\""), "needs at least one table [[operator]]");
+    }
+
+    #[test]
+    fn the_port_is_free_and_in_a_cluster_known_to_all() {
+        let at = |address: &str| EXAMPLE.must_replace(LISTEN, &format!("listen = \"{address}\""));
+        let addresses = |text: &str| format!("{:?}", parse(text).unwrap().admin_addresses());
+        assert_eq!(addresses(&at("0.0.0.0:9003")), "[127.0.0.1:9003]");
+        assert_fault(&at("0.0.0.0:9001"), "needs another port than gateway.listen");
+        assert_fault(&at("localhost:9003"), "must be an IPv4 address");
+
+        let node = |text: &str, admin: &str| {
+            let key = format!("key = \"{}\"", "05".repeat(32));
+            format!(
+                "{}[cluster]\nnode = 1\n{key}\nvoters = [1]\n[[cluster.member]]\nid = 1\n{admin}\n\
+                 raft = \"127.0.0.1:1\"\npeer = \"127.0.0.1:2\"\n\
+                 gateway = \"127.0.0.1:9001\"\nrepair = \"127.0.0.1:9103\"\n",
+                text.must_replace("[gateway]", &format!("[gateway]\n{key}"))
+            )
+        };
+        let (fixed, told) = (at("0.0.0.0:9003"), "admin = \"127.0.0.2:9003\"");
+        assert_eq!(addresses(&node(&fixed, told)), "[127.0.0.2:9003]");
+        assert_fault(&node(EXAMPLE, told), "needs a fixed port in a cluster");
+        assert_fault(&node(&fixed, ""), "must also stand as `admin`");
+        assert_fault(&node(&at("127.0.0.2:9004"), told), "must be `admin` of this node's");
+        let without = EXAMPLE
+            .must_replace(&format!("[admin]\n{LISTEN}"), "")
+            .must_replace("two_people = false", "");
+        assert_fault(&node(&without, told), "admin.listen: is missing");
+    }
+}

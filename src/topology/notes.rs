@@ -49,12 +49,14 @@ fn is_missing(ip: Ipv4Addr) -> bool {
 }
 
 /// The addresses that the venue binds, with their keys.
-fn addresses(config: &Config) -> [(&'static str, Ipv4Addr); 3] {
-    [
+fn addresses(config: &Config) -> Vec<(&'static str, Ipv4Addr)> {
+    let mut all = vec![
         ("gateway.listen", *config.gateway.listen.ip()),
         ("feed.repair", *config.feed.repair.ip()),
         ("feed.interface", config.feed.interface),
-    ]
+    ];
+    all.extend(config.admin.iter().map(|admin| ("admin.listen", *admin.listen.ip())));
+    all
 }
 
 /// Interfaces of a host.

@@ -3,6 +3,7 @@
 //! Consumes counters, marks and the clock of a venue, looked at every 200 ms; produces log lines. Must not
 //! change anything of the venue.
 
+mod acts;
 pub(super) mod disk;
 mod frames;
 mod slow;
@@ -45,6 +46,7 @@ pub(super) struct Alarms {
     ahead_of_feed: u64,
     slow: SlowAgents,
     frames: LostFrames,
+    acts: acts::ActAlarms,
 }
 
 impl Alarms {
@@ -196,6 +198,11 @@ impl Alarms {
         let counted = |agent: &str, counter: &str| count(&venue.counters, agent, counter);
         for line in self.frames.look(counted, venue.clock().now()) {
             tracing::error!("{line}");
+        }
+        if let Some(admin) = venue.admin.as_ref().map(|summary| summary.get()) {
+            for line in self.acts.look(&admin, |name| counted("admin", name), venue.clock().now()) {
+                tracing::warn!("{line}");
+            }
         }
         let dropped = count(&venue.counters, "publisher", "datagrams_dropped");
         match self.feed.look(dropped, venue.clock().now()) {

@@ -36,19 +36,22 @@ fn node_config(id: u8, more: &str, is_cluster: bool) -> Config {
                 "[[cluster.member]]\nid = {id}\nraft = \"{raft}\"\npeer = \"{peer}\"\n\
                  gateway = \"{gateway}\"\nrepair = \"{repair}\"\n"
             );
+            if more.contains("[admin]") {
+                text += &format!("admin = \"{}\"\n", address(id, 9_003));
+            }
         }
     }
     Config::parse(Path::new("/disk/rialto.toml"), &text).unwrap_or_else(|e| panic!("{e}"))
 }
 
 /// A machine whose service manager starts the node again whenever its process ends without a fault, or panics.
-struct Machine {
+pub(super) struct Machine {
     id: u8,
-    config: Config,
+    pub(super) config: Config,
     storage: Arc<MemoryStorage>,
     joining: Option<Joining>,
-    venue: Option<Assembly>,
-    stopped: Option<Stop>,
+    pub(super) venue: Option<Assembly>,
+    pub(super) stopped: Option<Stop>,
     /// Its engine notes wrong state hashes.
     miscounts: bool,
 }
@@ -63,7 +66,7 @@ impl Machine {
         self.shared().map(|shared| shared.report()).unwrap_or_default()
     }
 
-    fn kill(&mut self) {
+    pub(super) fn kill(&mut self) {
         self.storage.crash();
         (self.joining, self.venue) = (None, None);
     }
@@ -117,9 +120,9 @@ impl Machine {
 }
 
 /// The machines, and the network, clock and brokers of `world`. Node 1 has the world's disk.
-struct Cluster {
-    world: World,
-    machines: Vec<Machine>,
+pub(super) struct Cluster {
+    pub(super) world: World,
+    pub(super) machines: Vec<Machine>,
 }
 
 impl Cluster {
@@ -143,13 +146,13 @@ impl Cluster {
         Cluster::trading_with("")
     }
 
-    fn trading_with(more: &str) -> Cluster {
+    pub(super) fn trading_with(more: &str) -> Cluster {
         let mut cluster = Cluster::new(World::new(node_config(1, more, false)), more);
         cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
         cluster
     }
 
-    fn run_until(&mut self, mut done: impl FnMut(&mut Cluster) -> bool) {
+    pub(super) fn run_until(&mut self, mut done: impl FnMut(&mut Cluster) -> bool) {
         for _ in 0..20_000 {
             if done(self) {
                 return;
@@ -169,6 +172,23 @@ impl Cluster {
             }
         }
         panic!("never: {:#?}", self.machines.iter().map(Machine::report).collect::<Vec<_>>());
+    }
+
+    /// As `rialto cluster promote`: returns when node `id` serves.
+    pub(super) fn promote(&mut self, id: u8) {
+        let (port, at) = (self.world.network.bind(address(9, 1)).unwrap(), usize::from(id - 1));
+        let mut console = Console::new(
+            self.machines[0].config.cluster.as_ref().unwrap(),
+            AnyPort::Memory(port),
+            1,
+        );
+        self.run_until(|cluster| {
+            console.poll();
+            let report = cluster.machines[at].report();
+            console.instruct(Instruction { verb: Verb::Promote, id }, report.group.origin);
+            console.ask();
+            report.serves()
+        });
     }
 
     fn trade(&mut self) {
@@ -365,17 +385,7 @@ fn one_machine_becomes_a_cluster_on_its_next_day() {
         (days.len(), days[0].ended, logs, file("closing"))
     };
     assert!(cluster.machines.iter().all(|machine| files(machine) == files(&cluster.machines[0])));
-    let port = AnyPort::Memory(cluster.world.network.bind(address(9, 1)).unwrap());
-    let mut console = Console::new(cluster.machines[0].config.cluster.as_ref().unwrap(), port, 1);
-    cluster.run_until(|cluster| {
-        console.poll();
-        console.instruct(
-            Instruction { verb: Verb::Promote, id: 3 },
-            cluster.machines[0].report().group.origin,
-        );
-        console.ask();
-        cluster.machines[2].report().serves()
-    });
+    cluster.promote(3);
 
     // Without [cluster] a node would serve the day beside the others.
     cluster.machines[0].kill();

@@ -2,6 +2,7 @@
 //! exchange, disks that fill up, slow down and fail, threads that stand still when the day ends.
 
 mod accepted;
+mod admin;
 mod cluster;
 mod disks;
 mod ending;

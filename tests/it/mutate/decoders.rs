@@ -3,6 +3,8 @@
 
 use super::samples;
 use super::{MUTATIONS, Random, Tally, mutate_some};
+use rialto::admin::wire::{self as admin, Datagram, Topic, Wish};
+use rialto::exchange::act::{Deed, Why};
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command};
 use rialto::exchange::event::{EVENT_BYTES_MAX, Event};
 use rialto::exchange::genesis::{Genesis, GenesisError};
@@ -142,6 +144,13 @@ fn targets() -> Vec<Target> {
             decode: decode_event,
             answers: PLAIN,
         },
+        Target {
+            name: "admin request",
+            sample: |random| admin_request(random).signed(&admin_wish(random), &ADMIN_KEY),
+            decode: decode_admin,
+            answers: &["ok", "form", "mac"],
+        },
+        Target { name: "admin act", sample: admin_wish, decode: decode_wish, answers: PLAIN },
         Target {
             name: "genesis record",
             sample: |_| crate::venue::genesis(3).encode(),
@@ -473,6 +482,34 @@ fn decode_event(bytes: &[u8]) -> &'static str {
     let mut again = vec![0; event.size()];
     event.encode(&mut again);
     assert_eq!(Event::decode(u16::from(kind), &again), Some(event));
+    "ok"
+}
+
+const ADMIN_KEY: [u8; 32] = [7; 32];
+
+fn admin_request(random: &mut Random) -> admin::Head {
+    admin::Head::request(Topic::Act, Alpha::new("OP-1").unwrap(), random.draw(), random.draw())
+}
+
+fn admin_wish(random: &mut Random) -> Vec<u8> {
+    let (account, id) = (Alpha(*b"A001"), Alpha::new("T-1").unwrap());
+    let deposit = Deed::Deposit { account, symbol: Alpha::BLANK, amount: random.draw(), id };
+    let deeds = [deposit, Deed::Close {}, Deed::Verify { account, verified: true }];
+    let why = Why::new(&"Prüfung ".repeat(random.below(14))).unwrap();
+    Wish { id: random.draw(), deed: random.pick(&deeds).pack(), why }.bytes()
+}
+
+fn decode_admin(bytes: &[u8]) -> &'static str {
+    let Some(request) = Datagram::read(bytes, admin::REQUEST) else { return "form" };
+    let is_unchanged = request.head.signed(request.body, &ADMIN_KEY) == bytes;
+    assert_eq!(request.is_signed_with(&ADMIN_KEY), is_unchanged);
+    if is_unchanged { "ok" } else { "mac" }
+}
+
+fn decode_wish(bytes: &[u8]) -> &'static str {
+    let Some((wish, deed)) = Wish::read(bytes) else { return "refused" };
+    let why = Why::new(&wish.why.to_string()).expect("a reason is text");
+    assert_eq!(Wish { deed: deed.pack(), why, ..wish }.bytes(), bytes);
     "ok"
 }
 
