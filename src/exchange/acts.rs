@@ -170,8 +170,9 @@ pub(super) fn follow(state: &mut State, sessions: &mut Sessions, deed: &Deed) {
             state.wallet.add(state.market.roster.firm(firm).expect("the deed was judged"));
             Target::Account(account)
         }
-        Deed::AddSession { .. } => {
-            return sessions.add(&state.market.roster.sessions.last().expect("it was added").spec);
+        Deed::AddSession { firm, .. } => {
+            sessions.add(&state.market.roster.sessions.last().expect("it was added").spec);
+            Target::Firm(firm)
         }
         Deed::AddFirm { firm, .. } | Deed::SetPrevention { firm, .. } => Target::Firm(firm),
         Deed::Verify { account, .. } => Target::Account(account),
@@ -181,7 +182,7 @@ pub(super) fn follow(state: &mut State, sessions: &mut Sessions, deed: &Deed) {
         | Deed::Restrict { target, .. } => target,
         _ => return,
     };
-    controls::refresh(state, place(state, target));
+    controls::refresh(state, sessions, place(state, target));
 }
 
 /// What a deed does beyond [`follow`].

@@ -1,6 +1,6 @@
 //! Controls on firms, accounts and sessions: the checks that only some orders need, and the present use of limits.
 //!
-//! The wallet marks each firm and account that has such a control, so other orders pay for one test of the marks.
+//! Each account that has such a control is marked, and each session of a firm that has one. So other orders pay for one test of the marks.
 //! Consumes the roster; the checks change nothing. They stand in `acts.md`.
 
 use super::act::{Bounds, Limit, Prevention, WHOLE};
@@ -11,6 +11,7 @@ use super::genesis::Limits;
 use super::output::Output;
 use super::risk::{self, Terms};
 use super::roster::Place;
+use super::session::Sessions;
 use super::state::State;
 use crate::types::*;
 
@@ -20,7 +21,7 @@ pub(super) fn barred(reason: RejectReason, cause: Barred) -> RejectCode {
 }
 
 /// Copies what the roster says of `place` into the tables that orders read.
-pub(super) fn refresh(state: &mut State, place: Place) {
+pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) {
     let roster = &state.market.roster;
     let restricted = roster.restrictions(place).next().is_some();
     match place {
@@ -31,9 +32,14 @@ pub(super) fn refresh(state: &mut State, place: Place) {
         Place::Symbol(locate) => state.market.refresh(locate),
         Place::Firm(index) => {
             let firm = &roster.firms[usize::from(index)];
-            let row = state.wallet.firm_mut(index);
-            row.guarded = restricted || firm.controls.bounds() != Bounds::default();
-            row.prevents = firm.prevention != Prevention::None;
+            state.wallet.firm_mut(index).prevents = firm.prevention != Prevention::None;
+            let guarded = restricted || firm.controls.bounds() != Bounds::default();
+            for slot in (0..sessions.count()).map(SessionSlot) {
+                let session = sessions.row_mut(slot);
+                if session.firm == index {
+                    session.guarded = guarded;
+                }
+            }
         }
         Place::Account(slot) => {
             let account = &roster.accounts[usize::from(slot.0)];
@@ -53,7 +59,6 @@ pub(super) fn refresh(state: &mut State, place: Place) {
 
 /// The checks of an order whose session, account or firm is marked. A replace frees what `old` counted. A collar may
 /// change how far a market order trades.
-#[cold]
 #[inline(never)]
 pub(super) fn check(
     state: &State,

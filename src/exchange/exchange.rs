@@ -77,10 +77,13 @@ impl Exchange {
             journal: Journal::of(genesis),
             sweeps: Sweeps::new(),
         };
-        let accounts =
-            (0..genesis.accounts.len() as u16).map(|slot| Place::Account(AccountSlot(slot)));
-        for place in accounts.chain((0..genesis.firms.len() as u16).map(Place::Firm)) {
-            controls::refresh(&mut state, place);
+        let mut sessions = Sessions::new(&genesis.sessions, genesis.sessions_max());
+        for slot in (0..genesis.accounts.len() as u16).map(AccountSlot) {
+            controls::refresh(&mut state, &mut sessions, Place::Account(slot));
+        }
+        // A firm without sessions is refreshed when it gets one.
+        for session in &genesis.sessions {
+            controls::refresh(&mut state, &mut sessions, Place::Firm(session.firm));
         }
         Ok(Exchange {
             genesis: stored.clone(),
@@ -88,7 +91,7 @@ impl Exchange {
             rules: genesis.rules()?,
             prices_known: true,
             state,
-            sessions: Sessions::new(&genesis.sessions, genesis.sessions_max()),
+            sessions,
             numbers: Numbers::new(),
         })
     }

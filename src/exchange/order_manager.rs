@@ -104,14 +104,45 @@ pub(super) fn enter<S: EventSink>(
     session: SessionSlot,
     m: &Enter,
 ) {
-    let terms = match risk::check_enter(state, out.sessions.row(session), m, out.rules) {
-        Ok(terms) => terms,
-        Err(reason) => return reject_enter(state, out, session, m, reason),
+    match risk::check_enter(state, out.sessions.row(session), m, out.rules, false) {
+        Ok(terms) => accept(state, out, session, m, terms),
+        Err(reason) => enter_refused(state, out, session, m, reason),
+    }
+}
+
+/// An order that failed a check, or that needs the checks of `controls`. A call of these on the usual way would cost
+/// every order its registers.
+#[cold]
+#[inline(never)]
+fn enter_refused<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    session: SessionSlot,
+    m: &Enter,
+    reason: RejectCode,
+) {
+    let checked = match reason {
+        risk::GUARDED => risk::check_enter(state, out.sessions.row(session), m, out.rules, true),
+        _ => Err(reason),
     };
+    match checked {
+        Ok(terms) => accept(state, out, session, m, terms),
+        Err(reason) => reject_enter(state, out, session, m, reason),
+    }
+}
+
+/// A new order that has passed every check.
+#[inline(always)]
+fn accept<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    session: SessionSlot,
+    m: &Enter,
+    terms: Terms,
+) {
     let slot = state.books.arena.take().expect("capacity was checked");
     let reference = state.books.next_reference();
     let on_book = terms.day && !terms.crosses;
-    state.wallet.accept(terms.account, terms.locate, terms.quantity);
     let accepted = Accepted {
         order_ref: order_ref(reference, slot),
         urn: m.urn,
@@ -156,7 +187,7 @@ pub(super) fn enter<S: EventSink>(
 fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
     let terms = &incoming.terms;
     if !terms.crosses && terms.day {
-        rest(state, out, incoming, terms.quantity);
+        rest(state, out, incoming, terms.quantity, true);
     } else {
         // A copy: the original can then stay in registers for the orders that rest.
         trade(state, out, &Incoming { ..*incoming });
@@ -168,6 +199,7 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Inc
 fn trade<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
     let terms = &incoming.terms;
     let quantity = terms.quantity;
+    state.wallet.accept(terms.account, terms.locate, quantity);
     let left = match terms.limit {
         Limit::Price(_, level) | Limit::Protected(_, level) if terms.crosses => {
             let special = incoming.options != 0
@@ -199,7 +231,7 @@ fn finish<S: EventSink>(
     if left.0 == 0 {
         state.books.arena.give_back(incoming.slot);
     } else if terms.day {
-        rest(state, out, incoming, left);
+        rest(state, out, incoming, left, false);
         out.public(Rested {
             order_ref: incoming.order_ref(),
             price: entered_price(terms.limit),
@@ -305,13 +337,14 @@ fn stored_capacity(rules: Rules, letter: u8) -> u8 {
     if rules.long_records() { letter } else { 0 }
 }
 
-/// Puts what is left of a day order into its book, the index and its session's list.
+/// Puts what is left of a day order into its book, the index and its session's list. `is_new`: see `Wallet::hold`.
 #[inline(always)]
 fn rest<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     incoming: &Incoming,
     open: Quantity,
+    is_new: bool,
 ) {
     let Terms { locate, account, side, quantity, limit, .. } = incoming.terms;
     let Limit::Price(price, level) = limit else { unreachable!("only limit orders rest") };
@@ -325,8 +358,7 @@ fn rest<S: EventSink>(
     order.options = incoming.options;
     order.executed = Quantity(incoming.executed.0 + quantity.0 - open.0);
     order.reference = incoming.reference;
-    state.wallet.hold(account, locate, side, price, open);
-    state.wallet.count_order(account, 1);
+    state.wallet.hold(&order, is_new);
     let key = order_key(incoming.order_ref());
     state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(open.0 as u64));
     out.sessions.link(&mut state.books.arena, incoming.slot, &mut order);
@@ -375,7 +407,7 @@ pub(super) fn replace<S: EventSink>(
         row.last_urn = m.urn;
         return reject_replace(state, out, session, m, &old, reason);
     }
-    let terms = match risk::check_replace(state, &old, m, out.rules) {
+    let terms = match risk::check_replace(state, row, &old, m, out.rules) {
         Ok(terms) => terms,
         Err(reason) => {
             let cause = Cause { refused: Some(reason), ..BY_CLIENT };
@@ -388,7 +420,6 @@ pub(super) fn replace<S: EventSink>(
     let reference = state.books.next_reference();
     let on_book = terms.day && !terms.crosses;
     let symbol = state.market.symbol(terms.locate).spec.symbol;
-    state.wallet.accept(terms.account, terms.locate, terms.quantity);
     let replaced = Replaced {
         old_ref: old.order_ref(old_slot),
         order_ref: order_ref(reference, slot),
@@ -473,7 +504,7 @@ fn take_off<S: EventSink>(
 fn reduce(state: &mut State, slot: u32, by: Quantity) {
     let order = state.books.arena.order(slot);
     let freed = if planted::is(Bug::CancelReleasesAll) { order.open } else { by };
-    state.wallet.release(order.account, order.locate, order.side, order.price, freed);
+    state.wallet.release(order, freed, false);
     let key = order_key(order.order_ref(slot));
     state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(by.0 as u64));
     state.books.reduce(slot, by);
@@ -508,8 +539,7 @@ pub(super) fn cancel_all<S: EventSink>(
 /// Takes a resting order out of everything and frees its slot. `order` is a copy of it.
 #[inline(always)]
 fn unrest<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, order: &Order) {
-    state.wallet.release(order.account, order.locate, order.side, order.price, order.open);
-    state.wallet.count_order(order.account, -1);
+    state.wallet.release(order, order.open, true);
     out.sessions.unlink(&mut state.books.arena, slot, order);
     let key = order_key(order.order_ref(slot));
     state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(order.open.0 as u64));

@@ -59,13 +59,17 @@ pub(super) struct Terms {
     pub(super) crosses: bool,
 }
 
-/// Checks a new order; `Err` is the reason of Rejected.
+/// Not a reason: the order must be checked again, `with_controls`.
+pub(super) const GUARDED: RejectCode = RejectCode(0);
+
+/// Checks a new order; `Err` is the reason of Rejected, or [`GUARDED`].
 #[inline(always)]
 pub(super) fn check_enter(
     state: &State,
     session: &Session,
     m: &Enter,
     rules: Rules,
+    with_controls: bool,
 ) -> Result<Terms, RejectCode> {
     use RejectReason as R;
     if session.entry_closed || state.market.phase != Phase::Open {
@@ -116,9 +120,10 @@ pub(super) fn check_enter(
     let crosses = crosses(book, side, limit);
     let quantity = m.quantity;
     let mut terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill, crosses };
-    if session.disabled | state.wallet.is_guarded(account) {
-        let Terms { limit, crosses, .. } = controls::check(state, session.disabled, terms, None)?;
-        terms = Terms { limit, crosses, ..terms };
+    if with_controls {
+        terms = controls::check(state, session.disabled, terms, None)?;
+    } else if session.disabled | session.guarded | state.wallet.is_guarded(account) {
+        return Err(GUARDED);
     }
     check_money(state, &terms, None)?;
     // One slot more than orders_max: an order that cannot rest finds one even in a full venue.
@@ -133,6 +138,7 @@ pub(super) fn check_enter(
 #[inline(always)]
 pub(super) fn check_replace(
     state: &State,
+    session: &Session,
     old: &Order,
     m: &Replace,
     rules: Rules,
@@ -159,7 +165,7 @@ pub(super) fn check_replace(
     let crosses = crosses(book, side, limit);
     let mut terms =
         Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses };
-    if state.wallet.is_guarded(account) {
+    if session.guarded | state.wallet.is_guarded(account) {
         terms = controls::check(state, false, terms, Some(old))?;
     }
     check_money(state, &terms, Some(old))?;

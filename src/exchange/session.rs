@@ -44,6 +44,8 @@ pub(super) struct Session {
     pub(super) entry_closed: bool,
     /// It has disabled its order entry.
     pub(super) disabled: bool,
+    /// Its firm has a control, so its orders need `controls::check`.
+    pub(super) guarded: bool,
 }
 
 const _: () = assert!(size_of::<Session>() == 64);
@@ -108,6 +110,7 @@ impl Sessions {
             cancel_on_disconnect: false,
             entry_closed: false,
             disabled: false,
+            guarded: false,
         });
     }
 

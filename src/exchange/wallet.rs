@@ -3,8 +3,9 @@
 //! A resting buy order holds price x open in cash, a resting sell order its open shares. An incoming
 //! order holds nothing while it is worked: nobody sees the state between two commands, so only what
 //! it paid and what rests of it is booked. Consumes checked amounts; keeps the entity sum of the state
-//! hash. Must not know orders, books or sessions. Every operation of an order is O(1).
+//! hash. Must not know books or sessions. Every operation of an order is O(1).
 
+use super::arena::Order;
 use super::genesis::{AccountSpec, Genesis, GenesisError, Limits, POSITIONS_MAX, TOTAL_MAX};
 use super::roster::Place;
 use super::state_hash::{self, account_keys, position_keys};
@@ -54,8 +55,6 @@ const DISABLED: u8 = 2;
 #[derive(Clone, Copy, Default)]
 pub(super) struct Firm {
     open_orders: u32,
-    /// Its orders need `controls::check`.
-    pub(super) guarded: bool,
     /// It has a default for self-match prevention.
     pub(super) prevents: bool,
 }
@@ -196,8 +195,7 @@ impl Wallet {
     /// True when orders of an account of ours need `controls::check`.
     #[inline(always)]
     pub(super) fn is_guarded(&self, account: AccountSlot) -> bool {
-        let account = &self.accounts[account.0 as usize];
-        (account.marks | self.firms[account.firm as usize].guarded as u8) != 0
+        self.accounts[account.0 as usize].marks != 0
     }
 
     /// True when the firm of an account of ours has a default for self-match prevention.
@@ -246,19 +244,25 @@ impl Wallet {
         }
     }
 
-    /// An order of the account comes to rest (1), or leaves its book (-1).
+    /// A resting order of the account is restored (1), or filled (-1).
     #[inline(always)]
     pub(super) fn count_order(&mut self, account: AccountSlot, change: i32) {
         let account = &mut self.accounts[account.0 as usize];
         account.open_orders = account.open_orders.wrapping_add_signed(change);
-        let firm = &mut self.firms[account.firm as usize];
+        let firm = account.firm;
+        self.count_of_firm(firm, change);
+    }
+
+    #[inline(always)]
+    fn count_of_firm(&mut self, firm: u16, change: i32) {
+        let firm = &mut self.firms[firm as usize];
         firm.open_orders = firm.open_orders.wrapping_add_signed(change);
     }
 
     /// Follows a change of an account's `day_shares`, whose own arithmetic is checked, for its firm.
     #[inline(always)]
-    fn count_shares(&mut self, account: AccountSlot, locate: Locate, change: i64) {
-        let at = self.at(AccountSlot(self.firm(account)), locate);
+    fn count_shares(&mut self, firm: u16, locate: Locate, change: i64) {
+        let at = self.at(AccountSlot(firm), locate);
         self.firm_shares[at] = self.firm_shares[at].wrapping_add_signed(change);
     }
 
@@ -308,7 +312,7 @@ impl Wallet {
     pub(super) fn accept(&mut self, account: AccountSlot, locate: Locate, quantity: Quantity) {
         let at = self.at(account, locate);
         self.positions[at].day_shares += quantity.0 as u64;
-        self.count_shares(account, locate, quantity.0.into());
+        self.count_shares(self.firm(account), locate, quantity.0.into());
     }
 
     /// Shares of an accepted order that will not trade: they no longer count against the day.
@@ -316,47 +320,44 @@ impl Wallet {
     pub(super) fn drop_open(&mut self, account: AccountSlot, locate: Locate, quantity: Quantity) {
         let at = self.at(account, locate);
         self.positions[at].day_shares -= quantity.0 as u64;
-        self.count_shares(account, locate, -i64::from(quantity.0));
+        self.count_shares(self.firm(account), locate, -i64::from(quantity.0));
     }
 
-    /// Holds what an order that rests may cost.
+    /// Counts an order that comes to rest, and holds what it may cost. `is_new`: it was not given to [`Wallet::accept`],
+    /// which is then done here, on rows that are at hand.
     #[inline(always)]
-    pub(super) fn hold(
-        &mut self,
-        account: AccountSlot,
-        locate: Locate,
-        side: Side,
-        price: Price,
-        quantity: Quantity,
-    ) {
-        let amount = needs(side, price, quantity);
+    pub(super) fn hold(&mut self, order: &Order, is_new: bool) {
+        let Order { account, locate, side, price, open, .. } = *order;
+        let amount = needs(side, price, open);
         let (a, p) = self.rows_mut(account, locate);
+        let (firm, accepted) = (a.firm, if is_new { open.0 } else { 0 });
+        a.open_orders = a.open_orders.wrapping_add(1);
+        p.day_shares += u64::from(accepted);
         let balance = by_side(side, &mut a.cash, &mut p.shares);
         balance.free -= amount;
         balance.held += amount;
         let gained = balance.hold_key.wrapping_mul(amount);
         self.sum = self.sum.wrapping_add(gained);
+        self.count_shares(firm, locate, accepted.into());
+        self.count_of_firm(firm, 1);
     }
 
-    /// Frees what `quantity` of a resting order held; it no longer counts against the day.
+    /// Frees what `quantity` of a resting order held; it no longer counts against the day. `is_gone`: the order leaves.
     #[inline(always)]
-    pub(super) fn release(
-        &mut self,
-        account: AccountSlot,
-        locate: Locate,
-        side: Side,
-        price: Price,
-        quantity: Quantity,
-    ) {
+    pub(super) fn release(&mut self, order: &Order, quantity: Quantity, is_gone: bool) {
+        let Order { account, locate, side, price, .. } = *order;
         let amount = needs(side, price, quantity);
         let (a, p) = self.rows_mut(account, locate);
+        let firm = a.firm;
+        a.open_orders = a.open_orders.wrapping_sub(is_gone.into());
         p.day_shares -= quantity.0 as u64;
         let balance = by_side(side, &mut a.cash, &mut p.shares);
         balance.held -= amount;
         balance.free += amount;
         let lost = balance.hold_key.wrapping_mul(amount);
         self.sum = self.sum.wrapping_sub(lost);
-        self.count_shares(account, locate, -i64::from(quantity.0));
+        self.count_shares(firm, locate, -i64::from(quantity.0));
+        self.count_of_firm(firm, -i32::from(is_gone));
     }
 
     /// A resting order of `side` traded: pays or delivers out of what it held.
@@ -453,7 +454,7 @@ impl Wallet {
             let locate = Locate((at as usize % self.symbols) as u16 + 1);
             self.sum = self.sum.wrapping_add(state_hash::position(account, locate, free, held));
             self.totals[locate.0 as usize] += free + held;
-            self.count_shares(account, locate, day_shares as i64);
+            self.count_shares(self.firm(account), locate, day_shares as i64);
         }
     }
 

@@ -48,7 +48,7 @@ fn a_day_order_rests_trades_or_does_both() {
                     "s0 r7 a3 Executed 6.2 urn 3 S 2 @20100 leaves 0 match 4 R",
                 ],
             ),
-            // Somebody trades with himself: nothing prevents it yet.
+            // A firm trades with itself: it has asked for no prevention.
             (
                 "2 O 3 S 4 AAPL 20000",
                 &[
