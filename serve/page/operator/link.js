@@ -63,7 +63,8 @@ export async function askWho() {
 /** Reads the state now. */
 export async function refresh() {
   try {
-    const seen = await ask("GET", `/v1/state?acts=${get().actsWanted}`);
+    const { actsWanted, tab, draft } = get();
+    const seen = await ask("GET", `/v1/state?acts=${actsWanted}&accounts=${[tab, draft.kind].includes("account")}`);
     setZone(seen.status?.hours?.zone);
     set({ seen, lost: "" });
   } catch (problem) {

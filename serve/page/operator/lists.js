@@ -48,8 +48,8 @@ export function Lists({ state: { seen, who, tab, draft } }) {
   };
   return html`<section class="lists" aria-label="Members and symbols">
     <div class="tabs"><div role="tablist" onKeyDown=${moveFocus}>${Object.entries(LISTS).map(([kind, [name, list]]) => html`<button role="tab" data-stop
-      aria-selected=${String(kind === tab)} tabindex=${kind === tab ? 0 : -1} onClick=${() => show(kind)}>${name} ${shares(seen[list]?.length)}</button>`)}</div></div>
-    <div class="panel"><${Table} key=${tab} label=${name} columns=${columns} rows=${rows} first=${first} empty=${seen.day ? "None." : "No trading day has been read."}
+      aria-selected=${String(kind === tab)} tabindex=${kind === tab ? 0 : -1} onClick=${() => show(kind)}>${name} ${shares(seen[`${list}_total`] ?? seen[list]?.length)}</button>`)}</div></div>
+    <div class="panel"><${Table} key=${tab} label=${name} columns=${columns} rows=${rows} first=${first} empty=${seen[list] ? "None." : seen.day ? "Loading…" : "No trading day has been read."}
       chosen=${(row) => draft.kind === tab && draft.target === row.name} onKey=${onKey} onPick=${(row) => chooseTarget(tab, row.name)} /></div>
   </section>`;
 }

@@ -23,7 +23,6 @@ use axum::{Json, Router};
 use guard::Guard;
 use rialto::clock::{Clock, SystemClock};
 use rialto::types::Nanos;
-use serde::Deserialize;
 use serde_json::Value;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -102,19 +101,12 @@ async fn admit(
     Ok(response)
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Wanted {
-    /// So many of the newest acts; all if it is missing.
-    acts: Option<usize>,
-}
-
 async fn state(
     State(desk): State<Arc<Desk>>,
     headers: HeaderMap,
-    Strict(Wanted { acts }): Strict<Wanted>,
+    Strict(wanted): Strict<state::Wanted>,
 ) -> Result<Json<Value>, Problem> {
     desk.guard.check_pass(&headers, desk.clock.now())?;
-    let (data, acts) = (&desk.exchange.data, acts.unwrap_or(usize::MAX));
-    Ok(Json(state::all(&desk.live, data, &locked(&desk.trends), acts, desk.clock.wall())))
+    let data = &desk.exchange.data;
+    Ok(Json(state::all(&desk.live, data, &locked(&desk.trends), wanted, desk.clock.wall())))
 }

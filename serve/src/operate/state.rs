@@ -7,9 +7,11 @@ use crate::records::{MarketState, Records};
 use crate::values::{Money, Time};
 use rialto::broker::reject_text;
 use rialto::exchange::act::{Limit, Outcome, Record};
+use rialto::exchange::event::Barred;
 use rialto::exchange::roster::{Place, Roster};
 use rialto::status::Status;
 use rialto::types::*;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::Arc;
@@ -50,16 +52,30 @@ pub fn named<const N: usize>(name: Alpha<N>) -> Option<String> {
     (!name.is_blank()).then(|| name.text())
 }
 
-/// Everything, with the newest `acts` acts. O(names + acts).
-pub fn all(live: &Live, data: &Path, trends: &Trends, acts: usize, now: Nanos) -> Value {
+/// The long lists. Each is complete unless the query says otherwise.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Wanted {
+    /// So many of the newest acts.
+    acts: Option<usize>,
+    /// False leaves out the accounts: there may be 60,000.
+    accounts: Option<bool>,
+}
+
+/// O(names + acts).
+pub fn all(live: &Live, data: &Path, trends: &Trends, wanted: Wanted, now: Nanos) -> Value {
+    let acts = wanted.acts.unwrap_or(usize::MAX);
     let standing = live.standing();
     // Who is behind does not know what has happened since.
     let is_current = standing.behind_records == 0;
     let day =
         live.read(|records| Day::of(records, acts, if is_current { now } else { records.time() }));
-    let mut state = day.map_or(json!({}), |day| day.json(trends));
+    let mut state = day.map_or(json!({}), |day| day.json(trends, wanted));
     let (status, age) = status(live, data).unzip();
-    let reason = |(count, code)| json!({"reason": reject_text(code), "code": code, "count": count});
+    let reason = |(count, (code, barred))| {
+        let reason = Barred::from_byte(barred).map_or(reject_text(code), Barred::text);
+        json!({"reason": reason, "code": code, "count": count})
+    };
     for (key, value) in [
         ("now", json!(now.0 / 1_000_000)),
         ("exchange", json!(standing.exchange.text())),
@@ -116,7 +132,7 @@ impl Day {
         }
     }
 
-    fn json(&self, trends: &Trends) -> Value {
+    fn json(&self, trends: &Trends, wanted: Wanted) -> Value {
         let (sessions, firms, all) = self.members(trends);
         json!({
             "day": &*self.name,
@@ -131,7 +147,8 @@ impl Day {
             "rejected": all.map(|[_, rejects]| rejects),
             "sessions": sessions,
             "firms": firms,
-            "accounts": self.accounts(),
+            "accounts_total": self.roster.accounts.len(),
+            "accounts": (wanted.accounts != Some(false)).then(|| self.accounts()),
             "symbols": self.symbols(),
             "acts_total": self.acts_total,
             "acts": self.acts.iter().map(record).collect::<Value>(),

@@ -19,8 +19,8 @@ pub struct Counts {
     pub at_ms: u64,
     /// By slot: orders that the exchange has answered, and the rejected ones among them.
     pub sessions: Vec<[u64; 2]>,
-    /// By the code of the reason.
-    pub reasons: BTreeMap<u16, u64>,
+    /// By the code of the reason, and `Rejected::barred`.
+    pub reasons: BTreeMap<(u16, u8), u64>,
 }
 
 impl Counts {
@@ -29,7 +29,7 @@ impl Counts {
         let sessions = tally.details.sessions.iter();
         let sessions =
             sessions.map(|sum| [sum.accepted + sum.replaced + sum.rejected, sum.rejected]);
-        Counts { at_ms, sessions: sessions.collect(), reasons: tally.details.rejections.clone() }
+        Counts { at_ms, sessions: sessions.collect(), reasons: tally.details.causes.clone() }
     }
 
     fn of_session(&self, slot: usize) -> [u64; 2] {
@@ -99,8 +99,8 @@ impl Trends {
         Some([(since(before, 0) * 1_000 + ms / 2).checked_div(ms)?, since(first, 1)])
     }
 
-    /// Rejects in [`Trends::seconds`], and the code of their reason; the most frequent first.
-    pub fn reasons(&self) -> Option<Vec<(u64, u16)>> {
+    /// Rejects in [`Trends::seconds`], and their cause; the most frequent first.
+    pub fn reasons(&self) -> Option<Vec<(u64, (u16, u8))>> {
         let (first, last) = self.ends()?;
         let before = |code| first.reasons.get(code).copied().unwrap_or(0);
         let added =
@@ -121,15 +121,15 @@ mod tests {
         // 10 orders a second. 100 are rejected at the start, then one a second.
         let counts = |second: u64| {
             let early = second.min(1) * 100;
-            let reasons = [(1, early), (7, second)].into();
+            let reasons = [((1, 0), early), ((7, 0), second)].into();
             Counts { at_ms: second * 1_000, sessions: vec![[second * 10, early + second]], reasons }
         };
         trends.note_counts(Some(("a", counts(0))));
         assert_eq!((trends.seconds(), trends.of_session(0)), (None, None));
         (1..=20).for_each(|second| trends.note_counts(Some(("a", counts(second)))));
-        assert_eq!(trends.reasons().unwrap(), [(100, 1), (20, 7)]);
+        assert_eq!(trends.reasons().unwrap(), [(100, (1, 0)), (20, (7, 0))]);
         (21..=400).for_each(|second| trends.note_counts(Some(("a", counts(second)))));
-        assert_eq!((trends.seconds(), trends.reasons().unwrap()), (Some(300), vec![(300, 7)]));
+        assert_eq!((trends.seconds(), trends.reasons().unwrap()), (Some(300), vec![(300, (7, 0))]));
         assert_eq!((trends.of_session(0), trends.of_session(1)), (Some([10, 300]), Some([0, 0])));
         trends.note_counts(Some(("b", counts(401))));
         assert_eq!(trends.reasons(), None);

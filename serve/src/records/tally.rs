@@ -50,6 +50,8 @@ pub struct Details {
     pub sessions: Vec<Totals>,
     /// Rejections by their reason.
     pub rejections: BTreeMap<u16, u64>,
+    /// The same by reason and `Rejected::barred`: some reasons have several causes.
+    pub causes: BTreeMap<(u16, u8), u64>,
 }
 
 /// See the module's head.
@@ -94,7 +96,10 @@ impl Tally {
             sessions[slot].count(&event.body);
         }
         match &event.body {
-            EventBody::Rejected(e) => *self.details.rejections.entry(e.reason).or_default() += 1,
+            EventBody::Rejected(e) => {
+                *self.details.rejections.entry(e.reason).or_default() += 1;
+                *self.details.causes.entry((e.reason, e.barred)).or_default() += 1;
+            }
             EventBody::Enacted(e) if matches!(e.deed.deed(), Some(Deed::AddSession { .. })) => {
                 self.logged_in.push(false)
             }
