@@ -136,7 +136,7 @@ GROUPS = {
               "tests/report.sh", seconds=60, programs=SERVICES, debian="faketime", root=True, recording=True),
         Suite("metrics", "metrics, alerts and dashboard with a real Prometheus, while programs are killed",
               "tests/metrics.sh", programs=SERVICES, build=unpack("prometheus", "usr/bin/promtool"), debian="curl"),
-        Suite("page", "the page in a browser: a trader's and two operators' day on a real exchange, rare states on a mock server",
+        Suite("page", "the page in a browser: a trader and operators on a real exchange, rare states on a mock server",
               'python3 tests/page/suite.py --real --picture "$TMPDIR/page.png"', seconds=100,
               programs=SERVICES, debian="chromium fonts-inter", pypi="playwright"),
     ],
