@@ -11,7 +11,7 @@
 //! | `plan` | what a seed draws: features, faults, incidents, configuration |
 //! | `world` | processes, threads, time, crashes: runs a plan |
 //! | `shrink` | a failing plan -> a smaller one |
-//! | `actors` | brokers, subscribers, hostile peers |
+//! | `actors` | brokers, subscribers, hostile peers, operators |
 //! | `observe` | what must hold, checked from outside |
 //! | `cluster` | a second, small world: several nodes, failovers |
 
@@ -46,6 +46,10 @@ pub const EXCHANGE: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 pub const GATEWAY: SocketAddrV4 = SocketAddrV4::new(EXCHANGE, 9_001);
 /// Where repair is asked for.
 pub const REPAIR: SocketAddrV4 = SocketAddrV4::new(EXCHANGE, 9_103);
+/// The admin port, in the seeds that have acts.
+pub const ADMIN: SocketAddrV4 = SocketAddrV4::new(EXCHANGE, 9_003);
+/// Where the operators send from.
+pub const OPERATORS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 4, 0, 1), 7_001);
 /// Line A of the feed.
 pub const GROUP_A: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(239, 192, 0, 1), 9_101);
 /// Line B of the feed.
@@ -134,6 +138,10 @@ pub struct Tally {
     pub repaired: u64,
     /// Datagrams that hostile peers sent.
     pub hostile: u64,
+    /// Acts whose answer reached an operator.
+    pub acts: u64,
+    /// One bit for each kind of deed that was not refused, by its number.
+    pub deeds: u64,
 }
 
 /// What the world does to the exchange, told to the observer when it happens.

@@ -93,7 +93,8 @@ impl Tally {
     /// Adds another's.
     pub fn add(&mut self, other: &Tally) {
         add_fields!(self, other,
-            orders changes reports executions rejects logins feed_messages repaired hostile);
+            orders changes reports executions rejects logins feed_messages repaired hostile acts);
+        self.deeds |= other.deeds;
     }
 }
 
@@ -188,6 +189,7 @@ impl fmt::Display for Summary {
             t.reports, t.executions, t.rejects
         )?;
         writeln!(f, "  logins             {:>12}", t.logins)?;
+        writeln!(f, "acts                 {:>12}   {} kinds", t.acts, t.deeds.count_ones())?;
         writeln!(f, "feed messages        {:>12}   repaired {}", t.feed_messages, t.repaired)?;
         writeln!(
             f,

@@ -12,9 +12,9 @@ mod settings;
 pub use features::{Feature, Features};
 pub use incidents::{Incident, What};
 pub use settings::config_text;
-pub(super) use settings::{hex, threads};
+pub(super) use settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
 
-use super::{Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
+use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
 use crate::config::Durability;
 use crate::net::{LinkFaults, Way};
 use crate::store::Tier;
@@ -79,9 +79,9 @@ pub struct Plan {
 /// Faults of every direction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct NetworkFaults {
-    /// Brokers -> gateway.
+    /// Brokers -> gateway, and operators -> admin port.
     pub to_gateway: LinkFaults,
-    /// Gateway -> brokers.
+    /// The other way.
     pub to_brokers: LinkFaults,
     /// Line A of the feed.
     pub line_a: LinkFaults,
@@ -99,6 +99,8 @@ impl NetworkFaults {
         vec![
             (Way::To(GATEWAY), self.to_gateway),
             (Way::From(GATEWAY), self.to_brokers),
+            (Way::To(ADMIN), self.to_gateway),
+            (Way::From(ADMIN), self.to_brokers),
             (Way::To(GROUP_A), self.line_a),
             (Way::To(GROUP_B), self.line_b),
             (Way::To(REPAIR), self.to_repair),

@@ -4,16 +4,18 @@
 //! gave it. At times a second process of the same user takes the session over, it logs off, falls
 //! silent for longer than its dead time, or hoards resting orders.
 
-use super::flow::{Flow, Wish};
+use super::SharedOffice;
+use super::flow::{Flow, Wish, instructions};
 use crate::broker::*;
-use crate::config::Config;
 use crate::net::{MemoryNetwork, MemoryPort};
 use crate::sim::observe::Shared;
 use crate::sim::observe::seen::{Believed, Concluded, Delivered};
 use crate::sim::plan::{Feature, Plan};
-use crate::sim::{Actor, Dice, GATEWAY, Tally, broker_host};
+use crate::sim::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
 use crate::types::*;
-use crate::wire::ouch::{OUTBOUND_BYTES_MAX, Outbound, put_refused_replace, refused_replace};
+use crate::wire::ouch::{
+    OUTBOUND_BYTES_MAX, Outbound, Response, put_refused_replace, refused_replace,
+};
 use std::net::SocketAddrV4;
 
 const MS: u64 = 1_000_000;
@@ -35,15 +37,19 @@ struct Desk {
     journal: Journal,
     /// Logs in again then, when it stopped.
     login_at: Nanos,
-    /// Events, and the reason against a replace that a report came with.
-    events: Vec<(BrokerEvent, Option<u16>)>,
+    /// What it signs logins with.
+    key: [u8; 32],
+    /// Events, and the bytes that a report came in.
+    events: Vec<(BrokerEvent, Vec<u8>)>,
 }
 
 /// See the module's head.
 pub struct BrokerActor {
     slot: usize,
-    key: [u8; 32],
     user: User,
+    office: SharedOffice,
+    /// No table of the configuration has its session: it begins when an act has added that.
+    is_guest: bool,
     plan: Plan,
     network: MemoryNetwork,
     flow: Flow,
@@ -68,19 +74,15 @@ pub struct BrokerActor {
 
 impl BrokerActor {
     /// The broker of session `slot`.
-    pub fn new(
-        plan: &Plan,
-        config: &Config,
-        network: &MemoryNetwork,
-        slot: usize,
-        seen: Shared,
-    ) -> BrokerActor {
+    pub fn new(stage: &Stage<'_>, slot: usize, seen: Shared, office: SharedOffice) -> BrokerActor {
+        let Stage { plan, config, network } = *stage;
         let mut dice = Dice::new(plan.seed, &format!("broker {slot}"));
         let cancel_on_disconnect = dice.percent(60) && plan.has(Feature::CancelOnDisconnect);
         BrokerActor {
             slot,
-            key: config.sessions[slot].key,
-            user: config.sessions[slot].spec.user,
+            user: user(slot),
+            office,
+            is_guest: slot == plan.brokers,
             plan: plan.clone(),
             network: network.clone(),
             flow: Flow::new(plan, config, slot),
@@ -111,7 +113,8 @@ impl BrokerActor {
             (true, Some(_)) => self.journal.clone(),
             _ => Journal { next_report: 1, ..Journal::default() },
         };
-        let mut config = BrokerConfig::new(self.user, self.key, vec![GATEWAY]);
+        let key = self.office.borrow().keys.get(&self.user).copied().unwrap_or(key(self.slot));
+        let mut config = BrokerConfig::new(self.user, key, vec![GATEWAY]);
         config.cancel_on_disconnect = self.cancel_on_disconnect;
         config.packet_mac = self.packet_mac;
         config.dead_time_ms = self.dice.pick(&[0, 1_000, 1_000, 2_000, 20_000]);
@@ -129,17 +132,17 @@ impl BrokerActor {
         let address = SocketAddrV4::new(broker_host(self.slot), port);
         let port = self.network.bind(address).expect("each life has a port of its own");
         let broker = Broker::new(config, port).expect("settings that are allowed");
-        Box::new(Desk { broker, journal, login_at: Nanos(0), events: Vec::new() })
+        Box::new(Desk { broker, journal, login_at: Nanos(0), key, events: Vec::new() })
     }
 
     /// One process polls and handles what it is told.
     fn run(&mut self, desk: &mut Desk, now: Nanos) -> usize {
         let mut events = std::mem::take(&mut desk.events);
         let mut done = desk.broker.poll_with_bytes(now, |event, block| {
-            events.push((event, refused_replace(block)));
+            events.push((event, block.to_vec()));
         });
-        for (event, refused) in events.drain(..) {
-            self.on_event(desk, &event, refused, now);
+        for (event, block) in events.drain(..) {
+            self.on_event(desk, &event, &block, now);
         }
         desk.events = events;
         if desk.broker.state() == State::Stopped && now >= desk.login_at {
@@ -150,7 +153,7 @@ impl BrokerActor {
         done
     }
 
-    fn on_event(&mut self, desk: &mut Desk, event: &BrokerEvent, refused: Option<u16>, now: Nanos) {
+    fn on_event(&mut self, desk: &mut Desk, event: &BrokerEvent, block: &[u8], now: Nanos) {
         let slot = SessionSlot(self.slot as u16);
         match event {
             BrokerEvent::LoggedIn(m) => {
@@ -161,26 +164,21 @@ impl BrokerActor {
                 desk.journal = Journal { name: Some(*new), next_report: 1, own: OwnOrders::new() };
             }
             BrokerEvent::Report { number, report } => {
-                if *number != desk.journal.next_report {
-                    let what = format!(
-                        "{}: expected report {}, got {number}: {report:?}",
-                        self.name(),
-                        desk.journal.next_report
-                    );
-                    self.seen.borrow_mut().fault("a broker's reports leave a gap", what, now);
-                }
-                desk.journal.next_report = number + 1;
                 desk.journal.own.apply(report);
-                let Some(name) = desk.journal.name else { return };
                 let mut bytes = vec![0; OUTBOUND_BYTES_MAX];
                 let mut len = report.encode(&mut bytes);
-                if let Some(reason) = refused {
+                if let Some(reason) = refused_replace(block) {
                     len = put_refused_replace(&mut bytes, len, reason);
                 }
-                bytes.truncate(len);
-                let delivered = Delivered { slot, name, number: *number, bytes };
-                self.seen.borrow_mut().delivered.push(delivered);
-                self.count(name, *number, report);
+                // A decoded report has no place for these tags.
+                let has_tags = Instructions::of_accepted(block) != Instructions::default();
+                self.deliver(desk, *number, if has_tags { block } else { &bytes[..len] }, now);
+                if let Some(name) = desk.journal.name {
+                    self.count(name, *number, report);
+                }
+            }
+            BrokerEvent::UnknownReport { number, .. } if Response::decode(block).is_ok() => {
+                self.deliver(desk, *number, block, now);
             }
             BrokerEvent::UnknownReport { number, letter } => {
                 let what = format!("{}: report {number}, letter {letter}", self.name());
@@ -194,8 +192,30 @@ impl BrokerActor {
             BrokerEvent::Disconnected(_) | BrokerEvent::LoggedOff | BrokerEvent::EndOfDay => {
                 desk.login_at = now.plus(self.dice.between(50, 800) * MS);
             }
-            BrokerEvent::Refused { .. } => {}
+            BrokerEvent::Refused { why, .. } => {
+                if let Some(key) = self.office.borrow_mut().on_refused(self.user, desk.key, *why) {
+                    desk.key = key;
+                    desk.broker.set_key(key);
+                }
+            }
         }
+    }
+
+    /// Writes the next report down for the observers.
+    fn deliver(&self, desk: &mut Desk, number: u64, bytes: &[u8], now: Nanos) {
+        let expected = std::mem::replace(&mut desk.journal.next_report, number + 1);
+        let mut seen = self.seen.borrow_mut();
+        if number != expected {
+            let what = format!("{}: expected report {expected}, got {number}", self.name());
+            seen.fault("a broker's reports leave a gap", what, now);
+        }
+        let (slot, bytes) = (SessionSlot(self.slot as u16), bytes.to_vec());
+        seen.delivered.extend(desk.journal.name.map(|name| Delivered {
+            slot,
+            name,
+            number,
+            bytes,
+        }));
     }
 
     /// Each report once, however often it is replayed.
@@ -225,19 +245,31 @@ impl BrokerActor {
             (_, true) => 16,
             _ => self.dice.between(1, 6),
         };
+        let (controls, listed) = (self.plan.has(Feature::Controls), self.office.borrow().listed);
         for index in 0..messages {
             let far = hoarding && index % 2 == 0;
             let wish = match far {
                 true => Wish::Enter(self.flow.far(&mut self.dice)),
+                false if controls && self.dice.percent(4) => self.flow.request(&mut self.dice),
                 false => self.flow.wish(&mut self.dice, &own),
             };
             let origin = origin_of(desk.broker.next_sequence());
             let sent = match wish {
-                Wish::Enter(order) => match &origin {
-                    Some(origin) => desk.broker.enter_from(&order, origin),
-                    None => desk.broker.enter(&order),
+                Wish::Enter(mut order) => {
+                    order.symbol = listed.filter(|_| self.dice.percent(10)).unwrap_or(order.symbol);
+                    match &origin {
+                        _ if controls => {
+                            let instructions = instructions(&mut self.dice);
+                            desk.broker.enter_with(&order, instructions, origin.as_ref())
+                        }
+                        Some(origin) => desk.broker.enter_from(&order, origin),
+                        None => desk.broker.enter(&order),
+                    }
+                    .map(|_| (1, 0))
                 }
-                .map(|_| (1, 0)),
+                Wish::MassCancel(filter) => desk.broker.mass_cancel(&filter).map(|_| (0, 1)),
+                Wish::Switch(account, true) => desk.broker.enable_entry(account).map(|_| (0, 0)),
+                Wish::Switch(account, false) => desk.broker.disable_entry(account).map(|_| (0, 0)),
                 Wish::Replace(replace) => match &origin {
                     Some(origin) => desk.broker.replace_from(&replace, origin),
                     None => desk.broker.replace(&replace),
@@ -306,7 +338,8 @@ impl Actor for BrokerActor {
 
     fn step(&mut self, now: Nanos) -> usize {
         self.stepped = now;
-        if now < self.asleep_until {
+        let is_unknown = self.is_guest && !self.office.borrow().keys.contains_key(&self.user);
+        if now < self.asleep_until || is_unknown {
             return 0;
         }
         let mut done = 0;
@@ -360,6 +393,8 @@ impl Actor for BrokerActor {
         let Some(desk) = &self.desk else { return Some("is down".into()) };
         let broker = &desk.broker;
         match broker.state() {
+            // Its session may never have been added, or was lost with a day.
+            _ if self.is_guest && !broker.is_bound() => None,
             State::Bound if broker.unsettled() > 0 => {
                 Some(format!("{} messages are not settled", broker.unsettled()))
             }

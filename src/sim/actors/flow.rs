@@ -4,7 +4,7 @@
 //! Prices are hot: most orders lie within a few ticks of one price, so that most of them meet. Must not
 //! know how a wish is sent.
 
-use crate::broker::{NewOrder, OwnOrder, ReplaceOrder, TimeInForce};
+use crate::broker::*;
 use crate::config::Config;
 use crate::exchange::genesis::SymbolSpec;
 use crate::sim::Dice;
@@ -23,6 +23,17 @@ pub enum Wish {
     Cancel(Urn, Quantity),
     /// The next reference.
     Query,
+    /// Many orders at once.
+    MassCancel(OrderFilter),
+    /// Order entry of an account or of the session; true enables it.
+    Switch(Option<AccountName>, bool),
+}
+
+/// Post-only, a self-match prevention, both or neither.
+pub(in crate::sim) fn instructions(dice: &mut Dice) -> Instructions {
+    use SelfMatch::*;
+    let self_match = dice.pick(&[None, Newest, Oldest, Both, Decrement]);
+    Instructions::new(dice.percent(10), dice.percent(40).then_some(self_match))
 }
 
 /// A broker's taste.
@@ -36,9 +47,9 @@ pub struct Flow {
 }
 
 impl Flow {
-    /// The flow of session `slot`.
+    /// The flow of session `slot`. That of a session which an act adds guesses its firm.
     pub fn new(plan: &Plan, config: &Config, slot: usize) -> Flow {
-        let firm = config.sessions[slot].spec.firm;
+        let firm = config.sessions[slot % config.sessions.len()].spec.firm;
         let (own, foreign): (Vec<_>, Vec<_>) = config.accounts.iter().partition(|a| a.firm == firm);
         Flow {
             symbols: config.symbols.clone(),
@@ -74,6 +85,18 @@ impl Flow {
             Some(order) if roll < 38 && self.has(Feature::Replace) => self.replace(dice, &order),
             _ => Wish::Enter(self.order(dice)),
         }
+    }
+
+    /// A mass cancel, or a switch of order entry that mostly enables it.
+    pub fn request(&self, dice: &mut Dice) -> Wish {
+        let own = Some(dice.pick(&self.own_accounts));
+        let account = dice.pick(&[None, None, None, own, own, Some(self.foreign_account)]);
+        if dice.percent(85) {
+            return Wish::Switch(account, dice.percent(90));
+        }
+        let symbol = dice.percent(50).then(|| dice.pick(&self.symbols).symbol);
+        let side = dice.pick(&[None, None, Some(Side::Buy), Some(Side::Sell)]);
+        Wish::MassCancel(OrderFilter { account, symbol, side })
     }
 
     /// An order that rests far from the others, for a session that hoards them.

@@ -1,4 +1,4 @@
-//! Actors: brokers, subscribers and hostile peers of a simulation.
+//! Actors: brokers, subscribers, hostile peers and operators of a simulation.
 //!
 //! Built on the libraries that brokers and subscribers link against, over ports of the simulated
 //! network. Everything is drawn from the seed; what they see they write down for the observers.
@@ -7,29 +7,33 @@ mod asker;
 mod broker;
 mod flow;
 mod hostile;
+mod operators;
 mod questions;
 mod raw;
 mod subscriber;
 
 use super::observe::{Observers, Shared};
 use super::{Actor, Cast, Stage};
-use crate::sim::Feature;
+use crate::sim::{Feature, OPERATORS};
 use asker::Asker;
 use broker::BrokerActor;
+pub(super) use flow::instructions;
 use hostile::HostilePeer;
+pub(super) use operators::{FORGED, Operators, SharedOffice, outcome_of};
 use raw::RawClient;
 use subscriber::SubscriberActor;
 
 /// Everybody that the plan asks for.
 pub fn cast(stage: &Stage<'_>) -> Cast {
-    let seen = Shared::default();
+    let (seen, office) = (Shared::default(), SharedOffice::default());
     let Stage { plan, config, network } = *stage;
+    let broker = |slot| BrokerActor::new(stage, slot, seen.clone(), office.clone());
     let mut actors: Vec<Box<dyn Actor>> = Vec::new();
     for slot in 0..plan.brokers {
         let raw = plan.has(Feature::NoLibrary) && slot > 1 && slot + 1 == plan.brokers;
         actors.push(match raw {
-            true => Box::new(RawClient::new(plan, config, network, slot)),
-            false => Box::new(BrokerActor::new(plan, config, network, slot, seen.clone())),
+            true => Box::new(RawClient::new(plan, config, network, slot, office.clone())),
+            false => Box::new(broker(slot)),
         });
     }
     for index in 0..plan.subscribers {
@@ -40,6 +44,11 @@ pub fn cast(stage: &Stage<'_>) -> Cast {
     }
     if plan.has(Feature::RepairFlood) {
         actors.push(Box::new(Asker::new(plan, network)));
+    }
+    if plan.has(Feature::Acts) {
+        let port = network.bind(OPERATORS).expect("a free port");
+        actors.push(Box::new(Operators::new(plan.seed, config, port, office.clone())));
+        actors.push(Box::new(broker(plan.brokers)));
     }
     let observer = Box::new(Observers::new(plan, config, seen));
     Cast { actors, observer }

@@ -13,6 +13,7 @@
 mod logins;
 mod messages;
 
+use super::SharedOffice;
 use super::flow::Flow;
 use super::questions::{self, Question};
 use crate::config::Config;
@@ -48,6 +49,7 @@ pub struct RawClient {
     sessions: usize,
     user: User,
     key: [u8; 32],
+    office: SharedOffice,
     network: MemoryNetwork,
     flow: Flow,
     dice: Dice,
@@ -123,12 +125,19 @@ enum Mood {
 
 impl RawClient {
     /// The member of session `slot`.
-    pub fn new(plan: &Plan, config: &Config, network: &MemoryNetwork, slot: usize) -> RawClient {
+    pub fn new(
+        plan: &Plan,
+        config: &Config,
+        network: &MemoryNetwork,
+        slot: usize,
+        office: SharedOffice,
+    ) -> RawClient {
         RawClient {
             slot,
             sessions: config.sessions.len(),
             user: config.sessions[slot].spec.user,
             key: config.sessions[slot].key,
+            office,
             network: network.clone(),
             flow: Flow::new(plan, config, slot),
             dice: Dice::new(plan.seed, &format!("raw {slot}")),
@@ -415,6 +424,7 @@ impl Actor for RawClient {
                 done += 1;
             }
             if now >= self.next_login && !sulks {
+                self.key = self.office.borrow().keys.get(&self.user).copied().unwrap_or(self.key);
                 self.begin_login(now);
                 done += 1;
             }

@@ -3,26 +3,32 @@
 //! They know all nodes' addresses, and never who leads. Everything that a library delivers is compared with the ledger.
 
 use super::ledger::Ledger;
-use super::plan::SYMBOL;
+use super::plan::{BROKERS, Plan, SYMBOL};
 use super::{Checked, MS, SECOND, ensure};
 use crate::broker::*;
 use crate::config::Config;
 use crate::exchange::mass::STEP_ORDERS;
 use crate::net::{MemoryNetwork, MemoryPort};
+use crate::sim::actors::{SharedOffice, instructions};
 use crate::sim::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
 use crate::subscriber::{FeedHandler, FeedListener, FeedOptions};
 use crate::types::*;
-use crate::wire::ouch::Outbound;
+use crate::wire::ouch::{Outbound, Response};
 use crate::wire::session::RefusedCode;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 
 /// A broker. The one of slot 0 has cancel on disconnect: it collects more resting orders than one command can cancel,
-/// and then logs off or falls silent. The others trade with each other.
+/// and then logs off or falls silent. The others trade with each other. The one behind the configured ones begins when
+/// an act has added its session.
 pub(super) struct Trader {
     slot: usize,
     broker: Broker<MemoryPort>,
     dice: Dice,
+    office: SharedOffice,
+    key: [u8; 32],
+    /// It uses mass cancels, post-only and self-match prevention.
+    has_controls: bool,
     name: SessionName,
     next_report: u64,
     own: OwnOrders,
@@ -38,8 +44,14 @@ pub(super) struct Trader {
 }
 
 impl Trader {
-    pub(super) fn new(seed: u64, slot: usize, venue: &Config, network: &MemoryNetwork) -> Trader {
-        let mut dice = Dice::new(seed, &format!("broker {slot}"));
+    pub(super) fn new(
+        plan: &Plan,
+        slot: usize,
+        venue: &Config,
+        network: &MemoryNetwork,
+        office: SharedOffice,
+    ) -> Trader {
+        let mut dice = Dice::new(plan.seed, &format!("broker {slot}"));
         let mut config = BrokerConfig::new(user(slot), key(slot), venue.gateways());
         dice.shuffle(&mut config.gateways);
         config.cancel_on_disconnect = slot == 0 || dice.percent(50);
@@ -47,11 +59,16 @@ impl Trader {
         config.packet_mac = dice.percent(30);
         config.keep_unsettled = dice.percent(70);
         config.seed = Some(dice.draw());
-        let port = network.bind(SocketAddrV4::new(broker_host(slot), 5_000)).expect("a free port");
+        let address =
+            SocketAddrV4::new(broker_host(slot % BROKERS), 5_000 + (slot / BROKERS) as u16);
+        let port = network.bind(address).expect("a free port");
         Trader {
             slot,
             broker: Broker::new(config, port).expect("settings that are allowed"),
             dice,
+            office,
+            key: key(slot),
+            has_controls: plan.acts,
             name: SessionName::BLANK,
             next_report: 1,
             own: OwnOrders::new(),
@@ -71,7 +88,9 @@ impl Trader {
         ledger: &mut Ledger,
         note: &mut impl FnMut(String),
     ) -> Checked<usize> {
-        if now < self.silent_until {
+        let is_unknown =
+            self.slot == BROKERS && !self.office.borrow().keys.contains_key(&user(self.slot));
+        if now < self.silent_until || is_unknown {
             return Ok(0);
         }
         let mut events = Vec::new();
@@ -107,12 +126,21 @@ impl Trader {
                 (self.name, self.next_report, self.own) = (new, 1, OwnOrders::new());
             }
             BrokerEvent::Report { number, report } => {
-                let next = std::mem::replace(&mut self.next_report, number + 1);
-                ensure!(number == next, "numbers leave a gap", "report {number}, not {next}");
-                ledger.check_content(self.name, number, block)?;
+                self.on_report(number, block, ledger)?;
                 self.own.apply(&report);
                 if let Outbound::Accepted(order) = report {
                     self.accepted = order.cl_ord_id.text()[2..].parse().unwrap_or(0);
+                }
+            }
+            BrokerEvent::UnknownReport { number, .. } if Response::decode(block).is_ok() => {
+                self.on_report(number, block, ledger)?;
+            }
+            BrokerEvent::Refused { why, .. } => {
+                if let Some(key) =
+                    self.office.borrow_mut().on_refused(user(self.slot), self.key, why)
+                {
+                    self.key = key;
+                    self.broker.set_key(key);
                 }
             }
             BrokerEvent::Settled(Settled { sequence, by, .. }) => {
@@ -131,6 +159,12 @@ impl Trader {
         Ok(())
     }
 
+    fn on_report(&mut self, number: u64, block: &[u8], ledger: &Ledger) -> Checked {
+        let next = std::mem::replace(&mut self.next_report, number + 1);
+        ensure!(number == next, "numbers leave a gap", "report {number}, not {next}");
+        ledger.check_content(self.name, number, block)
+    }
+
     fn act(&mut self, now: Nanos) {
         if self.broker.state() == State::Stopped {
             return self.broker.login();
@@ -141,6 +175,10 @@ impl Trader {
         let resting = self.own.live().len();
         if self.slot == 0 && resting > STEP_ORDERS as usize && self.dice.percent(10) {
             match self.dice.percent(70) {
+                true if self.has_controls && self.dice.percent(50) => {
+                    // Not taken when the window is full: the next try follows.
+                    let _ = self.broker.mass_cancel(&OrderFilter::default());
+                }
                 true => self.broker.logoff(),
                 false => self.silent_until = now.plus(self.dice.between(500, 1_500) * MS),
             }
@@ -170,6 +208,9 @@ impl Trader {
         let order = NewOrder::limit(side, symbol, quantity, Price(cents as u32 * 100));
         let order = NewOrder { cl_ord_id: id, ..order };
         let sent = match origin_of(&id) {
+            origin if self.has_controls => {
+                self.broker.enter_with(&order, instructions(&mut self.dice), origin.as_ref())
+            }
             Some(origin) => self.broker.enter_from(&order, &origin),
             None => self.broker.enter(&order),
         };
@@ -181,6 +222,10 @@ impl Trader {
 
     /// What it still waits for, when it winds down.
     pub(super) fn unfinished(&self, ledger: &Ledger) -> Option<String> {
+        // Its session may never have been added, or was lost with a day.
+        if self.slot == BROKERS {
+            return None;
+        }
         let (state, unsettled) = (self.broker.state(), self.broker.unsettled());
         let missing = ledger.count(self.name) + 1 - self.next_report;
         let answered = self.winding_down_from.is_some_and(|last| self.accepted > last);

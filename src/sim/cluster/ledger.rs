@@ -5,12 +5,18 @@
 
 use super::clients::origin_of;
 use super::{Checked, SECOND, ensure};
+use crate::admin::wire::{ANSWER, Datagram};
+use crate::exchange::act::{self, Deed, Operator, Recorder};
 use crate::exchange::command::{Command, MessageBody, kind};
-use crate::exchange::event::{Event, EventBody};
+use crate::exchange::event::{Event, EventBody, NO_SESSION};
 use crate::exchange::genesis::{GenesisReader, StoredGenesis};
+use crate::sim::actors::{FORGED, outcome_of};
 use crate::sim::observe::bytes;
+use crate::sim::observe::grants::derived_key;
+use crate::sim::{key, user};
 use crate::store::{DayView, LogIndex, Reader, Record};
 use crate::types::*;
+use crate::wire::session::verify_accepted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -38,6 +44,9 @@ struct DayRecords {
     logs: [Vec<Kept>; 2],
     parts: GenesisReader,
     genesis: Option<StoredGenesis>,
+    /// The numbers of the keys that acts have given out, of earlier days too.
+    key_numbers: BTreeMap<User, u64>,
+    recorder: Recorder,
     /// State hashes that engines published, by command.
     hashes: BTreeMap<Seq, u64>,
     /// Its closing balances, as a file.
@@ -76,6 +85,10 @@ pub(super) struct Ledger {
     /// Orders that were accepted or rejected, and orders that their broker may send again under a new id.
     answered: BTreeSet<ClOrdId>,
     not_applied: BTreeSet<ClOrdId>,
+    /// The records of acts, by day, operator and id.
+    acts: BTreeMap<(String, Operator, u64), act::Record>,
+    /// The key in force at each login, by downstream name and generation.
+    keys: BTreeMap<(SessionName, u32), [u8; 32]>,
     /// When the leader of each term began to serve, by its clock.
     serving: BTreeMap<u32, Nanos>,
     pub continues: u64,
@@ -122,12 +135,27 @@ impl Ledger {
             (LogIndex::Command, None) => {
                 let whole = records.parts.push(payload);
                 records.genesis = whole.map_err(|error| (UNREADABLE, error.to_string()))?;
+                let standing = records.genesis.iter().flat_map(|g| &g.genesis().admin.standing);
+                records.key_numbers.extend(standing.filter_map(|record| new_key(record.deed)));
                 Ok(())
             }
             (LogIndex::Command, Some(_)) => self.on_command(record),
             (LogIndex::Event, genesis) => {
                 let event = Event::decode(kind, payload).zip(genesis.clone());
                 let (event, genesis) = event.ok_or((UNREADABLE, "no event of this day".into()))?;
+                if let EventBody::LoggedIn(login) = event.body {
+                    let slot = usize::from(event.head.session.0);
+                    let number = records.key_numbers.get(&user(slot));
+                    let key = number.map_or(key(slot), |&number| derived_key(user(slot), number));
+                    let name = genesis.genesis().downstream_name_of(user(slot));
+                    self.keys.insert((name, login.generation), key);
+                }
+                if let Some(act) = records.recorder.take(&event.body) {
+                    records.key_numbers.extend(new_key(act.deed).filter(|_| act.is_done()));
+                    ensure!(act.acted.id != FORGED, "an act that no operator sent", "{act:?}");
+                    let before = self.acts.insert((day.into(), act.acted.by, act.acted.id), act);
+                    ensure!(before.is_none(), "an act is applied twice", "{act:?}");
+                }
                 self.on_event(&event, time, &genesis)
             }
         }
@@ -155,7 +183,8 @@ impl Ledger {
     fn on_event(&mut self, event: &Event, time: Nanos, genesis: &StoredGenesis) -> Checked {
         let (genesis, head) = (genesis.genesis(), event.head);
         let since = time.since(genesis.midnight);
-        let name = genesis.downstream_name(head.session);
+        let name = (head.session != NO_SESSION)
+            .then(|| genesis.downstream_name_of(user(head.session.0.into())));
         let streams = [
             (name, head.report, bytes::report(event, since)),
             (Some(genesis.feed_session()), head.feed, bytes::message(event, since)),
@@ -171,7 +200,7 @@ impl Ledger {
         }
         let order = match event.body {
             EventBody::Accepted(accepted) => accepted.cl_ord_id,
-            EventBody::Rejected(rejected) => rejected.cl_ord_id,
+            EventBody::Rejected(rejected) if rejected.is_order() => rejected.cl_ord_id,
             _ => return Ok(()),
         };
         ensure!(self.answered.insert(order), "an order is applied twice", "{event:?}");
@@ -217,8 +246,30 @@ impl Ledger {
         // Number 0 marks the session's own blocks. A heartbeat has the next number.
         let before = head.sequence.saturating_sub(1);
         ensure!(before <= self.count(name), NOT_IN_A_LOG, "{name} {before}");
+        if let (0, [block]) = (head.sequence, &blocks[..])
+            && let Ok(accepted @ [b'A', ..]) = <&[u8; 104]>::try_from(*block)
+        {
+            let name = Alpha(accepted[14..24].try_into().expect("ten bytes"));
+            let generation = u32::from_be_bytes(accepted[52..56].try_into().expect("four bytes"));
+            let key = self.keys.get(&(name, generation));
+            let is_signed = key.is_some_and(|key| verify_accepted(key, accepted));
+            ensure!(
+                is_signed,
+                "a login is accepted with another key",
+                "{name}, login {generation}"
+            );
+        }
         let mut numbered = (head.sequence..).zip(blocks).filter(|_| head.sequence > 0);
         numbered.try_for_each(|(number, block)| self.check_content(name, number, block))
+    }
+
+    /// A node sent this datagram to the operators.
+    pub(super) fn on_answer(&self, datagram: &[u8]) -> Checked {
+        let answer = Datagram::read(datagram, ANSWER);
+        let Some((_, told)) = answer.as_ref().and_then(outcome_of) else { return Ok(()) };
+        let logged = |day: &String| self.acts.get(&(day.clone(), told.acted.by, told.acted.id));
+        ensure!(self.days.keys().any(|day| logged(day) == Some(&told)), NOT_IN_A_LOG, "{told:?}");
+        Ok(())
     }
 
     /// Report or feed message `number` of session `name` is `block`.
@@ -297,6 +348,14 @@ impl Ledger {
         let rule = "an ended day is incomplete";
         ensure!(Some(cursor.counts) == all, rule, "{day}: {:?} of {all:?}", cursor.counts);
         self.on_hash(&cursor, (Seq(cursor.counts[0]), hash))
+    }
+}
+
+/// The user to whom a deed gives a key, and the key's number.
+fn new_key(deed: Deed) -> Option<(User, u64)> {
+    match deed {
+        Deed::AddSession { user, key, .. } | Deed::NewKey { user, key } => Some((user, key)),
+        _ => None,
     }
 }
 

@@ -195,10 +195,13 @@ impl Node {
         let placed = self.config.threads.iter().map(|thread| assembly.take(&thread.agents));
         let mut agents: Vec<Vec<_>> =
             placed.map(|all| all.into_iter().map(|one| one.agent).collect()).collect();
-        let Assembly { preparer, cluster, status, ending, facts, day, .. } = assembly;
+        let Assembly { preparer, admin, cluster, status, ending, facts, day, .. } = assembly;
         let cluster = cluster.expect("a node that has joined");
         agents.push(vec![Box::new(cluster.peer)]);
         agents.extend(preparer.map(|preparer| vec![Box::new(preparer) as _]));
+        if let Some((service, address)) = admin.zip(self.addresses.admin) {
+            agents.push(vec![Box::new(service.at(self.bind(address)?))]);
+        }
         let thread = |agents| Thread { agents, frozen_until: 0, housekeeping_at: 0 };
         self.process = Process::Running(Box::new(Running {
             threads: agents.into_iter().map(thread).collect(),

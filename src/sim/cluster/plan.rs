@@ -4,7 +4,7 @@ use super::{MS, SECOND};
 use crate::cluster::Tuning;
 use crate::config::{AgentName, Config, Durability, Failover};
 use crate::net::{LinkFaults, Way};
-use crate::sim::plan::{hex, threads};
+use crate::sim::plan::{ROOM_FOR_ACTS, admin_text, hex, threads};
 use crate::sim::{Dice, GATEWAY_KEY, GROUP_A, GROUP_B, key, user};
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -52,6 +52,8 @@ pub(super) struct Plan {
     pub changes_voters: bool,
     /// More may be lost than the cluster can replace, and the operator uses `force`.
     pub reckless: bool,
+    /// Operators act at the admin ports, and brokers use their controls.
+    pub acts: bool,
 }
 
 impl Plan {
@@ -76,6 +78,7 @@ impl Plan {
             skew_ns: dice.pick(&[0, 0, MS, 100 * MS]),
             changes_voters: dice.percent(20) || reckless,
             reckless,
+            acts: dice.percent(25),
         }
     }
 
@@ -95,6 +98,8 @@ impl Plan {
         let Plan { trial_day_seconds, election_ms, .. } = self;
         let (ip, voters) = (host(id), Vec::from_iter(1..=self.voters));
         let (gateway_key, cluster_key) = (hex(&GATEWAY_KEY), hex(&[0xC1; 32]));
+        let room = if self.acts { ROOM_FOR_ACTS } else { "" };
+        let admin = |id| self.acts.then(|| SocketAddrV4::new(host(id), 9_003));
         let mut text = format!(
             r#"
             [venue]
@@ -109,6 +114,7 @@ impl Plan {
             price_pages_max = 16
             segment_mib = 1
             hot_segments_max = 16
+            {room}
             [gateway]
             listen = "{ip}:9001"
             key = "{gateway_key}"
@@ -135,7 +141,9 @@ impl Plan {
                 "[[cluster.member]]\nid = {member}\nraft = \"{ip}:9200\"\npeer = \"{ip}:9201\"\n\
                  gateway = \"{ip}:9001\"\nrepair = \"{ip}:9002\""
             );
+            text.extend(admin(member).map(|address| format!("admin = \"{address}\"\n")));
         }
+        text += &admin_text(self.seed, admin(id), "F1");
         for slot in 0..BROKERS {
             let (user, key) = (user(slot), hex(&key(slot)));
             let _ = writeln!(
@@ -165,6 +173,8 @@ impl Plan {
         let ports: Vec<SocketAddrV4> =
             members.flat_map(|m| [m.raft, m.peer, m.gateway, m.repair]).collect();
         let to = ports.iter().copied().chain([GROUP_A, GROUP_B]).map(Way::To);
+        let admin =
+            config.admin_addresses().into_iter().flat_map(|at| [Way::To(at), Way::From(at)]);
         let link = |way| {
             let mut share = || if lossy { dice.pick(&[0, 1_000, 10_000, 100_000]) } else { 0 };
             let (lose, duplicate, late) = (share(), share(), share());
@@ -172,6 +182,6 @@ impl Plan {
             let delay_ns = dice.magnitude(20_000, 2 * MS);
             (way, LinkFaults { lose, duplicate, late, late_ns, delay_ns, ..LinkFaults::default() })
         };
-        to.chain(ports.iter().copied().map(Way::From)).map(link).collect()
+        to.chain(ports.iter().copied().map(Way::From)).chain(admin).map(link).collect()
     }
 }

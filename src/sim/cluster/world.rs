@@ -9,15 +9,16 @@ use super::faults::{Episodes, Fault, Loss};
 use super::ledger::{Ledger, Place};
 use super::node::{Node, Step};
 use super::operator::Operator;
-use super::plan::{BROKERS, Plan, START, host};
+use super::plan::{BROKERS, CONSOLE, Plan, START, host};
 use super::{Checked, Counts, MS, Outcome, SECOND};
 use crate::cluster::{Group, Report, Stop, day_name};
 use crate::net::{MemoryNetwork, Taps};
+use crate::sim::actors::{Operators, SharedOffice};
 use crate::sim::panics::panic_text;
-use crate::sim::{Dice, Violation};
+use crate::sim::{Actor, Dice, Tally, Violation};
 use crate::types::Nanos;
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Time between two looks at roles, cuts and recovery.
@@ -48,6 +49,8 @@ struct World {
     traders: Vec<Trader>,
     subscriber: Subscriber,
     operator: Operator,
+    /// At the admin ports, if the plan has acts.
+    acting: Option<Operators>,
     ledger: Ledger,
     episodes: Episodes,
     episode_at: u64,
@@ -97,12 +100,15 @@ impl World {
                 is_busy: false,
             }
         };
+        let office = SharedOffice::default();
+        let port = || network.bind(SocketAddrV4::new(CONSOLE, 7_001)).expect("a free port");
         World {
+            acting: plan.acts.then(|| Operators::new(plan.seed, &venue, port(), office.clone())),
             now: START,
             taps: Taps::default(),
             machines: (1..=plan.nodes).map(machine).collect(),
-            traders: (0..BROKERS)
-                .map(|slot| Trader::new(plan.seed, slot, &venue, &network))
+            traders: (0..BROKERS + usize::from(plan.acts))
+                .map(|slot| Trader::new(&plan, slot, &venue, &network, office.clone()))
                 .collect(),
             subscriber: Subscriber::new(&venue, &network),
             operator: Operator::new(&plan, &venue, &network, START),
@@ -162,6 +168,7 @@ impl World {
         for trader in &mut self.traders {
             work += trader.step(Nanos(self.now), &mut self.ledger, &mut note)?;
         }
+        work += self.acting.as_mut().map_or(0, |acting| acting.step(Nanos(self.now)));
         if let Some(instruction) = self.operator.step(self.now) {
             self.instruct(instruction);
         }
@@ -196,6 +203,7 @@ impl World {
         }
         let machine = &mut self.machines[index];
         let id = machine.node.id;
+        let admin = machine.node.config.admin.as_ref().map(|admin| admin.listen);
         // Failovers are the most dangerous while something is half done.
         let is_busy = machine
             .node
@@ -214,10 +222,12 @@ impl World {
             self.note(format!("node {id} serves in term {term}"));
         }
         let mut result = Ok(());
-        self.taps.each(|sent, _, to, datagram| {
+        self.taps.each(|sent, from, to, datagram| {
             let is_for_clients = to.ip().octets()[..3] != host(id).octets()[..3];
             if sent && is_for_clients && result.is_ok() {
                 result = self.ledger.on_sent(datagram);
+            } else if sent && Some(from) == admin && result.is_ok() {
+                result = self.ledger.on_answer(datagram);
             }
         });
         result
@@ -266,6 +276,9 @@ impl World {
         counts.add("violations", violation.iter().len() as u64);
         counts.add("simulated ms", (self.now - START) / MS);
         counts.add("orders", self.traders.iter().map(|trader| trader.entered).sum());
+        let mut tally = Tally::default();
+        self.acting.iter().for_each(|acting| acting.tally(&mut tally));
+        counts.add("acts", tally.acts);
         counts.add("days", self.ledger.days().count() as u64);
         counts.add("continued mass cancels", self.ledger.continues);
         counts.add("datagrams", network.sent);

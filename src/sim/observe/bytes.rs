@@ -10,6 +10,9 @@ use crate::types::*;
 /// Bytes of a packet's head.
 const HEAD: usize = 20;
 
+/// Letters of tag 29, in the order of their values in an order's flags.
+pub const PREVENTIONS: &[u8] = b"NWOBD";
+
 /// A packet's head.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Head {
@@ -90,6 +93,12 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             if m.flags & 2 != 0 {
                 tags = tags.u8(5).u8(3).u32(m.min_quantity.0);
             }
+            if m.flags & 4 != 0 {
+                tags = tags.u8(2).u8(12).u8(b'P');
+            }
+            if let Some(at) = usize::from(m.flags >> 3).checked_sub(1) {
+                tags = tags.u8(2).u8(29).u8(PREVENTIONS[at]);
+            }
             let mut out = start(b'A')
                 .u32(m.urn.0)
                 .u8(m.side as u8)
@@ -142,6 +151,13 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         EventBody::QueryResponse(m) => start(b'Q').u32(m.next_urn),
         EventBody::CancelRefused(m) => start(b'I').u32(m.urn.0),
         EventBody::NotApplied(m) => start(b'N').u64(m.from).u32(m.count),
+        EventBody::MassCanceled(m) => {
+            let out = start(b'X').u32(m.urn.0).text(m.firm).text(m.symbol);
+            if m.side == 0 { out.u16(0) } else { out.u16(3).u8(2).u8(27).u8(m.side) }
+        }
+        EventBody::EntrySwitched(m) => {
+            start(if m.enable == 0 { b'G' } else { b'K' }).u32(m.urn.0).text(m.firm).u16(0)
+        }
         EventBody::System(_)
         | EventBody::Directory(_)
         | EventBody::TradingAction(_)
@@ -158,9 +174,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         | EventBody::Acted(_)
         | EventBody::Shown(_)
         | EventBody::Looked(_)
-        | EventBody::Swept(_)
-        | EventBody::MassCanceled(_)
-        | EventBody::EntrySwitched(_) => return None,
+        | EventBody::Swept(_) => return None,
     };
     Some(bytes.0)
 }

@@ -5,15 +5,17 @@
 
 mod commands;
 
+use super::acts::{self, Acts};
 use super::estate::{self, Estate};
 use super::feed::{FeedPath, FeedWatch};
 use super::given_up::GivenUp;
+use super::grants::Grants;
 use super::hours::Hours;
 use super::intake::Intake;
 use super::ledger::Ledger;
 use super::notes::Notes;
 use super::polls::Polls;
-use super::rate::Tokens;
+use super::rate::Buckets;
 use super::refusals::Refusals;
 use super::repairs::Repairs;
 use super::scene::Scene;
@@ -24,7 +26,7 @@ use super::{Faults, Sent};
 use crate::exchange::command::{Logoff, MessageHead};
 use crate::exchange::event::NO_SESSION;
 use crate::exchange::genesis::Genesis;
-use crate::sim::{GATEWAY, GROUP_A, GROUP_B, REPAIR};
+use crate::sim::{ADMIN, GATEWAY, GROUP_A, GROUP_B, REPAIR, user};
 use crate::store::DayView;
 use crate::types::*;
 use std::collections::VecDeque;
@@ -42,8 +44,9 @@ pub struct DayWatch {
     /// The day that was given up for it.
     pub after: Option<GivenUp>,
     disk: bool,
-    keys: Vec<[u8; 32]>,
-    rate: (u32, u32),
+    grants: Grants,
+    /// What came to the admin port.
+    pub acts: Acts,
     /// Times in the logs are the world's.
     clocks_agree: bool,
     upstream: Upstream,
@@ -62,7 +65,7 @@ pub struct DayWatch {
     pub ledger: Ledger,
     sessions: Vec<SessionWatch>,
     feed: Option<FeedWatch>,
-    tokens: Vec<Tokens>,
+    tokens: Vec<Buckets>,
     /// What left and was not judged yet.
     sent: Vec<Sent>,
     hours: Hours,
@@ -102,6 +105,12 @@ struct Request {
     repair: bool,
 }
 
+/// So many messages in two seconds are within every rate that a session has had today.
+fn few(grants: &Grants, slot: SessionSlot) -> u64 {
+    let rates = grants.of(slot.0 as usize).map(|grant| grant.rate.0.min(grant.rate.1 / 2));
+    rates.map(u64::from).fold(FEW, u64::min)
+}
+
 fn shifted(number: u64, byte: &u8) -> u64 {
     number << 8 | *byte as u64
 }
@@ -114,20 +123,22 @@ fn brings_messages(s: &Sent) -> bool {
 impl DayWatch {
     /// Nothing seen yet.
     pub fn new(dir: PathBuf, scene: &Scene) -> DayWatch {
+        let grants = Grants::new(scene);
+        let slots = grants.slots();
         DayWatch {
             dir,
             after: None,
             disk: scene.disk,
-            keys: scene.keys.clone(),
-            rate: scene.rate,
+            grants,
+            acts: Acts::default(),
             clocks_agree: scene.clocks_agree,
             upstream: Upstream::default(),
             refusals: Refusals::default(),
-            bound: vec![None; scene.keys.len()],
-            login_times: vec![(Nanos(0), Nanos(0)); scene.keys.len()],
-            windows: scene.keys.iter().map(|_| Window::default()).collect(),
-            logins: vec![(0, Nanos(0)); scene.keys.len()],
-            logoffs: vec![None; scene.keys.len()],
+            bound: vec![None; slots],
+            login_times: vec![(Nanos(0), Nanos(0)); slots],
+            windows: (0..slots).map(|_| Window::default()).collect(),
+            logins: vec![(0, Nanos(0)); slots],
+            logoffs: vec![None; slots],
             marked: None,
             ledger: Ledger::default(),
             sessions: Vec::new(),
@@ -138,9 +149,9 @@ impl DayWatch {
             causes: Vec::new(),
             notes: Notes::default(),
             arrived: Vec::new(),
-            downs: vec![None; scene.keys.len()],
+            downs: vec![None; slots],
             bursts: VecDeque::new(),
-            passed_over: vec![(Nanos(0), 0..0); scene.keys.len()],
+            passed_over: vec![(Nanos(0), 0..0); slots],
             repairs: Repairs::new(scene.repair_rate),
             reports_kept: scene.reports_kept,
             intake: Intake::default(),
@@ -179,7 +190,7 @@ impl DayWatch {
         self.stopped = None;
         self.closed = None;
         self.hours.up(now);
-        self.tokens = vec![Tokens::full(self.rate); self.keys.len()];
+        self.tokens = vec![Buckets::default(); self.grants.slots()];
         self.refusals.up();
         self.repairs.up(now);
         self.intake.up();
@@ -212,7 +223,7 @@ impl DayWatch {
     }
 
     /// What was taken from the ports up to `until`, in its order among what left.
-    fn take_in(&mut self, until: Nanos) {
+    fn take_in(&mut self, until: Nanos, faults: &Faults) {
         if self.sessions.is_empty() {
             return;
         }
@@ -236,7 +247,7 @@ impl DayWatch {
                 && self.clocks_agree
             {
                 session.taken(taken);
-                let few = FEW.min(self.rate.1 as u64 / 2);
+                let few = few(&self.grants, taken.slot);
                 if self.hours.up_since() <= taken.at
                     && session.must_take(taken)
                     && self.upstream.sends_few(taken.slot, taken.at, few)
@@ -246,7 +257,7 @@ impl DayWatch {
             }
             self.taken.pop_front();
         }
-        self.refusals.expect(until, &mut self.sessions, &self.keys);
+        self.refusals.expect(until, &mut self.sessions, &self.grants, faults);
     }
 
     /// The exchange sent a datagram.
@@ -301,18 +312,17 @@ impl DayWatch {
             self.on_command(seq, kept.time, command, made, challenges, faults);
         });
         self.ledger = ledger;
-        if self.sessions.is_empty()
-            && let Some(genesis) = &self.ledger.genesis
-        {
-            self.begin(&genesis.clone());
-        }
     }
 
     fn begin(&mut self, genesis: &Genesis) {
-        for (i, key) in self.keys.iter().enumerate().take(genesis.sessions.len()) {
-            let slot = SessionSlot(i as u16);
-            let name = genesis.downstream_name(slot).unwrap_or_default();
-            self.sessions.push(SessionWatch::new(slot, name, *key, self.reports_kept));
+        self.grants.begin(genesis);
+        for slot in 0..self.grants.slots() {
+            let name = genesis.downstream_name_of(user(slot));
+            self.sessions.push(SessionWatch::new(
+                SessionSlot(slot as u16),
+                name,
+                self.reports_kept,
+            ));
         }
         self.feed = Some(FeedWatch::new(genesis.feed_session()));
     }
@@ -344,16 +354,20 @@ impl DayWatch {
         let mut to_feed = Vec::new();
         let mut to_sessions: Vec<Vec<(Nanos, bool)>> = vec![Vec::new(); self.sessions.len()];
         for s in &sent {
-            self.take_in(s.at);
+            self.take_in(s.at, faults);
             if s.local == GATEWAY {
                 if let Some((slot, new)) = self.judge_from_gateway(s, faults) {
                     to_sessions[slot].push((s.at, new));
                 }
+            } else if s.local == ADMIN {
+                self.ledger
+                    .naive()
+                    .inspect(|naive| acts::judge_answer(s, naive, self.disk, faults));
             } else if let Some(on_b) = self.judge_from_feed(s, faults) {
                 to_feed.push((s.at, on_b, brings_messages(s)));
             }
         }
-        self.take_in(now);
+        self.take_in(now, faults);
         self.repairs.until(now, faults);
         if let Some(feed) = &mut self.feed {
             feed.judge_rhythm(&to_feed, self.hours.up_since(), now, faults);
@@ -378,10 +392,10 @@ impl DayWatch {
         let disk = self.disk;
         let owner = self.sessions.iter_mut().position(|w| w.on_sent(s, disk, faults));
         if owner.is_none() && s.bytes.starts_with(b"          ") {
-            let Self { refusals, sessions, keys, hours, clocks_agree, .. } = self;
+            let Self { refusals, sessions, grants, hours, clocks_agree, .. } = self;
             // The log may have the end already of which nobody knew when this left.
             let over = hours.over().is_some_and(|over| !*clocks_agree || over <= s.at);
-            refusals.judge(s, sessions, keys, (over, *clocks_agree), faults);
+            refusals.judge(s, sessions, grants, (over, *clocks_agree), faults);
         }
         let slot = owner?;
         let head = s.bytes.get(10..20).unwrap_or(&[0; 10]);
@@ -452,14 +466,10 @@ impl DayWatch {
         }
     }
 
-    /// What the ended day left to each account; `None` when it has not ended.
-    pub fn closing(&self) -> Option<Vec<Estate>> {
-        self.ledger.naive().filter(|_| self.hours.over().is_some()).map(estate::closing)
-    }
-
-    /// What each account began the day with.
-    pub fn opening(&self) -> Option<Vec<Estate>> {
-        self.ledger.genesis.as_ref().map(estate::opening)
+    /// What the ended day leaves to `next`; `None` when it has not ended.
+    pub fn closing(&self, next: &Genesis) -> Option<Estate> {
+        let naive = self.ledger.naive().filter(|_| self.hours.over().is_some());
+        naive.map(|naive| estate::closing(naive, next))
     }
 
     /// Everybody has heard the feed to its end. `heard`: session and last message of each subscriber.

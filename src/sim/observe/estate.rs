@@ -1,35 +1,95 @@
-//! Estates: what accounts have between two days.
+//! Estates: what one day leaves to the next one. Cash and shares after splits and dividends, and what acts have set.
 
 use crate::exchange::Naive;
-use crate::exchange::genesis::Genesis;
+use crate::exchange::act::{Deed, Limit, Target};
+use crate::exchange::genesis::{Genesis, TOTAL_MAX};
 use crate::types::*;
+use std::collections::BTreeMap;
 
-/// One account's.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Estate {
-    name: AccountName,
-    cash: u64,
-    /// Above 0, by symbol.
-    shares: Vec<(Locate, u64)>,
+/// One line for each thing.
+pub type Estate = Vec<String>;
+
+/// Cash, then shares by locate, of each account.
+type Holdings = Vec<Vec<u128>>;
+
+/// The deeds in force, oldest first.
+fn deeds(naive: &Naive) -> impl DoubleEndedIterator<Item = Deed> {
+    let all = naive.genesis().admin.standing.iter().chain(naive.records());
+    all.filter(|record| record.is_done()).map(|record| record.deed)
 }
 
-/// What a day leaves whose exchange stands so: what orders hold is free then.
-pub fn closing(naive: &Naive) -> Vec<Estate> {
-    let specs = (0u16..).zip(&naive.genesis().accounts);
-    let left = specs.filter_map(|(slot, spec)| {
-        let account = naive.account(AccountSlot(slot))?;
-        let shares = account.positions.iter().map(|p| (p.locate, p.free + p.held));
-        let cash = account.cash_free.0 + account.cash_held.0;
-        Some(Estate { name: spec.name, cash, shares: shares.collect() })
+/// What a day leaves to `next` whose exchange stands so: what orders hold is free then.
+pub fn closing(naive: &Naive, next: &Genesis) -> Estate {
+    let today = naive.today();
+    let mut holdings = Holdings::new();
+    for account in (0..today.accounts.len() as u16).filter_map(|at| naive.account(AccountSlot(at)))
+    {
+        let mut row = vec![0; 1 + today.symbols.len()];
+        row[0] = u128::from(account.cash_free.0 + account.cash_held.0);
+        account.positions.iter().for_each(|p| row[p.locate.0 as usize] = (p.free + p.held).into());
+        holdings.push(row);
+    }
+    // A day that begins again on the same date takes them over.
+    if next.day_of_year != today.day_of_year {
+        (1..=today.symbols.len()).for_each(|locate| split_and_pay(naive, locate, &mut holdings));
+    }
+    let mut lines: Estate = today.symbols.iter().map(|spec| spec.symbol.text()).collect();
+    lines.extend(today.sessions.iter().map(|spec| format!("{spec:?}")));
+    let accounts = today.accounts.iter();
+    lines
+        .extend(accounts.clone().zip(holdings).map(|(spec, row)| format!("{} {row:?}", spec.name)));
+    lines.extend(naive.remedies().iter().map(|deed| format!("waits for {deed:?}")));
+    let firms = today.firms.iter().map(|&firm| Target::Firm(firm));
+    for target in firms.chain(accounts.map(|spec| Target::Account(spec.name))) {
+        lines.push(format!("{target} {:?}", Limit::OF_MEMBERS.map(|l| naive.limit(target, l))));
+    }
+    lines.push(format!("matches {:?}", naive.limit(Target::Market, Limit::Matches)));
+    let keys = deeds(naive).filter_map(|deed| match deed {
+        Deed::AddSession { user, key, .. } | Deed::NewKey { user, key } => Some((user, key)),
+        _ => None,
     });
-    left.collect()
+    lines.push(format!("keys {:?}", BTreeMap::from_iter(keys)));
+    lines
 }
 
 /// What a day begins with.
-pub fn opening(genesis: &Genesis) -> Vec<Estate> {
-    let begun = genesis.accounts.iter().map(|spec| {
-        let shares = spec.positions.iter().copied().filter(|p| p.1 > 0).collect();
-        Estate { name: spec.name, cash: spec.cash.0, shares }
-    });
-    begun.collect()
+pub fn opening(genesis: &Genesis) -> Option<Estate> {
+    Some(closing(&Naive::new(genesis).ok()?, genesis))
+}
+
+/// The split and the dividend of one symbol (docs/days.md).
+fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) {
+    let spec = naive.today().symbols[locate - 1];
+    let target = Target::Symbol(spec.symbol);
+    let (mut split, mut dividend, mut reference_is_set) = ((1, 1), 0, false);
+    for deed in deeds(naive) {
+        match deed {
+            Deed::Split { symbol, new, old } if symbol == spec.symbol => split = (new, old),
+            Deed::Dividend { symbol, per_share } if symbol == spec.symbol => dividend = per_share.0,
+            Deed::SetLimit { target: of, limit: Limit::Reference, .. } if of == target => {
+                reference_is_set = true;
+            }
+            _ => {}
+        }
+    }
+    reference_is_set |= locate > naive.genesis().symbols.len();
+    let has_band = naive.limit(target, Limit::Band).is_some();
+    let counts = |last: &Price| {
+        !reference_is_set || !has_band || (spec.price_min..=spec.price_max).contains(last)
+    };
+    let last = naive.last_price(Locate(locate as u16)).filter(counts).map(|last| last.0.into());
+    let price = last.or(naive.limit(target, Limit::Reference)).map(u128::from);
+    let (new, old, dividend) = (u128::from(split.0), u128::from(split.1), u128::from(dividend));
+    let mut after = holdings.clone();
+    for row in &mut after {
+        let parts = row[locate] * new;
+        row[0] += row[locate] * dividend;
+        row[locate] = if price.is_some() { parts / old } else { parts.div_ceil(old) };
+        let price = price.map_or(0, |price| price.saturating_sub(dividend).max(1));
+        row[0] += (parts % old * price).div_ceil(new);
+    }
+    let fits = |at: usize| after.iter().map(|row| row[at]).sum::<u128>() <= TOTAL_MAX.into();
+    if fits(0) && fits(locate) {
+        *holdings = after;
+    }
 }

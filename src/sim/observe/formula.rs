@@ -13,7 +13,10 @@ use crate::types::*;
 /// What the formula makes of `sample`, by core version from 1 on. A released one never changes: snapshots
 /// and event logs of its days would be none of this program's.
 const SAMPLES: [u64; CORE_VERSION as usize] =
-    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x772c_e863_3231_ca08];
+    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x68cb_558f_0362_e8e0];
+
+/// The first kind of event that only days with acts have.
+const FIRST_OF_ACTS: u16 = 20;
 
 /// The formula is the one that each core version has.
 pub fn judge(faults: &mut Faults) {
@@ -36,7 +39,7 @@ fn events(rules: Rules) -> impl Iterator<Item = Event> {
         event.filter(|event| match event.body {
             EventBody::Clock(_) => rules.clock_events(),
             EventBody::ClientId(_) | EventBody::KeyName(_) => rules.long_ids(),
-            _ => true,
+            ref body => body.kind() < FIRST_OF_ACTS || rules.acts(),
         })
     };
     (0..=u8::MAX as u16).filter_map(move |kind| (0..256).find_map(|first| decode(kind, first)))
@@ -75,7 +78,7 @@ mod tests {
         };
         assert_eq!(kinds(1), (1..=16).collect::<Vec<u16>>());
         assert_eq!(kinds(2), (1..=17).collect::<Vec<u16>>());
-        assert_eq!(kinds(3), (1..=19).collect::<Vec<u16>>());
+        assert_eq!(kinds(3), (1..=28).collect::<Vec<u16>>());
     }
 
     #[test]

@@ -24,24 +24,22 @@ pub struct GivenUp {
 }
 
 impl GivenUp {
-    /// What accounts had after its last archived command; `None` with a fault when that cannot be told.
+    /// What it leaves to `next` after its last archived command; `None` with a fault when that cannot be told.
     pub fn closing(
         &self,
         open: &dyn Fn(&Path) -> Result<DayView, StoreError>,
+        next: &Genesis,
         faults: &mut Faults,
-    ) -> Option<Vec<Estate>> {
+    ) -> Option<Estate> {
         let left = self.read(open);
         if let Err(why) = &left {
             let what = format!("{}: {why}", self.dir.display());
             faults.add("a day that was given up cannot be read", what);
         }
-        left.ok()
+        left.ok().map(|naive| estate::closing(&naive, next))
     }
 
-    fn read(
-        &self,
-        open: &dyn Fn(&Path) -> Result<DayView, StoreError>,
-    ) -> Result<Vec<Estate>, String> {
+    fn read(&self, open: &dyn Fn(&Path) -> Result<DayView, StoreError>) -> Result<Naive, String> {
         let view = open(&self.dir).map_err(|error| error.to_string())?;
         let reader = view.log(LogIndex::Command).reader();
         let mut reader = reader.map_err(|error| error.to_string())?;
@@ -63,6 +61,6 @@ impl GivenUp {
                 naive.apply(record.seq, record.time, &command, events);
             }
         }
-        Ok(estate::closing(&naive.ok_or("it is empty")?))
+        Ok(naive.ok_or("it is empty")?)
     }
 }

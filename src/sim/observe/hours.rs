@@ -78,6 +78,11 @@ impl Hours {
         self.healing = true;
     }
 
+    /// An operator has closed the market: no phase is due any more.
+    pub fn close_early(&mut self) {
+        self.closed = true;
+    }
+
     /// Whether it is so.
     pub fn is_healing(&self) -> bool {
         self.healing
@@ -249,6 +254,7 @@ mod tests {
         let scene = Scene {
             disk: false,
             keys: Vec::new(),
+            admin: None,
             rate: (1, 1),
             clocks_agree: true,
             open_at: Nanos(2 * S),

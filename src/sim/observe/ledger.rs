@@ -341,7 +341,7 @@ impl Ledger {
         });
         match made {
             Ok((genesis, models)) => {
-                self.previous = vec![0; genesis.sessions.len()];
+                self.previous = vec![0; genesis.sessions_max()];
                 self.genesis = Some(genesis);
                 self.models = Some(models);
             }
@@ -364,7 +364,7 @@ impl Ledger {
     pub fn digest_now(&mut self) {
         let Some(models) = &self.models else { return };
         let mut digest = BookDigest::default();
-        for (i, _) in models.naive.genesis().symbols.iter().enumerate() {
+        for (i, _) in models.naive.today().symbols.iter().enumerate() {
             let locate = Locate(i as u16 + 1);
             for side in [Side::Buy, Side::Sell] {
                 for o in models.naive.orders(locate, side) {

@@ -13,19 +13,22 @@
 //! | `feed` | the same for the feed; messages that never left |
 //! | `pace`, `rhythm`, `live` | what was told too late or never: K, A, J 'S', ends, heartbeats; reports, messages |
 //! | `probe` | rules of the exchange that no command of the log meets, on copies |
+//! | `acts`, `grants` | acts that no operator sent, answers that the log does not have; keys, rates and blocks by time |
 //! | `formula` | another state hash |
-//! | `estate`, `given_up` | a day that begins with other balances than the one before left |
+//! | `estate`, `given_up` | a day that begins with other balances or controls than the one before left |
 //! | `refusals`, `replays`, `repairs` | H, J, reports and messages sent again: who asked, how often, how much, who got none |
 //! | `window`, `intake` | more under way than the gateway may take; messages that it does not take |
 //! | `day`, `rate` | verdicts against the rate, ticks, phases, dead times; brokers' and subscribers' own word |
 //! | `stream`, `bytes`, `seen`, `scene` | contents under numbers; the wire; what actors wrote down; what was configured |
 
+mod acts;
 pub(super) mod bytes;
 mod day;
 mod estate;
 mod feed;
 mod formula;
 mod given_up;
+pub(super) mod grants;
 mod hours;
 mod intake;
 mod ledger;
@@ -49,7 +52,8 @@ mod window;
 pub use seen::{DIGEST_EVERY, LOST, Shared};
 
 use super::{
-    EXCHANGE, Evidence, Feature, GATEWAY, Happening, Observer, Plan, REPAIR, Tap, Violation, When,
+    ADMIN, EXCHANGE, Evidence, Feature, GATEWAY, Happening, Observer, Plan, REPAIR, Tap, Violation,
+    When,
 };
 use crate::config::{Config, DayEnd, Durability, Schedule};
 use crate::types::*;
@@ -205,6 +209,7 @@ impl Observers {
         let scene = Scene {
             disk: plan.durability == Durability::Disk,
             keys: config.sessions.iter().map(|s| s.key).collect(),
+            admin: config.admin.clone(),
             rate: plan.rate,
             clocks_agree: !plan.has(Feature::ClockStep),
             // Seconds of the day, until the day is known.
@@ -244,7 +249,7 @@ impl Observers {
                 seconds => Nanos(midnight + seconds * 1_000_000_000),
             };
             let (open_at, close_at) = (at(self.scene.open_at), at(self.scene.close_at));
-            let scene = Scene { open_at, close_at, keys: self.scene.keys.clone(), ..self.scene };
+            let scene = Scene { open_at, close_at, ..self.scene.clone() };
             let mut day = DayWatch::new(dir.to_path_buf(), &scene);
             day.after = self.given_up.take();
             self.days.push(day);
@@ -338,6 +343,11 @@ impl Observer for Observers {
             {
                 day.asked(tap.peer, tap.bytes, now);
             }
+            if tap.local == ADMIN
+                && let (Some(at), Some(admin)) = (self.current, &self.scene.admin)
+            {
+                self.days[at].acts.received(admin, tap.bytes);
+            }
             if tap.local == GATEWAY {
                 match self.day() {
                     Some(day) => day.received(tap.peer, tap.bytes, now),
@@ -425,11 +435,12 @@ impl Observer for Observers {
         if when == When::End {
             // A day begins with what the one before left.
             for (at, day) in self.days.iter().enumerate() {
+                let Some(next) = &day.ledger.genesis else { continue };
                 let closing = match &day.after {
-                    Some(given_up) => given_up.closing(evidence.open, faults),
-                    None => at.checked_sub(1).and_then(|before| self.days[before].closing()),
+                    Some(given_up) => given_up.closing(evidence.open, next, faults),
+                    None => at.checked_sub(1).and_then(|before| self.days[before].closing(next)),
                 };
-                if let (Some(closing), Some(opening)) = (closing, day.opening())
+                if let (Some(closing), Some(opening)) = (closing, estate::opening(next))
                     && closing != opening
                 {
                     let at = closing.iter().zip(&opening).position(|(a, b)| a != b).unwrap_or(0);

@@ -8,6 +8,7 @@ use super::ledger::Ledger;
 use super::seen::{Believed, Concluded, Delivered, Mirrored};
 use super::session::SessionWatch;
 use crate::broker::SettledBy;
+use crate::sim::user;
 use crate::types::*;
 
 /// What was not judged yet.
@@ -43,7 +44,7 @@ impl Notes {
         faults: &mut Faults,
     ) {
         let Some(genesis) = &ledger.genesis else { return };
-        let name_of = |slot: SessionSlot| genesis.downstream_name(slot);
+        let name_of = |slot: SessionSlot| Some(genesis.downstream_name_of(user(slot.0 as usize)));
         for d in std::mem::take(&mut self.delivered) {
             let Some(session) = sessions.get(d.slot.0 as usize) else { continue };
             if name_of(d.slot) == Some(d.name)
@@ -89,7 +90,7 @@ impl Notes {
                 continue;
             }
             let mut real = Vec::new();
-            for i in 0..genesis.symbols.len() as u16 {
+            for i in 0..naive.today().symbols.len() as u16 {
                 for side in [Side::Buy, Side::Sell] {
                     let orders = naive.orders(Locate(i + 1), side);
                     let own = orders.into_iter().filter(|o| o.session == b.slot);

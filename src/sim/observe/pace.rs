@@ -38,6 +38,8 @@ pub enum Owed {
     Answer,
     /// J 'S', to whom sends under a dead token.
     Dead,
+    /// J, to whom an act has put out.
+    Expelled,
 }
 
 struct Debt {
@@ -148,10 +150,11 @@ impl Pace {
         self.debts.retain(|d| d.what != what || at < d.since);
     }
 
-    /// K said that everything through `applied` is applied. Returns when the K before left.
+    /// K said that everything through `applied` is applied. `at_once`: it need not wait for its millisecond.
+    /// Returns when the K before left.
     pub fn said(
         &mut self,
-        at: Nanos,
+        (at, at_once): (Nanos, bool),
         applied: u64,
         who: u16,
         faults: &mut Faults,
@@ -163,6 +166,7 @@ impl Pace {
         if let Some(last) = before
             && at.since(last) < APPLIED_NS
             && !self.day_over
+            && !at_once
         {
             let what = format!("session {who}: {} us after the one before", at.since(last) / 1_000);
             faults.at("K twice in a millisecond", what, at);

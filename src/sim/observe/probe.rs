@@ -2,8 +2,8 @@
 //!
 //! Consumes copies of the naive and of the fast exchange and the last messages of the log; produces
 //! the first difference. Behind the gateway many rules of the exchange are a second line (a logoff
-//! with a wrong number, a message of another login, a number too far ahead), nobody in the simulation
-//! halts a symbol or voids a command, and few sessions have more orders than one command cancels: here
+//! with a wrong number, a message of another login, a number too far ahead), halts and void commands
+//! are rare, and few sessions have more orders than one command cancels: here
 //! each is met with the books that the day has made.
 
 mod commands;
@@ -12,7 +12,7 @@ mod crowd;
 use crate::exchange::command::{Command, MessageBody};
 use crate::exchange::event::Event;
 use crate::exchange::{Exchange, Naive};
-use crate::sim::Dice;
+use crate::sim::{Dice, deeds};
 use crate::types::*;
 use commands::command;
 
@@ -34,7 +34,7 @@ pub fn probe(
     let (made, got) = Default::default();
     let mut pair = Pair { naive, fast, number: seq, time, login_at, made, got };
     // A share of the probes is about sessions and halts more than about orders, and of one session.
-    let sessions = pair.naive.genesis().sessions.len() as u64;
+    let sessions = pair.naive.today().sessions.len() as u64;
     let mut focus = dice.percent(35).then(|| SessionSlot(dice.below(sessions) as u16));
     // Far prices are rare: a venue that has them is asked for more.
     let wide = dice.percent(10) && pair.wide_symbols().next().is_some();
@@ -52,7 +52,7 @@ pub fn probe(
         focus = Some(dice.pick(&slots));
     }
     let mut orders = Vec::new();
-    for locate in 1..=pair.naive.genesis().symbols.len() as u16 {
+    for locate in 1..=pair.naive.today().symbols.len() as u16 {
         for side in [Side::Buy, Side::Sell] {
             orders.extend(pair.naive.orders(Locate(locate), side));
         }
@@ -61,6 +61,9 @@ pub fn probe(
     for at in 0..COMMANDS {
         if at == snapshot_at {
             pair.go_through_a_snapshot()?;
+        }
+        if pair.has_acts() && dice.percent(30) {
+            pair.apply(&Command::Act(&deeds::act(&mut dice, &pair.naive, time).bytes()), false)?;
         }
         let command = command(&mut dice, &pair.naive, &orders, recent, time, focus);
         pair.apply(&command, dice.percent(3))?;
@@ -90,6 +93,10 @@ struct Pair {
 }
 
 impl Pair {
+    fn has_acts(&self) -> bool {
+        self.naive.genesis().admin.room.acts > 0
+    }
+
     /// Both do the next command, perhaps as one that was voided.
     fn apply(&mut self, command: &Command<'_>, void: bool) -> Result<(), String> {
         self.number += 1;
@@ -129,7 +136,7 @@ impl Pair {
 
     /// What the state hash does not cover is the same in both.
     fn same_views(&self) -> Result<(), String> {
-        let genesis = self.naive.genesis();
+        let genesis = self.naive.today();
         for locate in (1..=genesis.symbols.len() as u16).map(Locate) {
             let (expected, got) = (self.naive.last_price(locate), self.fast.last_price(locate));
             // A snapshot of core version 1 has no last prices: they are known again from the next match on.

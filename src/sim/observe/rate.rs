@@ -3,13 +3,15 @@
 //! Consumes when each message of the log was received; produces whether there was a token for it. Must not
 //! know messages.
 
+use super::grants::Grant;
 use crate::types::*;
+use std::collections::BTreeSet;
 
 /// A token, in the unit that buckets count in: a billion nanoseconds at one a second.
 const TOKEN: u128 = 1_000_000_000;
 
 /// Both buckets of a session.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tokens {
     per_second: u128,
     burst: u128,
@@ -63,6 +65,53 @@ impl Tokens {
         let gained = 2 * self.per_second * at.since(self.last) as u128;
         let flood = (self.flood + gained).min(full * TOKEN);
         at >= self.last && self.at_once <= full && flood >= full.min(blocks as u128) * TOKEN
+    }
+}
+
+/// Every state that a session's buckets can be in, each with the place of the grant that it goes by. There is one, unless an
+/// act has changed the rate: the buckets are full again when the gateway learns of it, and nobody sees when that is.
+#[derive(Clone, Default)]
+pub struct Buckets(BTreeSet<(usize, Tokens)>);
+
+impl Buckets {
+    /// A message of the log takes its tokens. `rates`: of all grants of the day; `possible`: those that may apply now.
+    /// Returns what it found, and keeps the states in which that fits its verdict.
+    pub fn take(
+        &mut self,
+        (at, throttled): (Nanos, bool),
+        rates: &[(u32, u32)],
+        possible: &[(usize, Grant)],
+    ) -> Taken {
+        let mut states = BTreeSet::new();
+        for &(place, Grant { rate, .. }) in possible {
+            if self.0.is_empty() {
+                states.insert((place, Tokens::full(rate)));
+            }
+            for &(before, tokens) in self.0.iter().filter(|state| state.0 <= place) {
+                if rates[before] == rate {
+                    states.insert((place, tokens));
+                }
+                if rates[before..place].iter().any(|other| *other != rate) {
+                    states.insert((place, Tokens::full(rate)));
+                }
+            }
+        }
+        let mut other = Taken { there: throttled, flood: false };
+        self.0.clear();
+        for (place, mut tokens) in states {
+            let taken = tokens.take(at);
+            if taken.there != throttled && !taken.flood {
+                self.0.insert((place, tokens));
+            } else {
+                other = taken;
+            }
+        }
+        if self.0.is_empty() { other } else { Taken { there: !throttled, flood: false } }
+    }
+
+    /// As [`Tokens::had_room`], in each state, for a session that has always had this rate.
+    pub fn had_room(&self, rate: (u32, u32), at: Nanos, blocks: u64) -> bool {
+        Tokens::full(rate).had_room(at, blocks) && self.0.iter().all(|s| s.1.had_room(at, blocks))
     }
 }
 

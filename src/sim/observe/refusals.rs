@@ -6,6 +6,7 @@
 //! with its own table; HMACs are `upstream`'s.
 
 use super::bytes::packet;
+use super::grants::{Grant, Grants};
 use super::session::SessionWatch;
 use super::stream::hex;
 use super::upstream::{is_valid_nonce, nonce_for};
@@ -53,12 +54,18 @@ impl Received {
         is_valid_nonce(from, &self.user(), self.at, &self.block[56..72])
     }
 
-    /// Nothing of it can be refused as not authorised.
-    fn is_right(&self, from: SocketAddrV4, keys: &[[u8; 32]]) -> bool {
-        let named = (0..keys.len()).find(|&slot| user(slot).0 == self.block[4..10]);
-        let signed = named.is_some_and(|slot| {
+    /// The grants that the gateway may have gone by; none for an unknown user.
+    fn grants(&self, grants: &Grants, faults: &Faults) -> Vec<Grant> {
+        let possible =
+            grants.slot_of(self.user()).map(|slot| grants.possible(slot, self.at, faults));
+        possible.into_iter().flatten().map(|(_, grant)| grant).collect()
+    }
+
+    /// Under this grant nothing of it can be refused as not authorised.
+    fn is_right(&self, from: SocketAddrV4, grant: &Grant) -> bool {
+        let signed = grant.key.is_some_and(|key| {
             let (ip, port) = (GATEWAY.ip().octets(), GATEWAY.port());
-            session::login_hmac(&keys[slot], &self.block, ip, port) == self.block[72..]
+            session::login_hmac(&key, &self.block, ip, port) == self.block[72..]
         });
         signed && self.block[1] == 1 && self.block[2] <= 3 && from.ip().octets()[..2] == ALLOWED
     }
@@ -119,14 +126,20 @@ impl Refusals {
 
     /// What the L that came up to `until` are owed: A again to the live login's own, H to whoever has
     /// no nonce for this user, J to whoever cannot log in. A right one is a command.
-    pub fn expect(&mut self, until: Nanos, sessions: &mut [SessionWatch], keys: &[[u8; 32]]) {
+    pub fn expect(
+        &mut self,
+        until: Nanos,
+        sessions: &mut [SessionWatch],
+        grants: &Grants,
+        faults: &Faults,
+    ) {
         while let Some(&(from, at, block)) = self.fresh.front()
             && at <= until
         {
             self.fresh.pop_front();
             let login = Received { at, block };
             let nonce = login.client_nonce();
-            let named = (0..keys.len()).find(|&slot| user(slot).0 == block[4..10]);
+            let named = grants.slot_of(login.user());
             let session = named.and_then(|slot| sessions.get_mut(slot));
             let fresh = !login.has_nonce(from);
             let (mut known, mut late) = (false, login.time().abs_diff(at.0) > CLOCK_NS);
@@ -137,7 +150,8 @@ impl Refusals {
             }
             let peer = self.peers.entry(from).or_default();
             peer.unchallenged += i64::from(fresh);
-            if !known && (fresh || late || !login.is_right(from, keys)) {
+            let admits = |grant: &Grant| !grant.blocked && login.is_right(from, grant);
+            if !known && (fresh || late || !login.grants(grants, faults).iter().any(admits)) {
                 peer.owed.push_back((at, fresh));
             }
         }
@@ -173,7 +187,7 @@ impl Refusals {
         &mut self,
         sent: &Sent,
         sessions: &mut [SessionWatch],
-        keys: &[[u8; 32]],
+        grants: &Grants,
         (over, clocks_agree): (bool, bool),
         faults: &mut Faults,
     ) {
@@ -186,6 +200,13 @@ impl Refusals {
             _ => &[],
         };
         let to = sent.peer;
+        if let [b'J', code, 0, 0, 0, 0, 0, 1, nonce @ ..] = block
+            && let Some(at) =
+                sessions.iter_mut().position(|s| s.was_expelled(to, nonce, *code, sent.at))
+        {
+            // It answers no datagram. But an answer to one may have come first, and was taken for it.
+            return sessions[at].told_dead(sent.at);
+        }
         if block.starts_with(b"JA") {
             let failures = self.failures.entry(*to.ip()).or_default();
             let tenth_last = failures.len().checked_sub(FAILURES_MAX).map(|at| failures[at]);
@@ -235,17 +256,23 @@ impl Refusals {
                     let own = last.is_some_and(|s| s.is_own(to, nonce, l.at));
                     (off || again && !own) && l.has_nonce(to)
                 };
+                let is_wrong = |l: &Received| {
+                    let possible = l.grants(grants, faults);
+                    possible.is_empty() || possible.iter().any(|grant| !l.is_right(to, grant))
+                };
+                let is_blocked = |l: &Received| l.grants(grants, faults).iter().any(|g| g.blocked);
+                let blocked = *code == b'S' && login.clone().any(is_blocked);
                 let why = match code {
-                    b'A' => (!login
-                        .any(|l| !l.is_right(to, keys) && (!clocks_agree || l.has_nonce(to))))
-                    .then_some("no login with this nonce is wrong and may be told so"),
+                    b'A' => (!login.any(|l| is_wrong(l) && (!clocks_agree || l.has_nonce(to))))
+                        .then_some("no login with this nonce is wrong and may be told so"),
                     b'T' => (clocks_agree && !login.any(late)
                         || !clocks_agree && login.next().is_none())
                     .then_some("no login with this nonce is out of time"),
                     b'S' => {
                         let of = sessions.iter_mut().filter(|s| s.was_bound(to, nonce));
                         of.for_each(|s| s.told_dead(sent.at));
-                        let last = peer.told_dead.replace(sent.at);
+                        let last = peer.told_dead;
+                        peer.told_dead = if blocked { last } else { Some(sent.at) };
                         let often = last.is_some_and(|last| sent.at.since(last) < SECOND);
                         let served = sessions.iter().find_map(|s| s.was_served(to, nonce));
                         let asks = |since| {
@@ -253,6 +280,7 @@ impl Refusals {
                             own.any(|l| l.client_nonce() == nonce && l.at >= since)
                         };
                         match (dead, often) {
+                            _ if blocked => None,
                             _ if clocks_agree && served.is_some_and(|since| !asks(since)) => {
                                 Some("the end of the day told it, and its reports can be had")
                             }

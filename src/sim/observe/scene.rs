@@ -1,13 +1,17 @@
 //! What observers of a day must know beforehand: the configuration, as far as it says what must hold.
 
+use crate::config::AdminConfig;
 use crate::types::*;
 
 /// What a day's watch must know beforehand.
+#[derive(Clone)]
 pub struct Scene {
     /// Level disk.
     pub disk: bool,
     /// Login keys by slot.
     pub keys: Vec<[u8; 32]>,
+    /// The admin port, if there is one.
+    pub admin: Option<AdminConfig>,
     /// Messages per second and burst.
     pub rate: (u32, u32),
     /// No clock is ever stepped.

@@ -35,7 +35,10 @@ const JUMP_MAX: u64 = 65_536;
 pub struct SessionWatch {
     slot: SessionSlot,
     name: [u8; 10],
-    key: [u8; 32],
+    /// The key of each login, by generation. A login whose key an act replaced on its way has none.
+    pub keys: BTreeMap<u32, [u8; 32]>,
+    /// Logins that an act has ended, or overtaken, and that were not told yet: since when, address, nonce and code of J.
+    expelled: Vec<(Nanos, SocketAddrV4, [u8; 16], u8)>,
     /// Reports by number.
     pub reports: Stream,
     /// Command of each report.
@@ -92,16 +95,12 @@ pub struct SessionWatch {
 
 impl SessionWatch {
     /// Nothing seen yet.
-    pub fn new(
-        slot: SessionSlot,
-        name: SessionName,
-        key: [u8; 32],
-        reports_kept: u64,
-    ) -> SessionWatch {
+    pub fn new(slot: SessionSlot, name: SessionName, reports_kept: u64) -> SessionWatch {
         SessionWatch {
             slot,
             name: name.0,
-            key,
+            keys: BTreeMap::new(),
+            expelled: Vec::new(),
             reports: Stream::default(),
             commands: Vec::new(),
             logins: Vec::new(),
@@ -190,6 +189,7 @@ impl SessionWatch {
             EventBody::Accepted(m) => m.urn.0,
             EventBody::Replaced(m) => m.urn.0,
             EventBody::Rejected(m) => m.urn.0,
+            EventBody::EntrySwitched(m) => m.urn.0,
             _ => 0,
         };
         if urn != 0 {
@@ -204,10 +204,13 @@ impl SessionWatch {
                 self.refused.extend((0..m.count.min(70_000) as u64).map(|i| m.from + i));
             }
             EventBody::LoggedIn(m) => self.log_in(m, event, time),
-            EventBody::SessionEnded(m) => {
+            EventBody::SessionEnded(m) if self.keys.contains_key(&m.generation) => {
+                let by_act = m.by >= EndedBy::Operator as u8;
                 if let Some(login) = self.logins.last_mut() {
                     login.until = time;
                     login.dead = m.by != EndedBy::EndOfDay as u8;
+                    let told = (time, login.address, login.event.client_nonce, b'S');
+                    self.expelled.extend(by_act.then_some(told));
                 }
                 self.pace.unbound(time);
                 self.replays.unbound();
@@ -216,7 +219,9 @@ impl SessionWatch {
                     self.served_since = Some(time);
                     self.pace.end_day();
                 }
-                if m.by != EndedBy::Silence as u8 {
+                if by_act {
+                    self.pace.owe(Owed::Expelled, time);
+                } else if m.by != EndedBy::Silence as u8 {
                     self.pace.owe(Owed::End, time);
                 }
                 if m.by == EndedBy::Logoff as u8 {
@@ -235,7 +240,9 @@ impl SessionWatch {
         let address = SocketAddrV4::new(Ipv4Addr::from(m.ip), m.port);
         self.pace.unbound(time);
         self.replays.unbound();
-        self.pace.owe(Owed::Accepted, time);
+        let key = self.keys.get(&m.generation).copied();
+        self.pace.owe(if key.is_some() { Owed::Accepted } else { Owed::Expelled }, time);
+        self.expelled.extend(key.is_none().then_some((time, address, m.client_nonce, b'A')));
         if let Some(before) = self.logins.last_mut() {
             if before.until > time && before.address != address {
                 self.displaced.push((before.address, before.event.client_nonce));
@@ -243,8 +250,8 @@ impl SessionWatch {
             }
             before.until = before.until.min(time);
         }
-        let keys = (m.flags & 2 != 0)
-            .then(|| session::packet_keys(&self.key, &m.client_nonce, &m.server_nonce));
+        let keys = key.filter(|_| m.flags & 2 != 0);
+        let keys = keys.map(|key| session::packet_keys(&key, &m.client_nonce, &m.server_nonce));
         let user = crate::sim::user(self.slot.0 as usize);
         let nonces = [&m.client_nonce, &m.server_nonce];
         let token = session::login_token(&GATEWAY_KEY, self.slot, &user, m.generation, nonces);
@@ -255,8 +262,8 @@ impl SessionWatch {
             address,
             keys,
             from: time,
-            until: Nanos(u64::MAX),
-            dead: false,
+            until: if key.is_some() { Nanos(u64::MAX) } else { time },
+            dead: key.is_none(),
         });
     }
 
@@ -384,6 +391,7 @@ impl SessionWatch {
         self.left = self.left.max(self.reports.told());
         self.rhythm.excuse(now);
         self.replays.up();
+        self.expelled.clear();
         self.pace.up();
         self.live.up();
         self.ends.restart();

@@ -4,7 +4,7 @@
 //! command of a client, what is wrong with it: nobody sent it, or it says something else. Reads
 //! blocks by its own tables (ouch.md, session.md), not with the gateway's decoder.
 
-use super::bytes::{Head, packet};
+use super::bytes::{Head, PREVENTIONS, packet};
 use super::stream::hex;
 use crate::exchange::command::{self, Login, Logoff, MessageBody, MessageHead};
 use crate::sim::GATEWAY_KEY;
@@ -381,12 +381,13 @@ pub fn read(block: &[u8]) -> (bool, MessageBody) {
     let fixed = match block.first() {
         Some(b'O') => 45,
         Some(b'U') => 38,
-        Some(b'X') => 9,
+        Some(b'X' | b'D' | b'E') => 9,
+        Some(b'C') => 17,
         Some(b'Q') => 1,
         _ => return (false, unparsed(block)),
     };
     let Some(rest) = block.get(fixed..) else { return (false, unparsed(block)) };
-    let Some(tags) = tags(rest, block[0] == b'O') else { return (false, unparsed(block)) };
+    let Some(tags) = tags(rest, block[0]) else { return (false, unparsed(block)) };
     let f = Fields(block);
     let body = match block[0] {
         b'O' => MessageBody::Enter(command::Enter {
@@ -401,9 +402,9 @@ pub fn read(block: &[u8]) -> (bool, MessageBody) {
             iso: block[29],
             cross: block[30],
             cl_ord_id: f.text(31),
-            account: tags.0.unwrap_or(Alpha::BLANK),
-            min_quantity: Quantity(tags.1.unwrap_or(0)),
-            flags: tags.0.is_some() as u8 | (tags.1.is_some() as u8) << 1,
+            account: tags.account.unwrap_or(Alpha::BLANK),
+            min_quantity: Quantity(tags.minimum.unwrap_or(0)),
+            flags: tags.flags,
             zero: [0; 3],
         }),
         b'U' => MessageBody::Replace(command::Replace {
@@ -422,16 +423,39 @@ pub fn read(block: &[u8]) -> (bool, MessageBody) {
             urn: Urn(f.u32(1)),
             quantity: Quantity(f.u32(5)),
         }),
+        b'C' => MessageBody::MassCancel(command::MassCancel {
+            urn: Urn(f.u32(1)),
+            firm: f.text(5),
+            symbol: f.text(9),
+            side: tags.side,
+            zero: [0; 3],
+        }),
+        letter @ (b'D' | b'E') => MessageBody::SwitchEntry(command::SwitchEntry {
+            urn: Urn(f.u32(1)),
+            firm: f.text(5),
+            enable: u8::from(letter == b'E'),
+            zero: [0; 3],
+        }),
         _ => MessageBody::Query,
     };
     (true, body)
 }
 
-/// Account and minimum quantity of an appendage; `None` when it is not one that this message takes.
-fn tags(rest: &[u8], takes: bool) -> Option<(Option<AccountName>, Option<u32>)> {
-    let (mut account, mut minimum) = (None, None);
+/// What an appendage says.
+#[derive(Default)]
+struct Tags {
+    account: Option<AccountName>,
+    minimum: Option<u32>,
+    /// As in an order's command.
+    flags: u8,
+    side: u8,
+}
+
+/// `None` when the appendage is not one that a message with this letter takes.
+fn tags(rest: &[u8], letter: u8) -> Option<Tags> {
+    let (mut found, mut numbers) = (Tags::default(), Vec::new());
     if rest.is_empty() {
-        return Some((account, minimum));
+        return Some(found);
     }
     let (len, mut rest) = rest.split_first_chunk::<2>()?;
     if u16::from_be_bytes(*len) as usize != rest.len() {
@@ -440,17 +464,26 @@ fn tags(rest: &[u8], takes: bool) -> Option<(Option<AccountName>, Option<u32>)> 
     while let [len, tail @ ..] = rest {
         let (tag, after) = tail.split_at_checked(*len as usize)?;
         rest = after;
-        match tag {
-            [2, name @ ..] if takes && account.is_none() => {
-                account = Some(Alpha(name.try_into().ok()?));
+        if numbers.contains(tag.first()?) {
+            return None;
+        }
+        numbers.push(tag[0]);
+        match (letter, tag) {
+            (b'O', [2, name @ ..]) => found.account = Some(Alpha(name.try_into().ok()?)),
+            (b'O', [3, value @ ..]) => {
+                found.minimum = Some(u32::from_be_bytes(value.try_into().ok()?))
             }
-            [3, value @ ..] if takes && minimum.is_none() => {
-                minimum = Some(u32::from_be_bytes(value.try_into().ok()?));
+            (b'O', [12, b'P']) => found.flags |= 4,
+            (b'O', [29, asked]) => {
+                found.flags |=
+                    (PREVENTIONS.iter().position(|known| known == asked)? as u8 + 1) << 3;
             }
+            (b'C', [27, side]) => found.side = *side,
             _ => return None,
         }
     }
-    Some((account, minimum))
+    found.flags |= found.account.is_some() as u8 | (found.minimum.is_some() as u8) << 1;
+    Some(found)
 }
 
 fn unparsed(block: &[u8]) -> MessageBody {

@@ -125,9 +125,13 @@ features! {
     NoLibrary "no-library" 60,
     /// A member's message kills the exchange, once or until two operators void it.
     Poison "poison" 15,
-    // Last, so that the others are drawn as without it.
+    // Last, so that the others are drawn as without them.
     /// The hot tier lies on the disk, as `degraded = true` allows: a power cut leaves pages of it.
     HotOnDisk "hot-on-disk" 12,
+    /// Operators act at the admin port.
+    Acts "acts" 25,
+    /// Brokers use post-only, self-match prevention, mass cancels and the switch of order entry.
+    Controls "controls" 25,
 }
 
 /// A set of features.

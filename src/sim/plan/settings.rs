@@ -3,9 +3,10 @@
 use super::{Feature, Features, MS, NetworkFaults, ORDERS_MIN, Plan, Reduction};
 use crate::broker::Decimal;
 use crate::config::{AgentName, Durability};
-use crate::sim::{Dice, GATEWAY, GATEWAY_KEY, GROUP_A, GROUP_B, REPAIR, key, user};
+use crate::sim::{ADMIN, Dice, GATEWAY, GATEWAY_KEY, GROUP_A, GROUP_B, REPAIR, key, user};
 use crate::types::parse_price;
 use std::fmt::Write;
+use std::net::SocketAddrV4;
 
 /// 2025-01-02 00:00 UTC. A run is on this day or one of the next, up to 2029-01-01: a leap day, and years
 /// that end, among them.
@@ -16,7 +17,11 @@ const DAY_NS: u64 = 86_400_000_000_000;
 /// A run begins so long after midnight, 09:30, or 3 s before.
 const START: u64 = 34_200_000_000_000;
 
-/// Who may void commands, and the bytes of their keys.
+/// Lines of `[capacity]` in a plan with acts.
+pub(in crate::sim) const ROOM_FOR_ACTS: &str =
+    "spare_symbols = 1\nspare_accounts = 2\nspare_sessions = 1\nacts_max = 4000\n";
+
+/// Who may act and void commands, and the bytes of their keys.
 const OPERATORS: [(&str, u8); 2] = [("ANNA", 0xA0), ("BERT", 0xB0)];
 
 pub(super) fn draw(seed: u64, features: Features) -> Plan {
@@ -31,6 +36,8 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
     let small = |small, usual, feature| if on(feature) { small } else { usual };
     let burst = on(Feature::Burst);
     let rate = if burst { (slow, slow / 4) } else { (fast, fast) };
+    // The observers read a Genesis of one record, and what acts leave makes it longer.
+    let small_kib = if on(Feature::Acts) { 32 } else { small_kib };
     // A minute ends while everybody logs in and trades.
     let late = Dice::new(seed, "start").percent(50);
     let day = FIRST_DAY + Dice::new(seed, "calendar").between(0, DAYS) * DAY_NS;
@@ -112,7 +119,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         "[venue]\nname = \"RIALTO\"\ndata = \"/data\"\nhot = \"{}\"\ndegraded = {}\n\
          durability = \"{durability}\"\nincarnation = \"{}\"\n{open}\ntest_keys = true\n\
          [capacity]\norders_max = {}\nprice_pages_max = {}\nsegment_mib = 1\n\
-         hot_segments_max = {}\n[gateway]\nlisten = \"{GATEWAY}\"\nkey = \"{}\"\n\
+         hot_segments_max = {}\n{}[gateway]\nlisten = \"{GATEWAY}\"\nkey = \"{}\"\n\
          [feed]\ninterface = \"{}\"\na = \"{GROUP_A}\"\nb = \"{GROUP_B}\"\nrepair = \"{REPAIR}\"\n\
          repair_bytes_per_second = {}\n",
         plan.hot_dir(),
@@ -121,15 +128,13 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         plan.orders_max,
         plan.price_pages_max,
         plan.hot_segments_max,
+        if plan.has(Feature::Acts) { ROOM_FOR_ACTS } else { "" },
         hex(&GATEWAY_KEY),
         GATEWAY.ip(),
         // An eighth of it at once is more than the least that the venue grants.
         Dice::new(plan.seed, "repair").magnitude(200_000, 10_000_000),
     );
-    for (operator, byte) in OPERATORS {
-        let key = hex(&[byte; 32]);
-        let _ = write!(text, "[[operator]]\nname = \"{operator}\"\nkey = \"{key}\"\n");
-    }
+    text += &admin_text(plan.seed, plan.has(Feature::Acts).then_some(ADMIN), "F00");
     for thread in &plan.threads {
         let names = thread.iter().map(|&i| format!("\"{}\"", AgentName::ALL[i].text()));
         let names: Vec<String> = names.collect();
@@ -210,6 +215,24 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             hex(&key(slot)),
             plan.rate.0,
             plan.rate.1.max(1),
+        );
+    }
+    text
+}
+
+/// The operators. With an admin port at `listen` also that, and the risk officer of `firm`.
+pub(in crate::sim) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) -> String {
+    let operator =
+        |(name, byte)| format!("[[operator]]\nname = \"{name}\"\nkey = \"{}\"\n", hex(&[byte; 32]));
+    let mut text = OPERATORS.map(operator).concat();
+    if let Some(listen) = listen {
+        let mut dice = Dice::new(seed, "admin");
+        let _ = write!(
+            text,
+            "{}firm = \"{firm}\"\n[admin]\nlisten = \"{listen}\"\ntwo_people = {}\nrequest_seconds = {}\n",
+            operator(("RISK", 0xC0)),
+            dice.percent(70),
+            dice.pick(&[1, 900]),
         );
     }
     text

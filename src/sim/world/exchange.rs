@@ -60,6 +60,11 @@ impl Exchange {
         Exchange { threads, clock, offset_ns, status, ending, facts, day }
     }
 
+    /// A thread for this agent alone.
+    pub(super) fn add_thread(&mut self, agent: Box<dyn Agent + Send>) {
+        self.threads.push(Thread { agents: vec![agent], frozen_until: 0, housekeeping_at: 0 });
+    }
+
     pub(super) fn threads(&self) -> usize {
         self.threads.len()
     }

@@ -12,7 +12,7 @@ use crate::engine::EngineError;
 use crate::gateway::Entropy;
 use crate::net::AnyPort;
 use crate::replay::ReplayError;
-use crate::sim::{Dice, EXCHANGE, GATEWAY, Happening, REPAIR, When};
+use crate::sim::{ADMIN, Dice, EXCHANGE, GATEWAY, Happening, REPAIR, When};
 use crate::store::{LogIndex, ReadError, StoreError};
 use crate::topology::{Ports, StartError, Surroundings, assemble};
 use crate::types::*;
@@ -59,9 +59,12 @@ impl World<'_> {
         self.show_datagrams(archived);
         let took = clock.now().0.saturating_sub(wall) + stall;
         match result {
-            Ok(Ok(assembly)) => {
+            Ok(Ok(mut assembly)) => {
                 self.host.crash_at(None);
-                let exchange = Exchange::new(assembly, &self.plan.threads, clock, self.wall_ns);
+                let port = || self.network.bind(ADMIN).expect("the process before has gone");
+                let admin = assembly.admin.take().map(|service| service.at(port()));
+                let mut exchange = Exchange::new(assembly, &self.plan.threads, clock, self.wall_ns);
+                admin.into_iter().for_each(|admin| exchange.add_thread(Box::new(admin)));
                 self.serve(exchange, took);
             }
             Ok(Err(error)) => {

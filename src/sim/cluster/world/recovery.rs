@@ -2,8 +2,10 @@
 
 use super::{Machine, World};
 use crate::cluster::Role;
+use crate::sim::Actor;
 use crate::sim::cluster::plan::START;
 use crate::sim::cluster::{Checked, SECOND, ensure};
+use crate::types::Nanos;
 
 /// The cluster has so long to recover after the last fault. A broker that is refused at the end of a trial day waits for
 /// up to 5 s, and may meet the end of another one.
@@ -23,6 +25,7 @@ impl World {
             self.healed = Some(self.ledger.end());
             self.network.set_links(Vec::new());
             self.cuts.values_mut().for_each(|until| *until = 0);
+            self.acting.iter_mut().for_each(Actor::quiesce);
             self.traders
                 .iter_mut()
                 .for_each(|trader| trader.winding_down_from = Some(trader.entered));
@@ -36,6 +39,9 @@ impl World {
 
     fn unfinished(&mut self) -> Option<String> {
         let clients = self.traders.iter().find_map(|trader| trader.unfinished(&self.ledger));
+        let faults_end = Nanos(START + self.plan.run_ns);
+        let act = self.acting.as_ref().and_then(|acting| acting.waits_since(faults_end));
+        let clients = clients.or(act.map(|deed| format!("no answer to: {deed}")));
         if let Some(what) = clients.or_else(|| self.subscriber.unfinished(&self.ledger)) {
             return Some(what);
         }

@@ -4,9 +4,11 @@
 //! came too often, too early or in another order, what was dropped or refused without cause. Of what left it
 //! knows only what sessions were told.
 
-use super::{DayWatch, FEW, MS};
+use super::{DayWatch, MS, few};
+use crate::exchange::act::Deed;
 use crate::exchange::command::{Command, Login, Logoff, MessageHead, SessionDown, Verdict};
 use crate::exchange::event::{Event, EventBody};
+use crate::exchange::genesis::Genesis;
 use crate::sim::GATEWAY;
 use crate::sim::observe::upstream::{Challenges, PassedOver};
 use crate::sim::observe::{Deaf, Faults};
@@ -86,9 +88,21 @@ impl DayWatch {
                 }
                 self.judge_down_again(seq, time, m, faults);
             }
+            Command::Act(bytes) => self.acts.sequenced(seq, *bytes, faults),
+            Command::Genesis(bytes) => {
+                Genesis::decode(bytes).iter().for_each(|day| self.begin(day))
+            }
             _ => {}
         }
         for event in made {
+            if let EventBody::Enacted(m) = &event.body
+                && let Some(deed) = m.deed.deed()
+            {
+                self.grants.follow(deed, time);
+                if matches!(deed, Deed::Close {}) {
+                    self.hours.close_early();
+                }
+            }
             let slot = event.head.session.0 as usize;
             let (Some(bound), Some(window)) =
                 (self.bound.get_mut(slot), self.windows.get_mut(slot))
@@ -118,19 +132,26 @@ impl DayWatch {
         faults: &mut Faults,
     ) {
         let slot = login.session.0 as usize;
-        let Some(key) = self.keys.get(slot).copied() else {
+        if slot >= self.grants.slots() {
             return faults.add(UNSENT, format!("command {seq}: {login:?}"));
-        };
+        }
         let off = login.login_time.0.abs_diff(login.received.0);
         if self.clocks_agree && off > LOGIN_TIME_NS {
             let what = format!("command {seq}: off by {} ms: {login:?}", off / MS);
             faults.add("a login of another time", what);
         }
         let user = crate::sim::user(slot);
-        let checked = self.upstream.check_login(login, user, &key, GATEWAY, challenges);
-        if let Err(what) = checked {
-            faults.add(UNSENT, format!("command {seq}: {what}"));
+        let mut key = Err(format!("its session does not exist, or is blocked: {login:?}"));
+        for (_, grant) in self.grants.possible(slot, login.received, faults) {
+            if let (Err(_), Some(own), false) = (&key, grant.key, grant.blocked) {
+                key =
+                    self.upstream.check_login(login, user, &own, GATEWAY, challenges).map(|()| own);
+            }
         }
+        let key = match key {
+            Ok(key) => key,
+            Err(what) => return faults.add(UNSENT, format!("command {seq}: {what}")),
+        };
         let last = std::mem::replace(&mut self.logins[slot], (login.generation, login.received));
         if last.0 == login.generation && self.is_under_way(last.1, login.received) {
             faults.add("a login was sequenced again", format!("command {seq}: {login:?}"));
@@ -154,7 +175,11 @@ impl DayWatch {
         }
         if made.iter().any(|e| matches!(e.body, EventBody::LoggedIn(_))) {
             self.login_times[slot] = (login.login_time, time);
-            self.upstream.bind(login, user, &key);
+            // One whose key was replaced on its way binds nobody.
+            if self.grants.newest(slot).key == Some(key) {
+                self.upstream.bind(login, user, &key);
+                self.sessions[slot].keys.insert(login.generation, key);
+            }
         }
     }
 
@@ -205,7 +230,7 @@ impl DayWatch {
         made: &[Event],
         faults: &mut Faults,
     ) {
-        let few = FEW.min(self.rate.1 as u64 / 2);
+        let few = few(&self.grants, head.session);
         for event in made {
             let EventBody::NotApplied(m) = &event.body else { continue };
             let numbers = m.from..head.client_seq.min(m.from + NEAR);
@@ -242,7 +267,9 @@ impl DayWatch {
         if burst.is_some_and(|(_, count)| *count > BURST) {
             return false;
         }
-        tokens.had_room(came.at, came.blocks)
+        let rate = self.grants.newest(slot).rate;
+        self.grants.of(slot).all(|grant| grant.rate == rate)
+            && tokens.had_room(rate, came.at, came.blocks)
             && window.had_room(session.said_applied(came.at), came.blocks)
     }
 
@@ -279,8 +306,12 @@ impl DayWatch {
         faults: &mut Faults,
     ) {
         let expected = if well_formed { Verdict::Ok } else { Verdict::Malformed };
-        let Some(tokens) = self.tokens.get_mut(head.session.0 as usize) else { return };
-        let taken = tokens.take(head.received);
+        let slot = head.session.0 as usize;
+        let Some(tokens) = self.tokens.get_mut(slot) else { return };
+        let rates = Vec::from_iter(self.grants.of(slot).map(|grant| grant.rate));
+        let possible = self.grants.possible(slot, head.received, faults);
+        let throttled = head.verdict == Verdict::Throttled as u8;
+        let taken = tokens.take((head.received, throttled), &rates, &possible);
         if taken.flood {
             faults.add("a flood reached the log", format!("command {seq}: {head:?}"));
         }

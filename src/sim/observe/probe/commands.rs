@@ -31,7 +31,7 @@ pub(super) fn command(
     time: Nanos,
     focus: Option<SessionSlot>,
 ) -> Command<'static> {
-    let genesis = naive.genesis();
+    let genesis = naive.today();
     let symbols = genesis.symbols.len() as u64;
     let session = SessionSlot(dice.below(genesis.sessions.len() as u64) as u16);
     let session = focus.filter(|_| dice.percent(75)).unwrap_or(session);
@@ -119,6 +119,10 @@ fn body(
             let quantity = dice.pick(&[m.quantity.0, 0, order.open.0 / 2, order.open.0]);
             MessageBody::Cancel(Cancel { urn: order.urn, quantity: Quantity(quantity) })
         }
+        (MessageBody::MassCancel(m), _) => MessageBody::MassCancel(MassCancel { urn: fresh, ..m }),
+        (MessageBody::SwitchEntry(m), _) => {
+            MessageBody::SwitchEntry(SwitchEntry { urn: fresh, ..m })
+        }
         (other, _) => other,
     }
 }
@@ -159,7 +163,7 @@ fn at_the_edge(
     session: SessionSlot,
     body: MessageBody,
 ) -> MessageBody {
-    let genesis = naive.genesis();
+    let genesis = naive.today();
     if let MessageBody::Replace(m) = body {
         // Of a chain as many shares as an order may have, or one more; no more than were executed.
         let quantity = dice.pick(&[m.quantity.0, m.quantity.0, 999_999, 1_000_000, 0]);
@@ -220,7 +224,7 @@ pub(super) fn levels(spec: &SymbolSpec) -> u32 {
 
 /// All or nothing of some shares that rest on one side of one book.
 fn fill_or_kill(dice: &mut Dice, naive: &Naive, m: Enter) -> Enter {
-    let at = dice.below(naive.genesis().symbols.len() as u64) as usize;
+    let at = dice.below(naive.today().symbols.len() as u64) as usize;
     let resting = dice.pick(&[Side::Sell, Side::Buy]);
     all_or_nothing(dice, naive, (at, resting), m)
 }
@@ -232,7 +236,7 @@ pub(super) fn all_or_nothing(
     (symbol, resting): (usize, Side),
     m: Enter,
 ) -> Enter {
-    let spec = &naive.genesis().symbols[symbol];
+    let spec = &naive.today().symbols[symbol];
     let orders = naive.orders(Locate(symbol as u16 + 1), resting);
     if orders.is_empty() {
         return m;

@@ -5,9 +5,11 @@
 
 use super::commands::{all_or_nothing, levels, login};
 use super::{CONTINUES, Pair};
+use crate::exchange::act::{Act, Deed};
 use crate::exchange::command::*;
 use crate::exchange::genesis::SymbolSpec;
 use crate::sim::Dice;
+use crate::sim::deeds::{self, Names};
 use crate::types::*;
 
 /// Orders that a crowd enters at most: more than two steps of a mass action cancel.
@@ -101,7 +103,7 @@ impl Pair {
         Ok(())
     }
 
-    /// These sessions enter more than one command may cancel, and end, perhaps in a halt; some are back
+    /// These sessions enter more than one command may cancel, and end or are swept, perhaps in a halt; some are back
     /// while their orders still wait to be canceled.
     pub(super) fn crowd(&mut self, dice: &mut Dice, slots: &[SessionSlot]) -> Result<(), String> {
         self.apply(&Command::Mode(Mode::Normal), false)?;
@@ -140,7 +142,15 @@ impl Pair {
         if dice.percent(75) {
             self.apply(&Command::Mode(Mode::Halt), false)?;
         }
+        let swept = self.has_acts() && dice.percent(60);
         for &session in slots {
+            if swept {
+                let target = Names::of(self.naive.today()).target(dice, b"MMSFAU");
+                let deed = Deed::Cancel { target }.pack();
+                let act = Act { deed, ..deeds::act(dice, &self.naive, self.time) };
+                self.apply(&Command::Act(&act.bytes()), false)?;
+                continue;
+            }
             let generation = self.naive.session(session).map_or(0, |s| s.generation);
             let down = SessionDown { session, zero: [0; 2], generation };
             self.apply(&Command::SessionDown(down), false)?;

@@ -87,6 +87,23 @@ impl SessionWatch {
         true
     }
 
+    /// Whether an act has ended the login from `address` with this nonce, which is told so now, once, with this code.
+    pub fn was_expelled(
+        &mut self,
+        address: SocketAddrV4,
+        nonce: &[u8],
+        code: u8,
+        at: Nanos,
+    ) -> bool {
+        let its = |e: &(Nanos, SocketAddrV4, [u8; 16], u8)| {
+            (e.0 <= at || !self.on_time) && (e.1, &e.2[..], e.3) == (address, nonce, code)
+        };
+        let Some(place) = self.expelled.iter().position(its) else { return false };
+        self.expelled.remove(place);
+        self.pace.told(Owed::Expelled, at);
+        true
+    }
+
     /// Whether a login from `address` with this nonce is over.
     pub fn was_bound(&self, address: SocketAddrV4, nonce: &[u8]) -> bool {
         let over = |l: &&Login| l.until < Nanos(u64::MAX);

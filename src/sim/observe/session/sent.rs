@@ -205,7 +205,9 @@ impl SessionWatch {
                     faults.at("K says what the log does not", what, sent.at);
                 }
                 self.said.push((sent.at, place.0));
-                let before = self.pace.said(sent.at, place.0, who, faults);
+                // The last K of a login that an act ends waits for nothing.
+                let is_last = self.expelled.iter().any(|e| e.0 <= sent.at || !self.on_time);
+                let before = self.pace.said((sent.at, is_last), place.0, who, faults);
                 while let Some(&(command, applied)) = self.alone.front()
                     && applied <= place.0
                 {
@@ -229,7 +231,9 @@ impl SessionWatch {
                 let Some(login) = login else { return };
                 let expected = self.accepted(login);
                 let signed: &[u8; 104] = block.try_into().expect("its length was looked at");
-                if block[..72] != expected[..] || !session::verify_accepted(&self.key, signed) {
+                let key = self.keys.get(&login.event.generation);
+                let is_signed = key.is_some_and(|key| session::verify_accepted(key, signed));
+                if block[..72] != expected[..] || !is_signed {
                     let (expected, got) = (hex(&expected), hex(block));
                     let what = format!("session {who}: expected {expected}, got {got}");
                     faults.at("A says what the log does not", what, sent.at);

@@ -1,0 +1,404 @@
+//! The operators at the admin port: two of the venue, and the risk officer of a firm.
+//!
+//! Consume answers; produce random acts, one at a time, each repeated until it has its answer. They decide requests, end what
+//! they have stopped, and help a member who is locked out. Now and then they send what the port must not take. Both worlds
+//! have them.
+
+use crate::admin::Venue;
+use crate::admin::wire::*;
+use crate::config::{AdminConfig, Config};
+use crate::exchange::act::*;
+use crate::exchange::genesis::SymbolSpec;
+use crate::net::{MemoryPort, Port};
+use crate::sim::deeds::{self, Names};
+use crate::sim::plan::MS;
+use crate::sim::{Actor, Dice, Tally, user};
+use crate::types::*;
+use crate::wire::session::RefusedCode;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddrV4;
+use std::rc::Rc;
+
+/// Random acts of a run at most: with all that follows from them they fit into a day's journal.
+const ACTS_MAX: u64 = 400;
+/// Time between two questions for the day while there is nothing to do.
+const LOOK_NS: u64 = 200 * MS;
+/// Members and subscribers have heard of an act after so long: longer than the time between two heartbeats.
+const HEARD_NS: u64 = 1_200 * MS;
+/// Place of the risk officer among the operators of the configuration.
+const OFFICER: usize = 2;
+
+/// What operators and members tell each other outside the venue.
+#[derive(Default)]
+pub struct Office {
+    /// The last key that an act has given out, by user.
+    pub keys: BTreeMap<User, [u8; 32]>,
+    /// Users whose last key was refused.
+    without_key: BTreeSet<User>,
+    /// Users who were told that they have no session.
+    without_session: BTreeSet<User>,
+    /// The last symbol that was added.
+    pub listed: Option<Symbol>,
+}
+
+impl Office {
+    /// The login of `user` with `key` was refused. Returns a newer key if there is one; else the operators are asked.
+    pub fn on_refused(&mut self, user: User, key: [u8; 32], why: RefusedCode) -> Option<[u8; 32]> {
+        let newer = self.keys.get(&user).copied().filter(|newest| *newest != key);
+        match why {
+            RefusedCode::NotAuthorised if newer.is_some() => return newer,
+            RefusedCode::NotAuthorised => self.without_key.insert(user),
+            RefusedCode::NoSession => self.without_session.insert(user),
+            _ => false,
+        };
+        None
+    }
+}
+
+/// The office, for all who share it.
+pub type SharedOffice = Rc<RefCell<Office>>;
+
+/// An act that is to be sent from `due` on.
+#[derive(Clone, Copy)]
+struct Errand {
+    due: Nanos,
+    operator: usize,
+    wish: Wish,
+}
+
+/// See the module's head.
+pub struct Operators {
+    admin: AdminConfig,
+    addresses: Vec<SocketAddrV4>,
+    port: MemoryPort,
+    office: SharedOffice,
+    dice: Dice,
+    names: Names,
+    /// The firm of each configured session, and the only user that acts add.
+    firms: BTreeMap<User, FirmName>,
+    guest: User,
+    /// The market opens again on another day.
+    may_close: bool,
+    day: Option<u64>,
+    /// The act that is under way, and those that follow.
+    current: Option<Errand>,
+    agenda: Vec<Errand>,
+    /// The deeds that end all that was ever stopped, each with who may ask for it.
+    remedies: Vec<(usize, Deed)>,
+    /// Of the request that is under way.
+    nonce: u64,
+    send_at: Nanos,
+    next_act: Nanos,
+    answered_at: Nanos,
+    stepped: Nanos,
+    drawn: u64,
+    quiet: bool,
+    tally: Tally,
+}
+
+/// The deed that lets trading go on as before this one.
+fn remedy(deed: Deed) -> Option<Deed> {
+    Some(match deed {
+        Deed::Halt { target, .. } => Deed::Resume { target },
+        Deed::Block { firm, own, .. } => Deed::Unblock { firm, own },
+        Deed::Verify { account, verified: false } => Deed::Verify { account, verified: true },
+        Deed::Restrict { target, symbol, on: true, own } => {
+            Deed::Restrict { target, symbol, on: false, own }
+        }
+        Deed::SetLimit { target, limit, value: 1.., own } => {
+            Deed::SetLimit { target, limit, value: 0, own }
+        }
+        _ => return None,
+    })
+}
+
+impl Operators {
+    /// Those of `config`, which has `[admin]`. They send from `port`.
+    pub fn new(seed: u64, config: &Config, port: MemoryPort, office: SharedOffice) -> Operators {
+        let firm = |index: u16| config.firms[usize::from(index)];
+        let sessions = config.sessions.iter().map(|session| session.spec);
+        let mut dice = Dice::new(seed, "operators");
+        Operators {
+            admin: config.admin.clone().expect("a plan with acts has an admin port"),
+            addresses: config.admin_addresses(),
+            port,
+            office,
+            names: Names {
+                symbols: config.symbols.clone(),
+                firms: config.firms.clone(),
+                accounts: config.accounts.iter().map(|a| (a.name, firm(a.firm))).collect(),
+                users: sessions.clone().map(|spec| spec.user).collect(),
+            },
+            firms: sessions.map(|spec| (spec.user, firm(spec.firm))).collect(),
+            guest: user(config.sessions.len()),
+            may_close: matches!(config.day.end, crate::config::DayEnd::After(_)),
+            day: None,
+            current: None,
+            agenda: Vec::new(),
+            remedies: Vec::new(),
+            nonce: dice.draw(),
+            dice,
+            send_at: Nanos(0),
+            next_act: Nanos(0),
+            answered_at: Nanos(0),
+            stepped: Nanos(0),
+            drawn: 0,
+            quiet: false,
+            tally: Tally::default(),
+        }
+    }
+
+    fn plan(&mut self, after_ns: u64, operator: usize, deed: Deed) {
+        let wish =
+            Wish { id: self.dice.draw(), deed: deed.pack(), why: deeds::why(&mut self.dice) };
+        let due = self.stepped.plus(if self.quiet { 0 } else { after_ns });
+        self.agenda.push(Errand { due, operator, wish });
+    }
+
+    /// Plans a deed for now, unless it is planned.
+    fn plan_once(&mut self, operator: usize, deed: Deed) {
+        let is_same =
+            |errand: &Errand| (errand.operator, errand.wish.deed) == (operator, deed.pack());
+        if !self.agenda.iter().any(is_same) {
+            self.plan(0, operator, deed);
+        }
+    }
+
+    /// The act that has waited for its answer since before `time`, if there is one.
+    pub fn waits_since(&self, time: Nanos) -> Option<Deed> {
+        self.current.filter(|_| self.answered_at < time)?.wish.deed.deed()
+    }
+
+    /// A random act.
+    fn draw(&mut self) {
+        self.drawn += 1;
+        let mut deed = self.names.deed(&mut self.dice);
+        let mut operator = self.dice.pick(&[0, 0, 0, 1, 1, 1, OFFICER]);
+        match &mut deed {
+            Deed::Close {} if !self.may_close => return,
+            Deed::AddSession { user, .. } => *user = self.guest,
+            // Most transfers have an id of their own.
+            Deed::Deposit { id, .. } | Deed::Withdraw { id, .. } if self.dice.percent(80) => {
+                *id = Alpha::new(&format!("D{}", self.drawn)).expect("a short id");
+            }
+            Deed::Block { firm, own: true, .. } => {
+                (operator, *firm) = (OFFICER, self.admin.operators[OFFICER].firm.unwrap_or(*firm));
+            }
+            _ => {}
+        }
+        self.plan(0, operator, deed);
+    }
+
+    /// Members ask for help. A day that began anew may have lost a remedy or a key.
+    fn help_members(&mut self) {
+        let office = self.office.clone();
+        let mut office = office.borrow_mut();
+        if let Some(user) = office.without_key.pop_first().filter(|user| *user != self.guest) {
+            self.plan_once(0, Deed::NewKey { user, key: 0 });
+        }
+        let user = office.without_session.pop_first();
+        if let Some(&firm) = user.and_then(|user| self.firms.get(&user)) {
+            self.plan_once(0, Deed::Unblock { firm, own: false });
+        }
+    }
+
+    fn repeat_remedies(&mut self) {
+        for (operator, deed) in self.remedies.clone() {
+            self.plan_once(operator, deed);
+        }
+    }
+
+    /// The act that is under way, or else the question for the day.
+    fn send(&mut self, now: Nanos) {
+        let errand = self.current.filter(|_| self.day.is_some());
+        let operator = &self.admin.operators[errand.map_or(0, |errand| errand.operator)];
+        let topic = if errand.is_some() { Topic::Act } else { Topic::Venue };
+        let head = Head::request(topic, operator.name, self.day.unwrap_or(0), self.nonce);
+        let head = Head { time: now, ..head };
+        let body = errand.map_or(Vec::new(), |errand| errand.wish.bytes());
+        let mut datagrams = vec![head.signed(&body, &operator.key)];
+        if let Some(errand) = errand.filter(|_| self.dice.percent(5)) {
+            // Another act, whose id says that it must not be taken.
+            let body = Wish { id: FORGED, ..errand.wish }.bytes();
+            let head = Head { nonce: 0, ..head };
+            datagrams.push(match self.dice.below(3) {
+                0 => head.signed(&body, &[0xEE; 32]),
+                1 => Head { day: !head.day, ..head }.signed(&body, &operator.key),
+                _ => Head { time: Nanos(now.0 - OLD_NS), ..head }.signed(&body, &operator.key),
+            });
+        }
+        for (&to, bytes) in
+            self.addresses.iter().flat_map(|to| datagrams.iter().map(move |d| (to, d)))
+        {
+            self.port.send(to, |out| {
+                out[..bytes.len()].copy_from_slice(bytes);
+                bytes.len()
+            });
+        }
+        self.port.flush();
+        let is_idle = self.current.is_none() && self.day.is_some();
+        self.send_at =
+            now.plus(if is_idle { LOOK_NS } else { self.dice.magnitude(5 * MS, 200 * MS) });
+    }
+
+    /// The next request is another one, and leaves at once.
+    fn go_on(&mut self) {
+        (self.nonce, self.send_at) = (self.dice.draw(), Nanos(0));
+    }
+
+    fn on_answer(&mut self, bytes: &[u8]) -> Option<()> {
+        let answer = Datagram::read(bytes, ANSWER).filter(|a| a.head.nonce == self.nonce)?;
+        let signer = self.admin.operators.iter().find(|o| o.name == answer.head.operator)?;
+        let key = answer.is_signed_with(&signer.key).then_some(signer.key)?;
+        match Denial::from_byte(answer.head.denial) {
+            Some(Denial::OtherDay) if self.day == Some(answer.head.day) => self.day = None,
+            Some(_) => {}
+            None if answer.head.topic == Topic::Venue as u8 => {
+                let day = Some(Venue::get(answer.body)?.day);
+                if std::mem::replace(&mut self.day, day) != day {
+                    self.go_on();
+                    if self.quiet {
+                        self.repeat_remedies();
+                    }
+                }
+            }
+            None => {
+                let errand = self.current.take()?;
+                self.answered_at = self.stepped;
+                self.go_on();
+                self.on_outcome(errand, &answer, &key);
+            }
+        }
+        Some(())
+    }
+
+    fn on_outcome(&mut self, errand: Errand, answer: &Datagram, key: &[u8; 32]) -> Option<()> {
+        self.tally.acts += 1;
+        let outcome = outcome_of(answer);
+        if outcome.is_none_or(|(_, record)| !matches!(record.acted.outcome(), Outcome::Refused(_)))
+        {
+            self.tally.deeds |= 1 << errand.wish.deed.0[0];
+        }
+        let (settled, Record { acted, deed, .. }) = outcome?;
+        let later = self.dice.magnitude(5 * MS, 800 * MS);
+        if !self.quiet && self.dice.percent(10) {
+            // The same again: under its id, as after a lost answer, or under a new one, as by somebody who did not look.
+            let id = self.dice.pick(&[errand.wish.id, !errand.wish.id]);
+            let due = self.stepped.plus(later / 2);
+            self.agenda.push(Errand { due, wish: Wish { id, ..errand.wish }, ..errand });
+        }
+        if acted.outcome() == Outcome::Requested {
+            let (request, other) = (acted.number, 1 - errand.operator);
+            let (approve, decline) = (Deed::Approve { request }, Deed::Decline { request });
+            if self.dice.percent(20) {
+                self.plan(later / 2, errand.operator, approve);
+            }
+            let decision = if self.dice.percent(85) { approve } else { decline };
+            let lapses = self.dice.percent(10);
+            self.plan(if lapses { 4 * later } else { later }, other, decision);
+        }
+        if acted.outcome() != Outcome::Done {
+            return None;
+        }
+        if let Some(remedy) = remedy(deed) {
+            self.plan(later, errand.operator, remedy);
+            if !self.remedies.contains(&(errand.operator, remedy)) {
+                self.remedies.push((errand.operator, remedy));
+            }
+        }
+        let (names, mut office) = (&mut self.names, self.office.borrow_mut());
+        match deed {
+            Deed::AddFirm { firm, .. } => names.firms.push(firm),
+            Deed::AddAccount { account, firm, .. } => names.accounts.push((account, firm)),
+            Deed::AddSymbol { symbol, tick, lot, price_min, price_max, protection, .. } => {
+                names.symbols.push(SymbolSpec {
+                    symbol,
+                    tick,
+                    lot,
+                    price_min,
+                    price_max,
+                    protection,
+                });
+                office.listed = Some(symbol);
+            }
+            Deed::AddSession { user, .. } | Deed::NewKey { user, .. } if settled.has_key => {
+                office.keys.insert(user, mask(settled.key, key, answer.head.day, acted.id));
+                office.without_key.remove(&user);
+                if !names.users.contains(&user) {
+                    names.users.push(user);
+                }
+            }
+            _ => {}
+        }
+        Some(())
+    }
+}
+
+/// The id of every act that is sent with a wrong key, day or time.
+pub const FORGED: u64 = 0;
+/// Such a time is so old: more than any clock is wrong.
+const OLD_NS: u64 = 3 * 3_600_000 * MS;
+
+/// The record in the answer to an act; `None` for any other answer, and for that to Show.
+pub fn outcome_of(answer: &Datagram) -> Option<(Settled, Record)> {
+    let is_of_act = answer.head.topic == Topic::Act as u8 && answer.head.denial == 0;
+    let record = answer.body.get(Settled::SIZE..).filter(|_| is_of_act)?;
+    // No number of the rows of Show has this length.
+    let record = Record::read(record.try_into().ok()?)?;
+    Some((Settled::get(answer.body)?, record))
+}
+
+impl Actor for Operators {
+    fn name(&self) -> String {
+        "operators".into()
+    }
+
+    fn step(&mut self, now: Nanos) -> usize {
+        self.stepped = now;
+        let mut answers = Vec::new();
+        let mut done = self.port.receive(|bytes, _| answers.push(bytes.to_vec()));
+        for answer in answers {
+            self.on_answer(&answer);
+        }
+        if self.current.is_none() {
+            self.help_members();
+            if now >= self.next_act && !self.quiet && self.drawn < ACTS_MAX {
+                self.next_act = now.plus(self.dice.magnitude(2 * MS, 200 * MS));
+                self.draw();
+            }
+            if let Some(at) = self.agenda.iter().position(|errand| errand.due <= now) {
+                self.current = Some(self.agenda.remove(at));
+                self.go_on();
+            }
+        }
+        if now >= self.send_at {
+            self.send(now);
+            done += 1;
+        }
+        done
+    }
+
+    fn crash(&mut self) {}
+
+    fn restart(&mut self, _: Nanos) {}
+
+    fn quiesce(&mut self) {
+        self.quiet = true;
+        self.agenda.iter_mut().for_each(|errand| errand.due = Nanos(0));
+        // So all remedies are sent again, to whichever day there is now.
+        self.day = None;
+        self.go_on();
+    }
+
+    fn unfinished(&self) -> Option<String> {
+        match self.current.as_ref().or(self.agenda.first()) {
+            Some(errand) => Some(format!("{:?} has no answer", errand.wish.deed.deed())),
+            None => (self.stepped.since(self.answered_at) < HEARD_NS).then(|| "still act".into()),
+        }
+    }
+
+    fn tally(&self, tally: &mut Tally) {
+        tally.add(&self.tally);
+    }
+}

@@ -1,0 +1,60 @@
+//! The admin port, seen from outside: acts of the log against what operators sent, and answers against the log.
+//!
+//! Consumes the port's datagrams and the acts of the log; produces what contradicts. What an act does is the naive
+//! exchange's matter.
+
+use super::{Faults, Sent};
+use crate::admin::wire::{ANSWER, Datagram, REQUEST, Wish};
+use crate::config::AdminConfig;
+use crate::exchange::Naive;
+use crate::exchange::act::Act;
+use crate::sim::actors::{FORGED, outcome_of};
+
+/// One day's.
+#[derive(Default)]
+pub struct Acts {
+    /// The commands that the port may make of what it has received.
+    allowed: Vec<Act>,
+}
+
+impl Acts {
+    /// The port received a datagram.
+    pub fn received(&mut self, admin: &AdminConfig, bytes: &[u8]) -> Option<()> {
+        let request = Datagram::read(bytes, REQUEST)?;
+        let Wish { id, deed, why } = Wish::get(request.body)?;
+        let operator = admin.operators.iter().find(|o| o.name == request.head.operator)?;
+        let lapse_seconds = if admin.two_people { admin.request_seconds } else { 0 };
+        let (by, member) = (operator.name, operator.firm.unwrap_or_default());
+        let act = Act { id, by, member, lapse_seconds, deed, why };
+        if id != FORGED
+            && self.allowed.last() != Some(&act)
+            && request.is_signed_with(&operator.key)
+        {
+            self.allowed.push(act);
+        }
+        Some(())
+    }
+
+    /// Command `seq` is this act.
+    pub fn sequenced(&self, seq: u64, bytes: &[u8], faults: &mut Faults) {
+        let act = Act::get(bytes);
+        if !self.allowed.iter().rev().any(|allowed| Some(*allowed) == act) {
+            faults.add("an act that no operator sent", format!("command {seq}: {act:?}"));
+        }
+    }
+}
+
+/// The port sent this. A record in it is one of the log, and at level disk of its archive.
+pub fn judge_answer(sent: &Sent, naive: &Naive, disk: bool, faults: &mut Faults) {
+    let Some(answer) = Datagram::read(&sent.bytes, ANSWER) else {
+        return faults.at("sent something that is no packet", format!("{:?}", sent.bytes), sent.at);
+    };
+    let Some((_, record)) = outcome_of(&answer) else { return };
+    if !naive.records().iter().rev().any(|logged| *logged == record) {
+        faults.at("an operator is told what the log does not say", format!("{record:?}"), sent.at);
+    }
+    if disk && record.acted.number.0 > sent.archived {
+        let what = format!("{record:?}, archived {}", sent.archived);
+        faults.at("something left before its commit", what, sent.at);
+    }
+}
