@@ -15,8 +15,12 @@ const LETTERS: [&str; 9] =
 /// The name of the record, then each field with its value: `Cancel urn 7 quantity 0`.
 pub fn plain(Fields { name, values }: Fields) -> String {
     let mut line = name.to_string();
-    let is_shown = |(field, value): &(&str, Value)| {
-        *field != "zero" && !matches!((*field, value), ("barred", Value::Number(0)))
+    // Scripts read these lines, so a field of a later release stands only in the records that use it.
+    let is_shown = |(field, value): &(&str, Value)| match (name, *field, value) {
+        (_, "zero", _) => false,
+        ("Rejected", "barred", Value::Number(n)) => Barred::from_byte(*n as u8).is_some(),
+        ("Rejected", "request", Value::Number(n)) => *n == 1,
+        _ => true,
     };
     for (field, value) in values.into_iter().filter(is_shown) {
         let text = match value {
