@@ -1,7 +1,7 @@
 // The right column: one act at a time, its answer, and the requests that wait for a second person.
 
 import { shares } from "../state/numbers.js";
-import { get, set } from "../state/store.js";
+import { draw, get, set } from "../state/store.js";
 import { clock } from "../state/times.js";
 import { html } from "../vendor/htm-preact.js";
 import { Choice, focusDrawn, moveFocus } from "../views/parts.js";
@@ -14,7 +14,11 @@ const OFFERED = 200; // names that the target's field suggests
 /** `sent`: the act as it was sent, until its answer is known. `answer`: {bad, title, text, limits}. */
 export const NO_DRAFT = { kind: "market", form: null, target: "", values: {}, why: "", typed: "", sent: null, busy: false, answer: null };
 
-const put = (parts) => set({ draft: { ...get().draft, ...parts } });
+/** Draws at once: the next key may be Enter, and must find the form as it is now. */
+function put(parts) {
+  set({ draft: { ...get().draft, ...parts } });
+  draw();
+}
 
 /** What was confirmed is no longer what would be sent. Nothing changes while an answer is missing. */
 const edit = (parts) => get().draft.sent || put({ typed: "", answer: null, ...parts });

@@ -61,7 +61,7 @@ export function Figures({ state: { seen } }) {
 export function Latency({ state: { seen } }) {
   const points = seen.latency;
   const head = html`<h3>Order to answer <span>microseconds, up to one hour</span></h3>`;
-  if (!points.length) return html`<section class="latency">${head}<p class="none">No order was answered in this time.</p></section>`;
+  if (!points.length) return html`<section class="latency">${head}<p class="none">This node has answered no order in this time.</p></section>`;
   const [left, right, top, bottom] = [56, 490, 10, 180];
   const from = Math.min(points[0][0], seen.now - 60_000);
   const low = Math.floor(Math.log10(Math.max(Math.min(...points.map((point) => point[1])), 1)));
@@ -102,7 +102,7 @@ export function Health({ state }) {
   const most = Math.max(...rejects.map((row) => row.count));
   const nodes = cluster?.members.map((node) => [`${node.id}${node.id === cluster.id ? " (this host)" : ""}`, node.role, shares(node.lag_ms),
     node.may_lead ? "yes" : html`<span title=${node.why_not.join("; ")}>no</span>`]);
-  return html`<section class="health" aria-label="Rejects, alarms and nodes">
+  return html`<section class="health ${seen.status?.cluster ? "of-cluster" : ""}" aria-label="Rejects, alarms and nodes">
     <h3>Rejects by reason <span>last ${period(seen)}</span></h3>
     <div class="panel scroll">${rejects.length ? rejects.map(({ reason, count }) => html`<p class="reject"><span>${reason}</span>
       <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true"><rect width=${Math.max((100 * count) / most, 1)} height="10" /></svg><span>${shares(count)}</span></p>`)
