@@ -5,12 +5,12 @@ import copy
 import json
 import signal
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from . import config as configs
 from .network import LOOPBACK, Host
-from .process import Process, Word, program, rialto, until
+from .process import Process, Word, program, until
 from .venue import Node, Venue
 
 
@@ -60,11 +60,19 @@ class Witnesses:
                 yield time, data[at + 11 : at + 2 + length]
             at += 2 + length
 
-    def audit(self, node: Node) -> dict[str, Any]:
-        """Checks that the node's newest day has lost and doubled nothing. Returns all figures of `rialto audit`."""
+    def audit(self, node: Node, others: Sequence[str] = ()) -> dict[str, Any]:
+        """Checks that the node's newest day has lost and doubled nothing. Returns all figures of `rialto audit`.
+
+        `others` are users who traded without a witness: the audit reports one fault for each, and must have no other.
+        """
         file, evidence = self._venue.directory / "verdict.json", sorted(self._evidence.glob("*.evidence"))
-        print(rialto("audit", node.days()[-1], *evidence, "--kills", self._venue.kills, "--json", file))
+        words: list[Word] = ["audit", node.days()[-1], *evidence, "--kills", self._venue.kills, "--json", file]
+        audit = self._venue.spawn("audit", [program("rialto"), *words])
+        audit.wait(1 if others else 0, seconds=600)
+        print(audit.output())
+        assert all(f"FAULT: {user} has reports in the log, but no evidence" in audit.output() for user in others)
         verdict: dict[str, Any] = json.loads(file.read_text())
+        verdict["faults"] -= len(others)
         for figure in ("faults", "missing", "doubled", "without_conclusion"):
             assert verdict[figure] == 0, f"{figure} is {verdict[figure]}"
         return verdict

@@ -73,6 +73,8 @@ GROUPS = {
               "pytest tests/suites/test_released.py", seconds=40, programs=SERVICES, debian="faketime xz-utils"),
         Suite("statements", "reports have the ids of orders over HTTP; each firm fetches its own rows",
               "pytest tests/suites/test_statements.py", seconds=10, programs=SERVICES),
+        Suite("admin", "every act at 20,000 orders/s, on one node and on three with a failover; the wait during a mass cancel",
+              "pytest tests/suites/test_admin.py", ALONE, 60, programs=f"{SERVICES} rialto-bench", debian="faketime"),
         Suite("cases", "mistakes that users made, each with the right result",
               'RIALTO="$RIALTO_PROGRAMS/rialto" tests/cases/run', seconds=150, programs=SERVICES, debian="faketime",
               root=True),
