@@ -150,7 +150,10 @@ pub fn refusal(faults: &[Fault]) -> anyhow::Error {
         };
         let value = fault.value.as_ref().map_or(String::new(), |value| format!(" {value}"));
         // The configuration writes a list in another way.
-        let allowed = fault.allowed.replace("[\"", "").replace("\", \"", ",").replace("\"]", "");
+        let allowed = match fault.key.as_str() {
+            "allow" => fault.allowed.replace("\", \"", ",").replace(['[', '"', ']'], ""),
+            _ => fault.allowed.clone(),
+        };
         format!("{key}{value}: {allowed}")
     };
     anyhow!(faults.iter().map(line).collect::<Vec<_>>().join("\n"))

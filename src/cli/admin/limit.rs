@@ -189,7 +189,20 @@ fn show(console: &mut Console, target: Target) -> anyhow::Result<()> {
             "symbol": answer::name(shown.symbol),
         })
     };
-    let rows = Vec::from_iter(console.client.show(target)?.iter().map(row));
+    let mut shown = console.client.show(target)?;
+    // The exchange has only what acts have set. The port also has the configured rate.
+    if let Target::Session(user) = target
+        && let Some(session) = console.client.sessions()?.iter().find(|row| row.user == user)
+    {
+        for row in &mut shown {
+            match Limit::from_byte(row.limit) {
+                Some(Limit::Rate) => row.venue = session.rate.into(),
+                Some(Limit::Burst) => row.venue = session.burst.into(),
+                _ => {}
+            }
+        }
+    }
+    let rows = Vec::from_iter(shown.iter().map(row));
     if console.json {
         say!("{:#}", json!({ "target": target.to_string(), "limits": rows }));
     } else {

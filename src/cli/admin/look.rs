@@ -7,8 +7,8 @@ use super::answer::{name, plain, record_json, utc};
 use super::verbs::{Listed, Look};
 use crate::cli::practice;
 use crate::cli::text::{money, say, time_of_day};
-use anyhow::Context;
-use rialto::admin::{AccountRow, FirmRow, SessionRow, SymbolRow};
+use anyhow::{Context, anyhow};
+use rialto::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
 use rialto::exchange::act::{Outcome, Record, Recorder};
 use rialto::exchange::event::Event;
 use rialto::store::{DayView, LogIndex};
@@ -35,7 +35,13 @@ struct Form {
 
 pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
     let client = &mut console.client;
-    let form = Form { json: console.json, midnight: client.venue()?.midnight };
+    let venue = client.venue().map_err(|error| match (&look, error) {
+        (Look::History { .. }, error @ (Error::NoPort(_) | Error::NoAnswer(_))) => {
+            anyhow!("{error}\n`history --day DAY` reads a stored day; `rialto days` lists them")
+        }
+        (_, error) => error.into(),
+    })?;
+    let form = Form { json: console.json, midnight: venue.midnight };
     match look {
         Look::History { last, .. } => {
             form.print("acts", ACTS, client.history(Seq(0), last.unwrap_or(usize::MAX))?, Form::act)
