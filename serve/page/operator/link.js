@@ -43,6 +43,7 @@ async function list(wish) {
 export async function act(wish) {
   if (wish.deed.act === "show") return { limits: await list(wish) };
   const answer = await relay(wish);
+  set({ silent: "" });
   if (!answer.key) return answer;
   const mask = new Uint8Array(await mac(answer.key.mask_of));
   return { ...answer, key: hex(unhex(answer.key.masked).map((byte, at) => byte ^ mask[at])) };
