@@ -49,7 +49,6 @@ mod timers;
 mod window;
 mod words;
 
-pub use crate::wire::ouch::{Instructions, SelfMatch};
 pub use client::Broker;
 pub use config::{
     BrokerConfig, ConfigError, ConfigErrors, DEAD_TIME_MS_DEFAULT, RESEND_AFTER_NS, StartAt,

@@ -7,9 +7,10 @@
 use crate::follow::Live;
 use crate::records::Records;
 use crate::records::accounts::{Order, Terms};
-use rialto::broker::{Instructions, NewOrder, OrderFilter, ReplaceOrder};
+use rialto::broker::{NewOrder, OrderFilter, ReplaceOrder};
 use rialto::exchange::roster::Access;
 use rialto::types::*;
+use rialto::wire::ouch::Instructions;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

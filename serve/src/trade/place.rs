@@ -13,8 +13,9 @@ use crate::config::{Capacity, Role};
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::*;
-use rialto::broker::{Instructions, NewOrder, TimeInForce};
+use rialto::broker::{NewOrder, TimeInForce};
 use rialto::types::*;
+use rialto::wire::ouch::Instructions;
 use std::time::Duration;
 use tokio::time::Instant;
 

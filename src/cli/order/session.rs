@@ -10,7 +10,7 @@ use rialto::broker::*;
 use rialto::clock::{Clock, SystemClock};
 use rialto::net::UdpPort;
 use rialto::types::*;
-use rialto::wire::ouch::{Outbound, Response};
+use rialto::wire::ouch::{Instructions, Outbound, Response, SelfMatch};
 use rialto::wire::session::RefusedCode;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;

@@ -14,7 +14,7 @@ use crate::sim::plan::{Feature, Plan};
 use crate::sim::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
 use crate::types::*;
 use crate::wire::ouch::{
-    OUTBOUND_BYTES_MAX, Outbound, Response, put_refused_replace, refused_replace,
+    Instructions, OUTBOUND_BYTES_MAX, Outbound, Response, put_refused_replace, refused_replace,
 };
 use std::net::SocketAddrV4;
 

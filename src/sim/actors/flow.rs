@@ -11,6 +11,7 @@ use crate::sim::Dice;
 use crate::sim::deeds::CENTRE;
 use crate::sim::plan::{Feature, Plan};
 use crate::types::*;
+use crate::wire::ouch::{Instructions, SelfMatch};
 
 /// What a broker wants.
 #[derive(Clone, Copy, Debug)]

@@ -20,10 +20,10 @@ def test_ccxt(url):
     exchange.create_order("BETA/USD", "limit", "buy", 1, 2)
     exchange.cancel_all_orders("BETA/USD", {"side": "buy"})
     assert [order["remaining"] for order in exchange.fetch_open_orders("BETA/USD")] == [6]
-    exchange.request("order-entry", "private", "POST", {"enabled": False})
+    exchange.request("order-entry", api=["private"], method="POST", params={"enabled": False})
     with pytest.raises(ccxt.ExchangeError, match="order entry is disabled"):
         exchange.create_order("BETA/USD", "limit", "buy", 1, 2)
-    assert exchange.request("order-entry", "private", "POST", {"enabled": True})["enabled"]
+    assert exchange.request("order-entry", api=["private"], method="POST", params={"enabled": True})["enabled"]
     exchange.cancel_all_orders()
 
 

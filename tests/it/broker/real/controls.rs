@@ -5,7 +5,7 @@ use crate::venue::{GATEWAY_KEY, genesis};
 use rialto::exchange::act::{Act, Deed, Outcome, Why};
 use rialto::exchange::command::Command;
 use rialto::exchange::genesis::Genesis;
-use rialto::wire::ouch::Response;
+use rialto::wire::ouch::{Instructions, Response, SelfMatch};
 use rialto::wire::session::RefusedCode;
 
 /// A venue with room for acts, and one broker that is logged in.
