@@ -306,7 +306,8 @@ fn splits_and_dividends_change_shares_cash_and_the_reference() {
     let split = |symbol, new, old| Deed::Split { symbol: name(symbol), new, old };
     let dividend = |price| Deed::Dividend { symbol: name("ALPH"), per_share: Price(price) };
     // 1,001 shares at 30.00. The deeds; cash that is paid; ALPH and BETA; the band of ALPH.
-    let rows: [(&[Deed], u64, [u64; 2], [u32; 3]); 6] = [
+    type Row<'a> = (&'a [Deed], u64, [u64; 2], [u32; 3]);
+    let rows: [Row; 6] = [
         (&[split("ALPH", 3, 2)], 10_0000, [1501, 1001], [18_0000, 20_0000, 22_0000]),
         (&[dividend(5_0000)], 5005_0000, [1001, 1001], [22_5000, 25_0000, 27_5000]),
         (
