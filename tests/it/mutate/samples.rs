@@ -125,7 +125,7 @@ pub fn inbound_bytes(random: &mut Random, urn: u32, live: &[u32]) -> Vec<u8> {
 /// C, D or E.
 pub fn request_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
     let (urn, firm) = (Urn(urn), Alpha(*random.pick(&[*b"    ", *b"A01 ", *b"NONE"])));
-    let symbol = Symbol::new(random.pick(&SYMBOLS)).unwrap_or_default();
+    let symbol = Symbol::new(random.pick::<&str>(&SYMBOLS)).unwrap_or_default();
     let side = *random.pick(&[None, Some(b'B'), Some(b'S'), Some(0)]);
     let request = match random.below(3) {
         0 => ouch::Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side }),
