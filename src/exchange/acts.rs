@@ -85,7 +85,7 @@ fn decide(
     record: &mut Record,
 ) -> Result<Outcome, Refusal> {
     let (journal, now) = (&state.journal, record.acted.time);
-    if !journal.has_room(!act.member.is_blank(), record.deed.stops()) {
+    if !journal.has_room(act.member, &record.deed) {
         return Err(Refusal::JournalFull);
     }
     permits(state, act, &record.deed)?;

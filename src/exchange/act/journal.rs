@@ -12,6 +12,13 @@ use super::*;
 /// Requests that wait at most.
 pub const WAITING_MAX: usize = 256;
 
+/// Acts that the risk officers of one firm may have, however small the journal is.
+const MEMBER_SHARE_MIN: usize = 32;
+
+fn member_key(member: FirmName) -> u64 {
+    u32::from_le_bytes(member.0).into()
+}
+
 /// Sums over the id of a deposit or a withdrawal, and over the whole deed; `None` for other deeds. Genesis has these
 /// of earlier days.
 pub fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
@@ -26,6 +33,9 @@ pub struct Journal {
     seed: u64,
     /// Operator and id -> index of the record.
     ids: Names,
+    /// A firm whose risk officers have acted -> index in `of_members`, which counts their records.
+    members: Names,
+    of_members: Vec<usize>,
     /// Indexes of the requests that nobody has decided, oldest first.
     waiting: Vec<u16>,
     /// Sum over a transfer's id -> index in `transfers`.
@@ -43,6 +53,8 @@ impl Journal {
             room,
             seed: genesis.hash_seed,
             ids: Names::new(room, genesis.hash_seed),
+            members: Names::new(room, genesis.hash_seed),
+            of_members: Vec::with_capacity(room),
             waiting: Vec::with_capacity(WAITING_MAX),
             transfer_ids: Names::new(room + earlier.len(), genesis.hash_seed),
             transfers: Vec::with_capacity(room + earlier.len()),
@@ -83,16 +95,21 @@ impl Journal {
         Some((earlier == whole, number))
     }
 
-    /// True when one more act fits. Members share half of the journal, and its last eighth is kept for what an operator
-    /// stops.
-    pub fn has_room(&self, member: bool, stops: bool) -> bool {
-        let eighths = match (member, stops) {
-            (true, false) => 3,
-            (true, true) => 4,
-            (false, false) => 7,
-            (false, true) => 8,
-        };
-        self.records.len() < self.room * eighths / 8
+    /// True when one more act fits; `member` as in the act. Each firm has a share, and the last places are kept for what
+    /// stops trading and what lets it go on. O(1).
+    pub fn has_room(&self, member: FirmName, deed: &Deed) -> bool {
+        let is_below = |sixteenths| self.records.len() < self.room * sixteenths / 16;
+        if member.is_blank() {
+            let lifts = matches!(deed, Deed::Resume { .. } | Deed::Unblock { .. });
+            return is_below(if lifts { 16 } else { 14 + usize::from(deed.stops()) });
+        }
+        let used =
+            self.members.get(member_key(member)).map_or(0, |at| self.of_members[usize::from(at)]);
+        let share = (self.room / 16).max(MEMBER_SHARE_MIN);
+        match deed.stops() {
+            true => is_below(14) && used < share,
+            false => is_below(12) && used < share * 3 / 4,
+        }
     }
 
     /// Adds a record, except one that found the journal full. O([`WAITING_MAX`]).
@@ -107,6 +124,11 @@ impl Journal {
         {
             return;
         }
+        let member = member_key(acted.member);
+        if self.members.insert(member, self.of_members.len() as u16) {
+            self.of_members.push(0);
+        }
+        self.of_members[usize::from(self.members.get(member).expect("it was inserted"))] += 1;
         let records = &self.records;
         self.waiting.retain(|&at| {
             let request = &records[usize::from(at)].acted;

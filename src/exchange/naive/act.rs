@@ -95,9 +95,17 @@ impl Naive {
             sent,
             Halt { .. } | Block { .. } | Cancel { .. } | NewKey { .. } | Disconnect { .. }
         );
-        let eighths = if member.is_blank() { 7 } else { 3 } + usize::from(stops);
-        let room = usize::from(self.genesis.admin.room.acts) * eighths / 8;
-        refuse_if(self.records.len() >= room, Refusal::JournalFull)?;
+        let sixteenths = match (member.is_blank(), stops) {
+            (true, _) if matches!(sent, Resume { .. } | Unblock { .. }) => 16,
+            (true, true) => 15,
+            (true, false) | (false, true) => 14,
+            (false, false) => 12,
+        };
+        let room = usize::from(self.genesis.admin.room.acts);
+        refuse_if(self.records.len() >= room * sixteenths / 16, Refusal::JournalFull)?;
+        let of_member = self.records.iter().filter(|record| record.acted.member == member).count();
+        let share = (room / 16).max(32) * if stops { 4 } else { 3 } / 4;
+        refuse_if(!member.is_blank() && of_member >= share, Refusal::JournalFull)?;
         self.check_allowed(member, &sent)?;
         let approves = matches!(sent, Approve { .. });
         if let Approve { request } | Decline { request } = sent {

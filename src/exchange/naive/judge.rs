@@ -195,6 +195,11 @@ impl Naive {
         };
         refuse_if(!of_its_kind.contains(&limit), WrongTarget)?;
         check_range(limit, value)?;
+        let mut earlier =
+            self.genesis.admin.standing.iter().chain(&self.records).filter(|r| r.is_done());
+        let adds =
+            |deed| matches!(deed, Deed::AddSession { user, .. } if Target::Session(user) == target);
+        refuse_if(value == 0 && earlier.any(|record| adds(record.deed)), BadValue)?;
         let of_venue = self.controls.value(target, limit, false);
         refuse_if(own && of_venue != 0 && value > of_venue, AboveVenue)?;
         let Target::Symbol(symbol) = target else { return Ok(()) };

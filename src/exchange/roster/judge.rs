@@ -165,6 +165,13 @@ impl Roster {
         };
         ensure(applies, WrongTarget)?;
         ensure(value <= most(limit), BadValue)?;
+        if let Place::Session(slot) = place {
+            // An added session has no configured value to go back to.
+            return ensure(
+                value > 0 || self.sessions[usize::from(slot.0)].allow.is_none(),
+                BadValue,
+            );
+        }
         if let Some(controls) = self.controls(place) {
             let venue = controls.venue.of(limit);
             return ensure(!own || venue == 0 || value <= venue, AboveVenue);

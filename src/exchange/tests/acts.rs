@@ -271,7 +271,14 @@ fn a_full_journal_still_takes_what_stops_trading() {
     let lower = limit(Target::Firm(name("ALFA")), Limit::OpenOrders, 9);
     (0..24).for_each(|_| drop(case.act("ALFA-RISK", lower, Done)));
     case.act("ALFA-RISK", lower, Refused(JournalFull));
-    (24..56).for_each(|_| drop(case.act("OP", lower, Done)));
+    let block = |firm| Deed::Block { firm: name(firm), cancel: false, own: true };
+    (24..32).for_each(|_| drop(case.act("ALFA-RISK", block("ALFA"), Done)));
+    case.act("ALFA-RISK", block("ALFA"), Refused(JournalFull));
+    (32..55).for_each(|_| drop(case.act("OP", lower, Done)));
+    case.act("BETA-RISK", block("BETA"), Done);
     case.act("OP", lower, Refused(JournalFull));
-    case.act("OP", Deed::Halt { target: Target::Market, code: Alpha::BLANK }, Done);
+    let halt = Deed::Halt { target: Target::Market, code: Alpha::BLANK };
+    (56..60).for_each(|_| drop(case.act("OP", halt, Done)));
+    case.act("OP", halt, Refused(JournalFull));
+    case.act("OP", Deed::Resume { target: Target::Market }, Done);
 }

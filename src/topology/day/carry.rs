@@ -117,6 +117,20 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
             holders.and_modify(|(_, _, others)| *others += 1).or_insert((account.name, *shares, 0));
         }
     }
+    // The name of an added account is in no file, so somebody may give it to another firm's account by accident.
+    let firm_now: BTreeMap<_, _> =
+        genesis.accounts.iter().map(|a| (a.name, genesis.firms[usize::from(a.firm)])).collect();
+    for lasting in &closing.acts {
+        if let Deed::AddAccount { account, firm, .. } = lasting.record.deed
+            && let Some(other) = firm_now.get(&account).filter(|&&other| other != firm)
+            && let Some(held) =
+                closing.accounts.iter().find(|held| held.name == account && !is_empty(held))
+        {
+            faults.push(format!(
+                "the configuration gives account {account} to firm {other}, but an operator has added it for firm {firm}, \
+                 and it holds {}. Give the new account another name", holdings(held)));
+        }
+    }
     if missing > NAMED_MAX {
         let more = missing - NAMED_MAX;
         faults.push(format!("and {more} more accounts with holdings are not in the configuration"));

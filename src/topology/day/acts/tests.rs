@@ -287,6 +287,15 @@ fn an_added_name_keeps_its_balances_when_it_is_configured() {
 }
 
 #[test]
+fn an_added_account_is_not_configured_for_another_firm() {
+    let closing = Day::first(TEXT).act(&additions()).closing();
+    let config = config(&format!("{TEXT}[[account]]\nname = \"C1\"\nfirm = \"ALFA\"\n"));
+    let next =
+        carry(&config, &closing, config.genesis(Nanos(0), b'A', 1), &mut ActNotes::default());
+    assert!(next.unwrap_err().to_string().contains("gives account C1 to firm ALFA"));
+}
+
+#[test]
 fn an_added_account_needs_its_firm() {
     let (account, firm) = (name("B1"), name("BRVO"));
     let add = Deed::AddAccount { account, firm, bounds: Bounds::default(), verified: true };
