@@ -57,7 +57,7 @@ pub(super) struct Client {
     heartbeat_at: Nanos,
     heartbeat_step: usize,
     applied_at: Nanos,
-    applied_sent: Nanos,
+    pub(super) applied_sent: Nanos,
     end_at: Nanos,
     end_step: usize,
     /// Next report number that the 0xFFFF packets carry.

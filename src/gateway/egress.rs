@@ -268,7 +268,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         match event.body {
             EventBody::LoggedIn(_) => self.send_login(event.head.session, now),
             EventBody::SessionEnded(ended) if was_bound && BY_ACTS.contains(&ended.by) => {
-                self.send_expulsion(event.head.session);
+                self.send_expulsion(event.head.session, now);
             }
             EventBody::SessionEnded(_) | EventBody::Applied(_) => {
                 self.table.schedule(event.head.session, now)
@@ -278,8 +278,10 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// K with the final numbers, then J 'S'. If they are lost, ingress answers the client's next datagram with J 'S'.
-    fn send_expulsion(&mut self, slot: SessionSlot) {
-        let (client, epoch) = (&self.table.clients[slot.0 as usize], self.table.epoch);
+    fn send_expulsion(&mut self, slot: SessionSlot, now: Nanos) {
+        let (client, epoch) = (&mut self.table.clients[slot.0 as usize], self.table.epoch);
+        // The client may log in again within the millisecond that the next K has to wait.
+        client.applied_sent = now;
         packets::send_applied(&mut self.port, client, epoch);
         let code = RefusedCode::NoSession;
         packets::send_refused(&mut self.port, client.address, code, epoch, client.client_nonce);
