@@ -91,6 +91,8 @@ pub(super) struct Ledger {
     keys: BTreeMap<(SessionName, u32), [u8; 32]>,
     /// When the leader of each term began to serve, by its clock.
     serving: BTreeMap<u32, Nanos>,
+    /// Users for whom an act has asked for a new key.
+    rekeyed: BTreeSet<User>,
     pub continues: u64,
 }
 
@@ -172,7 +174,16 @@ impl Ledger {
             let rule = "an order loses its origin";
             ensure!(logged == origin_of(&order.cl_ord_id), rule, "{order:?} with {logged:?}");
         }
-        if let Some(Command::SessionDown(down)) = command {
+        if let Some(Command::Act(bytes)) = command
+            && let Some(act::Deed::NewKey { user, .. }) =
+                act::Act::get(bytes).and_then(|act| act.deed.deed())
+        {
+            self.rekeyed.insert(user);
+        }
+        // The timer at once ends a login that a new key has overtaken.
+        if let Some(Command::SessionDown(down)) = command
+            && !self.rekeyed.contains(&user(down.session.0.into()))
+        {
             let served_ns = self.serving.get(&record.term).map_or(0, |at| record.time.since(*at));
             let rule = "a session times out because of a failover";
             ensure!(served_ns >= TIMEOUT_MIN_NS, rule, "{down:?} after {served_ns} ns of service");
