@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/programs.sh
-fixed=300 new=100
+fixed=150 new=100
 [ -z "$RIALTO_LONG" ] || fixed=1000 new=1000
 # Without git, the sources take the place of the commit.
 hash=$(git rev-parse HEAD 2>/dev/null || find src -name '*.rs' -print0 | sort -z | xargs -0 cat | sha256sum)

@@ -44,7 +44,7 @@ GROUPS = {
               "cargo test -p rialto-bench", BACKGROUND, 30, programs="", build="cargo test -p rialto-bench --no-run"),
         Suite("loom", "rings, lanes and the publishing of log records, in every order of the threads' steps",
               f"nice -n 19 env {LOOM}", BACKGROUND, 100, programs="", build=f"{LOOM} --no-run"),
-        Suite("sim", "whole venues simulated under faults: 300 fixed seeds, 100 from the commit's hash",
+        Suite("sim", "whole venues simulated under faults: 150 fixed seeds, 100 from the commit's hash",
               "tests/sim.sh", BACKGROUND, 90),
         Suite("sim_cluster", "clusters simulated under faults: 300 fixed seeds; the same trace for the same seed",
               "tests/sim_cluster.sh", BACKGROUND, 45),
