@@ -145,7 +145,8 @@ def check_day(node, api, day, then):
     now = lists(api, day)
     last = now["orders"][0]
     assert (last["status"], then["orders"][0]["status"]) == ("canceled", "open")
-    then["orders"][0] |= {field: last[field] for field in ("status", "open", "reason", "changed")}
+    assert last["reason_code"] == "day_ended"
+    then["orders"][0] |= {field: last[field] for field in ("status", "open", "reason", "reason_code", "changed")}
     assert now == then
     assert [api.get(f"/v1/orders/{order['id']}") for order in now["orders"]] == now["orders"]
 
