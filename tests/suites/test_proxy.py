@@ -50,7 +50,8 @@ def start(venue, prefix, upstream, **serve):
     settings = config.market(["ALPH", "BF/B"])
     config.add_firm(settings, "ALFA", "A001", "ALFA01", cash="1000000.00", shares=1000)
     config.trading(settings, {"k": "A001"})
-    manual = tomllib.loads("".join(re.findall(r"(?s)```toml\n(.*?)```", MANUAL)))["serve"]
+    blocks = re.findall(r"(?s)```toml\n(.*?)```", MANUAL)
+    manual = tomllib.loads("".join(block for block in blocks if "operate =" not in block))["serve"]
     assert manual.pop("prefix") == "/rialto"
     settings["serve"] |= manual | ({"prefix": prefix} if prefix else {}) | serve
     node = venue.add(settings)
