@@ -149,6 +149,7 @@ fn expect_everything(tally: &mut Tally) {
     tally.excuse("gateway_ingress no_entropy", "kept for readers of status.json");
     let alone = "the publisher runs before egress on the same thread: `fair` has them apart";
     tally.excuse("gateway_egress ahead_of_feed", alone);
+    tally.excuse("gateway_egress expelled", "no operator acts here: `sessions` has these cases");
     let poison = "needs a command that the exchange died of twice: the guard's own tests";
     tally.excuse("gateway_ingress halted", poison);
     tally.excuse(
