@@ -67,6 +67,16 @@ def has_ended(pid: int) -> bool:
         return True
 
 
+def is_stopped(pid: int) -> bool:
+    """Whether no thread of any process can run: each one is stopped by a signal, or has ended."""
+    states = []
+    with suppress(FileNotFoundError, ProcessLookupError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with suppress(FileNotFoundError, ProcessLookupError):
+                states.append(Path(f"/proc/{pid}/task/{thread}/stat").read_text().rpartition(")")[2].split()[0])
+    return all(state in "TtZX" for state in states)
+
+
 class Process:
     """A program in the background. Its output and errors are appended to `log`, in whose directory it runs."""
 

@@ -13,7 +13,7 @@ from typing import Any, Self
 from . import config as configs
 from .config import Config
 from .network import LOOPBACK, Host
-from .process import Environment, Process, Word, has_ended, program, run, until
+from .process import Environment, Process, Word, has_ended, is_stopped, program, run, until
 
 
 class Venue:
@@ -110,8 +110,9 @@ class Node:
         self.venue.note("kill", before, time.time_ns())
 
     def freeze(self) -> None:
-        """SIGSTOP to all processes of the exchange."""
-        self.process.signal_family(signal.SIGSTOP)
+        """SIGSTOP to all processes of the exchange. Returns when all their threads have stopped."""
+        # The kernel gives the signal to one thread. The others run on until that one gets a CPU.
+        until(f"{self.name} is stopped", lambda: all(map(is_stopped, self.process.signal_family(signal.SIGSTOP))))
 
     def thaw(self) -> None:
         self.process.signal_family(signal.SIGCONT)
