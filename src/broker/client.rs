@@ -202,13 +202,23 @@ impl<P: Port> Broker<P> {
         self.core.gives_way = true;
     }
 
+    /// From now on, a login that is refused with `NoSession` or `NotAuthorised` has the effect of
+    /// `keep_unsettled = false`, up to and including the next login that is accepted. The venue refuses a blocked firm and
+    /// a replaced key in this way, perhaps for hours. Without this call, orders that waited meanwhile enter the market
+    /// afterwards. [`Broker::reset`] keeps the setting.
+    pub fn withdraw_after_refusal(&mut self) {
+        self.core.withdraws_after_refusal = true;
+    }
+
     /// Forgets the binding, all messages and [`Broker::give_way`], as a restart of the program does, and sends nothing.
     /// No event follows for these messages: they may still be applied, until any program logs in as this user. The next
     /// poll begins a login, which gives `SessionChanged` if the session's name has changed. Allocates.
     pub fn reset(&mut self) {
         let wanted = self.core.name.unwrap_or(self.core.config.wanted);
         let (last_login_time, counters) = (self.core.last_login_time, self.core.counters);
+        let withdraws_after_refusal = self.core.withdraws_after_refusal;
         self.core = Core::new(BrokerConfig { wanted, ..self.core.config.clone() });
+        self.core.withdraws_after_refusal = withdraws_after_refusal;
         (self.core.last_login_time, self.core.counters) = (last_login_time, counters);
     }
 
@@ -359,7 +369,9 @@ mod tests {
         broker.core.name = Some(name());
         broker.query().unwrap();
         broker.give_way();
+        broker.withdraw_after_refusal();
         broker.reset();
+        assert!(broker.core.withdraws_after_refusal);
         assert_eq!((broker.state(), broker.unsettled()), (State::LoggingIn, 0));
         assert_eq!((broker.core.config.wanted, broker.core.gives_way), (name(), false));
     }

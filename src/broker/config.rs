@@ -73,8 +73,8 @@ pub struct BrokerConfig {
     pub repeat_previous: u16,
     /// After a reconnect, go on with the messages that the exchange had not applied (true, the
     /// default), or take them back and refuse new ones while not bound (false: an order that
-    /// waited seconds for a reconnect may be at a price nobody wants any more). If the venue refused
-    /// a login in between, as it does for a blocked firm or a replaced key, they are always taken back.
+    /// waited seconds for a reconnect may be at a price nobody wants any more). See also
+    /// [`Broker::withdraw_after_refusal`](super::Broker::withdraw_after_refusal).
     pub keep_unsettled: bool,
     /// First report wanted at the first login of this process.
     pub start_at: StartAt,

@@ -155,7 +155,7 @@ pub enum SettledBy {
     /// under a new URN.
     NotApplied,
     /// Taken back and not sent again. Either above what the exchange had applied at a new login
-    /// (`keep_unsettled = false`, or the venue had refused a login), or the day ended before it: it was not applied.
+    /// (`keep_unsettled = false`, or `withdraw_after_refusal`), or the day ended before it: it was not applied.
     Withdrawn,
     /// The exchange goes on under another name (`SessionChanged`); or there was another login between
     /// the last one and this, another process's or one whose answer was lost, so that the number may

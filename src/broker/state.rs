@@ -130,8 +130,9 @@ pub(super) struct Core {
     pub leaving: bool,
     /// See [`Broker::give_way`](super::Broker::give_way).
     pub gives_way: bool,
-    /// The venue has refused a login since the last binding. That can last for hours, and after a kill switch nobody
-    /// wants the orders of before it.
+    /// See [`Broker::withdraw_after_refusal`](super::Broker::withdraw_after_refusal).
+    pub withdraws_after_refusal: bool,
+    /// The venue has refused the user or the key since the last binding.
     pub locked_out: bool,
     pub window: Window,
     pub reports: Reports,
@@ -169,6 +170,7 @@ impl Core {
             signed_logins: 0,
             leaving: false,
             gives_way: false,
+            withdraws_after_refusal: false,
             locked_out: false,
             window: Window::new(config.window),
             reports: Reports::new(),
@@ -198,7 +200,7 @@ impl Core {
 
     /// Whether messages wait for the next login.
     pub fn keeps_unsettled(&self) -> bool {
-        self.config.keep_unsettled && !self.locked_out
+        self.config.keep_unsettled && !(self.locked_out && self.withdraws_after_refusal)
     }
 
     /// Dead time in ns as granted; an exchange that grants less than a second is not believed.

@@ -131,7 +131,8 @@ impl BrokerActor {
         let port = 5_000 + (self.lives % 20_000) as u16;
         let address = SocketAddrV4::new(broker_host(self.slot), port);
         let port = self.network.bind(address).expect("each life has a port of its own");
-        let broker = Broker::new(config, port).expect("settings that are allowed");
+        let mut broker = Broker::new(config, port).expect("settings that are allowed");
+        broker.withdraw_after_refusal();
         Box::new(Desk { broker, journal, login_at: Nanos(0), key, events: Vec::new() })
     }
 

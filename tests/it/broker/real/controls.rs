@@ -145,6 +145,7 @@ fn an_older_day_refuses_the_controls_and_the_session_goes_on() {
 #[test]
 fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
     let (mut venue, mut firms) = begin();
+    firms[0].broker.withdraw_after_refusal();
     let (firm, user, buy) = (Alpha::new("F00").unwrap(), user(0), limit(Side::Buy, 1, 900_000));
     for (deed, refusal) in [
         (Deed::Disconnect { user }, None),
@@ -174,4 +175,18 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
         assert_eq!((last.urn, last.by), (late.urn, by), "{deed}");
         assert_eq!(open(&firms[0]), [(1, 1)], "{deed}");
     }
+}
+
+#[test]
+fn by_default_orders_wait_through_refused_logins() {
+    let (mut venue, mut firms) = begin();
+    let (firm, buy) = (Alpha::new("F00").unwrap(), limit(Side::Buy, 1, 900_000));
+    act(&mut venue, Deed::Block { firm, cancel: false, own: false });
+    firms[0].broker.enter(&buy).unwrap();
+    let is_refusal = |event: &BrokerEvent| matches!(event, BrokerEvent::Refused { .. });
+    run_until(&mut venue, &mut firms, |firms| firms[0].other.iter().any(is_refusal));
+    firms[0].broker.enter(&buy).unwrap();
+    act(&mut venue, Deed::Unblock { firm, own: false });
+    run_until(&mut venue, &mut firms, all_caught_up);
+    assert_eq!(open(&firms[0]), [(1, 1), (2, 1)]);
 }
