@@ -29,7 +29,7 @@ fn slouch_writes_each_request_and_reads_each_response() {
         (switch(false), OuchRequest::DisableOrderEntry(DisableOrderEntry::new(urn, firm))),
         (switch(true), OuchRequest::EnableOrderEntry(EnableOrderEntry::new(urn, firm))),
     ] {
-        let mut bytes = [0; ouch::OUTBOUND_BYTES_MAX];
+        let mut bytes = [0; ouch::REPORT_BYTES_MAX];
         let len = ours.encode(&mut bytes);
         assert_eq!(bytes[..len], theirs.encode());
 
@@ -63,7 +63,7 @@ fn slouch_reads_post_only_in_accepted() {
     for report in sample::reports(5, 200) {
         let ouch::Outbound::Accepted(m) = report else { continue };
         let plain = ouch::Outbound::Accepted(ouch::Accepted { appendage: Default::default(), ..m });
-        let mut bytes = [0; ouch::OUTBOUND_BYTES_MAX];
+        let mut bytes = [0; ouch::REPORT_BYTES_MAX];
         let len = plain.encode(&mut bytes);
         let len = Instructions::new(true, None).put(&mut bytes, len);
         let OuchResponse::OrderAccepted(theirs) = OuchResponse::parse(&bytes[..len]).unwrap().1

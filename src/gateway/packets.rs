@@ -9,7 +9,7 @@ use crate::net::port::SENT_BYTES_MAX;
 use crate::planted::{self, Bug};
 use crate::types::*;
 use crate::wire::mold::{self, Header, PacketBuilder};
-use crate::wire::ouch::OUTBOUND_BYTES_MAX;
+use crate::wire::ouch::REPORT_BYTES_MAX;
 use crate::wire::session::{
     ACCEPTED_BYTES, APPLIED_BYTES, Applied, PACKET_TAG_BYTES, REFUSED_BYTES, Refused, RefusedCode,
     seal_packet,
@@ -107,5 +107,4 @@ pub(super) fn send_refused(
 pub(super) const DATAGRAM_BYTES: u64 = mold::PAYLOAD_BYTES_MAX as u64;
 /// Reports that fit every datagram, however long they are.
 pub(super) const REPORTS_PER_DATAGRAM: u64 = ((mold::PAYLOAD_BYTES_MAX - mold::HEADER_BYTES)
-    / (mold::LENGTH_BYTES + OUTBOUND_BYTES_MAX))
-    as u64;
+    / (mold::LENGTH_BYTES + REPORT_BYTES_MAX)) as u64;

@@ -4,11 +4,11 @@
 
 use crate::table::soon_at;
 use crate::types::*;
-use crate::wire::ouch::OUTBOUND_BYTES_MAX;
+use crate::wire::ouch::REPORT_BYTES_MAX;
 
 /// Length and bytes of one report, rounded up to 8.
-const STRIDE: usize = (1 + OUTBOUND_BYTES_MAX).next_multiple_of(8);
-const _: () = assert!(OUTBOUND_BYTES_MAX <= u8::MAX as usize);
+const STRIDE: usize = (1 + REPORT_BYTES_MAX).next_multiple_of(8);
+const _: () = assert!(REPORT_BYTES_MAX <= u8::MAX as usize);
 
 /// See the module's head.
 pub(super) struct ReportMemory {

@@ -20,7 +20,7 @@ use crate::ring::Consumer;
 use crate::store::{ReadError, Reader};
 use crate::types::*;
 use crate::wire::mold::PacketBuilder;
-use crate::wire::ouch::OUTBOUND_BYTES_MAX;
+use crate::wire::ouch::REPORT_BYTES_MAX;
 use crate::wire::session::{FLAG_PACKET_MAC, packet_keys};
 use std::sync::Arc;
 
@@ -174,7 +174,7 @@ impl<P: Port> Resender<P> {
                 let timestamp = record.time.since(self.midnight);
                 let event = Event::decode(record.kind, record.payload);
                 let Some(event) = event else { break };
-                let mut bytes = [0; OUTBOUND_BYTES_MAX];
+                let mut bytes = [0; REPORT_BYTES_MAX];
                 let Some(len) = write_report(&event, timestamp, &mut bytes) else { break };
                 if !packet.push_bytes(&bytes[..len]) {
                     break;

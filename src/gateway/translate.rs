@@ -259,7 +259,7 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
 /// Writes `report`, which [`report_of`] made of `event`, as it goes to its session: with an order's
 /// instructions or why a replace was refused, which [`Outbound`] has no place for.
 ///
-/// Returns the length, at most `OUTBOUND_BYTES_MAX`, which
+/// Returns the length, at most `REPORT_BYTES_MAX`, which
 /// `out` must have.
 #[inline(always)]
 pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize {
@@ -296,7 +296,7 @@ pub fn response_of(event: &Event, timestamp: u64) -> Option<Response> {
 }
 
 /// Writes the report of any kind that `event` is, as it goes to its session; `None` if it is none. Returns the length,
-/// at most `OUTBOUND_BYTES_MAX`, which `out` must have.
+/// at most `REPORT_BYTES_MAX`, which `out` must have.
 pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usize> {
     match report_of(event, timestamp) {
         Some(report) => Some(encode_report(event, &report, out)),

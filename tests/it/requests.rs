@@ -136,7 +136,7 @@ fn replay_has_the_same_bytes_from_memory_and_from_the_log() {
     live.extend(exchange(&mut venue, &mut client, &requests[1..]));
     assert_eq!(
         (words(&live).as_str(), live[0].len()),
-        ("A1PO C1U X2 G3 K4", ouch::OUTBOUND_BYTES_MAX)
+        ("A1PO C1U X2 G3 K4", ouch::REPORT_BYTES_MAX)
     );
     for from_the_log in [0, 5] {
         venue = venue.restart(MS);

@@ -18,7 +18,7 @@ use rialto::store::{DayView, LogIndex, Reader};
 use rialto::subscriber::{BookDigest, BookMirror, MirrorListener};
 use rialto::types::*;
 use rialto::wire::itch;
-use rialto::wire::ouch::OUTBOUND_BYTES_MAX;
+use rialto::wire::ouch::REPORT_BYTES_MAX;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -181,7 +181,7 @@ impl Auditor {
     }
 
     fn reports(&mut self, time: Nanos, event: &Event, faults: &mut Faults) -> anyhow::Result<()> {
-        let mut bytes = [0; OUTBOUND_BYTES_MAX];
+        let mut bytes = [0; REPORT_BYTES_MAX];
         let Some(len) = write_report(event, time.since(self.midnight), &mut bytes) else {
             return Ok(());
         };

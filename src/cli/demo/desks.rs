@@ -103,7 +103,7 @@ pub struct ReportDigest {
 impl ReportDigest {
     /// Takes the next report.
     pub fn take(&mut self, report: &Outbound) {
-        let mut bytes = [0; rialto::wire::ouch::OUTBOUND_BYTES_MAX];
+        let mut bytes = [0; rialto::wire::ouch::REPORT_BYTES_MAX];
         let len = report.encode(&mut bytes);
         self.count += 1;
         self.checksum = crc32c::crc32c_append(self.checksum, &bytes[..len]);

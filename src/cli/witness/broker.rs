@@ -16,7 +16,7 @@ use rialto::config::Config;
 use rialto::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
 use rialto::net::UdpPort;
 use rialto::types::*;
-use rialto::wire::ouch::{self, OUTBOUND_BYTES_MAX};
+use rialto::wire::ouch::{self, REPORT_BYTES_MAX};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
@@ -338,7 +338,7 @@ fn keep(
     match event {
         BrokerEvent::Report { number, report } => {
             // What the library read must be what the wire said, byte for byte.
-            let mut bytes = [0; OUTBOUND_BYTES_MAX];
+            let mut bytes = [0; REPORT_BYTES_MAX];
             if !copies.borrow().holds(*number, records::report(report, block, &mut bytes)) {
                 file.append(b'X', now, &[&number.to_le_bytes()])?;
             }

@@ -7,7 +7,7 @@ use super::evidence::EvidenceWriter;
 use rialto::broker::*;
 use rialto::net::Port;
 use rialto::types::*;
-use rialto::wire::ouch::{self, OUTBOUND_BYTES_MAX, Outbound};
+use rialto::wire::ouch::{self, Outbound, REPORT_BYTES_MAX};
 
 /// The message that enters `order`. It is built here a second time, so that the audit also checks the library.
 pub fn enter(order: &NewOrder, urn: Urn) -> ouch::Inbound {
@@ -44,7 +44,7 @@ pub fn message(
 pub fn report<'a>(
     report: &Outbound,
     block: &[u8],
-    bytes: &'a mut [u8; OUTBOUND_BYTES_MAX],
+    bytes: &'a mut [u8; REPORT_BYTES_MAX],
 ) -> &'a [u8] {
     let mut len = report.encode(bytes);
     if let Some(reason) = ouch::refused_replace(block) {
@@ -73,7 +73,7 @@ pub fn event(
 ) -> std::io::Result<()> {
     match event {
         BrokerEvent::Report { number, report: read } => {
-            let mut bytes = [0; OUTBOUND_BYTES_MAX];
+            let mut bytes = [0; REPORT_BYTES_MAX];
             file.append(b'R', now, &[&number.to_le_bytes(), report(read, block, &mut bytes)])
         }
         BrokerEvent::UnknownReport { number, letter } => {

@@ -24,7 +24,7 @@ pub use instructions::{INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, split_in
 pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, split_origin};
 pub use outbound::{
     Accepted, CancelRefused, Canceled, Executed, NotApplied, OUTBOUND_BYTES_MAX, Outbound,
-    OutboundError, QueryResponse, Rejected, Replaced, SystemEvent,
+    OutboundError, QueryResponse, REPORT_BYTES_MAX, Rejected, Replaced, SystemEvent,
 };
 pub use refused_replace::{REFUSED_REPLACE_TAG, put_refused_replace, refused_replace};
 pub use requests::{MassCancel, REQUEST_BYTES_MAX, Request, Response, SwitchEntry};

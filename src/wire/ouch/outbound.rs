@@ -112,8 +112,10 @@ wire_bytes! {
 
 /// Bytes of the fixed part of an Accepted.
 pub(super) const ACCEPTED_BYTES: usize = AcceptedBytes::SIZE;
-/// Longest report: an Accepted with all four tags. (Replaced carries none.)
-pub const OUTBOUND_BYTES_MAX: usize = AcceptedBytes::SIZE + 2 + 12 + INSTRUCTIONS_BYTES_MAX;
+/// Longest [`Outbound`]: an Accepted with both tags of its appendage. (Replaced carries none.)
+pub const OUTBOUND_BYTES_MAX: usize = AcceptedBytes::SIZE + 2 + 12;
+/// Longest report on the wire: that Accepted, for an order with post-only and self-match prevention.
+pub const REPORT_BYTES_MAX: usize = OUTBOUND_BYTES_MAX + INSTRUCTIONS_BYTES_MAX;
 const _: () = assert!(ReplacedBytes::SIZE + 2 <= OUTBOUND_BYTES_MAX);
 
 /// First (`S`) or last (`E`) report of the day.

@@ -24,7 +24,7 @@ fn check_request(bytes: &[u8], request: Request) {
 
 #[track_caller]
 fn check_response(bytes: &[u8], request: Request) {
-    let (response, mut out) = (Response::new(TWO_PM, request), [0xEE; ouch::OUTBOUND_BYTES_MAX]);
+    let (response, mut out) = (Response::new(TWO_PM, request), [0xEE; ouch::REPORT_BYTES_MAX]);
     let len = response.encode(&mut out);
     assert_eq!(text_hex(&out[..len]), text_hex(bytes));
     assert_eq!(Response::decode(bytes), Ok(response));

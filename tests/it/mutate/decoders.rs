@@ -292,7 +292,7 @@ fn ouch_in(random: &mut Random, letter: u8) -> Vec<u8> {
 
 fn ouch_out(random: &mut Random, kind: usize) -> Vec<u8> {
     let report = samples::outbound(random, kind);
-    let mut bytes = vec![0; ouch::OUTBOUND_BYTES_MAX];
+    let mut bytes = vec![0; ouch::REPORT_BYTES_MAX];
     let len = report.encode(&mut bytes);
     bytes.truncate(len);
     bytes
@@ -388,7 +388,7 @@ fn decode_outbound(bytes: &[u8]) -> &'static str {
     match Outbound::decode(bytes) {
         Err(why) => outbound_row(&why),
         Ok(report) => {
-            let mut again = [0; ouch::OUTBOUND_BYTES_MAX];
+            let mut again = [0; ouch::REPORT_BYTES_MAX];
             let len = report.encode(&mut again);
             assert_eq!(Outbound::decode(&again[..len]), Ok(report));
             "ok"
@@ -413,14 +413,14 @@ fn decode_request(bytes: &[u8]) -> &'static str {
 
 fn response_bytes(random: &mut Random) -> Vec<u8> {
     let request = ouch::Request::decode(&request_bytes(random)).unwrap();
-    let mut bytes = [0; ouch::OUTBOUND_BYTES_MAX];
+    let mut bytes = [0; ouch::REPORT_BYTES_MAX];
     let len = ouch::Response::new(random.draw() >> 17, request).encode(&mut bytes);
     bytes[..len].to_vec()
 }
 
 fn decode_response(bytes: &[u8]) -> &'static str {
     let Ok(response) = ouch::Response::decode(bytes) else { return "refused" };
-    let mut again = [0; ouch::OUTBOUND_BYTES_MAX];
+    let mut again = [0; ouch::REPORT_BYTES_MAX];
     let len = response.encode(&mut again);
     assert_eq!(ouch::Response::decode(&again[..len]), Ok(response));
     "ok"

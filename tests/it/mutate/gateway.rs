@@ -573,7 +573,7 @@ impl Round {
             }
             8 => {
                 let kind = random.below(8);
-                let mut report = vec![0; rialto::wire::ouch::OUTBOUND_BYTES_MAX];
+                let mut report = vec![0; rialto::wire::ouch::REPORT_BYTES_MAX];
                 let len = samples::outbound(random, kind).encode(&mut report);
                 report.truncate(len);
                 samples::packet(name, sequence, &[report])
