@@ -51,6 +51,9 @@ pub fn probe(
         }
         focus = Some(dice.pick(&slots));
     }
+    if pair.has_acts() && dice.percent(5) {
+        pair.long_sweep(&mut dice)?;
+    }
     let mut orders = Vec::new();
     for locate in 1..=pair.naive.today().symbols.len() as u16 {
         for side in [Side::Buy, Side::Sell] {

@@ -5,7 +5,7 @@
 
 use super::commands::{all_or_nothing, levels, login};
 use super::{CONTINUES, Pair};
-use crate::exchange::act::{Act, Deed};
+use crate::exchange::act::{Act, Deed, Target};
 use crate::exchange::command::*;
 use crate::exchange::genesis::SymbolSpec;
 use crate::sim::Dice;
@@ -103,14 +103,57 @@ impl Pair {
         Ok(())
     }
 
-    /// These sessions enter more than one command may cancel, and end or are swept, perhaps in a halt; some are back
-    /// while their orders still wait to be canceled.
-    pub(super) fn crowd(&mut self, dice: &mut Dice, slots: &[SessionSlot]) -> Result<(), String> {
+    /// Trading is open, and nothing waits for a Continue.
+    fn open(&mut self) -> Result<(), String> {
         self.apply(&Command::Mode(Mode::Normal), false)?;
         self.apply(&Command::Phase(Phase::Open), false)?;
         while self.naive.continue_wanted() {
             self.apply(&Command::Continue, false)?;
         }
+        Ok(())
+    }
+
+    /// One session enters orders for three steps of a sweep, which it asks for itself or an operator does. Between the
+    /// steps it may cancel its oldest order, which is where the sweep stands.
+    pub(super) fn long_sweep(&mut self, dice: &mut Dice) -> Result<(), String> {
+        self.open()?;
+        let session = self.some_sessions(dice)[0];
+        let symbol = dice.below(self.naive.genesis().symbols.len() as u64) as u16;
+        let spec = self.naive.genesis().symbols[usize::from(symbol)];
+        self.log_in(session, 0)?;
+        for _ in 0..CROWD_MAX {
+            self.enter(session, 1, limit(&spec, b'B', spec.price_min.0))?;
+        }
+        if dice.percent(50) {
+            let last = self.naive.session(session).expect("a session of Genesis").last_urn;
+            let (urn, firm, symbol) = (Urn(last.0.saturating_add(1)), Alpha::BLANK, Alpha::BLANK);
+            let all = MassCancel { urn, firm, symbol, side: 0, zero: [0; 3] };
+            self.message(session, MessageBody::MassCancel(all))?;
+        } else {
+            self.sweep(dice, Target::Market)?;
+        }
+        for _ in 0..CONTINUES {
+            let bids = self.naive.orders(Locate(symbol + 1), Side::Buy).into_iter();
+            let oldest = bids.filter(|bid| bid.session == session).map(|bid| bid.urn).min();
+            if let Some(urn) = oldest.filter(|_| dice.percent(30)) {
+                self.message(session, MessageBody::Cancel(Cancel { urn, quantity: Quantity(0) }))?;
+            }
+            self.apply(&Command::Continue, false)?;
+        }
+        Ok(())
+    }
+
+    /// Somebody asks by an act to cancel the orders of `target`.
+    fn sweep(&mut self, dice: &mut Dice, target: Target) -> Result<(), String> {
+        let deed = Deed::Cancel { target }.pack();
+        let act = Act { deed, ..deeds::act(dice, &self.naive, self.time) };
+        self.apply(&Command::Act(&act.bytes()), false)
+    }
+
+    /// These sessions enter more than one command may cancel, and end or are swept, perhaps in a halt; some are back
+    /// while their orders still wait to be canceled.
+    pub(super) fn crowd(&mut self, dice: &mut Dice, slots: &[SessionSlot]) -> Result<(), String> {
+        self.open()?;
         let genesis = self.naive.genesis().clone();
         let count = slots.len() as u64;
         // A share of them is one order each: the least that can wait.
@@ -146,9 +189,7 @@ impl Pair {
         for &session in slots {
             if swept {
                 let target = Names::of(self.naive.today()).target(dice, b"MMSFAU");
-                let deed = Deed::Cancel { target }.pack();
-                let act = Act { deed, ..deeds::act(dice, &self.naive, self.time) };
-                self.apply(&Command::Act(&act.bytes()), false)?;
+                self.sweep(dice, target)?;
                 continue;
             }
             let generation = self.naive.session(session).map_or(0, |s| s.generation);
