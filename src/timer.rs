@@ -2,8 +2,8 @@
 //!
 //! Consumes the clock (as `now`), the session board, the engine's status and the logs' marks; produces
 //! Tick every 100 ms, the Phase changes of the day's schedule, SessionDown for sessions that were
-//! silent for their dead time or whose key was withdrawn, Continue while the exchange wants it, and
-//! Mode as the archiver falls behind or catches up (`backpressure`). Must not know orders.
+//! silent for their dead time or whose key was withdrawn, Continue while the exchange wants it and egress keeps
+//! up, and Mode as the archiver falls behind or catches up (`backpressure`). Must not know orders.
 
 pub mod backpressure;
 
@@ -20,6 +20,7 @@ use crate::store::{Control, LogIndex};
 use crate::types::*;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 counters! {
     /// What the timer did.
@@ -84,6 +85,10 @@ pub struct Timer {
     phase_pushed: Option<(Phase, Nanos)>,
     /// Marks of the logs: how far the archiver is behind. `None` = nobody looks.
     marks: Option<Arc<Control>>,
+    /// Last event that egress has read. `None` = a Continue does not wait for it.
+    reported: Option<Arc<AtomicU64>>,
+    /// The event that egress must have read before the next Continue: the log's last one when that became due.
+    continue_after: Option<Seq>,
     /// The engine's counts once the last Mode and the last Continue pushed are applied. The engine may count more:
     /// it also applies those of other leaders and of earlier turns.
     modes_pushed: u64,
@@ -116,6 +121,8 @@ impl Timer {
             reachable_since: Nanos(0),
             phase_pushed: None,
             marks: None,
+            reported: None,
+            continue_after: None,
             modes_pushed: 0,
             continues_pushed: 0,
             downs: vec![(0, Nanos(0)); board.sessions()],
@@ -133,6 +140,13 @@ impl Timer {
     #[doc(hidden)]
     pub fn with_ladder(self, marks: Arc<Control>) -> Timer {
         self.with_backpressure(marks)
+    }
+
+    /// From now on a Continue waits until egress has read the events before it. `reported` is the last event that egress
+    /// has read. Needs the marks of [`Timer::with_backpressure`].
+    pub fn paced_by(mut self, reported: Arc<AtomicU64>) -> Timer {
+        self.reported = Some(reported);
+        self
     }
 
     /// The day ends at `end`.
@@ -155,6 +169,7 @@ impl Timer {
             self.modes_pushed = self.status.modes();
         }
         (self.phase_pushed, self.end_pushed, self.end_reached) = (None, None, None);
+        self.continue_after = None;
         self.downs.fill((0, Nanos(0)));
         (self.next_tick, self.next_scan, self.unscanned) = (now, now, 0..0);
         (self.reachable_since, self.last_cycle) = (now, now);
@@ -167,6 +182,23 @@ impl Timer {
             self.counters.ring_full.add(1);
         }
         pushed
+    }
+
+    /// Pushes a Continue once egress has caught up; true if it did.
+    ///
+    /// A step makes as many events as egress and the publisher read in one cycle. With a step in every cycle they would
+    /// fall behind by the events of all other orders, whose reports then wait for milliseconds. Egress follows the
+    /// publisher, so its progress stands for both. The event to wait for is fixed, so new orders cannot delay a step for ever.
+    #[cold]
+    fn push_continue(&mut self) -> bool {
+        if let (Some(marks), Some(reported)) = (&self.marks, &self.reported) {
+            let last = || marks.committed(LogIndex::Event).seq;
+            if reported.load(Ordering::Relaxed) < self.continue_after.get_or_insert_with(last).0 {
+                return false;
+            }
+        }
+        self.continue_after = None;
+        self.push(&Command::Continue)
     }
 
     fn phase_due(&self, wall: Nanos) -> Phase {
@@ -307,7 +339,7 @@ impl Agent for Timer {
         if continues >= self.continues_pushed
             && !is_stuck
             && self.status.continue_wanted()
-            && self.push(&Command::Continue)
+            && self.push_continue()
         {
             self.continues_pushed = continues + 1;
             self.counters.continues.add(1);
@@ -439,6 +471,32 @@ mod tests {
         b.status.set_continue_wanted(false);
         b.status.count_continue();
         assert_eq!(only(kind::CONTINUE, &b.run(100, 150)), [0u64; 0]);
+    }
+
+    #[test]
+    fn a_continue_waits_for_egress_but_not_for_later_events() {
+        let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
+        let day = DaySpec::small(Path::new("/disk"));
+        let spec = DaySpec { storage, hot: "/memory/hot".into(), ..day };
+        let day = Day::open(&spec, START).unwrap();
+        let (marks, reported) = (day.control().clone(), Arc::new(AtomicU64::new(0)));
+        let commit = |seq| {
+            let mut mark = marks.committed(LogIndex::Event);
+            (mark.seq, mark.position) = (Seq(seq), 4_096 + 64 * seq);
+            marks.set_committed(LogIndex::Event, mark);
+        };
+        let mut b = bench(Schedule::OpenAtOnce, 64);
+        b.timer = b.timer.with_backpressure(marks.clone()).paced_by(reported.clone());
+        b.status.set_continue_wanted(true);
+        for (ms, step_end) in [(0, 300), (20, 700)] {
+            commit(step_end);
+            reported.store(step_end - 1, Ordering::Relaxed);
+            assert_eq!(only(kind::CONTINUE, &b.run(ms, ms + 10)), [0u64; 0]);
+            commit(step_end + 100);
+            reported.store(step_end, Ordering::Relaxed);
+            assert_eq!(only(kind::CONTINUE, &b.run(ms + 10, ms + 20)), [ms + 10]);
+            b.status.count_continue();
+        }
     }
 
     #[test]

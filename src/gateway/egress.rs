@@ -29,7 +29,7 @@ use crate::types::*;
 use crate::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use crate::wire::session::RefusedCode;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use table::Table;
 
 counters! {
@@ -73,6 +73,8 @@ pub struct Egress<P: Port, C: Clock> {
     events: Reader,
     /// Last event read.
     read: Seq,
+    /// The same at the end of the last duty cycle, for the timer.
+    progress: Arc<AtomicU64>,
     /// `None`: the publisher runs before this agent in each cycle of the same thread.
     behind: Option<BehindFeed>,
     asks: Consumer,
@@ -121,6 +123,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             clock,
             events,
             read: Seq(0),
+            progress: Arc::default(),
             behind: None,
             asks,
             replays,
@@ -136,6 +139,11 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// same thread.
     pub fn stay_behind(&mut self, published: Arc<AtomicU64>) {
         self.behind = Some(BehindFeed::new(published));
+    }
+
+    /// The number of the last event that it had read at the end of its last duty cycle.
+    pub fn progress(&self) -> Arc<AtomicU64> {
+        self.progress.clone()
     }
 
     /// Its counters.
@@ -443,6 +451,7 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
         }
         // Also without work: what the host had no room for goes now.
         self.port.flush();
+        self.progress.store(self.read.0, Ordering::Relaxed);
         if done > 0 {
             self.measure();
         }

@@ -128,6 +128,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         }
         let timer = Timer::new(timer_sequencer, board.clone(), status, schedule)
             .with_backpressure(control)
+            .paced_by(egress.progress())
             .ends(ends);
         times.note("feed");
         Ok(Front { ingress, publisher, egress, timer, resender, retransmitter, board, released })
