@@ -8,7 +8,7 @@ use super::files::{Draft, FilesError, plain};
 use super::rows::{number, text};
 use crate::values::Time;
 use rialto::exchange::act::{Deed, Outcome, Packed, Record, Recorder, Target};
-use rialto::exchange::closing::Closing;
+use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
@@ -24,7 +24,10 @@ pub const FILES: [(&str, &str); 3] = [
         "day,number,time,who,second_person,member,request,kind,target,deed,why,outcome,refusal,canceled",
     ),
     ("transfers.csv", "day,number,time,firm,account,kind,symbol,shares,cash,transfer_id"),
-    ("adjustments.csv", "day,firm,account,symbol,shares_before,shares_after,dividend,fraction"),
+    (
+        "adjustments.csv",
+        "day,firm,account,symbol,shares_before,shares_after,dividend,fraction,provisional",
+    ),
 ];
 
 /// Makes the rows of one day.
@@ -187,13 +190,15 @@ pub fn write_adjustments(
 ) -> std::io::Result<()> {
     let (name, head) = FILES[2];
     let mut out = Draft::new(dir, name, head)?;
+    // If the next day has the same date, it ignores these and lists them again.
+    let provisional = [closing.is_some_and(|closing| closing.close == Close::GivenUp).to_string()];
     for moved in closing.into_iter().flat_map(|closing| &closing.adjustments) {
         let account = moved.account.text();
         let firm = balances.firms.get(&account).cloned().unwrap_or_default();
         let names = [day.into(), firm, account, moved.symbol.text()];
         let shares = [moved.shares_before, moved.shares_after].map(|shares| shares.to_string());
         let cash = [moved.dividend, moved.fraction].map(|cash| decimal(cash.0.into()));
-        out.line(&[&names[..], &shares, &cash].concat())?;
+        out.line(&[&names[..], &shares, &cash, &provisional].concat())?;
     }
     out.finish()
 }

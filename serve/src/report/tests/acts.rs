@@ -48,7 +48,7 @@ fn it_has_the_acts_and_reconciles_with_transfers() {
         lines(dir, "cash.csv", "NEWF", 3),
         ["0.0000,360.0000,0.0000,0.0000,860.0000,860.0000,0.0000,500.0000,0.0000"]
     );
-    assert_eq!(lines(dir, "adjustments.csv", "NEWF", 2), ["N001,NEWC,90,180,0.0000,0.0000"]);
+    assert_eq!(lines(dir, "adjustments.csv", "NEWF", 2), ["N001,NEWC,90,180,0.0000,0.0000,false"]);
     let orders = |with: &str| {
         count(dir, &format!("SELECT count(*) FROM orders WHERE session = 'NEWF01' AND {with}"))
     };
@@ -80,4 +80,17 @@ fn a_report_does_not_continue_in_the_middle_of_an_act() {
     // Two parts of the reason, the deed, the outcome, the feed's message.
     let complete: Vec<u64> = complete.collect();
     assert_eq!(complete[before as usize..], [0, 0, 0, 4, 5].map(|more| before + more));
+}
+
+#[test]
+fn the_adjustments_of_a_day_that_was_given_up_are_provisional() {
+    let home = tempfile::tempdir().unwrap();
+    let (day, data) = (store_acts(home.path(), DAY), home.path().join("data"));
+    let mut closing = Closing::of(&day.exchange, Seq(1));
+    closing.close = rialto::exchange::closing::Close::GivenUp;
+    fs::write(data.join(DAY).join("closing"), closing.encode()).unwrap();
+    let report = report(&data, &home.path().join("reports"));
+    assert_eq!(make(&report), Outcome::Reconciled);
+    let rows = lines(&report.dir, "adjustments.csv", "NEWF", 2);
+    assert_eq!(rows, ["N001,NEWC,90,180,0.0000,0.0000,true"]);
 }
