@@ -335,9 +335,8 @@ fn days_of_the_new_rules_see_everything() {
         Canceled by 6; Canceled by 7; Canceled G new; Canceled Z new; Canceled Q new; Canceled Q resting; \
         Canceled Q new, in part; Canceled Q resting, in part";
     let limits = Limit::ALL.iter().filter(|limit| **limit != Limit::Restricted);
-    // Looked has the first, the admin port says the second, and `waiting_has_its_limits` reaches the others.
-    let elsewhere =
-        [Refusal::Unreadable, Refusal::DayEnded, Refusal::TooManyRequests, Refusal::TooManyCancels];
+    // Looked has the first, and `waiting_has_its_limits` reaches the others.
+    let elsewhere = [Refusal::Unreadable, Refusal::TooManyRequests, Refusal::TooManyCancels];
     let refusals = Refusal::ALL.iter().filter(|refusal| !elsewhere.contains(refusal));
     let all = (said.split("; ").map(String::from))
         .chain(limits.map(|limit| format!("SetLimit {limit:?}")))
