@@ -65,6 +65,27 @@ fn fill_or_kill_counts_no_prevented_shares_and_cancels_nothing_when_it_fails() {
 }
 
 #[test]
+fn fill_or_kill_with_a_prevention_counts_10_000_orders_at_most() {
+    let mut genesis = genesis();
+    genesis.capacities.orders_max = 20_010;
+    let mut case = Case::open(&genesis);
+    for urn in 1..=20_001 {
+        // Not `Case::apply`, which checks the whole book each time.
+        let command = text::parse(&format!("2 O {urn} S 1 AAPL 20000"), &mut case.clients);
+        case.seq += 1;
+        case.exchange.apply(Seq(case.seq), Nanos(1_000 + case.seq), &command, &mut Vec::new());
+    }
+    for (order, left) in [
+        ("0 O 1 B 10001 AAPL 20000 tif=3 min=10001 self=newest", 20_001),
+        ("0 O 2 B 10000 AAPL 20000 tif=3 min=10000 self=newest", 10_001),
+        ("0 O 3 B 10001 AAPL 20000 tif=3 min=10001", 0),
+    ] {
+        let is_killed = case.bodies(order).last().unwrap().ends_with("leaves 0 I");
+        assert_eq!((is_killed, case.exchange.open_orders()), (left == 20_001, left), "{order}");
+    }
+}
+
+#[test]
 fn post_only_never_trades_even_after_a_replace() {
     let mut case = Case::open(&genesis());
     case.run("2 O 1 S 10 AAPL 20000");
