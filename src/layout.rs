@@ -57,7 +57,7 @@ macro_rules! integer_field {
         }
     )*};
 }
-integer_field!(u8, u16, u32, u64, i64);
+integer_field!(u8, u16, u32, u64, i32, i64);
 
 macro_rules! newtype_field {
     ($($ty:ident($inner:ty)),*) => {$(
@@ -238,4 +238,24 @@ macro_rules! layout {
     };
     (@first $size:literal) => { $size };
     (@first $size:literal $first:literal) => { $first };
+}
+
+/// Lets structures of `layout!` stand inside another one, or in a list of fields.
+macro_rules! nested {
+    ($($name:ident),*) => {$(
+        impl $crate::layout::Field for $name {
+            const SIZE: usize = $name::SIZE;
+            #[inline(always)]
+            fn put(self, out: &mut [u8]) {
+                $name::put(&self, out);
+            }
+            #[inline(always)]
+            fn get(bytes: &[u8]) -> Option<Self> {
+                $name::get(bytes)
+            }
+            fn value(self) -> $crate::layout::Value {
+                $crate::layout::Value::Text(format!("{self:?}"))
+            }
+        }
+    )*};
 }

@@ -41,6 +41,7 @@ impl Config {
                 false => Vec::new(),
             },
             admin: self.administration(),
+            trading: Default::default(),
         };
         self.set_bands(&mut genesis, |_, _| None);
         genesis

@@ -4,14 +4,16 @@
 //! stand in `acts.md`, in this order. Each act is O(1), O(symbols) or O(sessions), plus one step of a mass cancel.
 
 use super::act::*;
-use super::command::Phase;
+use super::bust::Bust;
+use super::calls::{self, Call, Stage};
+use super::command::{Mode, Phase};
 use super::event::*;
 use super::output::Output;
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
 use super::sweep::{self, Owner};
-use super::{controls, mass};
+use super::{bands, controls, mass, steps};
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -47,7 +49,7 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
     let (number, time) = (out.command(), out.time());
     let acted = Acted { number, time, id: act.id, by: act.by, member: act.member, ..Acted::NONE };
     let mut record = Record { acted, deed, why: act.why };
-    let outcome = decide(state, out.sessions, act, &mut record).unwrap_or_else(Outcome::Refused);
+    let outcome = decide(state, out, act, &mut record).unwrap_or_else(Outcome::Refused);
     record.acted = record.acted.with(outcome);
 
     for text in record.why.0.into_iter().take_while(|part| !part.is_empty()) {
@@ -60,6 +62,11 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
         out.note(Proposed { deed: record.deed.pack() });
     }
     out.note(record.acted);
+    if outcome == Outcome::Refused(Refusal::Lacks)
+        && let Some(lacking) = Bust::of(state, &record.deed).and_then(|bust| bust.lacking(state))
+    {
+        out.note(Lacking { act: number, ..lacking });
+    }
     state.journal.push(record);
     if record.is_done() {
         follow(state, out.sessions, &record.deed);
@@ -78,9 +85,9 @@ fn permits(state: &State, act: &Act, deed: &Deed) -> Result<(), Refusal> {
 }
 
 /// The outcome. Puts into `record` the request that it decides or repeats.
-fn decide(
+fn decide<S: EventSink>(
     state: &State,
-    sessions: &Sessions,
+    out: &Output<'_, S>,
     act: &Act,
     record: &mut Record,
 ) -> Result<Outcome, Refusal> {
@@ -109,7 +116,10 @@ fn decide(
         second = true;
     }
     let deed = record.deed;
-    state.market.roster.judge(&deed)?;
+    // The roster does not know a breaker's halt.
+    if !(deed == Deed::Resume { target: Target::Market } && state.market.breaker.halts) {
+        state.market.roster.judge(&deed)?;
+    }
     match journal.earlier_transfer(&deed) {
         Some((true, _)) if planted::is(Bug::TransferTwice) => {}
         Some((true, number)) if !second => {
@@ -119,7 +129,7 @@ fn decide(
         Some(_) => return Err(Refusal::IdUsed),
         None => {}
     }
-    is_possible(state, sessions, record)?;
+    is_possible(state, out, record)?;
     if second || act.lapse_seconds == 0 || !deed.needs_second() {
         return Ok(Outcome::Done);
     }
@@ -135,7 +145,11 @@ fn decide(
 }
 
 /// The checks that need more than the roster, which has found the deed's names.
-fn is_possible(state: &State, sessions: &Sessions, record: &Record) -> Result<(), Refusal> {
+fn is_possible<S: EventSink>(
+    state: &State,
+    out: &Output<'_, S>,
+    record: &Record,
+) -> Result<(), Refusal> {
     let (good, otherwise) = match record.deed {
         Deed::Deposit { account, symbol, amount, .. } => {
             let (_, asset) = asset(state, account, symbol);
@@ -149,8 +163,24 @@ fn is_possible(state: &State, sessions: &Sessions, record: &Record) -> Result<()
             (state.sweeps.has_room(&owner(record)), Refusal::TooManyCancels)
         }
         Deed::Disconnect { user } => {
-            (sessions.row(session(state, user)).bound, Refusal::NotLoggedIn)
+            (out.sessions.row(session(state, user)).bound, Refusal::NotLoggedIn)
         }
+        Deed::Call { .. } | Deed::Uncross { .. } if state.trading.auctions.is_none() => {
+            (false, Refusal::NoAuctions)
+        }
+        Deed::Call { .. } | Deed::Uncross { .. } if state.market.phase != Phase::Open => {
+            (false, Refusal::NotOpen)
+        }
+        Deed::Call { symbol } => {
+            (state.call(locate(state, symbol)).stage == Stage::None, Refusal::InCall)
+        }
+        Deed::Uncross { symbol } => match state.market.symbol(locate(state, symbol)) {
+            row if row.stage != Stage::Collecting => (false, Refusal::NoCall),
+            row => (!row.halted && state.market.mode == Mode::Normal, Refusal::Halted),
+        },
+        Deed::Breaker { .. } if state.trading.breakers.is_none() => (false, Refusal::NoBreakers),
+        Deed::Breaker { level } => (level > state.market.breaker.level, Refusal::LevelReached),
+        Deed::Bust { .. } => return bust(state, &record.deed).judge(state, out.numbers.matches),
         _ => return Ok(()),
     };
     if good { Ok(()) } else { Err(otherwise) }
@@ -164,7 +194,8 @@ pub(super) fn follow(state: &mut State, sessions: &mut Sessions, deed: &Deed) {
         Deed::AddSymbol { symbol, .. } => {
             let listing = state.market.roster.symbols.last().expect("it was added");
             state.books.add(listing.spec.tick, listing.book);
-            Target::Symbol(symbol)
+            state.market.refresh(locate(state, symbol));
+            return state.add_symbol();
         }
         Deed::AddAccount { account, firm, .. } => {
             state.wallet.add(state.market.roster.firm(firm).expect("the deed was judged"));
@@ -188,25 +219,42 @@ pub(super) fn follow(state: &mut State, sessions: &mut Sessions, deed: &Deed) {
 /// What a deed does beyond [`follow`].
 fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Record) {
     match record.deed {
-        Deed::Halt { target, .. } | Deed::Resume { target } => match place(state, target) {
-            Place::Symbol(locate) => out.public(state.market.trading_action(locate)),
-            _ => {
-                for (locate, _) in state.market.symbols() {
-                    if state.market.roster.listing(locate).halt.is_none() {
-                        out.public(state.market.trading_action(locate));
-                    }
-                }
-            }
-        },
+        Deed::Halt { target: Target::Symbol(symbol), .. }
+        | Deed::Resume { target: Target::Symbol(symbol) } => {
+            let action = calls::follow_halt(state, out, locate(state, symbol), true);
+            out.public(action);
+        }
+        Deed::Halt { .. } => calls::follow_market_halt(state, out),
+        Deed::Resume { .. } => {
+            state.market.breaker.halts = false;
+            calls::follow_market_halt(state, out);
+        }
         Deed::Close {} => {
             state.market.phase = Phase::Closed;
             mass::say_closed(state, out);
+            calls::follow_phase(state, out);
         }
         Deed::AddSymbol { symbol, lot, .. } => {
-            let locate = Locate(state.market.roster.symbols.len() as u16);
+            let locate = locate(state, symbol);
             out.public(Directory { locate, zero: [0; 2], lot, symbol });
-            out.public(state.market.trading_action(locate));
+            calls::set(state, out, locate, calls::of_phase(state, out, locate));
         }
+        Deed::SetLimit {
+            target: Target::Symbol(symbol), limit: Limit::Reference, value, ..
+        } => {
+            bands::restart(state, locate(state, symbol), Price(value as u32));
+        }
+        Deed::Call { symbol } => {
+            calls::set(state, out, locate(state, symbol), Call::open(b'H'));
+            steps::of_symbol(state, out, locate(state, symbol));
+        }
+        Deed::Uncross { symbol } => {
+            let call = state.call_mut(locate(state, symbol));
+            (call.stage, call.passed) = (Stage::Due, Price(0));
+            steps::of_symbol(state, out, locate(state, symbol));
+        }
+        Deed::Breaker { level } => bands::reach(state, out, level),
+        Deed::Bust { .. } => bust(state, &record.deed).perform(state, out),
         Deed::AddSession { user, .. } => {
             out.report(session(state, user), false, SessionMark { code: b'S', zero: [0; 7] });
         }
@@ -258,6 +306,14 @@ fn owner(record: &Record) -> Owner {
 
 fn place(state: &State, target: Target) -> Place {
     state.market.roster.place(target).expect("the deed was judged")
+}
+
+fn locate(state: &State, symbol: Symbol) -> Locate {
+    state.market.roster.locate(symbol).expect("the deed was judged")
+}
+
+fn bust(state: &State, deed: &Deed) -> Bust {
+    Bust::of(state, deed).expect("the deed was judged")
 }
 
 fn session(state: &State, user: User) -> SessionSlot {

@@ -74,7 +74,7 @@ fn first(exchange: &Exchange, command: &Command<'_>) -> Touched {
     sessions.soon(session);
     let touched = Touched { session, ..NOTHING };
     match body {
-        MessageBody::Enter(m) => {
+        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => {
             state.index.soon(session, m.urn);
             let Some(locate) = state.market.locate(m.symbol) else { return touched };
             let named = m.flags & FLAG_ACCOUNT != 0;

@@ -14,6 +14,30 @@ use std::hint::select_unpredictable;
 /// No slot: the end of a list.
 pub const NONE: u32 = u32::MAX;
 
+/// Bits that say what an order is beyond an ordinary one (`trading.md`). With any of them it has an entry in `aside`.
+pub(super) mod kind {
+    pub const HIDDEN: u16 = 1;
+    pub const ICEBERG: u16 = 1 << 1;
+    /// A stop that has not entered.
+    pub const STOP: u16 = 1 << 2;
+    /// A stop that has entered.
+    pub const ENTERED: u16 = 1 << 3;
+    /// It waits for an auction.
+    pub const AUCTION: u16 = 1 << 4;
+    /// A stop or an order for an auction whose price is its protection price.
+    pub const MARKET: u16 = 1 << 5;
+    /// Good till time.
+    pub const TIMED: u16 = 1 << 6;
+    /// Good till canceled.
+    pub const LASTING: u16 = 1 << 7;
+    /// Post-only in a day with calls.
+    pub const POSTED: u16 = 1 << 8;
+    /// These are not in the shown book.
+    pub const UNSHOWN: u16 = HIDDEN | STOP | AUCTION;
+    /// These are not plain on the feed.
+    pub const APART: u16 = UNSHOWN | ICEBERG | ENTERED;
+}
+
 /// One order: 64 bytes, one cache line.
 #[repr(C, align(64))]
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +50,7 @@ pub struct Order {
     pub(super) level: u32,
     /// Limit price.
     pub price: Price,
-    /// Open shares; 0 when the slot is unused.
+    /// Open shares, of an iceberg the shown ones; 0 when the slot is unused.
     pub open: Quantity,
     /// Client's reference.
     pub urn: Urn,
@@ -52,6 +76,14 @@ pub struct Order {
     pub cross: u8,
     /// Post-only and self-match prevention, as in an order's flags; a replace keeps them.
     pub(super) options: u8,
+    /// Bits of [`kind`]; 0 for an ordinary order.
+    pub(super) kind: u16,
+    /// Cash that a buy holds for each share.
+    pub(super) held: Price,
+    /// Open shares that an iceberg does not show.
+    pub(super) reserve: Quantity,
+    /// Its place in the queue, if that is no longer its reference; else 0.
+    pub(super) rank: u32,
 }
 
 const _: () = assert!(size_of::<Order>() == 64 && align_of::<Order>() == 64);
@@ -77,7 +109,40 @@ impl Order {
             session_previous: NONE,
             cross: b'N',
             options: 0,
+            kind: 0,
+            held: price,
+            reserve: Quantity(0),
+            rank: 0,
         }
+    }
+
+    /// All its open shares.
+    #[inline(always)]
+    pub(super) fn shares(&self) -> Quantity {
+        Quantity(self.open.0.wrapping_add(self.reserve.0))
+    }
+
+    /// True when it has any of these bits of [`kind`].
+    #[inline(always)]
+    pub(super) fn is(&self, kinds: u16) -> bool {
+        self.kind & kinds != 0
+    }
+
+    /// True when its reports are its messages on the feed, too.
+    #[inline(always)]
+    pub(super) fn is_plain(&self) -> bool {
+        !self.is(kind::APART)
+    }
+
+    /// Queues are in this order.
+    #[inline(always)]
+    pub(super) fn rank(&self) -> u32 {
+        self.rank.max(self.reference)
+    }
+
+    /// The feed's reference of the order in `slot`.
+    pub(super) fn shown_ref(&self, slot: u32) -> OrderRef {
+        order_ref(self.rank(), slot)
     }
 
     /// The exchange's reference of the order in `slot`.
@@ -96,7 +161,7 @@ impl Order {
             locate: self.locate,
             side: self.side,
             price: self.price,
-            open: self.open,
+            open: self.shares(),
             executed: self.executed,
         }
     }

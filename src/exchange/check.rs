@@ -3,7 +3,9 @@
 //! the entities. Panics with what is wrong. Walks everything and allocates.
 
 use super::act::Deed;
+use super::calls::Stage;
 use super::genesis::Genesis;
+use super::risk::first_resting;
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
@@ -18,7 +20,13 @@ pub(super) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
     let mut cash_held = vec![0u64; accounts];
     let mut shares_held = vec![0u64; accounts * symbols];
     let mut sum = 0u64;
-    let resting = state.books.resting();
+    let (arena, slots) = (&state.books.arena, open_slots(state, sessions));
+    state.aside.check(arena, slots.iter().copied());
+    let resting: Vec<_> = slots.iter().map(|&slot| arena.order(slot).view(slot)).collect();
+    assert_eq!(resting.len(), state.books.open_orders() as usize, "orders of sessions");
+    for locate in state.locates().filter(|&locate| state.call(locate).stage == Stage::None) {
+        assert!(!is_crossed(state, locate), "book is crossed outside a call");
+    }
     assert!(resting.len() as u64 <= state.orders_max as u64, "more orders than orders_max");
     for order in &resting {
         let slot = state.index.get(&state.books.arena, order.session, order.urn);
@@ -26,7 +34,9 @@ pub(super) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
         let account = order.account.0 as usize;
         open_orders[account] += 1;
         match order.side {
-            Side::Buy => cash_held[account] += order.price.times(order.open).0,
+            Side::Buy => {
+                cash_held[account] += state.held(order.account, order.price).times(order.open).0
+            }
             Side::Sell => {
                 shares_held[account * symbols + order.locate.0 as usize - 1] += order.open.0 as u64;
             }
@@ -35,9 +45,28 @@ pub(super) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
     }
     assert_eq!(sum, state.orders_sum, "entity sum of the orders");
     assert_eq!(state.index.count() as usize, resting.len(), "live orders in the index");
-    assert_eq!(sessions.check(&state.books.arena) as usize, resting.len(), "orders of sessions");
     check_wallet(genesis, state, &cash_held, &shares_held);
     check_use(state, &open_orders);
+}
+
+/// The orders in the sessions' lists, which are checked first.
+fn open_slots(state: &State, sessions: &Sessions) -> Vec<u32> {
+    let arena = &state.books.arena;
+    let mut slots = Vec::with_capacity(sessions.check(arena) as usize);
+    for session in (0..sessions.count()).map(SessionSlot) {
+        let mut slot = sessions.row(session).oldest;
+        while let Some(order) = arena.get(slot) {
+            slots.push(slot);
+            slot = order.session_next;
+        }
+    }
+    slots
+}
+
+/// True when a bid and an offer of a symbol, shown or hidden, could trade.
+pub(super) fn is_crossed(state: &State, locate: Locate) -> bool {
+    let best = |side| Some(state.books.arena.order(first_resting(state, locate, side)?).level);
+    best(Side::Buy).zip(best(Side::Sell)).is_some_and(|(bid, offer)| bid >= offer)
 }
 
 /// What all accounts together must have: cash, then shares by locate. Genesis, plus deposits, minus withdrawals.

@@ -70,6 +70,8 @@ layout! {
 pub mod body {
     /// [`super::Enter`] follows.
     pub const ENTER: u8 = b'O';
+    /// [`super::Enter`] and [`super::Conditions`] follow. From core version 3 on.
+    pub const ENTER_WITH: u8 = b'W';
     /// [`super::Replace`] follows.
     pub const REPLACE: u8 = b'U';
     /// [`super::Cancel`] follows.
@@ -121,6 +123,30 @@ layout! {
         53 zero: [u8; 3],
     }
 }
+
+layout! {
+    /// What only some new orders have (`trading.md`). Each is unchecked, and 0 when absent.
+    pub struct Conditions: 12 {
+        /// Shares to show at a time (tag 5).
+        0 peak: Quantity,
+        /// Stop price; the largest value for one that does not fit.
+        4 stop: Price,
+        /// With [`GOOD_TILL_TIME`] seconds to live (tag 15); with [`GOOD_TILL_CANCELED`] the last date, days since 1970.
+        8 until: u32,
+    }
+}
+
+nested!(Enter, Conditions);
+
+impl Conditions {
+    /// Of an ordinary order.
+    pub const NONE: Conditions = Conditions { peak: Quantity(0), stop: Price(0), until: 0 };
+}
+
+/// Time in force: for some seconds.
+pub const GOOD_TILL_TIME: u8 = b'6';
+/// Time in force: up to a later date. OUCH has no such letter; this is the value of FIX.
+pub const GOOD_TILL_CANCELED: u8 = b'1';
 
 /// The message carried tag 2 (Firm = account).
 pub const FLAG_ACCOUNT: u8 = 1;
@@ -324,6 +350,18 @@ pub enum Phase {
     Open = 1,
     /// After the close: no orders, cancels only.
     Closed = 2,
+    /// Orders are collected for the opening auctions. From core version 3 on.
+    OpeningCall = 3,
+    /// Orders are collected for the closing auctions. From core version 3 on.
+    ClosingCall = 4,
+}
+
+impl Phase {
+    /// From a log's byte or a shared word.
+    pub fn from_byte(byte: u8) -> Option<Phase> {
+        use Phase::*;
+        [PreOpen, Open, Closed, OpeningCall, ClosingCall].get(usize::from(byte)).copied()
+    }
 }
 
 layout! {
@@ -401,6 +439,8 @@ layout! {
 pub enum MessageBody {
     /// New order.
     Enter(Enter),
+    /// New order with conditions.
+    EnterWith(Enter, Conditions),
     /// Replace.
     Replace(Replace),
     /// Cancel.
@@ -447,7 +487,7 @@ pub enum Command<'a> {
 }
 
 /// Longest payload of a command without an origin, but Genesis and acts.
-pub const PLAIN_COMMAND_BYTES_MAX: usize = 80;
+pub const PLAIN_COMMAND_BYTES_MAX: usize = 92;
 /// Longest payload of any command but Genesis: a ring slot holds it.
 pub const COMMAND_BYTES_MAX: usize = Act::SIZE;
 
@@ -491,12 +531,7 @@ impl<'a> Command<'a> {
             kind::LOGOFF => Command::Logoff(Logoff::get(payload)?),
             kind::SESSION_DOWN => Command::SessionDown(SessionDown::get(payload)?),
             kind::TICK => Command::Tick,
-            kind::PHASE => Command::Phase(match PhaseChange::get(payload)?.phase {
-                0 => Phase::PreOpen,
-                1 => Phase::Open,
-                2 => Phase::Closed,
-                _ => return None,
-            }),
+            kind::PHASE => Command::Phase(Phase::from_byte(PhaseChange::get(payload)?.phase)?),
             kind::SYMBOL_STATE => Command::SymbolState(SymbolState::get(payload)?),
             kind::CONTINUE => Command::Continue,
             kind::END_OF_DAY => Command::EndOfDay,
@@ -584,6 +619,9 @@ impl MessageBody {
     fn get(letter: u8, bytes: &[u8]) -> Option<MessageBody> {
         Some(match letter {
             body::ENTER => MessageBody::Enter(Enter::get(bytes)?),
+            body::ENTER_WITH => {
+                MessageBody::EnterWith(Enter::get(bytes)?, Conditions::get(&bytes[Enter::SIZE..])?)
+            }
             body::REPLACE => MessageBody::Replace(Replace::get(bytes)?),
             body::CANCEL => MessageBody::Cancel(Cancel::get(bytes)?),
             body::QUERY => MessageBody::Query,
@@ -599,6 +637,7 @@ impl MessageBody {
     fn size(&self) -> usize {
         match self {
             MessageBody::Enter(_) => Enter::SIZE,
+            MessageBody::EnterWith(..) => Enter::SIZE + Conditions::SIZE,
             MessageBody::Replace(_) => Replace::SIZE,
             MessageBody::Cancel(_) => Cancel::SIZE,
             MessageBody::Query => 0,
@@ -615,6 +654,11 @@ impl MessageBody {
             MessageBody::Enter(m) => {
                 m.put(out);
                 body::ENTER
+            }
+            MessageBody::EnterWith(m, conditions) => {
+                m.put(out);
+                conditions.put(&mut out[Enter::SIZE..]);
+                body::ENTER_WITH
             }
             MessageBody::Replace(m) => {
                 m.put(out);
@@ -641,6 +685,7 @@ impl MessageBody {
     }
 }
 
-const _: () = assert!(MessageHead::SIZE + Enter::SIZE <= PLAIN_COMMAND_BYTES_MAX);
+const _: () =
+    assert!(MessageHead::SIZE + Enter::SIZE + Conditions::SIZE <= PLAIN_COMMAND_BYTES_MAX);
 const _: () = assert!(Login::SIZE <= PLAIN_COMMAND_BYTES_MAX);
 const _: () = assert!(PLAIN_COMMAND_BYTES_MAX + size_of::<Origin>() <= COMMAND_BYTES_MAX);

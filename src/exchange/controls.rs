@@ -16,8 +16,8 @@ use super::state::State;
 use crate::types::*;
 
 /// A reason for the wire, with the cause in its upper byte until it becomes an event.
-pub(super) fn barred(reason: RejectReason, cause: Barred) -> RejectCode {
-    RejectCode(reason as u16 | (cause as u16) << 8)
+pub(super) fn barred(reason: impl Into<RejectCode>, cause: Barred) -> RejectCode {
+    RejectCode(reason.into().0 | (cause as u16) << 8)
 }
 
 /// Copies what the roster says of `place` into the tables that orders read.
@@ -58,13 +58,14 @@ pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) 
 }
 
 /// The checks of an order whose session, account or firm is marked. A replace frees what `old` counted. A collar may
-/// change how far a market order trades.
+/// change how far a market order trades; `round` then gives its final price.
 #[inline(never)]
 pub(super) fn check(
     state: &State,
     session_disabled: bool,
     mut terms: Terms,
     old: Option<&Order>,
+    round: impl FnOnce(Terms) -> Terms,
 ) -> Result<Terms, RejectCode> {
     use RejectReason as R;
     let (roster, wallet) = (&state.market.roster, &state.wallet);
@@ -84,6 +85,7 @@ pub(super) fn check(
         return Err(barred(R::CancelsOnly, Barred::Restricted));
     }
     collar(state, &mut terms, both[0].1.lower(of_firm).of(Limit::Collar))?;
+    let terms = round(terms);
     let open = |place| u64::from(wallet.open_orders(place)) + u64::from(old.is_none());
     if terms.day
         && both.iter().any(|&(place, bounds)| above(bounds, Limit::OpenOrders, open(place)))
@@ -91,7 +93,7 @@ pub(super) fn check(
         return Err(barred(R::AggregateExposure, Barred::OpenOrders));
     }
     let counted =
-        wallet.shares_counted(both[1].0, locate) - old.map_or(0, |old| u64::from(old.open.0));
+        wallet.shares_counted(both[1].0, locate) - old.map_or(0, |old| u64::from(old.shares().0));
     let asked = [
         (Limit::OrderQuantity, quantity.0.into(), R::SharesThreshold),
         (Limit::OrderNotional, terms.limit.price().times(quantity).0, R::MaxNotional),
@@ -126,7 +128,6 @@ fn collar(state: &State, terms: &mut Terms, percent: u64) -> Result<(), RejectCo
         }
         (limit, _) => limit,
     };
-    terms.crosses = risk::crosses(book, terms.side, terms.limit);
     Ok(())
 }
 

@@ -13,7 +13,7 @@
 //! | SessionMark | S | - |
 //! | LoggedIn, SessionEnded, Applied | - (not numbered: A, J or close, K) | - |
 //! | Accepted | A | A when `on_book`, else - |
-//! | Executed | E | E when the order was resting (liquidity `A`), else - |
+//! | Executed | E | of a resting order: E, in an auction C |
 //! | Rested | - | A |
 //! | Canceled | C | X (leaves > 0) or D when the order was resting, else - |
 //! | Replaced | U | U when `on_book`, else D of the old reference |
@@ -25,13 +25,25 @@
 //! | EntrySwitched | G, K | - |
 //! | Clock, ClientId, KeyName | - | - |
 //! | ActReason, Proposed, Enacted, Acted, Shown, Looked, Swept | - | - |
+//! | Conditioned, Lacking | - | - |
+//! | Restated | R | - |
+//! | Withdrawn | - | X (leaves > 0) or D |
+//! | Traded | - | E; P of a hidden order; in an auction C |
+//! | Crossed, Imbalance, Collars | - | Q, I, J |
+//! | BreakerLevels, BreakerReached | - | V, W |
+//! | Broken | B | B for the buyer's |
+//!
+//! The reports of an order that is not plain on the feed (`trading.md`) have no feed number. Public data must be made of
+//! events that have one.
 //!
 //! Records grow at their end. Days of core version 1 have the first layouts (`first`), and zeros where a
 //! field's text says "from core version 2 on"; a reader takes 0 as "not known".
 
 mod acts;
+mod trading;
 
 pub use acts::*;
+pub use trading::*;
 
 use super::rules::Rules;
 use crate::types::*;
@@ -223,7 +235,7 @@ layout! {
         55 zero: u8,
         /// Account name as sent (tag 2).
         56 account_name: AccountName,
-        /// Minimum quantity as sent (tag 3).
+        /// Minimum quantity as sent (tag 3); with [`FLAGS_ECHO`] see [`Accepted::echoed`].
         60 min_quantity: Quantity,
         /// When the gateway received the order.
         64 received: Nanos,
@@ -231,7 +243,7 @@ layout! {
 }
 
 layout! {
-    /// One side of a match. Two per match: first the resting order's, then the incoming one's.
+    /// One side of a match. Two per match: first the resting order's, then the incoming one's; in an auction first the buy's.
     pub struct Executed: 48, first 40 {
         /// Reference of this side's order.
         0 order_ref: OrderRef,
@@ -241,7 +253,7 @@ layout! {
         16 urn: Urn,
         /// Shares.
         20 quantity: Quantity,
-        /// Price of the resting order.
+        /// Price of the resting order, or of the auction.
         24 price: Price,
         /// Open shares after this execution.
         28 leaves: Quantity,
@@ -251,21 +263,22 @@ layout! {
         34 account: AccountSlot,
         /// Side of this order.
         36 side: Side,
-        /// `A` added liquidity (was resting), `R` removed.
+        /// `A` added liquidity (was resting), `J` added hidden, `R` removed; auctions: `O` opening, `K` re-opening, `C` closing.
         37 liquidity: u8,
         /// Capacity letter of this order, from core version 2 on.
         38 capacity: u8,
         /// Zero.
         39 zero: u8,
-        /// Fee in 1/10,000 of the currency, below 0 = rebate. The venue charges none: 0.
+        /// Fee in 1/10,000 of the currency, below 0 = rebate.
         40 fee: i64,
     }
 }
 
 layout! {
-    /// What is left of an order that traded on entry now rests.
+    /// Shares enter the shown book: what is left of an order that traded on entry, or what an order shows that is not
+    /// plain on the feed.
     pub struct Rested: 28 {
-        /// Reference.
+        /// Reference on the feed.
         0 order_ref: OrderRef,
         /// Price.
         8 price: Price,
@@ -288,7 +301,7 @@ layout! {
 pub enum CanceledBy {
     /// The client: a cancel, a mass cancel, or a replace that was refused.
     Client = 1,
-    /// The order's own terms: what an immediate or market order could not trade, or a post-only order that would trade.
+    /// The order's own terms: what could not trade at once or in its auction, post-only, or its time is over.
     Terms = 2,
     /// The gateway: a replace beyond the session's message rate.
     Throttle = 3,
@@ -304,6 +317,10 @@ pub enum CanceledBy {
     Prevention = 8,
     /// The order had met as many resting orders as `matches_max` allows.
     MatchLimit = 9,
+    /// The order came from the day before, and does not fit this one.
+    Carry = 10,
+    /// The exchange had no reference or price page left for a new peak or a triggered stop.
+    Capacity = 11,
 }
 
 layout! {
@@ -325,7 +342,7 @@ layout! {
         24 side: Side,
         /// `CancelReason`.
         25 reason: u8,
-        /// 1 when the order was resting: the feed says X or D.
+        /// 1 when the order was resting and is plain on the feed, which says X or D.
         26 was_resting: u8,
         /// Zero.
         27 zero: u8,
@@ -594,7 +611,8 @@ events! {
     8 Accepted, 9 Executed, 10 Rested, 11 Canceled, 12 Replaced, 13 Rejected, 14 NotApplied,
     15 QueryResponse, 16 CancelRefused, 17 Clock, 18 ClientId, 19 KeyName,
     20 ActReason, 21 Proposed, 22 Enacted, 23 Acted, 24 Shown, 25 Looked, 26 Swept,
-    27 MassCanceled, 28 EntrySwitched,
+    27 MassCanceled, 28 EntrySwitched, 29 Conditioned, 30 Restated, 31 Withdrawn, 32 Traded, 33 Crossed,
+    34 Imbalance, 35 Collars, 36 BreakerLevels, 37 BreakerReached, 38 Broken, 39 Lacking,
 }
 
 /// Longest event payload.

@@ -5,9 +5,11 @@
 //! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
 
 use super::act::{Act, Journal};
+use super::aside::Aside;
+use super::calls::Stage;
 use super::command::*;
 use super::event::*;
-use super::genesis::{Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec};
+use super::genesis::{Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec};
 use super::market::{Day, Market};
 use super::matching::Books;
 use super::order_index::OrderIndex;
@@ -20,7 +22,7 @@ use super::state_hash;
 use super::sweep::{self, Sweeps};
 use super::view::{AccountView, LevelView, OrderView, SessionView};
 use super::wallet::Wallet;
-use super::{acts, controls, mass, order_manager};
+use super::{acts, bands, calls, controls, mass, order_manager, steps};
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -60,13 +62,24 @@ impl Exchange {
             ..listing.spec
         });
         // One slot more: for the order that is being worked while the venue is full.
-        let mut books = Books::with_ranges(
+        let may_cross = genesis.trading.auctions.is_some();
+        let mut books = Books::of_day(
             &widest.collect::<Vec<_>>(),
             &genesis.tick_ranges,
             orders_max + 1,
             capacities.price_pages_max,
+            may_cross,
         );
-        books.reserve(genesis.admin.room.symbols, capacities.price_pages_max.min(SPARE_PAGES_MAX));
+        books.reserve(
+            genesis.admin.room.symbols,
+            capacities.price_pages_max.min(SPARE_PAGES_MAX),
+            may_cross,
+        );
+        let reference = |&(locate, _): &(Locate, u32)| {
+            let at = genesis.references.binary_search_by_key(&locate, |reference| reference.locate);
+            at.map_or(Price(0), |at| genesis.references[at].price)
+        };
+        let weights = genesis.trading.breakers.iter().flat_map(|breakers| &breakers.weights);
         let mut state = State {
             market,
             books,
@@ -76,7 +89,17 @@ impl Exchange {
             orders_max,
             journal: Journal::of(genesis),
             sweeps: Sweeps::new(),
+            trading: genesis.trading.clone(),
+            has_trading: genesis.trading.any(),
+            seed: genesis.hash_seed,
+            aside: Aside::new(genesis),
+            agenda: Default::default(),
+            calls: Vec::with_capacity(genesis.symbols_max()),
+            windows: Vec::with_capacity(genesis.symbols_max()),
+            index_references: weights.map(reference).collect(),
         };
+        state.agenda.busy.reserve_exact(genesis.symbols_max());
+        genesis.symbols.iter().for_each(|_| state.add_symbol());
         let mut sessions = Sessions::new(&genesis.sessions, genesis.sessions_max());
         for slot in (0..genesis.accounts.len() as u16).map(AccountSlot) {
             controls::refresh(&mut state, &mut sessions, Place::Account(slot));
@@ -138,13 +161,21 @@ impl Exchange {
                 note_origin(&mut out, head, body, origin);
                 self.apply_message(head, body, sink);
             }
-            (Day::Running, Command::Tick) => say_second(state, &mut out),
+            (Day::Running, Command::Tick) => {
+                let is_new_second = say_second(state, &mut out);
+                if state.has_trading {
+                    steps::tick(state, &mut out, is_new_second);
+                }
+            }
             (Day::Before, Command::Genesis(bytes)) => {
                 let rest = &genesis.bytes()[*genesis_read..];
                 assert!(!bytes.is_empty() && rest.starts_with(bytes), "Genesis of another day");
                 *genesis_read += bytes.len();
                 if bytes.len() == rest.len() {
                     open_day(state, &mut out);
+                    for carried in &genesis.genesis().trading.lasting.carried {
+                        order_manager::enter_carried(state, &mut out, carried);
+                    }
                 }
             }
             (Day::Running, Command::Login(m)) => login(state, &mut out, m),
@@ -187,11 +218,12 @@ impl Exchange {
         state_hash::finish(self.numbers.chain, entities.wrapping_add(self.sessions.hash()))
     }
 
-    /// True while a mass action has work left that may go on: the timer issues
+    /// True while a mass action or a step of `trading.md` has work left that may go on: the timer issues
     /// `Command::Continue`.
     pub fn continue_wanted(&self) -> bool {
         let market = &self.state.market;
         let waits = self.sessions.waiting().is_some() || !self.state.sweeps.0.is_empty();
+        let waits = waits || (self.state.agenda.wanted && market.day == Day::Running);
         matches!(market.day, Day::Ending(_)) || (waits && market.mode != Mode::Halt)
     }
 
@@ -257,7 +289,40 @@ impl Exchange {
         (last.0 > 0).then_some(last)
     }
 
-    /// The books, for readers.
+    /// The cross of a symbol's call, `O`, `H` or `C`, until its auction is complete; `None` without one. O(1).
+    pub fn call(&self, locate: Locate) -> Option<u8> {
+        let row = self.state.market.get(locate)?;
+        (row.stage != Stage::None).then(|| self.state.call(locate).cross)
+    }
+
+    /// Symbols in a call or an auction.
+    pub fn calls(&self) -> usize {
+        self.state.agenda.calls as usize
+    }
+
+    /// Every open order with all its shares, by reference. O(`orders_max`), allocates.
+    pub fn open_views(&self) -> Vec<OrderView> {
+        let books = &self.state.books;
+        books.by_reference().into_iter().map(|slot| books.arena.order(slot).view(slot)).collect()
+    }
+
+    /// The open orders that are still good on the next day, in the order of their queues. O(`orders_max`), allocates.
+    pub fn lasting(&self) -> Vec<Carried> {
+        let state = &self.state;
+        let mut slots =
+            if state.aside.lasting > 0 { state.books.by_reference() } else { Vec::new() };
+        slots.retain(|&slot| order_manager::outlives_day(state, slot));
+        slots.sort_by_key(|&slot| state.books.arena.order(slot).rank());
+        slots.into_iter().map(|slot| order_manager::carried(state, slot)).collect()
+    }
+
+    /// Shares that the accounts of a firm of ours have executed today, or have open. O(symbols).
+    pub fn executed_by(&self, firm: u16) -> u64 {
+        let counted = |locate| self.state.wallet.shares_counted(Place::Firm(firm), locate);
+        self.state.locates().map(counted).sum()
+    }
+
+    /// The shown books, for readers.
     pub fn books(&self) -> &Books {
         &self.state.books
     }
@@ -337,7 +402,7 @@ fn note_origin<S: EventSink>(
     origin: &Origin,
 ) {
     let urn = match body {
-        MessageBody::Enter(m) => m.urn,
+        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => m.urn,
         MessageBody::Replace(m) => m.urn,
         MessageBody::Unparsed(m) => m.urn,
         _ => return,
@@ -421,13 +486,16 @@ fn well_formed<S: EventSink>(
             let next_urn = out.sessions.row(slot).next_urn();
             out.report(slot, false, QueryResponse { next_urn });
         }
-        MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) | MessageBody::Unparsed(_) => {
+        MessageBody::EnterWith(..)
+        | MessageBody::MassCancel(_)
+        | MessageBody::SwitchEntry(_)
+        | MessageBody::Unparsed(_) => {
             request(state, out, slot, seq, body, false);
         }
     }
 }
 
-/// A mass cancel or a switch of order entry. What stops trading also passes when the rate is used up.
+/// An order with conditions, a mass cancel or a switch of order entry. What stops trading also passes when the rate is used up.
 #[cold]
 #[inline(never)]
 fn request<S: EventSink>(
@@ -439,6 +507,7 @@ fn request<S: EventSink>(
     throttled: bool,
 ) {
     let urn = match body {
+        MessageBody::EnterWith(m, _) if out.rules.acts() => m.urn,
         MessageBody::MassCancel(m) if out.rules.acts() => m.urn,
         MessageBody::SwitchEntry(m) if out.rules.acts() => m.urn,
         _ => return malformed(out, slot, seq, body),
@@ -447,6 +516,12 @@ fn request<S: EventSink>(
         return;
     }
     let done = match body {
+        MessageBody::EnterWith(m, _) if throttled => {
+            return order_manager::reject_enter(state, out, slot, m, RejectReason::PortRate.into());
+        }
+        MessageBody::EnterWith(m, with) => {
+            return order_manager::enter_any(state, out, slot, m, with);
+        }
         MessageBody::MassCancel(m) => sweep::of_session(state, out, slot, m),
         MessageBody::SwitchEntry(m) if !throttled || m.enable == 0 => {
             controls::switch_entry(state, out, slot, m)
@@ -476,7 +551,7 @@ fn throttled<S: EventSink>(
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
         MessageBody::Replace(m) => order_manager::cancel_replaced(state, out, slot, m),
-        MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) => {
+        MessageBody::EnterWith(..) | MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) => {
             request(state, out, slot, seq, body, true);
         }
         MessageBody::Query | MessageBody::Unparsed(_) => {
@@ -534,18 +609,21 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
         out.public(state.market.trading_action(locate));
     }
     out.public(System { code: b'S', zero: [0; 7] });
+    bands::say_levels(state, out);
     for slot in 0..out.sessions.count() {
         out.report(SessionSlot(slot), false, SessionMark { code: b'S', zero: [0; 7] });
     }
 }
 
-/// Time passes: the first tick of a second says it on the event log.
-fn say_second<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+/// Time passes: the first tick of a second says it on the event log, and returns true.
+fn say_second<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) -> bool {
     let second = out.time().0 / NANOS_PER_SECOND;
-    if out.rules.clock_events() && second > state.market.second {
+    let is_new = out.rules.clock_events() && second > state.market.second;
+    if is_new {
         state.market.second = second;
         out.note(Clock { second: Nanos(second * NANOS_PER_SECOND) });
     }
+    is_new
 }
 
 /// A valid login binds its session, and displaces who held it.
@@ -617,12 +695,13 @@ fn unbind<S: EventSink>(
 }
 
 fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase: Phase) {
-    if state.market.roster.closed {
+    let is_call = matches!(phase, Phase::OpeningCall | Phase::ClosingCall);
+    if state.market.roster.closed || (is_call && state.trading.auctions.is_none()) {
         return;
     }
-    state.market.phase = phase;
+    let before = std::mem::replace(&mut state.market.phase, phase);
     match phase {
-        Phase::PreOpen => {}
+        Phase::PreOpen | Phase::OpeningCall | Phase::ClosingCall => {}
         Phase::Open => {
             if !state.market.opened {
                 state.market.opened = true;
@@ -630,6 +709,9 @@ fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase:
             }
         }
         Phase::Closed => mass::say_closed(state, out),
+    }
+    if phase != before {
+        calls::follow_phase(state, out);
     }
 }
 
@@ -639,6 +721,7 @@ fn change_mode<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mode: M
         return;
     }
     state.market.mode = mode;
+    steps::refresh_all(state);
     for (locate, _) in state.market.symbols().filter(|(_, row)| !row.halted) {
         out.public(state.market.trading_action(locate));
     }
@@ -648,9 +731,10 @@ fn symbol_state<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, m: &Sy
     if !matches!(m.state, b'H' | b'T') || state.market.get(m.locate).is_none() {
         return;
     }
+    let was_halted = state.market.symbol(m.locate).halted;
     state.market.set_halt(m.locate, (m.state == b'H').then_some(m.reason));
     // A symbol that is let go trades as far as the exchange does.
-    let action = state.market.trading_action(m.locate);
+    let action = calls::follow_halt(state, out, m.locate, was_halted);
     let reason = if action.state == b'T' { m.reason } else { action.reason };
     out.public(TradingAction { reason, ..action });
 }

@@ -58,5 +58,6 @@ pub(crate) fn genesis() -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
+        trading: Default::default(),
     }
 }

@@ -6,12 +6,14 @@
 
 mod admin;
 mod stored;
+mod trading;
 
 pub use super::rules::CORE_VERSION;
 pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
 pub use stored::{GenesisReader, StoredGenesis, begun_by};
+pub use trading::{Auctions, Breakers, Carried, LASTING_MAX, LastingOrders, Pauses, Trading};
 
 use super::rules::Rules;
 use super::ticks::{Ladder, TickRange};
@@ -143,6 +145,8 @@ pub struct Genesis {
     pub openings: Vec<Opening>,
     /// Room for acts, and what earlier acts have left. Empty before core version 3.
     pub admin: Administration,
+    /// Fees, auctions, bands and further order types. Empty before core version 3.
+    pub trading: Trading,
 }
 
 /// The price around which a symbol's band lies.

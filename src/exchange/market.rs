@@ -3,6 +3,8 @@
 //! Consumes Genesis, phase and symbol-state commands; produces lookups for the checks. Must not know
 //! orders or money.
 
+use super::bands::Breaker;
+use super::calls::Stage;
 use super::command::{Mode, Phase};
 use super::event::TradingAction;
 use super::genesis::{Genesis, SymbolSpec};
@@ -30,6 +32,12 @@ pub(super) struct SymbolRow {
     pub(super) last: Price,
     /// By itself or with the market.
     pub(super) halted: bool,
+    /// Every order needs the full checks. `steps::refresh` sets this and the next two.
+    pub(super) gated: bool,
+    /// Orders must be matched one by one.
+    pub(super) careful: bool,
+    /// Of its call.
+    pub(super) stage: Stage,
 }
 
 const _: () = assert!(size_of::<SymbolRow>() == 64);
@@ -59,6 +67,7 @@ pub(super) struct Market {
     pub(super) second: u64,
     symbols: Vec<SymbolRow>,
     pub(super) roster: Roster,
+    pub(super) breaker: Breaker,
 }
 
 impl Market {
@@ -73,6 +82,7 @@ impl Market {
             second: 0,
             symbols: Vec::with_capacity(genesis.symbols_max()),
             roster: Roster::of(genesis),
+            breaker: Breaker::NONE,
         };
         (1..=genesis.symbols.len() as u16).for_each(|locate| market.refresh(Locate(locate)));
         market
@@ -80,12 +90,18 @@ impl Market {
 
     /// Copies what the roster says of a symbol into its row; the next locate gets a row.
     pub(super) fn refresh(&mut self, locate: Locate) {
-        let (spec, halted) =
-            (self.roster.listing(locate).spec, self.roster.halt_of(locate).is_some());
+        let (spec, halted) = (self.roster.listing(locate).spec, self.halt_of(locate).is_some());
         match self.symbol_mut(locate) {
             Some(row) => (row.spec, row.halted) = (spec, halted),
-            None => self.symbols.push(SymbolRow { spec, last: Price(0), halted }),
+            None => {
+                let (last, gated, careful, stage) = (Price(0), false, false, Stage::None);
+                self.symbols.push(SymbolRow { spec, last, halted, gated, careful, stage });
+            }
         }
+    }
+
+    fn halt_of(&self, locate: Locate) -> Option<Alpha<4>> {
+        self.roster.halt_of(locate).or(self.breaker.reason())
     }
 
     /// Halts a symbol of ours with this ITCH reason, or ends its own halt.
@@ -97,7 +113,10 @@ impl Market {
     /// What the feed says of the state of a symbol of ours.
     pub(super) fn trading_action(&self, locate: Locate) -> TradingAction {
         let (state, reason) =
-            self.roster.halt_of(locate).map_or(said_of(self.mode), |code| (b'H', code));
+            match self.halt_of(locate).map_or(said_of(self.mode), |code| (b'H', code)) {
+                (b'T', reason) if self.symbol(locate).stage != Stage::None => (b'Q', reason),
+                said => said,
+            };
         TradingAction { locate, state, zero: 0, reason, symbol: self.symbol(locate).spec.symbol }
     }
 

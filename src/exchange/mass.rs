@@ -4,14 +4,14 @@
 //! the sequencer issues while `continue_wanted`. Meanwhile the owner's entry is closed, so the work
 //! only shrinks.
 
-use super::arena::NONE;
+use super::arena::{NONE, kind};
 use super::command::{Mode, Phase};
 use super::event::*;
 use super::market::Day;
-use super::order_manager::{Cause, cancel_all};
+use super::order_manager::{Cause, cancel_all, outlives_day};
 use super::output::Output;
 use super::state::State;
-use super::sweep;
+use super::{steps, sweep};
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -30,16 +30,17 @@ pub(super) fn cancel_session<S: EventSink>(
     if out.sessions.row(session).entry_closed {
         return; // one goes on already
     }
-    if state.market.mode == Mode::Halt {
+    if state.is_frozen() {
         if out.sessions.row(session).open_orders > 0 {
-            out.sessions.wait(session); // for the end of the halt
+            out.sessions.wait(session); // for the end of the halt or the auctions
         }
         return;
     }
-    let mut budget = STEP_ORDERS;
-    if !cancel_some(state, out, session, DISCONNECTED, &mut budget)
-        && !planted::is(Bug::ContinueForgets)
-    {
+    // `passed` belongs to the first session that waits.
+    let passed = std::mem::replace(&mut out.sessions.passed, NONE);
+    let is_done = cancel_some(state, out, session, DISCONNECTED, &mut { STEP_ORDERS });
+    out.sessions.passed = passed;
+    if !is_done && !planted::is(Bug::ContinueForgets) {
         out.sessions.wait(session);
     }
 }
@@ -50,18 +51,28 @@ pub(super) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) 
         out.sessions.waited();
     }
     state.sweeps.0.clear();
-    out.sessions.swept = NONE;
+    (out.sessions.swept, out.sessions.passed) = (NONE, NONE);
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
-    expire(state, out, 0);
+    steps::refresh_all(state);
+    if state.agenda.running == 0 {
+        expire(state, out, 0);
+    }
 }
 
 /// Goes on with what waits.
 pub(super) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     if let Day::Ending(from) = state.market.day {
-        return expire(state, out, from);
+        return if state.agenda.running > 0 {
+            steps::of_all(state, out)
+        } else {
+            expire(state, out, from)
+        };
     }
-    if state.market.mode == Mode::Halt {
+    if state.market.mode != Mode::Halt {
+        steps::of_all(state, out);
+    }
+    if state.is_frozen() {
         return;
     }
     if out.sessions.waiting().is_none() {
@@ -76,7 +87,8 @@ pub(super) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     }
 }
 
-/// Cancels the oldest orders of a session while the budget lasts; true when it has none left.
+/// Cancels the oldest orders of a session while the budget lasts; true when it has none left but those that last
+/// longer.
 fn cancel_some<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -84,15 +96,25 @@ fn cancel_some<S: EventSink>(
     cause: Cause,
     budget: &mut u32,
 ) -> bool {
-    while out.sessions.row(session).open_orders > 0 {
+    loop {
+        let passed = state.books.arena.get(out.sessions.passed);
+        let slot = passed.map_or(out.sessions.row(session).oldest, |order| order.session_next);
+        let Some(order) = state.books.arena.get(slot) else {
+            out.sessions.passed = NONE;
+            return true;
+        };
         if *budget == 0 {
             return false;
         }
         *budget -= 1;
-        let oldest = out.sessions.row(session).oldest;
-        cancel_all(state, out, oldest, cause);
+        if order.is(kind::LASTING)
+            && (cause.by == CanceledBy::Disconnect || outlives_day(state, slot))
+        {
+            out.sessions.passed = slot;
+        } else {
+            cancel_all(state, out, slot, cause);
+        }
     }
-    true
 }
 
 /// Expires the orders of sessions from slot `from` on; after the last order, closes the day.

@@ -4,7 +4,7 @@
 //! checks around, the bench drives it bare. Consumes prices in ticks of a symbol and slots; produces
 //! matches, maker by maker. Must not know who owns an order; the owner's fields travel untouched.
 
-use super::arena::{Arena, Order};
+use super::arena::{Arena, Order, kind};
 use super::genesis::{SymbolSpec, ladders};
 use super::order_book::{Match, OrderBook};
 use super::price_level::Page;
@@ -75,22 +75,40 @@ impl Books {
         slots: u32,
         price_pages_max: u32,
     ) -> Books {
+        Books::of_day(symbols, ranges, slots, price_pages_max, false)
+    }
+
+    /// As [`Books::with_ranges`]. Books that `may_cross` take twice the memory.
+    pub(super) fn of_day(
+        symbols: &[SymbolSpec],
+        ranges: &[TickRange],
+        slots: u32,
+        price_pages_max: u32,
+        may_cross: bool,
+    ) -> Books {
         let pages = ladders(symbols, ranges).zip(symbols).map(|(ladder, s)| {
             OrderBook::pages_of(&ladder, s.price_min, s.price_max, price_pages_max)
+                << u8::from(may_cross)
         });
         // Next to each other: those of one symbol alone would be too few for large pages of memory.
         let pages = Table::several(&pages.collect::<Vec<_>>(), Page::EMPTY);
         let books = ladders(symbols, ranges).zip(symbols).zip(pages).map(|((ladder, s), pages)| {
-            OrderBook::with_pages(ladder, (s.price_min, s.price_max), price_pages_max, pages)
+            OrderBook::with_pages(
+                ladder,
+                (s.price_min, s.price_max),
+                price_pages_max,
+                pages,
+                may_cross,
+            )
         });
         let books = books.collect();
         Books { arena: Arena::new(slots), books, spare: Vec::new(), open_orders: 0, references: 0 }
     }
 
     /// Takes the memory of `count` more books with `pages` pages each.
-    pub(super) fn reserve(&mut self, count: u16, pages: u32) {
+    pub(super) fn reserve(&mut self, count: u16, pages: u32, may_cross: bool) {
         self.books.reserve_exact(count.into());
-        self.spare = (0..count).map(|_| OrderBook::spare(pages)).collect();
+        self.spare = (0..count).map(|_| OrderBook::spare(pages, may_cross)).collect();
     }
 
     /// Makes a reserved book that of the next locate. Does not allocate.
@@ -140,6 +158,35 @@ impl Books {
     pub(super) fn rest(&mut self, slot: u32, order: Order) {
         Self::checked_book(&mut self.books, order.locate).rest(&mut self.arena, slot, order);
         self.open_orders += 1;
+    }
+
+    /// As [`Books::rest`], for an order of any kind: one that is not shown is only counted.
+    pub(super) fn place(&mut self, slot: u32, order: Order) {
+        if order.is(kind::UNSHOWN) {
+            *self.arena.order_mut(slot) = order;
+            self.open_orders += 1;
+        } else {
+            self.rest(slot, order);
+        }
+    }
+
+    /// The reverse of [`Books::place`]. The slot stays taken.
+    pub(super) fn lift(&mut self, slot: u32) {
+        let order = self.arena.order(slot);
+        if !order.is(kind::UNSHOWN) {
+            Self::checked_book(&mut self.books, order.locate).remove(&mut self.arena, slot);
+        }
+        self.open_orders -= 1;
+    }
+
+    /// Slots of all open orders in order of reference, which is the order of entry. Allocates.
+    pub(super) fn by_reference(&self) -> Vec<u32> {
+        // Reference and slot in one word, which sorts faster than a pair.
+        let key = |slot| Some(self.arena.get(slot)?.order_ref(slot).0);
+        let mut orders = Vec::with_capacity(self.open_orders as usize);
+        orders.extend((0..self.arena.slots()).filter_map(key));
+        orders.sort_unstable();
+        orders.into_iter().map(|key| key as u32).collect()
     }
 
     /// Takes a resting order out of its book, and frees its slot. O(1).
@@ -277,15 +324,17 @@ impl Books {
         self.book(locate).into_iter().flat_map(move |book| book.levels(&self.arena, side))
     }
 
-    /// Resting orders of one side in price-time order; none for an unknown symbol.
+    /// Orders of one side as the feed shows them, in price-time order; none for an unknown symbol.
     pub fn orders(&self, locate: Locate, side: Side) -> impl Iterator<Item = OrderView> + '_ {
-        self.book(locate)
-            .into_iter()
-            .flat_map(move |book| book.slots(&self.arena, side))
-            .map(|slot| self.arena.order(slot).view(slot))
+        self.book(locate).into_iter().flat_map(move |book| book.slots(&self.arena, side)).map(
+            |slot| {
+                let order = self.arena.order(slot);
+                OrderView { order_ref: order.shown_ref(slot), open: order.open, ..order.view(slot) }
+            },
+        )
     }
 
-    /// Every resting order: by symbol, buy before sell, price ascending, queue order. Allocates.
+    /// Every shown order: by symbol, buy before sell, price ascending, queue order. Allocates.
     pub fn resting(&self) -> Vec<OrderView> {
         let mut out = Vec::with_capacity(self.open_orders as usize);
         for index in 0..self.books.len() {
@@ -304,7 +353,11 @@ impl Books {
     /// Panics when a book, its totals or the arena contradict each other. For tests.
     pub fn check(&self) {
         self.arena.check();
-        let orders: u32 = self.books.iter().map(|book| book.check(&self.arena)).sum();
+        let shown: u32 = self.books.iter().map(|book| book.check(&self.arena)).sum();
+        let all = (0..self.arena.slots()).filter_map(|slot| self.arena.get(slot));
+        let others =
+            (shown != self.open_orders).then(|| all.filter(|o| o.is(kind::UNSHOWN)).count());
+        let orders = shown + others.unwrap_or(0) as u32;
         assert_eq!(orders, self.open_orders, "count of resting orders");
         assert_eq!(orders, self.arena.used(), "slot in use without a resting order");
     }

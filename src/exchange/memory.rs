@@ -6,7 +6,8 @@
 
 use super::act::Record;
 use super::arena::Order;
-use super::genesis::{Capacities, Room, SPARE_PAGES_MAX, SymbolSpec, ladders};
+use super::aside::Aside;
+use super::genesis::{Capacities, Room, SPARE_PAGES_MAX, SymbolSpec, Trading, ladders};
 use super::order_book::OrderBook;
 use super::order_index::OrderIndex;
 use super::price_level::Page;
@@ -47,6 +48,26 @@ impl Capacities {
         let pages = self.price_pages_max.min(SPARE_PAGES_MAX);
         let book = OrderBook::bytes(&Ladder::new(1, &[]), Price(1), Price(LEVELS_MAX), pages);
         u64::from(room.symbols) * book + u64::from(room.acts) * size_of::<Record>() as u64
+    }
+
+    /// What the rules of `trading.md` add to [`Capacities::order_bytes_with`] and [`Capacities::room_bytes`], bytes: the
+    /// conditions of orders, and with auctions the price pages a second time.
+    pub fn trading_bytes(
+        &self,
+        trading: &Trading,
+        symbols: &[SymbolSpec],
+        ranges: &[TickRange],
+        room: Room,
+    ) -> u64 {
+        let books = ladders(symbols, ranges).zip(symbols);
+        let books = books.filter(|(_, s)| s.tick > 0 && s.price_min <= s.price_max);
+        let most = self.price_pages_max.min(60_000);
+        let pages =
+            books.map(|(ladder, s)| OrderBook::pages_of(&ladder, s.price_min, s.price_max, most));
+        let pages = pages.sum::<usize>() as u64
+            + u64::from(room.symbols) * u64::from(most.min(SPARE_PAGES_MAX));
+        Aside::bytes(trading, self.orders_max)
+            + trading.auctions.map_or(0, |_| pages * Self::PAGE_BYTES)
     }
 
     /// Cash and shares of `accounts` accounts in `symbols` symbols, bytes.

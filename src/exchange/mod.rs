@@ -12,6 +12,7 @@
 //! `check` proves in tests that all of it fits;
 //! [`snapshot`] is the way out and back in as bytes, [`closing`] what a day leaves to the next one.
 //! `acts` applies what operators do ([`act`], [`roster`], `controls`, `sweep`; their rules: `acts.md`).
+//! [`fees`], `calls`, `auction`, `bands`, `bust`, `aside` (with `forest`) and `steps` have the rules of `trading.md`.
 //! [`rules`] names what each core version changed, `sound` which values of [`genesis`] can be a day,
 //! `memory` what the tables take.
 #![forbid(unsafe_code)]
@@ -20,6 +21,11 @@ pub mod act;
 mod acts;
 pub mod ahead;
 pub mod arena;
+mod aside;
+mod auction;
+mod bands;
+mod bust;
+mod calls;
 mod check;
 pub mod closing;
 pub mod command;
@@ -27,8 +33,10 @@ mod controls;
 pub mod event;
 #[allow(clippy::module_inception)] // the file is named after the thing, as the others are
 pub mod exchange;
+pub mod fees;
 #[cfg(test)]
 pub(crate) mod fixture;
+mod forest;
 pub mod genesis;
 mod market;
 pub mod mass;
@@ -50,6 +58,7 @@ mod state;
 pub mod snapshot;
 mod sound;
 pub mod state_hash;
+mod steps;
 mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;

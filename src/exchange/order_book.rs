@@ -5,7 +5,7 @@
 //! size, so a price far away costs one page, and a market that walks takes pages where it goes and
 //! leaves the empty ones behind: nothing is ever re-centred or copied. The last pages of the pool
 //! are kept for prices near the best, so that far prices cannot use up what the market needs. Every
-//! operation is O(1). Must not know sessions, accounts or events.
+//! operation is O(1). In a day with calls a price may have both sides, so each page has a twin for the offers. Must not know sessions, accounts or events.
 
 use super::arena::{Arena, NONE, Order};
 use super::page_map::{PageMap, WORD_BYTES};
@@ -51,6 +51,8 @@ pub struct OrderBook {
     level_max: u32,
     table: Vec<u16>,
     pages: Table<Page>,
+    /// By side: how far behind a page of the pool its levels stand.
+    twin: [usize; 2],
     free: Vec<u16>,
     /// Pages that the pool counts beyond those of the band: they exist only as a number.
     spare: usize,
@@ -89,7 +91,7 @@ impl OrderBook {
     ) -> OrderBook {
         let pages = OrderBook::pages_of(&ladder, price_min, price_max, pages_max);
         let pages = Table::new(pages, Page::EMPTY);
-        OrderBook::with_pages(ladder, (price_min, price_max), pages_max, pages)
+        OrderBook::with_pages(ladder, (price_min, price_max), pages_max, pages, false)
     }
 
     /// Pages that a book needs, parameters of [`OrderBook::with_ladder`]: those beyond the band's could never be
@@ -105,13 +107,15 @@ impl OrderBook {
         pages_max.min(page(price_max) + 1 - page(price_min)) as usize
     }
 
-    /// As [`OrderBook::with_ladder`], in `pages` empty pages ([`OrderBook::pages_of`]).
+    /// As [`OrderBook::with_ladder`], in `pages` empty pages ([`OrderBook::pages_of`]). `may_cross`: twice as many.
     pub(super) fn with_pages(
         ladder: Ladder,
         (price_min, price_max): (Price, Price),
         pages_max: u32,
         pages: Table<Page>,
+        may_cross: bool,
     ) -> OrderBook {
+        let pool = pages.len() >> u8::from(may_cross);
         let (level_min, level_max) = (ladder.floor(price_min), ladder.floor(price_max));
         let first_page = level_min / PAGE_LEVELS;
         let band = level_max / PAGE_LEVELS - first_page + 1;
@@ -122,16 +126,24 @@ impl OrderBook {
             level_min,
             level_max,
             table: vec![NO_PAGE; band as usize],
-            free: (0..pages.len() as u16).rev().collect(),
-            spare: pages_max as usize - pages.len(),
+            free: (0..pool as u16).rev().collect(),
+            spare: pages_max as usize - pool,
+            twin: [0, pages.len() - pool],
             pages,
             map: [PageMap::new(band), PageMap::new(band)],
         }
     }
 
     /// A book that [`OrderBook::narrow`] can give any prices, with a pool of `pages` pages.
-    pub(super) fn spare(pages: u32) -> OrderBook {
-        OrderBook::new(1, Price(0), Price(LEVELS_MAX), pages)
+    pub(super) fn spare(pages: u32, may_cross: bool) -> OrderBook {
+        let all = Table::new((pages as usize) << u8::from(may_cross), Page::EMPTY);
+        OrderBook::with_pages(
+            Ladder::new(1, &[]),
+            (Price(0), Price(LEVELS_MAX)),
+            pages,
+            all,
+            may_cross,
+        )
     }
 
     /// Makes a spare book that of the multiples of `tick` in `price_min..=price_max`. Does not allocate.
@@ -161,8 +173,20 @@ impl OrderBook {
     /// Best price of `side` and its shares. O(1).
     pub fn best(&self, side: Side) -> Option<(Price, u64)> {
         let level = self.best_level(side)?;
-        let quantity = self.page(level)?.level(level).quantity;
+        let quantity = self.page(side, level)?.level(level).quantity;
         Some((self.price(level), quantity))
+    }
+
+    /// Slot of the order of `side` that trades first. O(1).
+    #[inline]
+    pub(super) fn first(&self, side: Side) -> Option<u32> {
+        let level = self.best_level(side)?;
+        Some(self.page(side, level)?.level(level).head)
+    }
+
+    /// The level of the band that is nearest to `level`.
+    pub(super) fn nearest(&self, level: u32) -> u32 {
+        level.clamp(self.level_min, self.level_max)
     }
 
     /// Price of a level of this book's band.
@@ -190,13 +214,17 @@ impl OrderBook {
         self.table[self.page_number(level) as usize] != NO_PAGE || self.pool_has_room(level)
     }
 
+    fn pool(&self) -> usize {
+        self.pages.len() - self.twin[1]
+    }
+
     /// True when the pool would give a page for `level`.
     #[cold]
     #[inline(never)]
     fn pool_has_room(&self, level: u32) -> bool {
         let number = level / PAGE_LEVELS;
         let free = self.free.len() + self.spare;
-        if self.pages.len() + self.spare <= RESERVE_FROM || free > RESERVED_PAGES {
+        if self.pool() + self.spare <= RESERVE_FROM || free > RESERVED_PAGES {
             return free > 0;
         }
         let near = |best: u32| best != NONE && (best / PAGE_LEVELS).abs_diff(number) <= NEAR_PAGES;
@@ -210,7 +238,7 @@ impl OrderBook {
     }
 
     /// True when the best bid is not below the best offer.
-    pub(super) fn is_crossed(&self) -> bool {
+    fn is_crossed(&self) -> bool {
         self.best[0] != NONE && self.best[1] != NONE && self.best[0] >= self.best[1]
     }
 
@@ -230,7 +258,7 @@ impl OrderBook {
         if *at == NO_PAGE {
             *at = self.free.pop().expect("has_room was asked");
         }
-        let page = &mut self.pages[*at as usize];
+        let page = &mut self.pages[(*at as usize).wrapping_add(self.twin[side.index()])];
         let map = &mut self.map[side.index()];
         *page.block_mut(side, level) += open.0 as u64;
         *map.shares_mut(number) += open.0 as u64;
@@ -309,23 +337,29 @@ impl OrderBook {
     /// True when at least `quantity` shares rest for an incoming order of `side` with `limit` (inside the band).
     /// Looks at 32 levels and 32 pages at most, however many there are, and at a number for each 64 pages of the band.
     pub fn available(&self, side: Side, limit: u32, quantity: Quantity) -> bool {
-        let maker_side = side.opposite();
-        let number = self.page_number(limit);
-        let here = match self.table[number as usize] {
-            NO_PAGE => 0,
-            at => self.pages[at as usize].quantity_to(maker_side, limit),
-        };
-        let wanted = quantity.0 as u64;
-        here >= wanted || {
-            let of_page = |n: u32| self.pages[self.table[n as usize] as usize].quantity(maker_side);
-            here + self.map[maker_side.index()].shares_before(maker_side, number, of_page) >= wanted
-        }
+        self.shares_to(side.opposite(), limit) >= u64::from(quantity.0)
+    }
+
+    /// Shares of `side` that accept the price of `level`, or of the nearest level of the band. Cost: as
+    /// [`OrderBook::available`].
+    pub(super) fn shares_to(&self, side: Side, level: u32) -> u64 {
+        let level = self.nearest(level);
+        let here = self.page(side, level).map_or(0, |page| page.quantity_to(side, level));
+        let first = |number: u32| (number + self.first_page) * PAGE_LEVELS;
+        let of_page = |number| self.page(side, first(number)).map_or(0, |page| page.quantity(side));
+        here + self.map[side.index()].shares_before(side, self.page_number(level), of_page)
+    }
+
+    /// The side whose orders stand at `level` if the book is not crossed.
+    #[inline(always)]
+    fn side_at(&self, level: u32) -> Side {
+        select_unpredictable(self.best[0] != NONE && level <= self.best[0], Side::Buy, Side::Sell)
     }
 
     /// Asks for the lines that an order at `level` touches, if it is inside the band.
     #[inline(always)]
     pub(super) fn soon(&self, level: u32) {
-        if let Some(page) = self.page(level) {
+        if let Some(page) = self.page(self.side_at(level), level) {
             page.soon(level);
         }
     }
@@ -333,28 +367,28 @@ impl OrderBook {
     /// Youngest order at `level`, [`NONE`] without. Only for asking ahead.
     #[inline(always)]
     pub(super) fn tail(&self, level: u32) -> u32 {
-        self.page(level).map_or(NONE, |page| page.level(level).tail)
+        self.page(self.side_at(level), level).map_or(NONE, |page| page.level(level).tail)
     }
 
     /// Levels of `side` with orders, best first.
     fn level_indexes(&self, side: Side) -> impl Iterator<Item = u32> + '_ {
         std::iter::successors(self.best_level(side), move |&level| {
             let number = level / PAGE_LEVELS;
-            let page = self.page(level)?;
+            let page = self.page(side, level)?;
             if let Some(offset) = page.next_worse(side, level) {
                 return Some(number * PAGE_LEVELS + offset);
             }
             let map = &self.map[side.index()];
             let number = map.next_worse(side, number - self.first_page)? + self.first_page;
             let first = number * PAGE_LEVELS;
-            Some(first + self.page(first)?.best(side)?)
+            Some(first + self.page(side, first)?.best(side)?)
         })
     }
 
     /// Slots of the orders of `side` in price-time order.
     pub fn slots<'a>(&'a self, arena: &'a Arena, side: Side) -> impl Iterator<Item = u32> + 'a {
         self.level_indexes(side).flat_map(move |level| {
-            let head = self.page(level).map_or(NONE, |page| page.level(level).head);
+            let head = self.page(side, level).map_or(NONE, |page| page.level(level).head);
             queue(arena, head)
         })
     }
@@ -366,7 +400,7 @@ impl OrderBook {
         side: Side,
     ) -> impl Iterator<Item = LevelView> + 'a {
         self.level_indexes(side).filter_map(move |level| {
-            let queue_of = self.page(level)?.level(level);
+            let queue_of = self.page(side, level)?.level(level);
             let count = queue(arena, queue_of.head).count() as u32;
             Some(LevelView { price: self.price(level), quantity: queue_of.quantity, count })
         })
@@ -379,9 +413,9 @@ impl OrderBook {
     }
 
     #[inline(always)]
-    fn page(&self, level: u32) -> Option<&Page> {
-        let at = *self.table.get(self.page_number(level) as usize)?;
-        self.pages.get(at as usize)
+    fn page(&self, side: Side, level: u32) -> Option<&Page> {
+        let at = *self.table.get(self.page_number(level) as usize).filter(|&&at| at != NO_PAGE)?;
+        self.pages.get(at as usize + self.twin[side.index()])
     }
 
     /// Lets `change` take shares off a level that has orders, and return how many. Then updates totals, bitmaps, best
@@ -389,7 +423,8 @@ impl OrderBook {
     #[inline(always)]
     fn take_off(&mut self, side: Side, level: u32, change: impl FnOnce(&mut Level) -> Quantity) {
         let number = self.page_number(level);
-        let page = &mut self.pages[self.table[number as usize] as usize];
+        let at = (self.table[number as usize] as usize).wrapping_add(self.twin[side.index()]);
+        let page = &mut self.pages[at];
         let shares = change(page.level_mut(level)).0 as u64;
         debug_assert!(page.level(level).head != NONE || page.level(level).quantity == 0);
         *page.block_mut(side, level) -= shares;
@@ -408,7 +443,7 @@ impl OrderBook {
     fn page_emptied(&mut self, side: Side, number: u32) {
         self.map[side.index()].clear(number);
         let at = self.table[number as usize];
-        if self.pages[at as usize].is_empty() {
+        if self.twin.iter().all(|twin| self.pages[at as usize + twin].is_empty()) {
             self.table[number as usize] = NO_PAGE;
             self.free.push(at);
         }
@@ -417,7 +452,7 @@ impl OrderBook {
 
     fn find_best(&self, side: Side) -> u32 {
         let Some(number) = self.map[side.index()].best(side) else { return NONE };
-        let page = &self.pages[self.table[number as usize] as usize];
+        let page = &self.pages[self.table[number as usize] as usize + self.twin[side.index()]];
         let offset = page.best(side).expect("page in the map has orders");
         (number + self.first_page) * PAGE_LEVELS + offset
     }
@@ -429,13 +464,13 @@ impl OrderBook {
         let mut pages_in_use = 0;
         let mut best = [NONE; 2];
         let mut shares = [0; 2];
-        for (number, &at) in self.table.iter().enumerate() {
-            if at == NO_PAGE {
-                continue;
-            }
-            pages_in_use += 1;
-            let page = &self.pages[at as usize];
-            assert!(!page.is_empty(), "empty page {number} was not freed");
+        let twins = &self.twin[..if self.twin[1] == 0 { 1 } else { 2 }];
+        let used = self.table.iter().enumerate().filter(|&(_, &at)| at != NO_PAGE);
+        for ((number, &at), &twin) in used.flat_map(|page| twins.iter().map(move |t| (page, t))) {
+            pages_in_use += usize::from(twin == 0);
+            let page = &self.pages[at as usize + twin];
+            let is_used = twins.iter().any(|twin| !self.pages[at as usize + twin].is_empty());
+            assert!(is_used, "empty page {number} was not freed");
             let mut totals = [0u64; 2];
             let mut marked = Page::EMPTY;
             for offset in 0..PAGE_LEVELS {
@@ -450,8 +485,13 @@ impl OrderBook {
                     assert_eq!(order.price, self.price(index), "price and level differ");
                     assert_eq!(order.previous, previous, "queue link");
                     assert!(order.open.0 > 0, "order without open shares rests");
-                    assert!(order.reference >= reference, "queue out of time order");
-                    reference = order.reference;
+                    assert!(order.rank() >= reference, "queue out of time order");
+                    assert_eq!(
+                        self.twin[order.side.index()],
+                        twin,
+                        "order in the other side's page"
+                    );
+                    reference = order.rank();
                     previous = slot;
                     quantity += order.open.0 as u64;
                     totals[order.side.index()] += order.open.0 as u64;
@@ -471,19 +511,18 @@ impl OrderBook {
                 shares[side.index()] += totals[side.index()];
             }
             assert!(page.same_marks(&marked), "bitmaps of a page");
-            for side in [Side::Buy, Side::Sell] {
+            for side in [Side::Buy, Side::Sell].into_iter().filter(|s| self.twin[s.index()] == twin)
+            {
                 let mapped = self.map[side.index()].contains(number as u32);
                 assert_eq!(mapped, page.best(side).is_some(), "map of pages");
             }
         }
-        assert_eq!(pages_in_use + self.free.len(), self.pages.len(), "pages lost");
+        assert_eq!(pages_in_use + self.free.len(), self.pool(), "pages lost");
         assert_eq!(self.best, best, "best prices");
         for side in [Side::Buy, Side::Sell] {
             assert_eq!(self.map[side.index()].shares(), shares[side.index()], "shares of a side");
         }
-        if best[0] != NONE && best[1] != NONE {
-            assert!(best[0] < best[1], "book is crossed");
-        }
+        assert!(self.twin[1] != 0 || !self.is_crossed(), "book is crossed");
         orders
     }
 }

@@ -4,20 +4,33 @@
 //! session lists together, and emits what happened. The order of the steps is the order of the events
 //! in `exchange.md`. Each is O(1) plus O(1) per match.
 
+mod carried;
+mod fill;
 mod one_by_one;
+mod resting;
 
-use super::arena::{Order, order_ref};
-use super::command::{Cancel, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, Mode, Phase, Replace};
+pub(super) use carried::{carried, enter_carried, outlives_day};
+pub(super) use fill::pair;
+pub(super) use resting::enter_stop;
+
+use super::arena::{Order, kind, order_ref};
+use super::aside::Extra;
+use super::calls::Stage;
+use super::command::{Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, Mode, Replace};
 use super::controls::barred;
 use super::event::*;
 use super::order_book::Match;
 use super::output::Output;
-use super::risk::{self, Limit, Terms};
+use super::risk::{self, Arrival, Limit, Shape, Terms};
 use super::rules::Rules;
 use super::state::State;
-use super::state_hash::order_key;
+use super::state_hash::{self, order_key};
 use crate::planted::{self, Bug};
 use crate::types::*;
+use resting::Place;
+
+/// Among an order's options: it was entered with the shares that earn the rate for large orders.
+pub(super) const OPTION_LARGE: u8 = 1 << 6;
 
 /// An accepted order while it is worked.
 struct Incoming {
@@ -28,7 +41,7 @@ struct Incoming {
     symbol: Symbol,
     capacity: u8,
     cross: u8,
-    /// Its flags, as far as they are [`FLAGS_OPTIONS`].
+    /// Its flags, as far as they are [`FLAGS_OPTIONS`], and [`OPTION_LARGE`].
     options: u8,
     /// Executed in the chain before it.
     executed: Quantity,
@@ -39,6 +52,24 @@ impl Incoming {
     #[inline(always)]
     fn order_ref(&self) -> OrderRef {
         order_ref(self.reference, self.slot)
+    }
+
+    /// An ordinary order with `open` of its shares, in no list yet.
+    #[inline(always)]
+    fn order(&self, open: Quantity) -> Order {
+        let Terms { locate, account, side, quantity, limit, .. } = self.terms;
+        Order {
+            level: limit.level().unwrap_or(0),
+            urn: self.urn,
+            session: self.session,
+            account,
+            capacity: self.capacity,
+            cross: self.cross,
+            options: self.options,
+            executed: Quantity(self.executed.0 + quantity.0 - open.0),
+            reference: self.reference,
+            ..Order::new(locate, side, limit.price(), open)
+        }
     }
 
     /// Canceled for `decrement` shares that never rested.
@@ -56,7 +87,7 @@ impl Incoming {
             zero: 0,
             by: cause.by as u8,
             capacity: self.capacity,
-            refused: 0,
+            refused: cause.refused.map_or(0, |reason| reason.0 & 0xFF),
             received,
         }
     }
@@ -82,8 +113,11 @@ const BY_CLIENT: Cause = Cause::new(CancelReason::User, CanceledBy::Client);
 /// The session's rate does not allow a replace.
 const BY_THROTTLE: Cause = Cause::new(CancelReason::System, CanceledBy::Throttle);
 
-/// What an immediate order could not trade.
-const IMMEDIATE: Cause = Cause::new(CancelReason::Immediate, CanceledBy::Terms);
+/// A post-only order would trade, or its symbol is in a call.
+pub(super) const WOULD_TRADE: Cause =
+    Cause { reason: CancelCode::POST_ONLY, by: CanceledBy::Terms, refused: None };
+/// What an immediate order, or one for an auction, could not trade.
+pub(super) const IMMEDIATE: Cause = Cause::new(CancelReason::Immediate, CanceledBy::Terms);
 /// What a market order could not trade.
 const BEYOND_PROTECTION: Cause = Cause::new(CancelReason::Collar, CanceledBy::Terms);
 
@@ -104,34 +138,75 @@ pub(super) fn enter<S: EventSink>(
     session: SessionSlot,
     m: &Enter,
 ) {
-    match risk::check_enter(state, out.sessions.row(session), m, out.rules, false) {
-        Ok(terms) => accept(state, out, session, m, terms),
-        Err(reason) => enter_refused(state, out, session, m, reason),
+    match risk::check_enter(state, out.sessions.row(session), m) {
+        Some(terms) => {
+            let incoming = accept(state, out, session, m, terms, None);
+            work(state, out, &incoming);
+        }
+        None => enter_any(state, out, session, m, &Conditions::NONE),
     }
 }
 
-/// An order that failed a check, or that needs the checks of `controls`. A call of these on the usual way would cost
-/// every order its registers.
-#[cold]
+/// A new order that needs the full checks. A call of these on the usual way would cost every order its registers.
 #[inline(never)]
-fn enter_refused<S: EventSink>(
+#[cold]
+pub(super) fn enter_any<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Enter,
-    reason: RejectCode,
+    conditions: &Conditions,
 ) {
-    let checked = match reason {
-        risk::GUARDED => risk::check_enter(state, out.sessions.row(session), m, out.rules, true),
-        _ => Err(reason),
-    };
+    let (row, arrival) = (out.sessions.row(session), Arrival::New(out.time()));
+    let checked = risk::check_entry(state, row, m)
+        .and_then(|()| risk::check_order(state, row, (m, conditions), arrival, out.rules));
     match checked {
-        Ok(terms) => accept(state, out, session, m, terms),
+        Ok((terms, shape)) => {
+            let incoming =
+                accept(state, out, session, m, terms, Some((&shape, conditions, OrderRef(0))));
+            one_by_one::work(state, out, &incoming, &shape, true);
+        }
         Err(reason) => reject_enter(state, out, session, m, reason),
     }
 }
 
-/// A new order that has passed every check.
+/// True when the answer to an order also puts it on the feed.
+#[inline(always)]
+fn is_on_book(terms: &Terms, shape: Option<&Shape>) -> bool {
+    terms.day && !terms.crosses && !shape.is_some_and(|shape| shape.is(kind::APART))
+}
+
+/// For an order that had the full checks: says its conditions, if it has any. Returns its [`OPTION_LARGE`].
+fn say_conditions<S: EventSink>(
+    state: &State,
+    out: &mut Output<'_, S>,
+    (session, urn, order_ref): (SessionSlot, Urn, OrderRef),
+    (terms, shape, earlier): (&Terms, &Shape, OrderRef),
+) -> u8 {
+    if shape.is(!kind::POSTED) {
+        let (Extra { expires, last_date, peak, stop, .. }, limit) =
+            (shape.extra, terms.limit.price());
+        let zero = [0; 2];
+        out.note(Conditioned {
+            order_ref,
+            earlier,
+            expires,
+            last_date,
+            peak,
+            stop,
+            limit,
+            urn,
+            session,
+            zero,
+        });
+    }
+    let fees = state.trading.fees.as_ref();
+    let large = fees.map_or(0, |fees| fees.of_firm(state.wallet.firm(terms.account)).large_shares);
+    if (1..=terms.quantity.0).contains(&large) { OPTION_LARGE } else { 0 }
+}
+
+/// Accepts a new order that has passed every check. `full`: after the full checks its shape, its conditions as they were
+/// sent, and its reference on the day before.
 #[inline(always)]
 fn accept<S: EventSink>(
     state: &mut State,
@@ -139,10 +214,20 @@ fn accept<S: EventSink>(
     session: SessionSlot,
     m: &Enter,
     terms: Terms,
-) {
+    full: Option<(&Shape, &Conditions, OrderRef)>,
+) -> Incoming {
     let slot = state.books.arena.take().expect("capacity was checked");
     let reference = state.books.next_reference();
-    let on_book = terms.day && !terms.crosses;
+    let on_book = is_on_book(&terms, full.map(|full| full.0));
+    let large = full.map_or(0, |(shape, _, earlier)| {
+        say_conditions(
+            state,
+            out,
+            (session, m.urn, order_ref(reference, slot)),
+            (&terms, shape, earlier),
+        )
+    });
+    let (echo, min_quantity) = full.and_then(|full| full.1.echo()).unwrap_or((0, m.min_quantity));
     let accepted = Accepted {
         order_ref: order_ref(reference, slot),
         urn: m.urn,
@@ -160,14 +245,14 @@ fn accept<S: EventSink>(
         cross: m.cross,
         state: b'L',
         on_book: on_book as u8,
-        flags: m.flags,
+        flags: m.flags | echo,
         zero: 0,
         account_name: m.account,
-        min_quantity: m.min_quantity,
+        min_quantity,
         received: out.received,
     };
     out.report(session, on_book, accepted);
-    let incoming = Incoming {
+    Incoming {
         slot,
         reference,
         session,
@@ -175,11 +260,10 @@ fn accept<S: EventSink>(
         symbol: m.symbol,
         capacity: m.capacity,
         cross: m.cross,
-        options: m.flags & FLAGS_OPTIONS,
+        options: m.flags & FLAGS_OPTIONS | large,
         executed: Quantity(0),
         terms,
-    };
-    work(state, out, &incoming);
+    }
 }
 
 /// Rests an accepted order, or lets it trade.
@@ -199,38 +283,25 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Inc
 fn trade<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
     let terms = &incoming.terms;
     let quantity = terms.quantity;
+    let special = incoming.options != 0
+        || state.market.symbol(terms.locate).careful
+        || state.market.roster.matches_max != 0
+        || state.wallet.prevents(terms.account);
+    if special {
+        return one_by_one::work(state, out, incoming, &Shape::PLAIN, true);
+    }
     state.wallet.accept(terms.account, terms.locate, quantity);
     let left = match terms.limit {
         Limit::Price(_, level) | Limit::Protected(_, level) if terms.crosses => {
-            let special = incoming.options != 0
-                || state.market.roster.matches_max != 0
-                || state.wallet.prevents(terms.account);
-            if special && out.rules.acts() {
-                return one_by_one::trade(state, out, Incoming { ..*incoming }, level);
-            }
             let some_do = planted::is(Bug::FillOrKillInPart);
             if terms.fill_or_kill && !some_do && !available(state, terms, level) {
                 return discard(state, out, incoming, quantity, IMMEDIATE);
             }
-            execute(state, out, incoming, level, quantity, quantity)
+            execute(state, out, incoming, level)
         }
         _ => quantity,
     };
-    finish(state, out, incoming, left);
-}
-
-/// Rests or drops the shares that are `left` after the matches.
-#[inline(always)]
-fn finish<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    incoming: &Incoming,
-    left: Quantity,
-) {
-    let terms = &incoming.terms;
-    if left.0 == 0 {
-        state.books.arena.give_back(incoming.slot);
-    } else if terms.day {
+    if left.0 > 0 && terms.day {
         rest(state, out, incoming, left, false);
         out.public(Rested {
             order_ref: incoming.order_ref(),
@@ -241,6 +312,22 @@ fn finish<S: EventSink>(
             side: terms.side,
             zero: 0,
         });
+    } else {
+        end(state, out, incoming, left);
+    }
+}
+
+/// Ends an order that does not rest, with the shares that are `left` after its matches.
+#[inline(always)]
+fn end<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    incoming: &Incoming,
+    left: Quantity,
+) {
+    let terms = &incoming.terms;
+    if left.0 == 0 {
+        state.books.arena.give_back(incoming.slot);
     } else if terms.fill_or_kill || matches!(terms.limit, Limit::Price(..)) {
         discard(state, out, incoming, left, IMMEDIATE);
     } else {
@@ -251,23 +338,20 @@ fn finish<S: EventSink>(
 /// Fill or kill: can all of it trade?
 #[inline(never)]
 fn available(state: &State, terms: &Terms, level: u32) -> bool {
-    let book = state.books.book(terms.locate).expect("locate was checked");
-    book.available(terms.side, level, terms.quantity)
+    state.book(terms.locate).available(terms.side, level, terms.quantity)
 }
 
-/// Matches up to `level`, and at most `quantity` of the `open` shares; emits both executions of each match; returns the
-/// shares left.
+/// Matches ordinary orders up to `level`; emits both executions of each match; returns the shares left.
 #[inline(always)]
 fn execute<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     incoming: &Incoming,
     level: u32,
-    mut open: Quantity,
-    quantity: Quantity,
 ) -> Quantity {
     let State { market, books, wallet, index, orders_sum, .. } = state;
-    let Terms { locate, account, side, .. } = incoming.terms;
+    let Terms { locate, account, side, quantity, .. } = incoming.terms;
+    let mut open = quantity;
     let mut price = Price(0);
     let mut paid = Notional(0);
     let left = books.take(
@@ -346,18 +430,7 @@ fn rest<S: EventSink>(
     open: Quantity,
     is_new: bool,
 ) {
-    let Terms { locate, account, side, quantity, limit, .. } = incoming.terms;
-    let Limit::Price(price, level) = limit else { unreachable!("only limit orders rest") };
-    let mut order = Order::new(locate, side, price, open);
-    order.level = level;
-    order.urn = incoming.urn;
-    order.session = incoming.session;
-    order.account = account;
-    order.capacity = incoming.capacity;
-    order.cross = incoming.cross;
-    order.options = incoming.options;
-    order.executed = Quantity(incoming.executed.0 + quantity.0 - open.0);
-    order.reference = incoming.reference;
+    let mut order = incoming.order(open);
     state.wallet.hold(&order, is_new);
     let key = order_key(incoming.order_ref());
     state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(open.0 as u64));
@@ -393,9 +466,11 @@ pub(super) fn replace<S: EventSink>(
     let live = state.index.get(&state.books.arena, session, m.old_urn);
     let Some(old_slot) = live.filter(|_| m.urn > row.last_urn) else { return };
     let old = *state.books.arena.order(old_slot);
+    let symbol = state.market.symbol(old.locate);
     let refused = if row.entry_closed {
         Some(RejectReason::DestinationClosed.into())
-    } else if state.market.phase != Phase::Open || state.market.symbol(old.locate).halted {
+    } else if !risk::is_open(state, Some(old.locate)) || symbol.halted || symbol.stage >= Stage::Due
+    {
         Some(RejectReason::ReplaceNotAllowed.into())
     } else if let Some(reason) = state.market.mode.refuses() {
         Some(reason.into())
@@ -407,18 +482,74 @@ pub(super) fn replace<S: EventSink>(
         row.last_urn = m.urn;
         return reject_replace(state, out, session, m, &old, reason);
     }
-    let terms = match risk::check_replace(state, row, &old, m, out.rules) {
-        Ok(terms) => terms,
-        Err(reason) => {
-            let cause = Cause { refused: Some(reason), ..BY_CLIENT };
-            return cancel_all(state, out, old_slot, cause);
-        }
+    let Some(terms) = risk::check_replace(state, row, &old, m) else {
+        return replace_any(state, out, old_slot, m);
     };
-    out.sessions.row_mut(session).last_urn = m.urn;
     unrest(state, out, old_slot, &old);
+    let incoming = accept_replace(state, out, (old_slot, &old), m, terms, None);
+    work(state, out, &incoming);
+}
+
+/// What a replace of `old` asks for, as a new order.
+fn as_new(state: &State, old: &Order, m: &Replace) -> Enter {
+    Enter {
+        urn: m.urn,
+        quantity: risk::open_after(old, m),
+        price: m.price,
+        symbol: state.market.symbol(old.locate).spec.symbol,
+        account: state.market.account_name(old.account),
+        min_quantity: Quantity(0),
+        cl_ord_id: m.cl_ord_id,
+        side: old.side.letter(),
+        tif: m.tif,
+        display: m.display,
+        capacity: old.capacity,
+        iso: m.iso,
+        cross: old.cross,
+        flags: FLAG_ACCOUNT | old.options & FLAGS_OPTIONS,
+        zero: [0; 3],
+    }
+}
+
+/// Outcomes 2 and 4 of a replace that needs the full checks.
+#[cold]
+#[inline(never)]
+fn replace_any<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, m: &Replace) {
+    let old = *state.books.arena.order(slot);
+    let (extra, row) = (state.aside.extra(slot, &old), out.sessions.row(old.session));
+    let order =
+        (&as_new(state, &old, m), &Conditions { peak: extra.peak, stop: extra.stop, until: 0 });
+    match risk::check_order(state, row, order, Arrival::Replace(&old, &extra), out.rules) {
+        Ok((terms, shape)) => {
+            let shown = resting::shrink(state, out.sessions, slot, old.shares());
+            resting::withdraw(out, slot, &old, shown);
+            let incoming = accept_replace(state, out, (slot, &old), m, terms, Some(&shape));
+            one_by_one::work(state, out, &incoming, &shape, old.is_plain());
+        }
+        Err(reason) => cancel_all(state, out, slot, Cause { refused: Some(reason), ..BY_CLIENT }),
+    }
+}
+
+/// Accepts a replace whose old order has left. `shape`: after the full checks.
+#[inline(always)]
+fn accept_replace<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    (old_slot, old): (u32, &Order),
+    m: &Replace,
+    terms: Terms,
+    shape: Option<&Shape>,
+) -> Incoming {
+    let (session, was_plain) = (old.session, shape.is_none() || old.is_plain());
+    out.sessions.row_mut(session).last_urn = m.urn;
     let slot = state.books.arena.take().expect("the old order's slot is free");
     let reference = state.books.next_reference();
-    let on_book = terms.day && !terms.crosses;
+    let on_book = was_plain && is_on_book(&terms, shape);
+    let options = shape.map_or(old.options, |shape| {
+        let names = (session, m.urn, order_ref(reference, slot));
+        old.options & FLAGS_OPTIONS
+            | say_conditions(state, out, names, (&terms, shape, OrderRef(0)))
+    });
     let symbol = state.market.symbol(terms.locate).spec.symbol;
     let replaced = Replaced {
         old_ref: old.order_ref(old_slot),
@@ -442,9 +573,9 @@ pub(super) fn replace<S: EventSink>(
         zero: [0; 2],
         received: out.received,
     };
-    // On the feed either way: U, or D of the old order.
-    out.report(session, true, replaced);
-    let incoming = Incoming {
+    // On the feed U, or D of the old order.
+    out.report(session, was_plain, replaced);
+    Incoming {
         slot,
         reference,
         session,
@@ -452,11 +583,10 @@ pub(super) fn replace<S: EventSink>(
         symbol,
         capacity: old.capacity,
         cross: old.cross,
-        options: old.options,
+        options,
         executed: old.executed,
         terms,
-    };
-    work(state, out, &incoming);
+    }
 }
 
 /// A cancel: down to the open shares that the client wants to keep.
@@ -470,13 +600,19 @@ pub(super) fn cancel<S: EventSink>(
     let Some(slot) = state.index.get(&state.books.arena, session, m.urn) else { return };
     let order = *state.books.arena.order(slot);
     let keep = m.quantity.0.saturating_sub(order.executed.0);
-    if keep >= order.open.0 {
+    if keep >= order.shares().0 {
         return;
     }
-    if state.market.mode == Mode::Halt {
+    if refuses_cancels(state, order.locate) {
         return out.report(session, false, CancelRefused { urn: m.urn });
     }
-    take_off(state, out, slot, &order, Quantity(order.open.0 - keep), BY_CLIENT);
+    take_off(state, out, slot, &order, Quantity(order.shares().0 - keep), BY_CLIENT);
+}
+
+#[inline(always)]
+fn refuses_cancels(state: &State, locate: Locate) -> bool {
+    state.market.mode == Mode::Halt
+        || (state.agenda.running > 0 && state.market.symbol(locate).stage >= Stage::Due)
 }
 
 /// Cancels `by` shares of a resting order and says so. `order` is a copy of it.
@@ -489,6 +625,9 @@ fn take_off<S: EventSink>(
     by: Quantity,
     cause: Cause,
 ) {
+    if order.kind != 0 {
+        return resting::take_off(state, out, slot, by, cause);
+    }
     let keep = Quantity(order.open.0 - by.0);
     if keep.0 == 0 {
         unrest(state, out, slot, order);
@@ -518,7 +657,7 @@ pub(super) fn cancel_replaced<S: EventSink>(
     m: &Replace,
 ) {
     let Some(slot) = state.index.get(&state.books.arena, session, m.old_urn) else { return };
-    if state.market.mode == Mode::Halt {
+    if refuses_cancels(state, state.books.arena.order(slot).locate) {
         return out.report(session, false, CancelRefused { urn: m.old_urn });
     }
     cancel_all(state, out, slot, BY_THROTTLE);
@@ -533,7 +672,7 @@ pub(super) fn cancel_all<S: EventSink>(
     cause: Cause,
 ) {
     let order = *state.books.arena.order(slot);
-    take_off(state, out, slot, &order, order.open, cause);
+    take_off(state, out, slot, &order, order.shares(), cause);
 }
 
 /// Takes a resting order out of everything and frees its slot. `order` is a copy of it.

@@ -2,7 +2,7 @@
 //!
 //! A level is a queue of orders at one price. A page holds 512 neighbouring prices with one bitmap
 //! per side, so that the next price with orders is a few instructions away, and the shares of each 64 prices
-//! by side, so that fill-or-kill need not walk the levels. Both sides share a page: a price has bids or
+//! by side, so that fill-or-kill need not walk the levels. Both sides share a page in a day without calls: a price has bids or
 //! offers, never both, and a market that moves through a price finds its line warm. Must not know
 //! which page stands where; `order_book` does.
 

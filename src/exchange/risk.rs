@@ -1,11 +1,16 @@
-//! The checks before an order is accepted, in the order of `exchange.md`.
+//! The checks before an order is accepted.
 //!
-//! Consumes what a client sent, the symbol's rules, the account's limits and balances; produces the
-//! terms of a good order, or the first reason against it. Changes nothing. O(1).
+//! Consumes what a client sent, the symbol's rules, the account's limits and balances; produces the terms of a good order.
+//! The short checks here only say that an order is ordinary and good. Any other one goes to `full`, which has every check
+//! in the order of `exchange.md`, and the reasons. Changes nothing. O(1).
+
+mod full;
+
+pub(super) use full::*;
 
 use super::arena::Order;
-use super::command::{self, Enter, Phase, Replace};
-use super::controls;
+use super::command::{self, Enter, Mode, Phase, Replace};
+use super::event::Barred;
 use super::genesis::SymbolSpec;
 use super::order_book::OrderBook;
 use super::rules::Rules;
@@ -41,6 +46,15 @@ impl Limit {
             Limit::NoOpposite => Price(0),
         }
     }
+
+    /// The last level at which it trades.
+    #[inline(always)]
+    pub(super) fn level(self) -> Option<u32> {
+        match self {
+            Limit::Price(_, level) | Limit::Protected(_, level) => Some(level),
+            Limit::NoOpposite => None,
+        }
+    }
 }
 
 /// Terms of an order that passed every check.
@@ -59,138 +73,91 @@ pub(super) struct Terms {
     pub(super) crosses: bool,
 }
 
-/// Not a reason: the order must be checked again, `with_controls`.
-pub(super) const GUARDED: RejectCode = RejectCode(0);
-
-/// Checks a new order; `Err` is the reason of Rejected, or [`GUARDED`].
+/// The terms of a new order; `None` = it needs the full checks.
 #[inline(always)]
-pub(super) fn check_enter(
-    state: &State,
-    session: &Session,
-    m: &Enter,
-    rules: Rules,
-    with_controls: bool,
-) -> Result<Terms, RejectCode> {
-    use RejectReason as R;
-    if session.entry_closed || state.market.phase != Phase::Open {
-        return Err(R::DestinationClosed.into());
+pub(super) fn check_enter(state: &State, session: &Session, m: &Enter) -> Option<Terms> {
+    let market = &state.market;
+    if session.entry_closed || market.phase != Phase::Open || market.mode != Mode::Normal {
+        return None;
     }
-    if let Some(reason) = state.market.mode.refuses() {
-        return Err(reason.into());
+    let locate = market.locate(m.symbol)?;
+    let symbol = market.symbol(locate);
+    let side = Side::from_letter(m.side)?;
+    if symbol.halted | symbol.gated
+        || m.display != b'Y'
+        || !matches!(m.capacity, b'A' | b'P' | b'R' | b'O')
+        || m.iso != b'N'
+        || m.cross != b'N'
+        || !matches!(m.tif, DAY | IOC)
+        || !good_quantity(m.quantity, &symbol.spec)
+    {
+        return None;
     }
-    let locate = state.market.locate(m.symbol).ok_or(R::Symbol)?;
-    let symbol = state.market.symbol(locate);
-    if symbol.halted {
-        return Err(R::Halted.into());
+    let fill_or_kill = m.flags & (command::FLAG_MIN_QUANTITY | command::FLAG_POST_ONLY) != 0;
+    if fill_or_kill
+        && (m.tif != IOC || m.min_quantity != m.quantity || m.flags & command::FLAG_POST_ONLY != 0)
+    {
+        return None;
     }
-    let spec = &symbol.spec;
-    let side = Side::from_letter(m.side).ok_or(R::Side)?;
-    if !good_display(m.display, rules) {
-        return Err(R::Display.into());
+    let book = state.books.book(locate)?;
+    let limit = limit_of(book, &symbol.spec, side, m.price, m.tif)?;
+    let account = account_of(state, session, m)?;
+    if session.disabled | session.guarded | state.wallet.is_guarded(account) {
+        return None;
     }
-    if !matches!(m.capacity, b'A' | b'P' | b'R' | b'O') {
-        return Err(R::Other.into());
-    }
-    if m.iso != b'N' || m.cross != b'N' || !matches!(m.tif, DAY | IOC) {
-        return Err(not_offered(m.iso, m.cross, rules));
-    }
-    if !good_quantity(m.quantity, spec) {
-        return Err(R::Quantity.into());
-    }
-    let fill_or_kill = m.flags & command::FLAG_MIN_QUANTITY != 0 && m.min_quantity.0 != 0;
-    if fill_or_kill && (m.tif != IOC || m.min_quantity != m.quantity) {
-        return Err(if rules.standard_codes() {
-            RejectCode::MIN_QUANTITY
-        } else {
-            R::OrderType.into()
-        });
-    }
-    let book = state.books.book(locate).ok_or(R::Symbol)?;
-    let limit = check_price(book, spec, side, m.price, m.tif)?;
-    let account = if m.flags & command::FLAG_ACCOUNT == 0 {
-        session.default_account
-    } else {
-        let account = state.market.account(m.account).ok_or(R::FirmNotAuthorised)?;
-        if state.wallet.firm(account) != session.firm {
-            return Err(R::FirmNotAuthorised.into());
-        }
-        account
-    };
-    let day = m.tif == DAY;
-    let crosses = crosses(book, side, limit);
-    let quantity = m.quantity;
-    let mut terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill, crosses };
-    if with_controls {
-        terms = controls::check(state, session.disabled, terms, None)?;
-    } else if session.disabled | session.guarded | state.wallet.is_guarded(account) {
-        return Err(GUARDED);
-    }
-    check_money(state, &terms, None)?;
+    let (quantity, day, crosses) = (m.quantity, m.tif == DAY, crosses(book, side, limit));
+    let terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill, crosses };
+    check_money(state, &terms, limit.price(), None).ok()?;
     // One slot more than orders_max: an order that cannot rest finds one even in a full venue.
     let full = day && state.books.open_orders() >= state.orders_max;
-    if full || !has_room(state, book, &terms) {
-        return Err(R::ProcessingError.into());
-    }
-    Ok(terms)
+    (!full && has_room(state, book, &terms)).then_some(terms)
 }
 
-/// Checks a replace of the live order `old`; `Err` cancels it. The old order is still in its book.
+/// The terms of a replace of the live order `old`, which is still in its book; `None` = it needs the full checks.
 #[inline(always)]
 pub(super) fn check_replace(
     state: &State,
     session: &Session,
     old: &Order,
     m: &Replace,
-    rules: Rules,
-) -> Result<Terms, RejectCode> {
-    use RejectReason as R;
+) -> Option<Terms> {
     let (locate, side, account) = (old.locate, old.side, old.account);
-    let spec = &state.market.symbol(locate).spec;
-    if !good_display(m.display, rules) {
-        return Err(R::Display.into());
+    let symbol = state.market.symbol(locate);
+    let quantity = open_after(old, m);
+    if symbol.gated | session.guarded | state.wallet.is_guarded(account)
+        || old.kind != 0
+        || m.display != b'Y'
+        || m.iso != b'N'
+        || !matches!(m.tif, DAY | IOC)
+        || !good_quantity(quantity, &symbol.spec)
+    {
+        return None;
     }
-    if m.iso != b'N' || !matches!(m.tif, DAY | IOC) {
-        return Err(not_offered(m.iso, b'N', rules));
-    }
-    if m.quantity.0 >= QUANTITY_END || m.quantity <= old.executed {
-        return Err(R::Quantity.into());
-    }
-    let quantity = Quantity(m.quantity.0 - old.executed.0);
-    if !good_quantity(quantity, spec) {
-        return Err(R::Quantity.into());
-    }
-    let book = state.books.book(locate).ok_or(R::Symbol)?;
-    let limit = check_price(book, spec, side, m.price, m.tif)?;
-    let day = m.tif == DAY;
-    let crosses = crosses(book, side, limit);
-    let mut terms =
-        Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses };
-    if session.guarded | state.wallet.is_guarded(account) {
-        terms = controls::check(state, false, terms, Some(old))?;
-    }
-    check_money(state, &terms, Some(old))?;
-    if !has_room(state, book, &terms) {
-        return Err(R::ProcessingError.into());
-    }
-    Ok(terms)
+    let book = state.books.book(locate)?;
+    let limit = limit_of(book, &symbol.spec, side, m.price, m.tif)?;
+    let (day, crosses) = (m.tif == DAY, crosses(book, side, limit));
+    let terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses };
+    check_money(state, &terms, limit.price(), Some(old)).ok()?;
+    has_room(state, book, &terms).then_some(terms)
 }
 
-/// The reason against an order that is a sweep, for a cross, or has a time in force that is not offered: for
-/// the last the standard has no code but "other".
-#[cold]
-fn not_offered(iso: u8, cross: u8, rules: Rules) -> RejectCode {
-    match (iso, cross) {
-        _ if !rules.standard_codes() => RejectReason::OrderType.into(),
-        (b'N', b'N') => RejectReason::Other.into(),
-        (b'N', _) => RejectCode::CROSS,
-        _ => RejectCode::ISO,
-    }
-}
-
-/// Every order is shown: one that asks not to be is refused, but in days of core version 1.
+/// The open shares that a replace asks for; 0 if it asks for none, or for a total that is too large.
 #[inline(always)]
-fn good_display(letter: u8, rules: Rules) -> bool {
-    letter == b'Y' || (letter == b'N' && !rules.refuse_hidden_orders())
+pub(super) fn open_after(old: &Order, m: &Replace) -> Quantity {
+    Quantity(if m.quantity.0 < QUANTITY_END {
+        m.quantity.0.saturating_sub(old.executed.0)
+    } else {
+        0
+    })
+}
+
+/// Check 11: the account of an order, if it exists and belongs to the session's firm.
+#[inline(always)]
+pub(super) fn account_of(state: &State, session: &Session, m: &Enter) -> Option<AccountSlot> {
+    if m.flags & command::FLAG_ACCOUNT == 0 {
+        return Some(session.default_account);
+    }
+    state.market.account(m.account).filter(|&account| state.wallet.firm(account) == session.firm)
 }
 
 #[inline(always)]
@@ -200,21 +167,20 @@ fn good_quantity(quantity: Quantity, spec: &SymbolSpec) -> bool {
         && (spec.lot == 1 || quantity.0.is_multiple_of(spec.lot))
 }
 
-/// Checks 10: the price itself. `price` is the 8 bytes of the wire.
+/// Checks 10 of an ordinary order. `price` is the 8 bytes of the wire.
 #[inline(always)]
-fn check_price(
-    book: &OrderBook,
-    spec: &SymbolSpec,
-    side: Side,
-    price: u64,
-    tif: u8,
-) -> Result<Limit, RejectReason> {
-    if price == Price::MARKET.0 as u64 {
-        if tif != IOC {
-            return Err(RejectReason::Price);
-        }
-        return Ok(protection(book, spec, side));
+fn limit_of(book: &OrderBook, spec: &SymbolSpec, side: Side, price: u64, tif: u8) -> Option<Limit> {
+    if price != Price::MARKET.0 as u64 {
+        return check_price(book, spec, price).ok();
     }
+    let best = book.best_level(side.opposite());
+    let protected = |best| protection(book, spec, side, book.price(best));
+    (tif == IOC).then(|| best.map_or(Limit::NoOpposite, protected))
+}
+
+/// Checks 10b and 10c.
+#[inline(always)]
+fn check_price(book: &OrderBook, spec: &SymbolSpec, price: u64) -> Result<Limit, RejectReason> {
     if price == 0 || price > Price::MAX.0 as u64 {
         return Err(RejectReason::Price);
     }
@@ -226,11 +192,9 @@ fn check_price(
     Ok(Limit::Price(price, level))
 }
 
-/// How far a market order may trade: a distance from the best opposite price, inside the band.
+/// How far a market order may trade: a distance from the price `best`, inside the band.
 #[inline(never)]
-fn protection(book: &OrderBook, spec: &SymbolSpec, side: Side) -> Limit {
-    let Some(best) = book.best_level(side.opposite()) else { return Limit::NoOpposite };
-    let best = book.price(best);
+fn protection(book: &OrderBook, spec: &SymbolSpec, side: Side, best: Price) -> Limit {
     match side {
         Side::Buy => {
             let price = best.0.saturating_add(spec.protection).min(spec.price_max.0);
@@ -244,16 +208,21 @@ fn protection(book: &OrderBook, spec: &SymbolSpec, side: Side) -> Limit {
 }
 
 #[inline(always)]
-pub(super) fn crosses(book: &OrderBook, side: Side, limit: Limit) -> bool {
+fn crosses(book: &OrderBook, side: Side, limit: Limit) -> bool {
     match limit {
         Limit::Price(_, level) | Limit::Protected(_, level) => book.crosses(side, level),
         Limit::NoOpposite => false,
     }
 }
 
-/// Checks 12 and 13: limits, then funds. A replace frees what `old` held and counted.
+/// Checks 12 and 13: limits, then funds. A buy needs `held` for each share. A replace frees what `old` held and counted.
 #[inline(always)]
-fn check_money(state: &State, terms: &Terms, old: Option<&Order>) -> Result<(), RejectReason> {
+fn check_money(
+    state: &State,
+    terms: &Terms,
+    held: Price,
+    old: Option<&Order>,
+) -> Result<(), RejectReason> {
     use RejectReason as R;
     let Terms { locate, account, side, quantity, .. } = *terms;
     let wallet = &state.wallet;
@@ -265,15 +234,15 @@ fn check_money(state: &State, terms: &Terms, old: Option<&Order>) -> Result<(), 
     if limits.order_notional_max.0 != 0 && price.times(quantity) > limits.order_notional_max {
         return Err(R::MaxNotional);
     }
-    let freed_shares = old.map_or(0, |old| old.open.0 as u64);
+    let freed_shares = old.map_or(0, |old| old.shares().0 as u64);
     if limits.day_shares_max != 0 {
         let counted = wallet.day_shares(account, locate) - freed_shares;
         if counted + quantity.0 as u64 > limits.day_shares_max {
             return Err(R::VolumeLimit);
         }
     }
-    let freed = old.map_or(0, |old| needs(side, old.price, old.open));
-    let enough = wallet.free(account, locate, side) + freed >= needs(side, price, quantity);
+    let freed = old.map_or(0, |old| needs(side, old.held, old.shares()));
+    let enough = wallet.free(account, locate, side) + freed >= needs(side, held, quantity);
     if enough { Ok(()) } else { Err(R::AggregateExposure) }
 }
 

@@ -82,7 +82,8 @@ impl Rules {
         self.at_least(3)
     }
 
-    /// Acts of operators, mass cancel, the switch of order entry, post-only and self-match prevention exist.
+    /// Acts of operators, mass cancel, the switch of order entry, post-only and self-match prevention exist. So do
+    /// the rules of `trading.md`, as far as Genesis has them.
     #[inline(always)]
     pub fn acts(self) -> bool {
         self.at_least(3)

@@ -80,14 +80,21 @@ pub(super) struct Sessions {
     waiting_last: u16,
     /// Slot of the order that the first waiting sweep looks at next, [`NONE`] at the end of a session.
     pub(super) swept: u32,
+    /// Slot of the last order that the first waiting cancel on disconnect, or the day's end, has left open; or [`NONE`].
+    pub(super) passed: u32,
 }
 
 impl Sessions {
     /// Unbound sessions at the start of the day, with room for `most`. Allocates.
     pub(super) fn new(specs: &[SessionSpec], most: usize) -> Sessions {
         let rows = Vec::with_capacity(most);
-        let mut sessions =
-            Sessions { rows, waiting_first: NOBODY, waiting_last: NOBODY, swept: NONE };
+        let mut sessions = Sessions {
+            rows,
+            waiting_first: NOBODY,
+            waiting_last: NOBODY,
+            swept: NONE,
+            passed: NONE,
+        };
         specs.iter().for_each(|spec| sessions.add(spec));
         sessions
     }

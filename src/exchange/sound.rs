@@ -48,6 +48,8 @@ impl Genesis {
         ensure(openings == 0 || openings == self.accounts.len(), "openings by account")?;
         let later = references.len() + openings + self.tick_ranges.len();
         ensure(strict || later == 0, "values that core version 1 does not have")?;
+        ensure(self.rules()?.acts() || !self.trading.any(), "trading rules before core version 3")?;
+        self.trading_fault().map_or(Ok(()), |fault| Err(GenesisError::Inconsistent(fault)))?;
         self.check_admin()
     }
 

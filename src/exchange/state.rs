@@ -1,15 +1,23 @@
 //! What orders change: market, books, wallet and the index of live orders, as one value that the
 //! parts of the exchange hand to each other.
 //!
-//! Built by `exchange`, changed by `order_manager` and `mass`, read by `risk` and `check`. Holds no
+//! Built by `exchange`, changed by `order_manager`, `mass` and `steps`, read by `risk` and `check`. Holds no
 //! rule of its own.
 
 use super::act::Journal;
+use super::aside::Aside;
+use super::bands::{self, Window};
+use super::calls::Call;
+use super::command::Mode;
+use super::genesis::Trading;
 use super::market::Market;
 use super::matching::Books;
+use super::order_book::OrderBook;
 use super::order_index::OrderIndex;
+use super::steps::{self, Agenda};
 use super::sweep::Sweeps;
 use super::wallet::Wallet;
+use crate::types::*;
 
 /// The state behind every order.
 pub(super) struct State {
@@ -22,4 +30,74 @@ pub(super) struct State {
     pub(super) orders_max: u32,
     pub(super) journal: Journal,
     pub(super) sweeps: Sweeps,
+    /// The day's rules of `trading.md`.
+    pub(super) trading: Trading,
+    /// [`Trading::any`].
+    pub(super) has_trading: bool,
+    pub(super) seed: u64,
+    pub(super) aside: Aside,
+    pub(super) agenda: Agenda,
+    /// By locate - 1.
+    pub(super) calls: Vec<Call>,
+    /// By locate - 1.
+    pub(super) windows: Vec<Window>,
+    /// The prices with which the symbols of the index began the day.
+    pub(super) index_references: Vec<Price>,
+}
+
+impl State {
+    /// Gives the next symbol of the market what the rules of `trading.md` keep for each.
+    pub(super) fn add_symbol(&mut self) {
+        let locate = Locate(self.calls.len() as u16 + 1);
+        self.calls.push(Call::NONE);
+        self.windows.push(Window::new(self.trading.pauses.percent_of(locate) > 0));
+        self.agenda.busy.push(false);
+        self.aside.add_symbol();
+        bands::centre(self, locate, self.market.roster.listing(locate).reference);
+        steps::refresh(self, locate);
+    }
+
+    pub(super) fn locates(&self) -> impl Iterator<Item = Locate> + use<> {
+        (1..=self.calls.len() as u16).map(Locate)
+    }
+
+    /// True while mass cancels wait.
+    pub(super) fn is_frozen(&self) -> bool {
+        self.market.mode == Mode::Halt || self.agenda.running > 0
+    }
+
+    // Of a symbol of ours.
+
+    #[inline(always)]
+    pub(super) fn book(&self, locate: Locate) -> &OrderBook {
+        self.books.book(locate).expect("locate was checked")
+    }
+
+    pub(super) fn call(&self, locate: Locate) -> &Call {
+        &self.calls[usize::from(locate.0) - 1]
+    }
+
+    pub(super) fn call_mut(&mut self, locate: Locate) -> &mut Call {
+        &mut self.calls[usize::from(locate.0) - 1]
+    }
+
+    pub(super) fn window(&self, locate: Locate) -> &Window {
+        &self.windows[usize::from(locate.0) - 1]
+    }
+
+    pub(super) fn window_mut(&mut self, locate: Locate) -> &mut Window {
+        &mut self.windows[usize::from(locate.0) - 1]
+    }
+
+    /// Lowest and highest price of the moving band if it lay around `middle`.
+    pub(super) fn around(&self, locate: Locate, middle: Price) -> (Price, Price) {
+        let prices = self.market.roster.listing(locate).book;
+        self.book(locate).ladder().band(prices, middle, self.trading.pauses.percent_of(locate))
+    }
+
+    /// Cash that a buy of an account of ours holds for each share at this limit.
+    #[inline]
+    pub(super) fn held(&self, account: AccountSlot, limit: Price) -> Price {
+        self.trading.fees.as_ref().map_or(limit, |fees| fees.held(self.wallet.firm(account), limit))
+    }
 }

@@ -6,7 +6,7 @@
 
 use super::act::FirmName;
 use super::arena::NONE;
-use super::command::{MassCancel, Mode};
+use super::command::MassCancel;
 use super::controls::named_account;
 use super::event::*;
 use super::mass::STEP_ORDERS;
@@ -159,7 +159,7 @@ pub(super) fn of_session<S: EventSink>(
 
 fn begin<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut sweep: Sweep) {
     let first = sweep.first(out.sessions);
-    if state.market.mode != Mode::Halt && step(state, out, &mut sweep, first).is_none() {
+    if !state.is_frozen() && step(state, out, &mut sweep, first).is_none() {
         return;
     }
     let sweeps = &mut state.sweeps;

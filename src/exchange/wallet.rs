@@ -1,6 +1,6 @@
 //! The wallet: cash and shares of accounts, free and held.
 //!
-//! A resting buy order holds price x open in cash, a resting sell order its open shares. An incoming
+//! A resting buy order holds its price and highest fee for each open share, a resting sell order its open shares. An incoming
 //! order holds nothing while it is worked: nobody sees the state between two commands, so only what
 //! it paid and what rests of it is booked. Consumes checked amounts; keeps the entity sum of the state
 //! hash. Must not know books or sessions. Every operation of an order is O(1).
@@ -274,12 +274,21 @@ impl Wallet {
         }
     }
 
+    /// [`Wallet::free_of`], and what orders hold of it.
+    pub(super) fn all_of(&self, account: AccountSlot, asset: Option<Locate>) -> u64 {
+        let balance = match asset {
+            None => self.accounts[account.0 as usize].cash,
+            Some(locate) => self.positions[self.at(account, locate)].shares,
+        };
+        balance.free + balance.held
+    }
+
     /// True when all accounts together may have `amount` more cash, or with a symbol shares.
     pub(super) fn can_take(&self, asset: Option<Locate>, amount: u64) -> bool {
         amount <= TOTAL_MAX - self.totals[asset.map_or(0, |locate| locate.0 as usize)]
     }
 
-    /// A deposit, or below 0 a withdrawal, that [`Wallet::can_take`] or [`Wallet::free_of`] allows.
+    /// A deposit, or below 0 a withdrawal, or one side of a fee or a bust, that [`Wallet::can_take`] or [`Wallet::free_of`] allows.
     pub(super) fn transfer(&mut self, account: AccountSlot, asset: Option<Locate>, amount: i64) {
         let (balance, key) = match asset {
             None => (&mut self.accounts[account.0 as usize].cash, account_keys(account)[0]),
@@ -327,8 +336,8 @@ impl Wallet {
     /// which is then done here, on rows that are at hand.
     #[inline(always)]
     pub(super) fn hold(&mut self, order: &Order, is_new: bool) {
-        let Order { account, locate, side, price, open, .. } = *order;
-        let amount = needs(side, price, open);
+        let Order { account, locate, side, held, open, .. } = *order;
+        let amount = needs(side, held, open);
         let (a, p) = self.rows_mut(account, locate);
         let (firm, accepted) = (a.firm, if is_new { open.0 } else { 0 });
         a.open_orders = a.open_orders.wrapping_add(1);
@@ -345,8 +354,8 @@ impl Wallet {
     /// Frees what `quantity` of a resting order held; it no longer counts against the day. `is_gone`: the order leaves.
     #[inline(always)]
     pub(super) fn release(&mut self, order: &Order, quantity: Quantity, is_gone: bool) {
-        let Order { account, locate, side, price, .. } = *order;
-        let amount = needs(side, price, quantity);
+        let Order { account, locate, side, held, .. } = *order;
+        let amount = needs(side, held, quantity);
         let (a, p) = self.rows_mut(account, locate);
         let firm = a.firm;
         a.open_orders = a.open_orders.wrapping_sub(is_gone.into());

@@ -252,6 +252,17 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
         | EventBody::Looked(_)
         | EventBody::Swept(_)
         | EventBody::MassCanceled(_)
+        | EventBody::Conditioned(_)
+        | EventBody::Restated(_)
+        | EventBody::Withdrawn(_)
+        | EventBody::Traded(_)
+        | EventBody::Crossed(_)
+        | EventBody::Imbalance(_)
+        | EventBody::Collars(_)
+        | EventBody::BreakerLevels(_)
+        | EventBody::BreakerReached(_)
+        | EventBody::Broken(_)
+        | EventBody::Lacking(_)
         | EventBody::EntrySwitched(_) => return None,
     })
 }

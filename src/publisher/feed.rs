@@ -102,6 +102,17 @@ pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
         | EventBody::Looked(_)
         | EventBody::Swept(_)
         | EventBody::MassCanceled(_)
+        | EventBody::Conditioned(_)
+        | EventBody::Restated(_)
+        | EventBody::Withdrawn(_)
+        | EventBody::Traded(_)
+        | EventBody::Crossed(_)
+        | EventBody::Imbalance(_)
+        | EventBody::Collars(_)
+        | EventBody::BreakerLevels(_)
+        | EventBody::BreakerReached(_)
+        | EventBody::Broken(_)
+        | EventBody::Lacking(_)
         | EventBody::EntrySwitched(_) => return None,
     })
 }

@@ -137,7 +137,7 @@ const TABLE: &[(&str, &[&str])] = &[
 
 /// Modules of the exchange whose values stand in a day's files.
 const DATA: &[&str] =
-    &["command", "event", "genesis", "closing", "rules", "ticks", "act", "roster"];
+    &["command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees"];
 
 /// Modules and files that are not on the order path and may log. All others may not: a log line allocates and waits.
 const COLD: &[&str] = &[

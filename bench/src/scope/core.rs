@@ -108,6 +108,7 @@ fn genesis(plan: &Plan, core_version: u16) -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
+        trading: Default::default(),
     }
 }
 

@@ -162,6 +162,10 @@ fn subject(deed: &Deed) -> (&'static str, Option<Target>) {
         Deed::SetPrevention { firm, .. } => ("self-match", Target::Firm(firm)),
         Deed::Split { symbol, .. } => ("split", Target::Symbol(symbol)),
         Deed::Dividend { symbol, .. } => ("dividend", Target::Symbol(symbol)),
+        Deed::Call { symbol } => ("call", Target::Symbol(symbol)),
+        Deed::Uncross { symbol } => ("uncross", Target::Symbol(symbol)),
+        Deed::Breaker { .. } => ("breaker", Target::Market),
+        Deed::Bust { symbol, .. } => ("bust", Target::Symbol(symbol)),
         Deed::Show { target } => ("show", target),
         // Only where there is no such request: otherwise the record has the request's deed.
         Deed::Approve { .. } => return ("approve", None),

@@ -5,7 +5,7 @@
 use crate::cli::record::{outcome_text, plain, signer, why_text};
 use crate::cli::text::time_of_day;
 use rialto::exchange::act::{Act, Limit, Refusal};
-use rialto::exchange::command::{Command, MessageBody, MessageHead, Mode, Phase};
+use rialto::exchange::command::{Command, MessageBody, MessageHead, Mode};
 use rialto::exchange::event::{Event, EventBody, Shown};
 use rialto::exchange::genesis::Genesis;
 use rialto::store::Record;
@@ -55,9 +55,7 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
         Some(Command::Tick) => writeln!(out, "Tick")?,
         Some(Command::Continue) => writeln!(out, "Continue")?,
         Some(Command::EndOfDay) => writeln!(out, "EndOfDay")?,
-        Some(Command::Phase(Phase::PreOpen)) => writeln!(out, "Phase(PreOpen)")?,
-        Some(Command::Phase(Phase::Open)) => writeln!(out, "Phase(Open)")?,
-        Some(Command::Phase(Phase::Closed)) => writeln!(out, "Phase(Closed)")?,
+        Some(Command::Phase(phase)) => writeln!(out, "Phase({phase:?})")?,
         Some(Command::Mode(Mode::Normal)) => writeln!(out, "Mode(Normal)")?,
         Some(Command::Mode(Mode::CancelOnly)) => writeln!(out, "Mode(CancelOnly)")?,
         Some(Command::Mode(Mode::Halt)) => writeln!(out, "Mode(Halt)")?,
@@ -75,7 +73,7 @@ fn act(bytes: &[u8]) -> Option<String> {
 
 fn message(head: &MessageHead, body: &MessageBody) -> String {
     let body = match body {
-        MessageBody::Enter(m) => plain(m.fields()),
+        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => plain(m.fields()),
         MessageBody::Replace(m) => plain(m.fields()),
         MessageBody::Cancel(m) => plain(m.fields()),
         MessageBody::Query => "Query".into(),

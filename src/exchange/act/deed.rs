@@ -255,7 +255,53 @@ deeds! {
         /// Whose.
         target: Target,
     }
+    /// Begins a call that lasts until `Uncross`, or until the closing call.
+    24 Call {
+        /// The symbol.
+        symbol: Symbol,
+    }
+    /// Ends a symbol's call with its auction.
+    25 Uncross {
+        /// The symbol.
+        symbol: Symbol,
+    }
+    /// Halts the market as if its index had reached a level.
+    26 Breaker {
+        /// 1 to 3.
+        level: u8,
+    }
+    /// Takes a match of this day back.
+    27 Bust {
+        /// Its number.
+        number: MatchNumber,
+        /// Its symbol.
+        symbol: Symbol,
+        /// Its price.
+        price: Price,
+        /// Its shares.
+        quantity: Quantity,
+        /// Who bought.
+        buyer: Party,
+        /// Who sold.
+        seller: Party,
+    }
 }
+
+layout! {
+    /// One side of a match, as its Executed says.
+    pub struct Party: 22 {
+        /// What it paid, in 1/10,000; below 0 = rebate.
+        0 fee: i64,
+        /// Client's reference of the order.
+        8 urn: Urn,
+        /// Account.
+        12 account: AccountName,
+        /// Session.
+        16 user: User,
+    }
+}
+
+nested!(Party);
 
 impl Deed {
     /// True for what moves money or cannot be undone. What stops trading at once never waits.
@@ -272,6 +318,7 @@ impl Deed {
                 | Withdraw { .. }
                 | Split { .. }
                 | Dividend { .. }
+                | Bust { .. }
         )
     }
 
@@ -280,7 +327,12 @@ impl Deed {
         use Deed::*;
         matches!(
             self,
-            Halt { .. } | Block { .. } | Cancel { .. } | NewKey { .. } | Disconnect { .. }
+            Halt { .. }
+                | Block { .. }
+                | Cancel { .. }
+                | NewKey { .. }
+                | Disconnect { .. }
+                | Breaker { .. }
         )
     }
 }

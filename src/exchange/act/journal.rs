@@ -100,7 +100,8 @@ impl Journal {
     pub fn has_room(&self, member: FirmName, deed: &Deed) -> bool {
         let is_below = |sixteenths| self.records.len() < self.room * sixteenths / 16;
         if member.is_blank() {
-            let lifts = matches!(deed, Deed::Resume { .. } | Deed::Unblock { .. });
+            let lifts =
+                matches!(deed, Deed::Resume { .. } | Deed::Unblock { .. } | Deed::Uncross { .. });
             return is_below(if lifts { 16 } else { 14 + usize::from(deed.stops()) });
         }
         let used =

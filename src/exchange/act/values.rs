@@ -145,6 +145,17 @@ coded! {
         NotBlocked = 27 "the firm is not blocked",
         BlockedByVenue = 28 "the venue has blocked the firm, so only an operator can unblock it",
         NotLoggedIn = 29 "the session is not logged in",
+        NoAuctions = 30 "the venue has no auctions today: its configuration needs [auctions]",
+        NotOpen = 31 "the market is not in continuous trading: the opening and closing calls follow its hours",
+        InCall = 32 "the symbol is in a call already",
+        NoCall = 33 "the symbol is not in a call",
+        Halted = 34 "the symbol is halted or the venue takes no orders, so no auction can run",
+        NoBreakers = 35 "the venue has no breakers today: its configuration needs [breakers]",
+        LevelReached = 36 "this level or a higher one was reached today",
+        NoMatch = 37 "the day has no match with this number",
+        Busted = 38 "the match is busted already",
+        Lacks = 39 "an account no longer has what it must give back",
+        OrdersHold = 40 "open orders hold what an account must give back, and cannot be canceled at once: cancel them first",
     }
 }
 

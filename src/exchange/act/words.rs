@@ -142,6 +142,23 @@ impl Display for Deed {
             Deed::Dividend { symbol, per_share } => {
                 write!(f, "Pay {} for each share of {symbol} on the next day", price(per_share))
             }
+            Deed::Call { symbol } => write!(f, "Begin a call in {symbol}"),
+            Deed::Uncross { symbol } => write!(f, "End the call in {symbol} with its auction"),
+            Deed::Breaker { level } => write!(f, "Halt the market at breaker level {level}"),
+            Deed::Bust { number, symbol, price: at, quantity, buyer, seller } => {
+                write!(f, "Bust match {}: {} {symbol} at {}", number.0, quantity.0, price(at))?;
+                for (verb, Party { fee, urn, account, user }) in
+                    [("bought", buyer), ("sold", seller)]
+                {
+                    write!(f, ", {verb} by account {account} (order {} of {user}", urn.0)?;
+                    let word = if fee < 0 { "rebate" } else { "fee" };
+                    if fee != 0 {
+                        write!(f, ", {word} {}", decimal(fee.unsigned_abs(), 2))?;
+                    }
+                    write!(f, ")")?;
+                }
+                Ok(())
+            }
             Deed::Approve { request } => write!(f, "Approve request {}", request.0),
             Deed::Decline { request } => write!(f, "Decline request {}", request.0),
             Deed::Show { target } => write!(f, "Show the limits of {target}"),

@@ -68,6 +68,10 @@ impl Setting {
             | Deed::Disconnect { .. }
             | Deed::Approve { .. }
             | Deed::Decline { .. }
+            | Deed::Call { .. }
+            | Deed::Uncross { .. }
+            | Deed::Breaker { .. }
+            | Deed::Bust { .. }
             | Deed::Show { .. } => return None,
         })
     }

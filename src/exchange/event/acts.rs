@@ -150,14 +150,29 @@ pub enum Barred {
     OpenOrders = 5,
     /// A limit of the firm on shares or amount: 0x001E, 0x001F or 0x0025.
     FirmLimit = 6,
+    /// The symbol's auction runs: 0x0007.
+    Uncrossing = 7,
+    /// The order's instructions exclude each other: 0x0024.
+    Combination = 8,
+    /// It is for an opening or re-opening auction, and the symbol is in no such call: 0x0014.
+    NoCall = 9,
+    /// It is immediate or post-only, and the symbol is in a call: 0x0024.
+    InCall = 10,
+    /// The peak is too small or no multiple of the lot: 0x0013.
+    Peak = 11,
+    /// Its seconds to live or its last date are out of range: 0x000F.
+    Expiry = 12,
+    /// The last price has reached the stop price: 0x001D.
+    StopReached = 13,
 }
 
 impl Barred {
     /// From an event's byte.
     pub fn from_byte(byte: u8) -> Option<Barred> {
         use Barred::*;
-        let all = [Disabled, NotVerified, Restricted, Collar, OpenOrders, FirmLimit];
-        all.into_iter().find(|barred| *barred as u8 == byte)
+        let controls = [Disabled, NotVerified, Restricted, Collar, OpenOrders, FirmLimit];
+        let trading = [Uncrossing, Combination, NoCall, InCall, Peak, Expiry, StopReached];
+        controls.into_iter().chain(trading).find(|barred| *barred as u8 == byte)
     }
 
     /// The cause in words.
@@ -169,6 +184,17 @@ impl Barred {
             Barred::Collar => "the price is outside the collar around the last price",
             Barred::OpenOrders => "the limit of open orders is reached",
             Barred::FirmLimit => "the order is above a limit of the firm",
+            Barred::Uncrossing => "the symbol's auction is making its matches",
+            Barred::Combination => "these instructions cannot be combined in one order",
+            Barred::NoCall => "the symbol is not in an opening or re-opening call",
+            Barred::InCall => {
+                "the symbol is in a call, which takes no immediate or post-only order"
+            }
+            Barred::Peak => {
+                "the peak must be a multiple of the lot, and at least 1/50 of the order"
+            }
+            Barred::Expiry => "the order's time or last date is in the past or too far ahead",
+            Barred::StopReached => "the last price has reached the stop price already",
         }
     }
 }

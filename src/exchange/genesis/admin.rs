@@ -1,6 +1,6 @@
 //! The part of Genesis that concerns acts: room for what they add, and what they have left on earlier days.
 //!
-//! It stands at the end of Genesis, and only if it is not empty. Layout: `acts.md`.
+//! It stands behind the lists of Genesis, unless it and all that follows is empty. Layout: `acts.md`.
 
 use super::stored::Reader;
 use super::*;
@@ -121,9 +121,6 @@ impl Genesis {
 
 impl Administration {
     pub(super) fn encode(&self, w: &mut Vec<u8>) {
-        if *self == Administration::default() {
-            return;
-        }
         let Room { symbols, accounts, sessions, acts } = self.room;
         [symbols, accounts, sessions, acts].into_iter().for_each(|count| w.put_u16_le(count));
         w.put_u16_le(self.bands.len() as u16);

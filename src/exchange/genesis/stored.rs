@@ -79,7 +79,12 @@ impl Genesis {
                 w.put_u64_le(opening.cash.0);
                 w.put_u32_le(opening.shares);
             }
-            self.admin.encode(&mut w);
+            if self.trading.any() || self.admin != Administration::default() {
+                self.admin.encode(&mut w);
+            }
+            if self.trading.any() {
+                self.trading.encode(&mut w);
+            }
             let length = w.len() as u32; // 60,000 accounts with 10,000 positions are 6 GB: refused before
             w[2..6].copy_from_slice(&length.to_le_bytes());
         }
@@ -163,6 +168,10 @@ impl Genesis {
             true => Administration::decode(&mut r)?,
             false => Administration::default(),
         };
+        let trading = match core_version > 2 && r.0.has_remaining() {
+            true => Trading::decode(&mut r)?,
+            false => Trading::default(),
+        };
         if r.0.has_remaining() {
             return Err(GenesisError::Length);
         }
@@ -182,6 +191,7 @@ impl Genesis {
             references,
             openings,
             admin,
+            trading,
         };
         genesis.check()?;
         Ok(genesis)
@@ -269,6 +279,11 @@ impl Reader<'_> {
         self.0.try_copy_to_slice(&mut bytes)?;
         Ok(bytes)
     }
+    pub(super) fn field<T: crate::layout::Field>(&mut self) -> Result<T, GenesisError> {
+        let (bytes, rest) = self.0.split_at_checked(T::SIZE).ok_or(GenesisError::Length)?;
+        self.0 = rest;
+        T::get(bytes).ok_or(GenesisError::Inconsistent("a value that does not exist"))
+    }
     pub(super) fn u16(&mut self) -> Result<u16, GenesisError> {
         Ok(self.0.try_get_u16_le()?)
     }
@@ -330,6 +345,7 @@ mod tests {
                 configured: Price(12_000),
             }],
             openings: vec![Opening { cash: Notional(5), shares: 6 }],
+            trading: Trading::default(),
             admin: Administration {
                 room: Room { symbols: 1, accounts: 2, sessions: 3, acts: 4 },
                 bands: vec![Band {

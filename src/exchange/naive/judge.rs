@@ -161,6 +161,9 @@ impl Naive {
                 refuse_if(own && self.controls.blocks.contains(&(firm, false)), BlockedByVenue)
             }
             Deed::Cancel { target } | Deed::Show { target } => self.check_known(target),
+            Deed::Call { .. } | Deed::Uncross { .. } | Deed::Breaker { .. } | Deed::Bust { .. } => {
+                Err(Refusal::NoAuctions)
+            }
             Deed::NewKey { user, .. } | Deed::Disconnect { user } => {
                 self.check_known(Target::Session(user))
             }

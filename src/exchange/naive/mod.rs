@@ -423,6 +423,17 @@ impl Naive {
             | EventBody::Looked(_)
             | EventBody::Swept(_) => (false, false),
             EventBody::MassCanceled(_) | EventBody::EntrySwitched(_) => (true, false),
+            EventBody::Conditioned(_)
+            | EventBody::Restated(_)
+            | EventBody::Withdrawn(_)
+            | EventBody::Traded(_)
+            | EventBody::Crossed(_)
+            | EventBody::Imbalance(_)
+            | EventBody::Collars(_)
+            | EventBody::BreakerLevels(_)
+            | EventBody::BreakerReached(_)
+            | EventBody::Broken(_)
+            | EventBody::Lacking(_) => (false, false),
         };
         let mut head = EventHead {
             command: self.seq,

@@ -2,6 +2,7 @@
 //!
 //! The checks and their order stand in `acts.md`. Changes nothing. O(1).
 
+use super::super::risk::QUANTITY_END;
 use super::super::ticks::LEVELS_MAX;
 use super::*;
 use Refusal::*;
@@ -144,6 +145,22 @@ impl Roster {
             Deed::Dividend { symbol, per_share } => {
                 self.place(Target::Symbol(symbol))?;
                 ensure(per_share <= Price::MAX, BadValue)
+            }
+            Deed::Call { symbol } | Deed::Uncross { symbol } => {
+                self.place(Target::Symbol(symbol)).map(drop)
+            }
+            Deed::Breaker { level } => ensure((1..=3).contains(&level), BadValue),
+            Deed::Bust { symbol, price, quantity, buyer, seller, .. } => {
+                self.place(Target::Symbol(symbol))?;
+                for Party { account, user, .. } in [buyer, seller] {
+                    let firm = self.firm_of(self.place(Target::Account(account))?);
+                    ensure(firm == self.firm_of(self.place(Target::Session(user))?), OtherFirm)?;
+                }
+                let order = (Price(1)..=Price::MAX).contains(&price)
+                    && (1..QUANTITY_END).contains(&quantity.0);
+                let most = Price::MAX.times(Quantity(QUANTITY_END)).0 / 10;
+                let fees = buyer.fee.unsigned_abs().max(seller.fee.unsigned_abs()) <= most;
+                ensure(order && fees && buyer.fee + seller.fee >= 0, BadValue)
             }
             Deed::Close {} | Deed::Approve { .. } | Deed::Decline { .. } => Ok(()),
         }

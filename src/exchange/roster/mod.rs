@@ -376,6 +376,10 @@ impl Roster {
             | Deed::Withdraw { .. }
             | Deed::Cancel { .. }
             | Deed::Disconnect { .. }
+            | Deed::Call { .. }
+            | Deed::Uncross { .. }
+            | Deed::Breaker { .. }
+            | Deed::Bust { .. }
             | Deed::Approve { .. }
             | Deed::Decline { .. }
             | Deed::Show { .. } => {}

@@ -10,6 +10,7 @@ mod acts;
 mod restore;
 #[cfg(test)]
 mod tests;
+mod trading;
 
 use super::Exchange;
 use super::ahead::DISTANCE;
@@ -87,7 +88,7 @@ impl Exchange {
         let waiting: Vec<_> = sessions.all_waiting().collect();
         let free: Vec<u32> = state.books.arena.free().collect();
         let (listed, fresh) = split_free(&free, state.books.arena.slots());
-        let orders = self.orders_by_reference();
+        let orders = state.books.by_reference();
 
         let market = &state.market;
         let (day, ending) = match market.day {
@@ -121,6 +122,9 @@ impl Exchange {
         out.put_slice(&[!of_acts.is_empty() as u8, 0, 0]);
         debug_assert_eq!(out.len() - start, HEAD_BYTES);
         out.put_slice(&of_acts);
+        if state.has_trading {
+            trading::write(self, &orders, out);
+        }
 
         let long = self.rules.long_snapshots();
         if long {
@@ -165,18 +169,6 @@ impl Exchange {
         }
         out.put_u64_le(self.state_hash());
         out.put_u64_le(fold(&out[start..]));
-    }
-
-    /// Slots of all resting orders in order of reference, which is the order of entry: every queue
-    /// and every session's list has it too.
-    fn orders_by_reference(&self) -> Vec<u32> {
-        let arena = &self.state.books.arena;
-        // Reference and slot in one word, which sorts faster than a pair.
-        let key = |slot| Some(u64::from(arena.get(slot)?.reference) << 32 | u64::from(slot));
-        let mut orders = Vec::with_capacity(self.open_orders() as usize);
-        orders.extend((0..arena.slots()).filter_map(key));
-        orders.sort_unstable();
-        orders.into_iter().map(|key| key as u32).collect()
     }
 }
 

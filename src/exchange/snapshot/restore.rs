@@ -1,16 +1,20 @@
 //! Bytes -> exchange: every value is checked before it is used.
 
 use super::super::Exchange;
-use super::super::arena::Order;
+use super::super::arena::{Order, kind};
+use super::super::calls::Stage;
 use super::super::command::{FLAGS_OPTIONS, Mode, Phase};
 use super::super::genesis::{StoredGenesis, TOTAL_MAX};
 use super::super::market::Day;
+use super::super::order_manager::OPTION_LARGE;
 use super::super::{check, state_hash};
 use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
 use crate::planted::{self, Bug};
 use crate::types::*;
 use bytes::Buf;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 
 /// Counters above this are damage: adding to them must never overflow.
 const COUNT_MAX: u64 = 1 << 62;
@@ -57,6 +61,10 @@ impl Exchange {
         if head.has_acts {
             acts::read(&mut bytes, &mut exchange)?;
         }
+        let kept = match exchange.state.has_trading {
+            true => trading::read(&mut bytes, &mut exchange)?,
+            false => Vec::new(),
+        };
         let roster = exchange.roster();
         let [symbols, sessions, accounts] = head.counts;
         if head.counts != [roster.symbols.len(), roster.sessions.len(), roster.accounts.len()] {
@@ -85,7 +93,8 @@ impl Exchange {
         exchange.numbers.chain = head.chain;
         exchange.numbers.feed = bounded(head.feed)?;
         exchange.numbers.matches = bounded(head.matches)?;
-        read_orders(&mut bytes, &head, &mut exchange)?;
+        read_orders(&mut bytes, &head, &kept, &mut exchange)?;
+        trading::finish(&mut exchange)?;
         check_holds(&exchange, &cash, &positions)?;
         acts::check(&exchange)?;
         let (built, said) = (exchange.state_hash(), bytes.try_get_u64_le()?);
@@ -117,12 +126,10 @@ fn read_head(bytes: &mut &[u8], exchange: &Exchange) -> Result<Head, RestoreErro
     if used != Some(orders) || orders > exchange.state.orders_max || zero != 0 {
         return Err(Inconsistent("orders and free slots do not fill the arena"));
     }
-    let phase = match phase {
-        0 => Phase::PreOpen,
-        1 => Phase::Open,
-        2 => Phase::Closed,
-        _ => return Err(Inconsistent("phase")),
+    let is_known = |&phase: &Phase| {
+        phase as u8 <= Phase::Closed as u8 || exchange.state.trading.auctions.is_some()
     };
+    let phase = Phase::from_byte(phase).filter(is_known).ok_or(Inconsistent("phase"))?;
     Ok(Head {
         day,
         phase,
@@ -165,8 +172,8 @@ fn read_market(
     let (day, idle) = match head.day {
         0 => (Day::Before, true),
         1 => (Day::Running, false),
-        2 if head.ending < sessions => (Day::Ending(head.ending), false),
-        3 => (Day::Over, true),
+        2 if head.ending < sessions.max(1) => (Day::Ending(head.ending), false),
+        3 => (Day::Over, exchange.state.trading.lasting.orders_max == 0),
         _ => return Err(Inconsistent("state of the day")),
     };
     if (idle && head.orders > 0)
@@ -274,6 +281,7 @@ fn read_wallet(
 fn read_orders(
     bytes: &mut &[u8],
     head: &Head,
+    kept: &[trading::Kept],
     exchange: &mut Exchange,
 ) -> Result<(), RestoreError> {
     let mut named = vec![false; head.fresh as usize];
@@ -284,16 +292,32 @@ fn read_orders(
         }
         _ => Err(Inconsistent("a slot is named twice, or does not exist")),
     };
-    let mut last = 0;
+    let (mut last, mut kept) = (0, kept.iter().peekable());
+    // Orders with a new rank, which enter their queues when their turn comes.
+    let mut ranked = BinaryHeap::new();
     for _ in 0..head.orders {
         let slot = bytes.try_get_u32_le()?;
         name(slot)?;
-        let order = read_order(bytes, exchange)?;
-        if order.reference <= last || order.reference > head.references {
+        let mut order = read_order(bytes, exchange)?;
+        let own = kept.next_if(|kept| kept.slot == slot);
+        own.map_or(Ok(()), |own| own.apply(&exchange.state, &mut order))?;
+        if order.reference <= last || order.rank() > head.references {
             return Err(Inconsistent("references are not in order"));
         }
         last = order.reference;
-        place(exchange, slot, order)?;
+        enqueue_ranked(exchange, &mut ranked, last)?;
+        list(exchange, slot, order)?;
+        if let Some(own) = own {
+            exchange.state.aside.add(slot, &order, own.extra);
+        }
+        match order.rank > last {
+            true => ranked.push(Reverse((order.rank, slot))),
+            false => enqueue(exchange, slot)?,
+        }
+    }
+    enqueue_ranked(exchange, &mut ranked, u32::MAX)?;
+    if kept.next().is_some() {
+        return Err(Inconsistent("the kind of an order that does not exist"));
     }
     let mut listed = Vec::with_capacity(head.listed);
     for _ in 0..head.listed {
@@ -304,8 +328,10 @@ fn read_orders(
     let books = &mut exchange.state.books;
     books.arena.set_free(&listed, head.fresh);
     books.set_references(head.references);
-    let crossed = (1..=head.counts[0] as u16)
-        .any(|locate| exchange.state.books.book(Locate(locate)).is_none_or(|b| b.is_crossed()));
+    let state = &exchange.state;
+    let crossed = state
+        .locates()
+        .any(|at| state.call(at).stage == Stage::None && check::is_crossed(state, at));
     if crossed { Err(Inconsistent("a book is crossed")) } else { Ok(()) }
 }
 
@@ -321,7 +347,7 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
     let side = Side::from_letter(bytes.try_get_u8()?).ok_or(Inconsistent("side"))?;
     let [capacity, cross] = [bytes.try_get_u8()?, bytes.try_get_u8()?];
     let options = bytes.try_get_u8()?;
-    let known = if exchange.rules.acts() { FLAGS_OPTIONS } else { 0 };
+    let known = if exchange.rules.acts() { FLAGS_OPTIONS | OPTION_LARGE } else { 0 };
     if options & !known != 0 || bytes.try_get_u16_le()? != 0 {
         return Err(Inconsistent("an order's last bytes"));
     }
@@ -338,25 +364,47 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
     (order.level, order.executed, order.reference) = (level, executed, reference);
     (order.urn, order.session, order.account) = (urn, session, account);
     (order.capacity, order.cross, order.options) = (capacity, cross, options);
+    order.held = exchange.state.held(account, price);
     Ok(order)
 }
 
-/// Puts an order into its book, the index and its session's list.
-fn place(exchange: &mut Exchange, slot: u32, mut order: Order) -> Result<(), RestoreError> {
+/// Writes an order into its slot, the index and its session's list.
+fn list(exchange: &mut Exchange, slot: u32, mut order: Order) -> Result<(), RestoreError> {
     let Exchange { state, sessions, .. } = exchange;
-    let Order { session, urn, locate, level, open, .. } = order;
+    let Order { session, urn, .. } = order;
     if state.index.get(&state.books.arena, session, urn).is_some() {
         return Err(Inconsistent("two orders of one reference"));
     }
-    if !state.books.book(locate).is_some_and(|book| book.has_page(level)) {
-        return Err(Inconsistent("more price pages than Genesis has"));
-    }
     state.index.insert(session, urn, slot);
     state.wallet.count_order(order.account, 1);
-    let part = state_hash::order(order.order_ref(slot), open);
+    let part = state_hash::order(order.order_ref(slot), order.shares());
     state.orders_sum = state.orders_sum.wrapping_add(part);
     sessions.link(&mut state.books.arena, slot, &mut order);
-    state.books.rest(slot, order);
+    *state.books.arena.order_mut(slot) = order;
+    Ok(())
+}
+
+/// Puts a listed order at the back of its queue.
+fn enqueue(exchange: &mut Exchange, slot: u32) -> Result<(), RestoreError> {
+    let state = &mut exchange.state;
+    let order = *state.books.arena.order(slot);
+    if !order.is(kind::UNSHOWN) && !state.book(order.locate).has_page(order.level) {
+        return Err(Inconsistent("more price pages than Genesis has"));
+    }
+    state.books.place(slot, order);
+    Ok(())
+}
+
+/// The same for the orders of `ranked` up to this rank.
+fn enqueue_ranked(
+    exchange: &mut Exchange,
+    ranked: &mut BinaryHeap<Reverse<(u32, u32)>>,
+    to: u32,
+) -> Result<(), RestoreError> {
+    while let Some(&Reverse((_, slot))) = ranked.peek().filter(|next| next.0.0 <= to) {
+        ranked.pop();
+        enqueue(exchange, slot)?;
+    }
     Ok(())
 }
 
@@ -376,10 +424,10 @@ fn check_holds(
         let at = (account * symbols + order.locate.0 as usize - 1) as u32;
         let row = positions.binary_search_by_key(&at, |&(at, _)| at);
         let row = &mut shares[row.map_err(|_| Inconsistent("an order without a position"))?];
-        row.1 += u64::from(order.open.0);
+        row.1 += u64::from(order.shares().0);
         match order.side {
-            Side::Buy => cash_held[account] += u128::from(order.price.times(order.open).0),
-            Side::Sell => row.0 += u64::from(order.open.0),
+            Side::Buy => cash_held[account] += u128::from(order.held.times(order.shares()).0),
+            Side::Sell => row.0 += u64::from(order.shares().0),
         }
     }
     let cash_fits = cash.iter().zip(cash_held).all(|(row, held)| u128::from(row[1]) == held);

@@ -279,6 +279,29 @@ pub(super) fn show_body(body: &EventBody) -> String {
         EventBody::Swept(b) => format!("Swept {}", b.count),
         EventBody::MassCanceled(b) => format!("MassCanceled {} count {}", b.urn.0, b.count),
         EventBody::EntrySwitched(b) => format!("EntrySwitched {} {}", b.urn.0, b.enable),
+        EventBody::Conditioned(b) => format!("Conditioned {} limit {}", b.urn.0, b.limit.0),
+        EventBody::Restated(b) => {
+            let (reason, rank) = (b.reason as char, b.shown_ref.0 >> 32);
+            format!("Restated {} {reason} {} rank {rank}", b.urn.0, b.quantity.0)
+        }
+        EventBody::Withdrawn(b) => format!("Withdrawn -{} leaves {}", b.decrement.0, b.leaves.0),
+        EventBody::Traded(b) => {
+            let (rank, liquidity) = (b.order_ref.0 >> 32, b.liquidity as char);
+            format!("Traded rank {rank} {} @{} {liquidity}", b.quantity.0, b.price.0)
+        }
+        EventBody::Crossed(b) => format!("Crossed {} {} @{}", b.cross as char, b.volume, b.price.0),
+        EventBody::Imbalance(b) => {
+            format!("Imbalance {} @{} {} {}", b.paired, b.price.0, b.direction as char, b.surplus)
+        }
+        EventBody::Collars(b) => format!("Collars {} to {}", b.lower.0, b.upper.0),
+        EventBody::BreakerLevels(b) => {
+            format!("BreakerLevels {} {} {}", b.first, b.second, b.third)
+        }
+        EventBody::BreakerReached(b) => format!("BreakerReached {}", b.level),
+        EventBody::Broken(b) => {
+            format!("Broken {} urn {} fee {}", b.match_number.0, b.urn.0, b.fee)
+        }
+        EventBody::Lacking(b) => format!("Lacking {} {} {}", b.account, b.amount, b.symbol),
         EventBody::Clock(b) => format!("Clock {}", b.second.0 / 1_000_000_000),
     }
 }

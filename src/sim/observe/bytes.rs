@@ -174,6 +174,17 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         | EventBody::Acted(_)
         | EventBody::Shown(_)
         | EventBody::Looked(_)
+        | EventBody::Conditioned(_)
+        | EventBody::Restated(_)
+        | EventBody::Withdrawn(_)
+        | EventBody::Traded(_)
+        | EventBody::Crossed(_)
+        | EventBody::Imbalance(_)
+        | EventBody::Collars(_)
+        | EventBody::BreakerLevels(_)
+        | EventBody::BreakerReached(_)
+        | EventBody::Broken(_)
+        | EventBody::Lacking(_)
         | EventBody::Swept(_) => return None,
     };
     Some(bytes.0)

@@ -177,6 +177,7 @@ pub fn draw(kind: Kind, versions: &[u16], source: &mut impl Source) -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
+        trading: Default::default(),
     };
     if genesis.rules().is_ok_and(|rules| rules.acts()) {
         administer(&mut genesis, source);

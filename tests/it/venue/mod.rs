@@ -182,6 +182,7 @@ pub fn genesis(sessions: usize) -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
+        trading: Default::default(),
     }
 }
 

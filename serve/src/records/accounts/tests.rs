@@ -45,6 +45,7 @@ fn genesis() -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
+        trading: Default::default(),
     }
 }
 

@@ -1,0 +1,265 @@
+//! What the shown book does not hold: hidden orders, reserves, stops, orders for auctions, and the conditions of orders.
+//!
+//! Consumes orders with a [`kind`]; keeps each in the sorted sets that its kind asks for. An ordinary order never comes
+//! here. Each operation is O(log orders of the set). Must not know money, sessions or events.
+
+use super::arena::{Arena, Order, kind};
+use super::forest::{Forest, Key, Tree};
+use super::genesis::{Genesis, Trading};
+use crate::table::Table;
+use crate::types::*;
+use std::collections::BTreeMap;
+
+layout! {
+    /// The conditions of an order.
+    pub struct Extra: 42 {
+        /// When it expires, with [`kind::TIMED`].
+        0 expires: Nanos,
+        /// Number of the match that triggered the stop; 0 = none has.
+        8 triggered: u64,
+        /// Shares that an iceberg shows at most.
+        16 peak: Quantity,
+        /// Stop price.
+        20 stop: Price,
+        /// Days since 1970, with [`kind::LASTING`].
+        24 last_date: u32,
+        /// For the next day's Accepted.
+        28 cl_ord_id: ClOrdId,
+    }
+}
+
+nested!(Extra);
+
+impl Extra {
+    pub(super) const NONE: Extra = Extra {
+        expires: Nanos(0),
+        triggered: 0,
+        peak: Quantity(0),
+        stop: Price(0),
+        last_date: 0,
+        cl_ord_id: ClOrdId::BLANK,
+    };
+}
+
+/// The sets of one side of a symbol. All but `Stops` are sorted by limit, the best first.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Queue {
+    OpenMarket,
+    OpenLimit,
+    CloseMarket,
+    CloseLimit,
+    Hidden,
+    /// Icebergs, with the shares that they do not show.
+    Reserves,
+    /// Those that a moving price reaches first come first.
+    Stops,
+}
+
+impl Queue {
+    /// The orders that wait for an auction with this cross.
+    pub(super) fn of_auction(cross: u8) -> &'static [Queue] {
+        use Queue::*;
+        &[OpenMarket, OpenLimit, CloseMarket, CloseLimit][..if cross == b'C' { 4 } else { 2 }]
+    }
+
+    pub(super) fn is_market(self) -> bool {
+        matches!(self, Queue::OpenMarket | Queue::CloseMarket)
+    }
+}
+
+/// A level as a key: the best one of `side` is the lowest.
+pub(super) fn by_price(side: Side, level: u32) -> u64 {
+    u64::from(if side == Side::Buy { !level } else { level })
+}
+
+/// The sets of one symbol.
+#[derive(Clone, Copy)]
+pub(super) struct Queues {
+    sides: [[Tree; 7]; 2],
+    /// Stops that wait to enter.
+    pub(super) triggered: Tree,
+    /// Post-only orders, which a call cancels.
+    pub(super) post_only: Tree,
+    /// Its orders that have a kind.
+    pub(super) orders: u32,
+    /// Its stops that have not entered.
+    pub(super) stops: u32,
+}
+
+impl Queues {
+    pub(super) fn of(&self, side: Side, queue: Queue) -> Tree {
+        self.sides[side.index()][queue as usize]
+    }
+
+    /// True when either side has such orders.
+    pub(super) fn has(&self, queue: Queue) -> bool {
+        self.sides.iter().any(|side| !side[queue as usize].is_empty())
+    }
+
+    /// The set of an order, its key there, and the shares that it counts with.
+    fn place(&mut self, order: &Order, extra: &Extra) -> Option<(&mut Tree, Key, Quantity)> {
+        let (price, open) = (by_price(order.side, order.level), order.open);
+        let (queue, key, shares) = if order.is(kind::STOP) {
+            if extra.triggered != 0 {
+                return Some((&mut self.triggered, (extra.triggered, order.reference), open));
+            }
+            (Queue::Stops, by_price(order.side.opposite(), extra.stop.0), open)
+        } else if order.is(kind::AUCTION) {
+            let at = 2 * usize::from(order.cross == b'C') + usize::from(!order.is(kind::MARKET));
+            (Queue::of_auction(b'C')[at], price, open)
+        } else if order.is(kind::HIDDEN) {
+            (Queue::Hidden, price, open)
+        } else if order.is(kind::ICEBERG) {
+            (Queue::Reserves, price, order.reserve)
+        } else {
+            return None;
+        };
+        Some((&mut self.sides[order.side.index()][queue as usize], (key, order.reference), shares))
+    }
+}
+
+/// See the module's head.
+pub(super) struct Aside {
+    extras: Table<Extra>,
+    /// The nodes of each [`Queue`], and of [`Queues::triggered`].
+    pub(super) queued: Forest,
+    /// The nodes of [`Queues::post_only`].
+    pub(super) posted: Forest,
+    timed: Forest,
+    expiring: Tree,
+    symbols: Vec<Queues>,
+    /// Orders with [`kind::LASTING`].
+    pub(super) lasting: u32,
+}
+
+impl Aside {
+    /// Slots of the conditions, and of the three forests: none for what a day does not offer.
+    fn slots(trading: &Trading, orders_max: u32) -> [usize; 4] {
+        let auctions = trading.auctions.is_some();
+        let queued = auctions || trading.icebergs || trading.hidden || trading.stops;
+        let any = queued || trading.good_till || trading.lasting.orders_max > 0;
+        [any, queued, auctions, trading.good_till]
+            .map(|on| usize::from(on) * (orders_max as usize + 1))
+    }
+
+    /// Memory that depends on the number of orders, bytes.
+    pub(super) fn bytes(trading: &Trading, orders_max: u32) -> u64 {
+        let [extras, queued, posted, timed] = Aside::slots(trading, orders_max);
+        (extras * size_of::<Extra>() + (queued + posted + timed) * Forest::SLOT_BYTES) as u64
+    }
+
+    /// Without symbols. Allocates and touches.
+    pub(super) fn new(genesis: &Genesis) -> Aside {
+        let [extras, forests @ ..] = Aside::slots(&genesis.trading, genesis.capacities.orders_max);
+        let [queued, posted, timed] = forests.map(|slots| Forest::new(slots, genesis.hash_seed));
+        let (extras, symbols) =
+            (Table::new(extras, Extra::NONE), Vec::with_capacity(genesis.symbols_max()));
+        Aside { extras, queued, posted, timed, expiring: Tree::EMPTY, symbols, lasting: 0 }
+    }
+
+    /// Empty sets for the next locate.
+    pub(super) fn add_symbol(&mut self) {
+        let (sides, triggered, post_only) = ([[Tree::EMPTY; 7]; 2], Tree::EMPTY, Tree::EMPTY);
+        self.symbols.push(Queues { sides, triggered, post_only, orders: 0, stops: 0 });
+    }
+
+    /// The sets of a symbol of ours.
+    #[inline]
+    pub(super) fn of(&self, locate: Locate) -> &Queues {
+        &self.symbols[usize::from(locate.0) - 1]
+    }
+
+    /// The first order of a set.
+    #[inline]
+    pub(super) fn first(&self, locate: Locate, side: Side, queue: Queue) -> Option<u32> {
+        self.queued.first(self.of(locate).of(side, queue))
+    }
+
+    /// Shares of a set that accept the price of `level`.
+    pub(super) fn shares_to(&self, locate: Locate, side: Side, queue: Queue, level: u32) -> u64 {
+        self.queued.shares_to(self.of(locate).of(side, queue), by_price(side, level))
+    }
+
+    /// The conditions of the order in `slot`.
+    pub(super) fn extra(&self, slot: u32, order: &Order) -> Extra {
+        if order.kind == 0 { Extra::NONE } else { self.extras[slot as usize] }
+    }
+
+    /// The order that expires first, if it does so by `now`.
+    pub(super) fn expired(&self, now: Nanos) -> Option<u32> {
+        self.timed.first(self.expiring).filter(|&slot| self.extras[slot as usize].expires <= now)
+    }
+
+    /// Adds an order that has a kind.
+    pub(super) fn add(&mut self, slot: u32, order: &Order, extra: Extra) {
+        self.extras[slot as usize] = extra;
+        let queues = &mut self.symbols[usize::from(order.locate.0) - 1];
+        queues.orders += 1;
+        queues.stops += u32::from(order.is(kind::STOP));
+        self.lasting += u32::from(order.is(kind::LASTING));
+        if let Some((tree, key, shares)) = queues.place(order, &extra) {
+            self.queued.insert(tree, slot, key, shares.0.into());
+        }
+        if order.is(kind::POSTED) {
+            self.posted.insert(&mut queues.post_only, slot, (0, order.reference), 0);
+        }
+        if order.is(kind::TIMED) {
+            self.timed.insert(&mut self.expiring, slot, (extra.expires.0, order.reference), 0);
+        }
+    }
+
+    /// Removes an order that has a kind.
+    pub(super) fn remove(&mut self, slot: u32, order: &Order) {
+        let queues = &mut self.symbols[usize::from(order.locate.0) - 1];
+        queues.orders -= 1;
+        queues.stops -= u32::from(order.is(kind::STOP));
+        self.lasting -= u32::from(order.is(kind::LASTING));
+        if let Some((tree, ..)) = queues.place(order, &self.extras[slot as usize]) {
+            self.queued.remove(tree, slot);
+        }
+        if order.is(kind::POSTED) {
+            self.posted.remove(&mut queues.post_only, slot);
+        }
+        if order.is(kind::TIMED) {
+            self.timed.remove(&mut self.expiring, slot);
+        }
+    }
+
+    /// Moves the stops that a match at `price` reaches to those that wait to enter. O(log stops) for each.
+    pub(super) fn trigger(&mut self, arena: &Arena, locate: Locate, price: Price, by: MatchNumber) {
+        for side in [Side::Buy, Side::Sell] {
+            while let Some(slot) = self.first(locate, side, Queue::Stops)
+                && reaches(side, price, self.extras[slot as usize].stop)
+            {
+                let (order, extra) = (arena.order(slot), self.extras[slot as usize]);
+                self.remove(slot, order);
+                self.add(slot, order, Extra { triggered: by.0, ..extra });
+            }
+        }
+    }
+
+    /// Panics unless the sets hold exactly these orders with their shares. For tests.
+    pub(super) fn check(&self, arena: &Arena, orders: impl Iterator<Item = u32>) {
+        let mut wanted = BTreeMap::<Tree, Vec<(Key, u32, u64)>>::new();
+        let mut counts = vec![0; self.symbols.len()];
+        for (slot, order) in orders.map(|slot| (slot, arena.order(slot))) {
+            let mut queues = *self.of(order.locate);
+            counts[usize::from(order.locate.0) - 1] += u32::from(order.kind != 0);
+            if let Some((tree, key, shares)) = queues.place(order, &self.extra(slot, order)) {
+                wanted.entry(*tree).or_default().push((key, slot, shares.0.into()));
+            }
+        }
+        assert!(self.symbols.iter().map(|queues| queues.orders).eq(counts), "orders with a kind");
+        for (tree, mut entries) in wanted {
+            entries.sort_unstable();
+            assert!(self.queued.slots(tree).eq(entries.iter().map(|e| e.1)), "orders of a set");
+            let shares: u64 = entries.iter().map(|entry| entry.2).sum();
+            assert_eq!(self.queued.shares_to(tree, u64::MAX), shares, "shares of a set");
+        }
+    }
+}
+
+/// True when a match at `price` triggers a stop of `side`.
+pub(super) fn reaches(side: Side, price: Price, stop: Price) -> bool {
+    if side == Side::Buy { price >= stop } else { price <= stop }
+}

@@ -1,0 +1,107 @@
+//! The auction's price, and which orders trade next.
+//!
+//! Demand falls with the price and supply rises, so each of the four steps in `trading.md` is a binary search. The sums
+//! come from the book and the sets beside it: O(log prices x log orders), however many orders are crossed. Changes nothing.
+
+use super::aside::{Queue, by_price};
+use super::state::State;
+use crate::types::*;
+use std::ops::RangeInclusive;
+
+/// What an auction would be now.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Clearing {
+    /// `None` = nothing trades.
+    pub(super) price: Option<Price>,
+    /// Demand and supply at that price.
+    pub(super) shares: [u64; 2],
+    /// Shares of market orders, by side.
+    pub(super) market: [u64; 2],
+}
+
+impl Clearing {
+    pub(super) fn volume(&self) -> u64 {
+        self.shares[0].min(self.shares[1])
+    }
+}
+
+/// The slot of the order of `side` that trades first in an auction with this cross.
+pub(super) fn first(state: &State, locate: Locate, side: Side, cross: u8) -> Option<u32> {
+    let queues = Queue::of_auction(cross).iter().chain(&[Queue::Hidden]);
+    let aside = queues.filter_map(|&queue| {
+        let class = 1 + u8::from(queue == Queue::Hidden) - u8::from(queue.is_market());
+        Some((state.aside.first(locate, side, queue)?, class))
+    });
+    let shown = state.book(locate).first(side).map(|slot| (slot, 1));
+    let priority = |&(slot, class): &(u32, u8)| {
+        let order = state.books.arena.order(slot);
+        (by_price(side, order.level), class, order.rank())
+    };
+    aside.chain(shown).min_by_key(priority).map(|(slot, _)| slot)
+}
+
+/// The first of `levels` for which `holds`, which then holds for all higher ones; else the one behind them.
+fn first_where(levels: RangeInclusive<u32>, holds: impl Fn(u32) -> bool) -> u32 {
+    let (mut low, mut high) = (*levels.start(), levels.end() + 1);
+    while low < high {
+        let middle = low.midpoint(high);
+        if holds(middle) { high = middle } else { low = middle + 1 }
+    }
+    low
+}
+
+/// The auction of a symbol with this cross.
+pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
+    let (book, waiting) = (state.book(locate), Queue::of_auction(cross));
+    let shares = |side, level| {
+        let queues = waiting.iter().chain(&[Queue::Hidden, Queue::Reserves]);
+        let aside = queues.map(|&queue| state.aside.shares_to(locate, side, queue, level));
+        book.shares_to(side, level) + aside.sum::<u64>()
+    };
+    let (demand, supply) = (|level| shares(Side::Buy, level), |level| shares(Side::Sell, level));
+    let surplus = |level| i128::from(demand(level)) - i128::from(supply(level));
+    let market = [Side::Buy, Side::Sell].map(|side| {
+        let trees = waiting.iter().filter(|queue| queue.is_market());
+        let all = |&queue| state.aside.queued.shares_to(state.aside.of(locate).of(side, queue), !0);
+        trees.map(all).sum::<u64>()
+    });
+    let none = Clearing { market, ..Clearing::default() };
+    let best = |side| Some(state.books.arena.order(first(state, locate, side, cross)?).level);
+    let crossed = best(Side::Sell).zip(best(Side::Buy)).filter(|(offer, bid)| offer <= bid);
+    let Some((low, high)) = crossed else { return none };
+
+    // Below `turn` the buyers are at least as many as the sellers. Volume and surplus are best on one side of it.
+    let turn = first_where(low..=high, |level| surplus(level) < 0);
+    let beside = |low, high| [turn.saturating_sub(1), turn].map(|level| level.clamp(low, high));
+    let volume =
+        beside(low, high).map(|at| demand(at).min(supply(at))).into_iter().fold(0, u64::max);
+    let low = first_where(low..=high, |level| supply(level) >= volume);
+    let high = first_where(low..=high, |level| demand(level) < volume) - 1;
+
+    let least =
+        beside(low, high).map(|at| surplus(at).abs()).into_iter().fold(i128::MAX, i128::min);
+    let low = first_where(low..=high, |level| surplus(level) <= least);
+    let high = first_where(low..=high, |level| surplus(level) < -least) - 1;
+
+    let presses = |side: Side| least > 0 && market[side.index()] <= volume;
+    let (low, high) = (
+        if presses(Side::Buy) && low < turn { high.min(turn - 1) } else { low },
+        if presses(Side::Sell) && turn <= high { low.max(turn) } else { high },
+    );
+
+    let last = state.market.symbol(locate).last;
+    let reference = if last.0 > 0 { last } else { state.market.roster.listing(locate).reference };
+    let level = match market.map(|shares| shares >= volume) {
+        _ if reference.0 > 0 => {
+            let reference = reference.clamp(book.price(low), book.price(high));
+            let (below, above) = (book.ladder().floor(reference), book.ladder().ceil(reference));
+            let distance = |level| book.price(level).0.abs_diff(reference.0);
+            if distance(below) < distance(above) { below } else { above }
+        }
+        [true, true] => return none,
+        [true, false] => low,
+        [false, true] => high,
+        [false, false] => low.midpoint(high),
+    };
+    Clearing { price: Some(book.price(level)), shares: [demand(level), supply(level)], market }
+}

@@ -1,0 +1,91 @@
+//! Orders that last several days: how a day lists them at its end, and how the next one enters them.
+//!
+//! The rules stand in `trading.md`. O(log orders) for each.
+
+use super::super::arena::kind;
+use super::super::calls::{self, Call};
+use super::super::command::GOOD_TILL_CANCELED;
+use super::super::genesis::Carried;
+use super::*;
+
+/// True when the order in `slot` is still good on the next day.
+pub(in crate::exchange) fn outlives_day(state: &State, slot: u32) -> bool {
+    let order = state.books.arena.order(slot);
+    order.is(kind::LASTING) && state.aside.extra(slot, order).last_date > state.trading.lasting.date
+}
+
+/// The order in `slot` as the next day gets it.
+pub(in crate::exchange) fn carried(state: &State, slot: u32) -> Carried {
+    let order = state.books.arena.order(slot);
+    let extra = state.aside.extra(slot, order);
+    let price = if order.is(kind::MARKET) { Price::MARKET } else { order.price };
+    let again = Replace {
+        old_urn: order.urn,
+        urn: Urn(0),
+        quantity: Quantity(order.executed.0 + order.shares().0),
+        tif: GOOD_TILL_CANCELED,
+        display: if order.is(kind::HIDDEN) { b'N' } else { b'Y' },
+        iso: b'N',
+        zero: 0,
+        price: price.0.into(),
+        cl_ord_id: extra.cl_ord_id,
+        zero_tail: [0; 2],
+    };
+    Carried {
+        session: order.session,
+        order: as_new(state, order, &again),
+        conditions: Conditions { peak: extra.peak, stop: extra.stop, until: extra.last_date },
+        earlier: order.order_ref(slot),
+        void: false,
+    }
+}
+
+/// Enters an order of the day before, or tells its session that it is gone.
+pub(in crate::exchange) fn enter_carried<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    &Carried { session, order, conditions, earlier, void }: &Carried,
+) {
+    let row = out.sessions.row_mut(session);
+    row.last_urn.0 += 1;
+    let m = Enter { urn: row.last_urn, ..order };
+    let checked = risk::check_order(state, row, (&m, &conditions), Arrival::Carried, out.rules);
+    let names = state.market.locate(m.symbol).zip(risk::account_of(state, row, &m));
+    let refused = match checked {
+        Ok(_) if void => None,
+        Ok((terms, _)) if terms.crosses && state.trading.auctions.is_none() => {
+            Some(RejectReason::Price.into())
+        }
+        Ok((terms, shape)) => {
+            if terms.crosses {
+                calls::set(state, out, terms.locate, Call::open(b'O'));
+            }
+            let terms = Terms { crosses: false, ..terms };
+            let incoming =
+                accept(state, out, session, &m, terms, Some((&shape, &conditions, earlier)));
+            return one_by_one::work(state, out, &incoming, &shape, true);
+        }
+        Err(reason) => Some(reason),
+    };
+    let Some(((locate, account), side)) = names.zip(Side::from_letter(m.side)) else {
+        return reject_enter(state, out, session, &m, refused.expect("a name is unknown"));
+    };
+    let (quantity, limit) = (m.quantity, Limit::Price(Price(m.price as u32), 0));
+    let terms = Terms {
+        locate,
+        account,
+        side,
+        quantity,
+        limit,
+        day: false,
+        fill_or_kill: false,
+        crosses: false,
+    };
+    let Conditions { peak, stop, until: last_date } = conditions;
+    let shape =
+        Shape { kind: kind::LASTING, extra: Extra { peak, stop, last_date, ..Extra::NONE } };
+    let incoming = accept(state, out, session, &m, terms, Some((&shape, &conditions, earlier)));
+    state.wallet.accept(account, locate, quantity);
+    let cause = Cause { refused, ..Cause::new(CancelReason::System, CanceledBy::Carry) };
+    discard(state, out, &incoming, quantity, cause);
+}
