@@ -66,6 +66,9 @@ REJECTED = {
     0x0029: "too many messages per second; slow down",
 }
 OTHER_CAUSES = {
+    0x0007: "the symbol's auction is making its matches",
+    0x0015: "its auction is making its matches",
+    0x0024: "not during a call, or not with these instructions together",
     0x000C: "order entry is disabled, or the account is not verified",
     0x001E: "more than its firm may",
     0x001F: "more than its firm may",

@@ -3,6 +3,7 @@
 //! Consumes nothing, names no other module. Everything here is `Copy`, has one unit, and is
 //! what wire, exchange and agents speak between themselves.
 
+pub mod gregorian;
 mod origin;
 mod text;
 

@@ -9,7 +9,7 @@ use std::os::fd::RawFd;
 
 use super::config::{BrokerConfig, ConfigErrors};
 use super::event::BrokerEvent;
-use super::order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent};
+use super::order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
 use super::state::{BrokerCounters, Core, Logoff, Phase, State};
 use crate::net::Port;
 use crate::types::*;
@@ -42,7 +42,7 @@ impl<P: Port> Broker<P> {
     /// As [`Broker::poll`], and with each report comes its block as it was received; with every other
     /// event come no bytes. The block may say more than the report: `ouch::refused_replace` reads why the
     /// exchange refused a replace. The answers to a mass cancel and to a switch of order entry come as `UnknownReport`:
-    /// `ouch::Response::decode` reads them.
+    /// `ouch::Response::decode` reads them. So do restated and broken: `ouch::Notice::decode`.
     pub fn poll_with_bytes(
         &mut self,
         now: Nanos,
@@ -84,20 +84,34 @@ impl<P: Port> Broker<P> {
         })
     }
 
-    /// As [`Broker::enter`] or [`Broker::enter_from`], with post-only and self-match prevention. A replace keeps both. A
-    /// day that began before release 0.3 rejects an order that asks for either with 0x000F.
+    /// As [`Broker::enter`] or [`Broker::enter_from`], with instructions: post-only, self-match prevention, and the kinds of
+    /// orders of `docs/rules.md`. A day that began before release 0.3, or that does not offer what is asked for, rejects
+    /// the order. A stop at [`Price::MARKET`] waits for the day, although [`NewOrder::market`] says `Immediate`.
     pub fn enter_with(
         &mut self,
         order: &NewOrder,
         instructions: Instructions,
         origin: Option<&Origin>,
     ) -> Result<Sent, SendError> {
+        let waits = instructions.stop.is_some() && order.price == Price::MARKET;
+        let order = NewOrder { tif: if waits { TimeInForce::Day } else { order.tif }, ..*order };
         self.core.take_with_urn(b'O', |urn, out| {
-            let len = match origin {
-                Some(origin) => ouch::encode_with_origin(&order.message(urn), origin, out),
-                None => order.message(urn).encode(out),
-            };
-            instructions.put(out, len)
+            encode_with(&order.message(urn), instructions, origin, out)
+        })
+    }
+
+    /// As [`Broker::replace`] or [`Broker::replace_from`], for an order that was entered with `instructions`
+    /// ([`OwnOrders::instructions`](super::OwnOrders::instructions) knows them). The new order keeps them all, and none can
+    /// be changed. A hidden order, and one with `good_till`, need this verb: the others name another display or time in
+    /// force, which makes the exchange cancel the order.
+    pub fn replace_with(
+        &mut self,
+        replace: &ReplaceOrder,
+        instructions: Instructions,
+        origin: Option<&Origin>,
+    ) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'U', |urn, out| {
+            encode_with(&replace.message(urn), instructions, origin, out)
         })
     }
 
@@ -299,6 +313,20 @@ impl<P: Port> Broker<P> {
     pub fn poll_fd(&self) -> Option<RawFd> {
         self.port.poll_fd()
     }
+}
+
+/// Writes an order or a replace with all that goes with it; returns the length.
+fn encode_with(
+    message: &ouch::Inbound,
+    instructions: Instructions,
+    origin: Option<&Origin>,
+    out: &mut [u8],
+) -> usize {
+    let len = match origin {
+        Some(origin) => ouch::encode_with_origin(message, origin, out),
+        None => message.encode(out),
+    };
+    instructions.put(out, len)
 }
 
 #[cfg(test)]

@@ -46,7 +46,7 @@ pub enum BrokerEvent {
         report: Outbound,
     },
     /// A report that is no [`Outbound`]; it counts as delivered. `ouch::Response::decode` reads those with the letters
-    /// X, G and K from the bytes of `Broker::poll_with_bytes`.
+    /// X, G and K from the bytes of `Broker::poll_with_bytes`, and `ouch::Notice::decode` R and B.
     UnknownReport {
         /// Its number.
         number: u64,

@@ -37,6 +37,7 @@ mod config;
 mod event;
 mod gateways;
 mod horizons;
+mod kinds;
 mod login;
 mod messages;
 mod order;
@@ -55,7 +56,8 @@ pub use config::{
     WINDOW, WINDOW_MAX,
 };
 pub use event::{BrokerEvent, Gone, LoggedIn, Settled, SettledBy, refusal_text};
+pub use kinds::{KindWords, NoticeWords, cancel_cause};
 pub use order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
-pub use orders::{Change, OrderState, OwnOrder, OwnOrders, Position};
+pub use orders::{Change, Execution, OrderState, OwnOrder, OwnOrders, Position};
 pub use state::{BrokerCounters, State};
 pub use words::{Decimal, FullWords, RejectWords, ResponseWords, Words, cancel_text, reject_text};

@@ -2,12 +2,12 @@
 //!
 //! Consumes the reports of one session in order (from number 1, else what was before is unknown);
 //! produces the state of each own order and the shares and cash that its executions moved. Must
-//! not know how reports arrive. Allocates one map entry per live order.
+//! not know how reports arrive. Allocates one map entry per live order; `apply_block` also one per execution.
 
 use std::collections::BTreeMap;
 
 use crate::types::*;
-use crate::wire::ouch::Outbound;
+use crate::wire::ouch::{GoodTill, Instructions, Notice, Outbound};
 
 /// State of an own order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,7 +51,7 @@ pub struct OwnOrder {
     pub state: OrderState,
 }
 
-/// Executions of one symbol, all own orders of this session together.
+/// Executions of one symbol, all own orders of this session together. Reports have no fees, so these are without.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Position {
     /// Shares bought.
@@ -74,6 +74,28 @@ impl Position {
     pub fn cash(&self) -> i128 {
         self.received as i128 - self.paid as i128
     }
+
+    /// Shares and cash of one side.
+    fn of(&mut self, side: Side) -> (&mut u64, &mut u128) {
+        match side {
+            Side::Buy => (&mut self.bought, &mut self.paid),
+            Side::Sell => (&mut self.sold, &mut self.received),
+        }
+    }
+}
+
+/// One execution of an own order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Execution {
+    /// Symbol.
+    pub symbol: Symbol,
+    /// Side of the order.
+    pub side: Side,
+    /// Shares.
+    pub quantity: Quantity,
+    /// Price.
+    pub price: Price,
 }
 
 /// What a report changed.
@@ -127,6 +149,10 @@ pub enum Change {
 pub struct OwnOrders {
     live: BTreeMap<Urn, OwnOrder>,
     positions: BTreeMap<Symbol, Position>,
+    /// Of the live orders that have any, with the timestamp of their Accepted.
+    instructions: BTreeMap<Urn, (Instructions, u64)>,
+    /// Those that are not broken.
+    executions: BTreeMap<(MatchNumber, Urn), Execution>,
 }
 
 impl OwnOrders {
@@ -137,8 +163,52 @@ impl OwnOrders {
 
     /// Forgets everything: at `SessionChanged`, before the reports from 1 follow.
     pub fn clear(&mut self) {
-        self.live.clear();
-        self.positions.clear();
+        *self = OwnOrders::new();
+    }
+
+    /// As [`OwnOrders::apply`], for the block of a report of any kind, as `Broker::poll_with_bytes` hands it out. It also
+    /// keeps each order's [`instructions`](OwnOrders::instructions), and takes a broken execution out of the position. For
+    /// that it keeps every execution of the day, some 80 bytes each.
+    ///
+    /// Restated and broken change no [`OwnOrder`], and give `None`; a broken execution that is not known gives `Unknown`.
+    pub fn apply_block(&mut self, block: &[u8]) -> Option<Change> {
+        let Ok(report) = Outbound::decode(block) else {
+            return self.apply_notice(&Notice::decode(block).ok()?);
+        };
+        let change = self.apply(&report)?;
+        match (report, change) {
+            (Outbound::Accepted(m), _) => {
+                let instructions = Instructions::of_accepted(block);
+                if instructions != Instructions::default() {
+                    self.instructions.insert(m.urn, (instructions, m.timestamp));
+                }
+            }
+            (Outbound::Executed(m), Change::Executed { order, quantity, price }) => {
+                let execution =
+                    Execution { symbol: order.symbol, side: order.side, quantity, price };
+                self.executions.insert((m.match_number, m.urn), execution);
+            }
+            _ => {}
+        }
+        Some(change)
+    }
+
+    fn apply_notice(&mut self, notice: &Notice) -> Option<Change> {
+        match notice {
+            Notice::Restated(m) if m.reason == b'T' => {
+                self.instructions.get_mut(&m.urn)?.0.stop = None
+            }
+            Notice::Restated(_) => {}
+            Notice::Broken(m) => {
+                let Some(undone) = self.executions.remove(&(m.match_number, m.urn)) else {
+                    return Some(Change::Unknown(m.urn));
+                };
+                let (shares, cash) = self.positions.get_mut(&undone.symbol)?.of(undone.side);
+                *shares -= u64::from(undone.quantity.0);
+                *cash -= u128::from(undone.price.times(undone.quantity).0);
+            }
+        }
+        None
     }
 
     /// Applies the next report; `None` when it is about no order (S, Q, N). O(log orders).
@@ -177,6 +247,9 @@ impl OwnOrders {
                 old.open = Quantity(0);
                 old.state = OrderState::Replaced;
                 self.live.insert(m.urn, new);
+                if let Some(kept) = self.instructions.remove(&m.old_urn) {
+                    self.instructions.insert(m.urn, kept);
+                }
                 Some(Change::Replaced { old, new })
             }
             Outbound::Executed(m) => {
@@ -191,17 +264,9 @@ impl OwnOrders {
                     order.state = OrderState::Filled;
                 }
                 let order = *order;
-                let position = self.positions.entry(order.symbol).or_default();
-                match order.side {
-                    Side::Buy => {
-                        position.bought += m.quantity.0 as u64;
-                        position.paid += cash.0 as u128;
-                    }
-                    Side::Sell => {
-                        position.sold += m.quantity.0 as u64;
-                        position.received += cash.0 as u128;
-                    }
-                }
+                let (shares, sum) = self.positions.entry(order.symbol).or_default().of(order.side);
+                *shares += u64::from(m.quantity.0);
+                *sum += u128::from(cash.0);
                 self.forget_if_done(&order);
                 Some(Change::Executed { order, quantity: m.quantity, price: m.price })
             }
@@ -226,12 +291,32 @@ impl OwnOrders {
     fn forget_if_done(&mut self, order: &OwnOrder) {
         if order.open.0 == 0 {
             self.live.remove(&order.urn);
+            self.instructions.remove(&order.urn);
         }
     }
 
     /// A live order.
     pub fn get(&self, urn: Urn) -> Option<&OwnOrder> {
         self.live.get(&urn)
+    }
+
+    /// What a live order's Accepted repeated of its instructions; a stop that has entered is none any more. The default if
+    /// the order did not come through [`OwnOrders::apply_block`].
+    pub fn instructions(&self, urn: Urn) -> Instructions {
+        self.instructions.get(&urn).map(|kept| kept.0).unwrap_or_default()
+    }
+
+    /// When a live order with [`GoodTill::Seconds`] expires, ns since midnight.
+    pub fn expires(&self, urn: Urn) -> Option<u64> {
+        let (instructions, accepted) = self.instructions.get(&urn)?;
+        let Some(GoodTill::Seconds(seconds)) = instructions.good_till else { return None };
+        Some(accepted.saturating_add(u64::from(seconds) * 1_000_000_000))
+    }
+
+    /// An execution that came through [`OwnOrders::apply_block`], until it is broken. The report of that has neither shares
+    /// nor price: ask before you apply it.
+    pub fn execution(&self, match_number: MatchNumber, urn: Urn) -> Option<Execution> {
+        self.executions.get(&(match_number, urn)).copied()
     }
 
     /// Live orders, oldest reference first.

@@ -4,14 +4,15 @@
 
 use std::fmt;
 
+use super::KindWords;
 use crate::types::*;
-use crate::wire::ouch::{Outbound, Request, Response, refused_replace};
+use crate::wire::ouch::{Instructions, Outbound, Request, Response, refused_replace};
 
 /// Shows a report as one line, such as `accepted: order 7 buys 100 ALPH at 10.05`.
 #[derive(Clone, Copy, Debug)]
 pub struct Words<'a>(pub &'a Outbound);
 
-/// As [`Words`], with what only the report's block says: why a replace was refused. The block is that of
+/// As [`Words`], with what only the report's block says: an order's kind, and why a replace was refused. The block is that of
 /// `Broker::poll_with_bytes`.
 #[derive(Clone, Copy, Debug)]
 pub struct FullWords<'a>(pub &'a Outbound, pub &'a [u8]);
@@ -75,7 +76,7 @@ impl fmt::Display for Words<'_> {
                     Limit(m.price)
                 )?;
                 match m.tif {
-                    b'3' => f.write_str(", immediate or cancel"),
+                    b'3' if m.cross == b'N' => f.write_str(", immediate or cancel"),
                     _ => write!(f, ", exchange's reference {}", m.order_ref.0),
                 }
             }
@@ -103,14 +104,22 @@ impl fmt::Display for Words<'_> {
                 m.quantity.0,
                 Limit(m.price),
                 m.match_number.0,
-                if m.liquidity == b'A' { " (it was resting)" } else { "" }
+                match m.liquidity {
+                    b'A' => " (it was resting)",
+                    b'J' => " (it was resting, hidden)",
+                    b'O' => " (in the opening auction)",
+                    b'K' => " (in the re-opening auction)",
+                    b'C' => " (in the closing auction)",
+                    _ => "",
+                }
             ),
             Outbound::Rejected(m) => {
                 let why = RejectWords(m.reason);
                 write!(f, "rejected: order {}: {:#06X}, {why}", m.urn.0, m.reason)
             }
             Outbound::CancelRefused(m) => {
-                write!(f, "cancel refused: order {} stays open, as the venue is halted", m.urn.0)
+                let why = "the venue is halted, or the symbol's auction is making its matches";
+                write!(f, "cancel refused: order {} stays open, as {why}", m.urn.0)
             }
             Outbound::QueryResponse(m) => write!(f, "next reference: {}", m.next_urn),
             Outbound::NotApplied(m) if m.count == 1 => {
@@ -129,6 +138,18 @@ impl fmt::Display for Words<'_> {
 impl fmt::Display for FullWords<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.0, refused_replace(self.1)) {
+            (Outbound::Accepted(_), _) => {
+                write!(f, "{}{}", Words(self.0), KindWords(&Instructions::of_accepted(self.1)))
+            }
+            (Outbound::Canceled(m), Some(reason)) if m.reason != CancelReason::User as u8 => {
+                write!(
+                    f,
+                    "canceled: order {} loses {} shares: the exchange cannot keep it: {reason:#06X}, {}",
+                    m.urn.0,
+                    m.decrement.0,
+                    RejectWords(reason)
+                )
+            }
             (Outbound::Canceled(m), Some(reason)) => write!(
                 f,
                 "canceled: order {} loses {} shares: its replace was refused: {reason:#06X}, {}",
@@ -173,7 +194,7 @@ impl fmt::Display for RejectWords {
     }
 }
 
-/// Why an order lost open shares.
+/// Why an order lost open shares. Stored reports have these words, so they do not change.
 pub fn cancel_text(reason: u8) -> &'static str {
     match reason {
         b'U' => "as asked for",
@@ -224,8 +245,11 @@ const REASONS: [(RejectReason, &str); 19] = [
     (RejectReason::PortRate, "too many messages per second; slow down"),
 ];
 
-/// Controls for which the standard has no number of their own.
-const OTHER_CAUSES: [(RejectReason, &str); 7] = [
+/// Causes for which the standard has no number of their own.
+const OTHER_CAUSES: [(RejectReason, &str); 10] = [
+    (RejectReason::Halted, "the symbol's auction is making its matches"),
+    (RejectReason::ReplaceNotAllowed, "its auction is making its matches"),
+    (RejectReason::OrderType, "not during a call, or not with these instructions together"),
     (RejectReason::FirmNotAuthorised, "order entry is disabled, or the account is not verified"),
     (RejectReason::SharesThreshold, "more than its firm may"),
     (RejectReason::MaxNotional, "more than its firm may"),

@@ -2,6 +2,8 @@
 //! logs off. `list` looks without a login where it can.
 
 mod cancel_all;
+mod details;
+mod kind;
 mod list;
 mod output;
 mod requests;
@@ -38,12 +40,18 @@ const KEY_VARIABLE: &str = "RIALTO_SESSION_KEY";
   rialto order buy ALPH 500 market
   rialto order sell ALPH 10 9.99 --tif fok --user BRVO01
   rialto order buy ALPH 100 10.04 --post-only --self newest
+  rialto order sell ALPH 5000 10.10 --peak 200 --good-till 15:30
+  rialto order sell ALPH 100 market --stop 9.50 --tif gtc
+  rialto order buy ALPH 100 market --tif close
   rialto order list
   rialto order replace 1 50 10.06
   rialto order cancel 1
   rialto order cancel all --symbol ALPH --side buy
   rialto order disable --account A001
   rialto order list --gateway 10.1.0.5:9001 --user ALFA01 --key-file alfa01.key
+
+While a symbol is in a call, a market order is entered as one for the auction of that call. Reports
+have no field for fees: an execution shows its fee only on the exchange's host, from the day's logs.
 
 A user can have one login only. If a program is logged in as the same user, this command ends its
 login, and the exchange no longer cancels that program's orders on disconnect. `list` does not end
@@ -86,6 +94,14 @@ enum Lifetime {
     Ioc,
     /// Trades all shares at once, or none
     Fok,
+    /// Stays open for as many days as the venue allows, or to the date of --good-till
+    Gtc,
+    /// Only for the auction of the opening or re-opening call that runs now
+    #[value(alias = "opg")]
+    Open,
+    /// Only for the closing auction
+    #[value(alias = "cls")]
+    Close,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -125,9 +141,11 @@ struct OrderArguments {
     /// Limit price, such as 10.05, or the word market
     #[arg(value_parser = parse_price, allow_negative_numbers = true)]
     price: Price,
-    /// Time in force; market orders are always ioc
+    /// Time in force; for a market order without --stop, day means ioc, except during a call
     #[arg(long, value_enum, default_value = "day")]
     tif: Lifetime,
+    #[command(flatten)]
+    kind: kind::Kind,
     /// Account [default: the session's]
     #[arg(long, value_parser = parse_account)]
     account: Option<AccountName>,
@@ -234,12 +252,12 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     if matches!(a.verb, Verb::List { take_over: false })
         && let Some(config) = &config
-        && let Some(own) = list::from_logs(config, user)
+        && let Some((own, logged)) = list::from_logs(config, user)
     {
         if let Some(cluster) = &config.cluster {
             eprintln!("from the logs of node {}, which can be behind the leader's", cluster.node);
         }
-        list::print(&own, output);
+        list::print(&own, &logged, output);
         return Ok(ExitCode::SUCCESS);
     }
     // Orders need no history; everything else is about orders of before.
@@ -247,13 +265,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Verb::Buy(_) | Verb::Sell(_) | Verb::Disable(_) | Verb::Enable(_) => StartAt::Live,
         _ => StartAt::Rebuild,
     };
+    let tail = config.as_ref().and_then(details::Tail::open);
     let config = BrokerConfig { start_at, ..BrokerConfig::new(user, key, gateways.clone()) };
     let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
     let mut broker = Broker::new(config, port)?;
     if matches!(a.verb, Verb::List { take_over: false }) {
         broker.give_way();
     }
-    let mut session = Session::new(broker, a.timeout_ms, output);
+    let mut session = Session::new(broker, a.timeout_ms, output, tail);
     if let Some(why) = session.log_in(&gateways)? {
         let gateway = session.gateway();
         match (why, &a.verb) {
@@ -283,7 +302,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             session.replace(Urn(urn), quantity, price, follow)
         }
         Verb::List { .. } => {
-            list::print(session.own(), output);
+            list::print(session.own(), &list::Logged::default(), output);
             Ok(ExitCode::SUCCESS)
         }
     };
@@ -306,11 +325,7 @@ fn contradiction(verb: &Verb) -> Option<&'static str> {
         Verb::Cancel { which: Which::All, keep: 1.., .. } => {
             "--keep works only with the number of one order"
         }
-        Verb::Buy(order) | Verb::Sell(order)
-            if order.post_only && (order.tif != Lifetime::Day || order.price == Price::MARKET) =>
-        {
-            "--post-only needs an order that can rest: a limit price, and --tif day"
-        }
+        Verb::Buy(order) | Verb::Sell(order) => return order.contradiction(),
         _ => return None,
     })
 }

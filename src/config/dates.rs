@@ -2,19 +2,11 @@
 //!
 //! Pure arithmetic. Must not know zones or clocks: `hours` turns local dates and times into instants.
 
+use crate::types::gregorian::{date_of, days_of};
+
 /// Days since 1970-01-01 -> (year, month, day of month, day of year), Gregorian.
-/// Source: the usual era arithmetic (400 years = 146,097 days), with March as first month.
 pub fn civil_date(days: u64) -> (u32, u32, u32, u16) {
-    let z = days + 719_468;
-    let era = z / 146_097;
-    let day_of_era = z % 146_097;
-    let year_of_era =
-        (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_from_march = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_from_march + 2) / 153;
-    let day = day_from_march - (153 * shifted + 2) / 5 + 1;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let year = year_of_era + era * 400 + u64::from(month <= 2);
+    let (year, month, day) = date_of(days);
     let leap = (year.is_multiple_of(4) && !year.is_multiple_of(100)) || year.is_multiple_of(400);
     let before = [0u64, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334][month as usize - 1];
     let of_year = before + day + u64::from(leap && month > 2);
@@ -31,13 +23,7 @@ pub fn date_text(days: u64) -> String {
 pub fn date_days(text: &str) -> Option<u64> {
     let mut parts = text.split('-').map(|p| p.parse::<u64>().ok());
     let (year, month, day) = (parts.next()??, parts.next()??, parts.next()??);
-    if parts.next().is_some() || !(1970..=9999).contains(&year) || !(1..=12).contains(&month) {
-        return None;
-    }
-    let (y, m) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let of_era = (y % 400) * 365 + (y % 400) / 4 - (y % 400) / 100 + (153 * m + 2) / 5 + day;
-    let days = (y / 400 * 146_097 + of_era).checked_sub(719_469)?;
-    (date_text(days) == text).then_some(days)
+    days_of(year, month, day).filter(|&days| date_text(days) == text)
 }
 
 #[cfg(test)]

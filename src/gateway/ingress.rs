@@ -102,6 +102,8 @@ struct IngressState<C> {
     tokens_in_log: bool,
     /// [`GatewayConfig::long_ids`].
     long_ids: bool,
+    /// [`GatewayConfig::conditions`].
+    conditions: bool,
     /// Which tags and messages the day takes.
     defaults: Defaults,
     epoch: u32,
@@ -168,6 +170,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             auth: Authenticator::new(config),
             tokens_in_log: config.tokens_in_log,
             long_ids: config.long_ids,
+            conditions: config.conditions,
             defaults: config.defaults(),
             epoch: config.epoch,
             sessions: sessions.collect(),

@@ -67,6 +67,8 @@ pub struct GatewayConfig {
     pub long_ids: bool,
     /// The day has mass cancel, the switch of order entry, post-only and self-match prevention: from core version 3 on.
     pub acts: bool,
+    /// The day has rules of `trading.md`. Else a tag with a peak, a stop price or an expiry makes an order malformed.
+    pub conditions: bool,
     /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
     pub epoch: u32,
     /// Midnight of the trading date in the venue's zone: base of OUCH timestamps.
@@ -92,6 +94,7 @@ impl GatewayConfig {
             tokens_in_log: false,
             long_ids: true,
             acts: true,
+            conditions: true,
             epoch: 1,
             midnight,
             sessions: Vec::new(),

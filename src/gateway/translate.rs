@@ -3,18 +3,19 @@
 //! Pure functions; field by field, nothing is checked that the exchange checks.
 
 use crate::exchange::act::Prevention;
-use crate::exchange::command::{self, MessageBody, Unparsed, Verdict};
-use crate::exchange::event::{Event, EventBody};
+use crate::exchange::command::{self, Conditions, MessageBody, Unparsed, Verdict};
+use crate::exchange::event::{Event, EventBody, FLAGS_ECHO};
 use crate::types::*;
 use crate::wire::mold;
 use crate::wire::ouch::{
-    self, Appendage, Defaults, Inbound, Instructions, Outbound, Request, Response, SelfMatch,
+    self, Appendage, Defaults, GoodTill, Inbound, Instructions, Notice, Outbound, Request,
+    Response, SelfMatch,
 };
 
 /// More than an order with every tag that is allowed, but its origin.
 const ORDER_BYTES_MAX: usize = 128;
-/// The bits of an order's flags that hold its instructions.
-const INSTRUCTIONS: u8 = command::FLAG_POST_ONLY | command::FLAGS_PREVENTION;
+/// The bits of the flags of Accepted that need tags of [`Instructions`].
+const INSTRUCTIONS: u8 = command::FLAG_POST_ONLY | command::FLAGS_PREVENTION | FLAGS_ECHO;
 
 /// Calls `then` with what a well-formed O, U, X or Q says (session.md 8, 10); `None` for any other block, and for an
 /// order with an origin or instructions. Each kind of message has its own call of `then`.
@@ -51,9 +52,13 @@ pub(super) fn with_body<R>(
     .ok()
 }
 
-/// What any block says, and whether it is well-formed.
-pub(super) fn body_of(block: &[u8], defaults: Defaults) -> (Verdict, MessageBody) {
-    let later = || (defaults == Defaults::OfFirm).then(|| later_body(block)).flatten();
+/// What any block says, and whether it is well-formed. `conditions`: see `GatewayConfig`.
+pub(super) fn body_of(
+    block: &[u8],
+    defaults: Defaults,
+    conditions: bool,
+) -> (Verdict, MessageBody) {
+    let later = || (defaults == Defaults::OfFirm).then(|| later_body(block, conditions)).flatten();
     match with_body(block, defaults, |body| body).or_else(later) {
         Some(body) => (Verdict::Ok, body),
         None => {
@@ -70,13 +75,21 @@ pub(super) fn body_of(block: &[u8], defaults: Defaults) -> (Verdict, MessageBody
 }
 
 /// What a block says that only days from core version 3 on take: a request, or an order with instructions.
-fn later_body(block: &[u8]) -> Option<MessageBody> {
+fn later_body(block: &[u8], offered: bool) -> Option<MessageBody> {
     let mut bytes = [0; ORDER_BYTES_MAX];
     if let Some((instructions, plain)) = ouch::split_instructions(block, &mut bytes) {
         let Ok(Inbound::Enter(m)) = ouch::decode_inbound(plain) else { return None };
         let order = enter(&m);
-        let flags = order.flags | flags_of(instructions);
-        return Some(MessageBody::Enter(command::Enter { flags, ..order }));
+        let order = command::Enter { flags: order.flags | flags_of(instructions), ..order };
+        let conditions = Conditions {
+            peak: instructions.peak.unwrap_or(Quantity(0)),
+            stop: instructions.stop.unwrap_or(Price(0)),
+            until: instructions.good_till.map_or(0, GoodTill::value),
+        };
+        if conditions == Conditions::NONE {
+            return Some(MessageBody::Enter(order));
+        }
+        return offered.then_some(MessageBody::EnterWith(order, conditions));
     }
     let zero = [0; 3];
     Some(match Request::decode(block).ok()? {
@@ -108,10 +121,11 @@ fn flags_of(instructions: Instructions) -> u8 {
     post_only | prevention.map_or(0, Prevention::flags)
 }
 
-/// Adds the instructions in an order's `flags` to its Accepted in `out[..len]`; returns the new length.
+/// Adds the instructions in an order's `flags`, and the condition that is `echoed`, to its Accepted in `out[..len]`; returns
+/// the new length.
 #[cold]
 #[inline(never)]
-fn put_instructions(flags: u8, out: &mut [u8], len: usize) -> usize {
+fn put_instructions(flags: u8, tif: u8, echoed: Conditions, out: &mut [u8], len: usize) -> usize {
     let self_match = Prevention::of_flags(flags).map(|prevention| match prevention {
         Prevention::None => SelfMatch::None,
         Prevention::Newest => SelfMatch::Newest,
@@ -119,7 +133,11 @@ fn put_instructions(flags: u8, out: &mut [u8], len: usize) -> usize {
         Prevention::Both => SelfMatch::Both,
         Prevention::Decrement => SelfMatch::Decrement,
     });
-    Instructions::new(flags & command::FLAG_POST_ONLY != 0, self_match).put(out, len)
+    let mut instructions = Instructions::new(flags & command::FLAG_POST_ONLY != 0, self_match);
+    instructions.peak = (echoed.peak.0 != 0).then_some(echoed.peak);
+    instructions.stop = (echoed.stop.0 != 0).then_some(echoed.stop);
+    instructions.good_till = GoodTill::new(tif, echoed.until);
+    instructions.put(out, len)
 }
 
 /// For a block that [`body_of`] found malformed, if it has the tag of an origin: what it says without that tag, and the
@@ -128,10 +146,11 @@ fn put_instructions(flags: u8, out: &mut [u8], len: usize) -> usize {
 pub(super) fn body_and_origin_of(
     block: &[u8],
     defaults: Defaults,
+    conditions: bool,
 ) -> Option<(Verdict, MessageBody, Origin)> {
     let mut bytes = [0; mold::BLOCK_BYTES_MAX];
     let (origin, plain) = ouch::split_origin(block, &mut bytes)?;
-    let (verdict, body) = body_of(plain, defaults);
+    let (verdict, body) = body_of(plain, defaults, conditions);
     Some((verdict, body, origin))
 }
 
@@ -160,7 +179,7 @@ fn enter(m: &ouch::Enter) -> command::Enter {
 }
 
 /// The report that an event is to its session; `timestamp` in ns since midnight. `None` for events
-/// that are no report (the table in `event.rs`), and for those of [`response_of`].
+/// that are no report (the table in `event.rs`), and for those that only [`write_report`] writes.
 #[inline(always)]
 pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
     Some(match &event.body {
@@ -184,7 +203,8 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
             cl_ord_id: m.cl_ord_id,
             appendage: Appendage {
                 account: (m.flags & command::FLAG_ACCOUNT != 0).then_some(m.account_name),
-                min_quantity: (m.flags & command::FLAG_MIN_QUANTITY != 0)
+                min_quantity: (m.flags & (command::FLAG_MIN_QUANTITY | FLAGS_ECHO)
+                    == command::FLAG_MIN_QUANTITY)
                     .then_some(m.min_quantity.0),
             },
         }),
@@ -278,7 +298,7 @@ pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize 
     match &event.body {
         EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
         EventBody::Accepted(m) if m.flags & INSTRUCTIONS != 0 => {
-            put_instructions(m.flags, out, len)
+            put_instructions(m.flags, m.tif, m.echoed(), out, len)
         }
         _ => len,
     }
@@ -306,12 +326,35 @@ pub fn response_of(event: &Event, timestamp: u64) -> Option<Response> {
     Some(Response::new(timestamp, request))
 }
 
+/// The report R or B that an event is to its session; `None` for every other event.
+fn notice_of(event: &Event, timestamp: u64) -> Option<Notice> {
+    Some(match event.body {
+        EventBody::Restated(m) => Notice::Restated(ouch::Restated {
+            timestamp,
+            urn: m.urn,
+            reason: m.reason,
+            shown_ref: m.shown_ref,
+            quantity: m.quantity,
+        }),
+        EventBody::Broken(m) => Notice::Broken(ouch::Broken {
+            timestamp,
+            urn: m.urn,
+            match_number: m.match_number,
+            reason: b'S',
+        }),
+        _ => return None,
+    })
+}
+
 /// Writes the report of any kind that `event` is, as it goes to its session; `None` if it is none. Returns the length,
 /// at most `REPORT_BYTES_MAX`, which `out` must have.
 pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usize> {
     match report_of(event, timestamp) {
         Some(report) => Some(encode_report(event, &report, out)),
-        None => response_of(event, timestamp).map(|response| response.encode(out)),
+        None => match notice_of(event, timestamp) {
+            Some(notice) => Some(notice.encode(out)),
+            None => response_of(event, timestamp).map(|response| response.encode(out)),
+        },
     }
 }
 
@@ -339,8 +382,8 @@ mod tests {
         let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
         let length = Inbound::Enter(order).encode(&mut bytes);
         let post_only = [&bytes[..length - 2], &[0, 3, 2, 12, b'N']].concat();
-        assert_eq!(body_of(&post_only, Defaults::Ignored).0, Verdict::Ok);
-        assert_ne!(body_of(&post_only, Defaults::Refused).0, Verdict::Ok);
+        assert_eq!(body_of(&post_only, Defaults::Ignored, true).0, Verdict::Ok);
+        assert_ne!(body_of(&post_only, Defaults::Refused, true).0, Verdict::Ok);
     }
 
     #[test]
@@ -361,7 +404,7 @@ mod tests {
         };
         let mut block = [0; ouch::INBOUND_BYTES_MAX];
         let len = Inbound::Enter(sent).encode(&mut block);
-        let (verdict, body) = body_of(&block[..len], Defaults::OfFirm);
+        let (verdict, body) = body_of(&block[..len], Defaults::OfFirm, true);
         assert_eq!(verdict, Verdict::Ok);
         let MessageBody::Enter(got) = body else { panic!("{body:?}") };
         assert_eq!((got.urn, got.price, got.quantity), (Urn(7), 0x1_0000_0001, Quantity(100)));
@@ -381,7 +424,7 @@ mod tests {
             (b"U\0\0\0\x01\0\0\0\x02", b'U', Some(2)),
         ];
         for (block, letter, urn) in cases {
-            let (verdict, body) = body_of(block, Defaults::OfFirm);
+            let (verdict, body) = body_of(block, Defaults::OfFirm, true);
             assert_eq!(verdict, Verdict::Malformed);
             let MessageBody::Unparsed(unparsed) = body else { panic!("{body:?}") };
             assert_eq!(unparsed.letter, letter, "{block:?}");

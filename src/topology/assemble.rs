@@ -488,6 +488,7 @@ fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway:
     out.tokens_in_log = genesis.core_version == 1;
     out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());
     out.acts = genesis.rules().is_ok_and(|rules| rules.acts());
+    out.conditions = genesis.trading.any();
     out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
     out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
     for (i, spec) in genesis.sessions.iter().enumerate() {

@@ -154,6 +154,85 @@ fn members_controls_by_hand() {
 }
 
 #[test]
+fn kinds_of_orders_by_hand() {
+    use rialto::exchange::act::{Deed, Why};
+    use rialto::types::Alpha;
+    if !loopback() {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    let dir = home.path();
+    let remote = format!("--gateway {} --user ALFA01 --key-file alfa01.key", configure(dir));
+    let file = dir.join("rialto.toml");
+    let more = format!(
+        "[[account]]\nname = \"FEES\"\nfirm = \"ALFA\"\ncash = \"0\"\n\
+         [orders]\nicebergs = true\nstops = true\ngood_till = true\nlasting_max = 10\n[auctions]\n\
+         [fees]\naccount = \"FEES\"\n[[fees.schedule]]\nname = \"ALL\"\nremove = \"0.003\"\nadd = \"-0.002\"\n\
+         [admin]\nlisten = \"127.0.0.1:{}\"\ntwo_people = false\n\
+         [[operator]]\nname = \"OP\"\nallow = [\"127.0.0.1\"]\nkey = \"{}\"\n",
+        free_port(),
+        "07".repeat(32)
+    );
+    let text =
+        std::fs::read_to_string(&file).unwrap().must_replace("cash =", "shares = 500\ncash =");
+    std::fs::write(&file, text + &more).unwrap();
+    let (venue, _) = Program::serve(dir);
+    let check = |rows: &[(&str, i32, &str)]| {
+        for (words, code, expected) in rows {
+            let (found, said) = order(dir, &words.replace("REMOTE", &remote));
+            assert!(found == *code && said.contains(expected), "{words}: {found}: {said}");
+        }
+    };
+    check(&[
+        ("sell ALPH 100 10.00 --peak 10 --good-till 2h", 0, "shows 10 at a time, good for 7200 s"),
+        ("buy ALPH 10 10.00", 0, "match 1, fee 0.03\n"),
+        ("buy ALPH 10 10.00", 0, "restated: order 1 shows a new peak of 10"),
+        ("buy ALPH 1 10.00 --json REMOTE", 0, r#""fee":null"#),
+        ("sell ALPH 5 market --stop 9.00 --tif gtc", 0, "at market"),
+        ("replace 5 6 market", 0, "order 6 takes the place of 5"),
+        ("list", 0, "order 1: sells 79 ALPH at 10.00, shows 10 at a time, good till 1"),
+        ("list", 0, "6 ALPH at market, waits for the stop price 9.00, good till 2"),
+        ("list REMOTE", 0, "stop price 9.00, good till canceled, 0 executed"),
+        ("list", 0, "sold 21 for 210.00, fee 0.0210"),
+        (
+            "sell ALPH 5 market --stop 10.00",
+            3,
+            "0x001D, the last price has reached the stop price already\n",
+        ),
+        ("sell ALPH 100 11.00 --peak 1 REMOTE", 3, "at least 1/50 of the order; or quantity"),
+        ("buy ALPH 1 9.00 --good-till 2001-01-01", 3, "last date is in the past"),
+        ("buy ALPH 1 9.00 --hidden", 3, "hidden orders are not offered"),
+        ("buy ALPH 1 9.00 --tif open", 3, "not in an opening or re-opening call\n"),
+        ("buy ALPH 1 9.00 --good-till 23:00", 0, "good for 3"),
+        ("buy ALPH 1 9.00 --good-till 01:00", 2, "the venue's time is 1"),
+        ("buy ALPH 1 9.00 --good-till 1s --follow", 0, "its time is over"),
+        ("buy ALPH 1 9.00 --good-till 24h", 2, "below 24h"),
+        ("buy ALPH 1 9.00 --tif gtc --good-till 1h", 2, "takes a last date"),
+        ("buy ALPH 1 market --hidden", 2, "need a limit price"),
+        ("buy ALPH 1 9.00 --tif close --json", 0, r#""tif":"close""#),
+    ]);
+    let config = rialto::config::Config::load(&file).unwrap();
+    let mut client =
+        rialto::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
+    let mut act = |deed| {
+        client.act(rialto::admin::new_id().unwrap(), deed, Why::new("test").unwrap()).unwrap()
+    };
+    let symbol = Alpha::new("ALPH").unwrap();
+    act(Deed::Call { symbol });
+    check(&[("buy ALPH 1 market --tif ioc", 3, "the symbol is in a call")]);
+    let follow = ["order", "buy", "ALPH", "2", "market", "--follow"];
+    let (mut buyer, first) = Program::start(&mut rialto(dir, &follow), "");
+    assert!(
+        first.contains("at market") && first.contains("only for the auction of this call"),
+        "{first}"
+    );
+    act(Deed::Uncross { symbol });
+    assert_eq!(buyer.child.wait().unwrap().code(), Some(0));
+    check(&[("list", 0, "ALPH: bought 23 for 230.00")]);
+    venue.terminate();
+}
+
+#[test]
 fn what_an_operator_adds_works_by_hand() {
     use rialto::exchange::act::*;
     use rialto::types::*;

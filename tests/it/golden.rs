@@ -6,6 +6,7 @@
 
 mod captures;
 mod feed;
+mod kinds;
 mod levels;
 mod orders;
 mod own_blocks;

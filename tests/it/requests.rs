@@ -1,5 +1,7 @@
 //! Mass cancel, the switch of order entry, post-only and self-match prevention: from datagram to report.
 
+pub mod kinds;
+
 use crate::sessions::{act, with_room};
 use crate::venue::client::{RawClient, buy, sell};
 use crate::venue::{MS, Options, Venue, genesis};
@@ -8,7 +10,7 @@ use rialto::exchange::genesis::Genesis;
 use rialto::net::Port;
 use rialto::types::*;
 use rialto::wire::mold::{self, Packet};
-use rialto::wire::ouch::{self, Instructions, Outbound, Request, Response};
+use rialto::wire::ouch::{self, Instructions, Notice, Outbound, Request, Response};
 
 fn tagged(order: Vec<u8>, tags: &[u8]) -> Vec<u8> {
     [&order[..45], &(tags.len() as u16).to_be_bytes(), tags].concat()
@@ -53,9 +55,17 @@ fn word(block: &[u8]) -> String {
         Ok(Outbound::Canceled(m)) => format!("C{}{}", m.urn.0, char::from(m.reason)),
         Ok(Outbound::Rejected(m)) => format!("J{}:{:x}", m.urn.0, m.reason),
         Ok(_) => char::from(block[0]).into(),
-        Err(_) => {
-            format!("{}{}", char::from(block[0]), Response::decode(block).unwrap().request.urn().0)
-        }
+        Err(_) => match Notice::decode(block) {
+            Ok(Notice::Restated(m)) => {
+                format!("R{}{}{}", m.urn.0, char::from(m.reason), m.quantity.0)
+            }
+            Ok(Notice::Broken(m)) => format!("B{}:{}", m.urn.0, m.match_number.0),
+            _ => format!(
+                "{}{}",
+                char::from(block[0]),
+                Response::decode(block).unwrap().request.urn().0
+            ),
+        },
     }
 }
 
@@ -136,7 +146,7 @@ fn replay_has_the_same_bytes_from_memory_and_from_the_log() {
     live.extend(exchange(&mut venue, &mut client, &requests[1..]));
     assert_eq!(
         (words(&live).as_str(), live[0].len()),
-        ("A1PO C1U X2 G3 K4", ouch::REPORT_BYTES_MAX)
+        ("A1PO C1U X2 G3 K4", ouch::OUTBOUND_BYTES_MAX + 6)
     );
     for from_the_log in [0, 5] {
         venue = venue.restart(MS);

@@ -26,7 +26,7 @@ pub(super) enum Fate {
     Canceled,
     /// It traded before the cancel came, or its connection's end canceled it.
     Gone,
-    /// It stays: the venue is halted.
+    /// It stays: the venue is halted, or the symbol's auction runs.
     Refused,
 }
 
@@ -106,9 +106,10 @@ impl Session {
         });
         let fields = json!({ "type": "cancel_all", "canceled": canceled, "gone": gone, "still_open": refused + open });
         self.output.line(&text, fields);
-        for (count, why) in
-            [(refused, "the venue is halted"), (open, "the cancels were lost; try again")]
-        {
+        for (count, why) in [
+            (refused, "the venue is halted, or an auction is running"),
+            (open, "the cancels were lost; try again"),
+        ] {
             if count > 0 {
                 self.output.note(&format!("{} not canceled: {why}", counted(count, "order")));
             }

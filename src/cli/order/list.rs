@@ -3,27 +3,49 @@
 //! A login would end the connection of the broker's own program. The event log has every report that the
 //! session ever got, so on the exchange's host there is no need for one.
 
-use super::output::{Output, side_text};
-use crate::cli::text::money;
-use rialto::broker::OwnOrders;
+use super::details::{fee_text, fee_words};
+use super::output::{Output, add_kind, price_text, side_text};
+use crate::cli::text::{money, time_of_day};
+use rialto::broker::{KindWords, OwnOrders};
 use rialto::config::Config;
 use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
-use rialto::gateway::report_of;
+use rialto::gateway::write_report;
 use rialto::replay::genesis;
 use rialto::store::{DayView, LogIndex, files, newest_days};
 use rialto::types::*;
+use rialto::wire::ouch::{GoodTill, REPORT_BYTES_MAX};
 use serde_json::json;
+use std::collections::BTreeMap;
 
-/// Shows `look` each event of the day, with its time since midnight and the names that exist then. Returns the names of
-/// now; `None` when the venue of this configuration does not run on this host, or its logs may not be read.
-fn read_day(config: &Config, mut look: impl FnMut(&Roster, &Event, u64)) -> Option<Roster> {
+/// What the logs say beyond the reports.
+#[derive(Default)]
+pub(super) struct Logged {
+    /// Fees less rebates of each symbol, in 1/10,000.
+    fees: BTreeMap<Symbol, i64>,
+    /// When orders expire, ns since midnight.
+    expiries: BTreeMap<Urn, u64>,
+    /// Last dates of orders, days since 1970.
+    dates: BTreeMap<Urn, u32>,
+}
+
+/// The logs of the day and its Genesis; `None` when the venue of this configuration does not run on this host, or its logs
+/// may not be read.
+pub(super) fn running_day(config: &Config) -> Option<(DayView, Genesis)> {
     let (newest, _) = newest_days(&*files(), &config.data).ok()?;
-    let view = DayView::open(&newest?.dir).ok()?;
-    if !view.is_running() {
-        return None;
-    }
+    let view = DayView::open(&newest?.dir).ok().filter(DayView::is_running)?;
     let day = genesis(&view).ok()?;
+    Some((view, day))
+}
+
+/// Shows `look` each event of the day, with its time, the midnight that reports count from, and the names that exist then. Returns the names of
+/// now; `None` without a [`running_day`].
+fn read_day(
+    config: &Config,
+    mut look: impl FnMut(&Roster, &Event, Nanos, Nanos),
+) -> Option<Roster> {
+    let (view, day) = running_day(config)?;
     let mut roster = Roster::of(&day);
     let mut events = view.log(LogIndex::Event).reader().ok()?;
     while let Some(record) = events.next().ok()? {
@@ -31,42 +53,71 @@ fn read_day(config: &Config, mut look: impl FnMut(&Roster, &Event, u64)) -> Opti
         if let EventBody::Enacted(enacted) = &event.body {
             roster.apply(&enacted.deed.deed()?);
         }
-        look(&roster, &event, record.time.since(day.midnight));
+        look(&roster, &event, record.time, day.midnight);
     }
     Some(roster)
 }
 
 /// Orders and trades of `user` from the logs; `None` when they cannot be read, or the day has no such user. Cost: reads
 /// the event log of the day.
-pub(super) fn from_logs(config: &Config, user: User) -> Option<OwnOrders> {
-    let mut own = OwnOrders::new();
-    let roster = read_day(config, |roster, event, time| {
+pub(super) fn from_logs(config: &Config, user: User) -> Option<(OwnOrders, Logged)> {
+    let (mut own, mut logged, mut bytes) =
+        (OwnOrders::new(), Logged::default(), [0; REPORT_BYTES_MAX]);
+    let roster = read_day(config, |roster, event, time, midnight| {
+        if let EventBody::Conditioned(m) = event.body
+            && roster.session(user) == Some(m.session)
+        {
+            logged.expiries.extend((m.expires.0 != 0).then(|| (m.urn, m.expires.since(midnight))));
+            logged.dates.extend((m.last_date != 0).then_some((m.urn, m.last_date)));
+        }
         if event.head.report > 0
             && roster.session(user) == Some(event.head.session)
-            && let Some(report) = report_of(event, time)
+            && let Some(len) = write_report(event, time.since(midnight), &mut bytes)
         {
-            own.apply(&report);
+            let paid = match event.body {
+                EventBody::Executed(m) => own.get(m.urn).map(|order| (order.symbol, m.fee)),
+                EventBody::Broken(m) => {
+                    own.execution(m.match_number, m.urn).map(|e| (e.symbol, -m.fee))
+                }
+                _ => None,
+            };
+            if let Some((symbol, fee)) = paid {
+                *logged.fees.entry(symbol).or_default() += fee;
+            }
+            own.apply_block(&bytes[..len]);
         }
     })?;
-    roster.session(user).map(|_| own)
+    roster.session(user).map(|_| (own, logged))
 }
 
 /// True when the logs can be read, and the day has no such symbol. Cost: reads the event log of the day.
 pub(super) fn lacks_symbol(config: &Config, symbol: Symbol) -> bool {
-    read_day(config, |_, _, _| {}).is_some_and(|roster| roster.locate(symbol).is_none())
+    read_day(config, |_, _, _, _| {}).is_some_and(|roster| roster.locate(symbol).is_none())
 }
 
-pub(super) fn print(own: &OwnOrders, output: Output) {
+pub(super) fn print(own: &OwnOrders, logged: &Logged, output: Output) {
     for o in own.live() {
-        let (side, price) = (side_text(o.side), money(o.price.0.into()));
+        let (side, price) = (side_text(o.side), price_text(o.price));
         let account = o.account.map_or(String::new(), |a| format!(", account {a}"));
         let (urn, open, executed) = (o.urn.0, o.open.0, o.executed.0);
+        let mut instructions = own.instructions(o.urn);
+        instructions.good_till =
+            logged.dates.get(&o.urn).copied().map(GoodTill::Date).or(instructions.good_till);
+        let expires = logged.expiries.get(&o.urn).copied().or(own.expires(o.urn)).map(time_of_day);
+        let mut fields = json!({
+            "type": "order", "order": urn, "symbol": o.symbol.text(), "side": side, "open": open, "price": price,
+            "executed": executed, "account": o.account.map(|account| account.text()),
+        });
+        add_kind(&mut fields, &instructions);
+        let mut till = String::new();
+        if let Some(expires) = expires {
+            (instructions.good_till, till) = (None, format!(", good till {}", &expires[..8]));
+            fields["expires"] = expires.into();
+        }
+        let (price, kind) = (price.as_deref().unwrap_or("market"), KindWords(&instructions));
         output.line(
-            &format!("order {urn}: {side}s {open} {} at {price}, {executed} executed{account}", o.symbol),
-            json!({
-                "type": "order", "order": urn, "symbol": o.symbol.text(), "side": side, "open": open, "price": price,
-                "executed": executed, "account": o.account.map(|account| account.text()),
-            }),
+            &format!("order {urn}: {side}s {open} {} at {price}{kind}{till}, {executed} executed{account}", o.symbol),
+            fields,
         );
     }
     if own.live().len() == 0 {
@@ -74,11 +125,13 @@ pub(super) fn print(own: &OwnOrders, output: Output) {
     }
     for (symbol, p) in own.positions() {
         let (paid, received) = (money(p.paid as u64), money(p.received as u64));
+        let fee = logged.fees.get(&symbol).copied();
+        let more = fee_words(fee.unwrap_or(0));
         output.line(
-            &format!("{symbol}: bought {} for {paid}, sold {} for {received}", p.bought, p.sold),
+            &format!("{symbol}: bought {} for {paid}, sold {} for {received}{more}", p.bought, p.sold),
             json!({
                 "type": "position", "symbol": symbol.text(), "bought": p.bought, "paid": paid, "sold": p.sold,
-                "received": received,
+                "received": received, "fee": fee.map(fee_text),
             }),
         );
     }

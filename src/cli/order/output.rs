@@ -1,9 +1,13 @@
 //! What `rialto order` prints on standard output: lines for people, or one JSON object for each of them.
 
+use super::details::{Details, fee_text};
 use crate::cli::text::{money, say, time_of_day};
-use rialto::broker::{FullWords, ResponseWords};
+use rialto::broker::{NoticeWords, ResponseWords};
+use rialto::config::date_text;
 use rialto::types::*;
-use rialto::wire::ouch::{Outbound, Request, Response, refused_replace};
+use rialto::wire::ouch::{
+    Cross, GoodTill, Instructions, Notice, Outbound, Request, Response, refused_replace,
+};
 use serde_json::{Value, json};
 
 /// The form of the lines.
@@ -17,8 +21,30 @@ pub(super) fn side_text(side: Side) -> &'static str {
 }
 
 /// `None` for a market order.
-fn price_text(price: Price) -> Option<String> {
+pub(super) fn price_text(price: Price) -> Option<String> {
     (price != Price::MARKET).then(|| money(price.0.into()))
+}
+
+/// Adds a field for each instruction that makes an order one of a special kind.
+pub(super) fn add_kind(fields: &mut Value, instructions: &Instructions) {
+    let Instructions { hidden, cross, peak, stop, good_till, .. } = *instructions;
+    let auction = cross.map(|cross| if cross == Cross::Close { "close" } else { "open" });
+    let lasting = good_till.map(|till| if till.letter() == b'6' { "gtt" } else { "gtc" });
+    let end = match good_till {
+        Some(GoodTill::Seconds(seconds)) => ("seconds", json!(seconds)),
+        Some(GoodTill::Date(days)) => ("last_date", json!(date_text(days.into()))),
+        _ => ("", Value::Null),
+    };
+    let all = [
+        ("hidden", json!(hidden.then_some(true))),
+        ("peak", json!(peak.map(|peak| peak.0))),
+        ("stop", json!(stop.and_then(price_text))),
+        ("tif", json!(auction.or(lasting))),
+        end,
+    ];
+    for (name, value) in all.into_iter().filter(|(_, value)| !value.is_null()) {
+        fields[name] = value;
+    }
 }
 
 impl Output {
@@ -46,8 +72,8 @@ impl Output {
     }
 
     /// `block`: the report's bytes.
-    pub(super) fn report(self, report: &Outbound, block: &[u8]) {
-        let fields = match report {
+    pub(super) fn report(self, report: &Outbound, block: &[u8], details: &Details) {
+        let mut fields = match report {
             Outbound::Accepted(m) => json!({
                 "type": "accepted", "order": m.urn.0, "symbol": m.symbol.text(), "side": side_text(m.side),
                 "shares": m.quantity.0, "price": price_text(m.price), "id": m.cl_ord_id.text(),
@@ -58,11 +84,11 @@ impl Output {
             }),
             Outbound::Executed(m) => json!({
                 "type": "executed", "order": m.urn.0, "shares": m.quantity.0, "price": price_text(m.price),
-                "match": m.match_number.0,
+                "match": m.match_number.0, "liquidity": char::from(m.liquidity), "fee": details.fee().map(fee_text),
             }),
             Outbound::Canceled(m) => json!({
                 "type": "canceled", "order": m.urn.0, "shares": m.decrement.0, "reason": char::from(m.reason),
-                "replace_refused": refused_replace(block),
+                "replace_refused": refused_replace(block).filter(|_| m.reason == CancelReason::User as u8),
             }),
             Outbound::Rejected(m) => {
                 json!({ "type": "rejected", "order": m.urn.0, "reason": m.reason })
@@ -72,7 +98,23 @@ impl Output {
                 json!({ "type": "note" })
             }
         };
-        self.timed(report.timestamp(), &FullWords(report, block).to_string(), fields);
+        if let Outbound::Accepted(_) = report {
+            add_kind(&mut fields, &details.instructions);
+        }
+        self.timed(report.timestamp(), &details.words(report, block), fields);
+    }
+
+    pub(super) fn notice(self, notice: &Notice) {
+        let fields = match notice {
+            Notice::Restated(m) => json!({
+                "type": "restated", "order": m.urn.0, "reason": char::from(m.reason), "shares": m.quantity.0,
+            }),
+            Notice::Broken(m) => {
+                json!({ "type": "broken", "order": m.urn.0, "match": m.match_number.0 })
+            }
+            _ => json!({ "type": "note" }),
+        };
+        self.timed(notice.timestamp(), &NoticeWords(notice).to_string(), fields);
     }
 
     pub(super) fn response(self, response: &Response) {

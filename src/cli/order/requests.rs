@@ -63,7 +63,7 @@ impl Session {
             ),
             Answer::Running => self.output.note(
                 "not finished: the exchange has the request. While the venue is halted, a mass cancel waits for the \
-                 end of the halt",
+                 end of the halt; it also waits for an auction that is making its matches",
             ),
             Answer::NotApplied => self.output.note(
                 "not applied: a day that began before release 0.3 does not offer this. On any other day the message \

@@ -1,16 +1,17 @@
 //! The connection of `rialto order`: logs in, sends one message, prints reports until what it caused is
 //! there, logs off.
 
+use super::REFUSED;
 use super::cancel_all::Fate;
+use super::details::{Details, Tail};
 use super::output::Output;
 use super::requests::Answer;
-use super::{Lifetime, OrderArguments, REFUSED};
 use anyhow::bail;
 use rialto::broker::*;
 use rialto::clock::{Clock, SystemClock};
 use rialto::net::UdpPort;
 use rialto::types::*;
-use rialto::wire::ouch::{Instructions, Outbound, Response, SelfMatch};
+use rialto::wire::ouch::{Instructions, Notice, Outbound, Response};
 use rialto::wire::session::RefusedCode;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
@@ -34,6 +35,14 @@ pub(super) struct Session {
     /// The mass cancel or the switch of order entry that was sent, and its answer.
     pub(super) request: Option<(Urn, Option<Answer>)>,
     pub(super) output: Output,
+    /// `None` where the day's logs cannot be read.
+    tail: Option<Tail>,
+    /// Those of the order that was sent.
+    asked: Instructions,
+    /// A Rejected with this reason is not printed, and makes this `None`.
+    pub(super) unsaid: Option<u16>,
+    /// Timestamp of the answer to a query, which is not printed.
+    venue_time: Option<u64>,
 }
 
 /// What one poll brought, as far as a verb waits for it.
@@ -70,7 +79,12 @@ impl Progress {
 }
 
 impl Session {
-    pub(super) fn new(broker: Broker<UdpPort>, timeout_ms: u64, output: Output) -> Session {
+    pub(super) fn new(
+        broker: Broker<UdpPort>,
+        timeout_ms: u64,
+        output: Output,
+        tail: Option<Tail>,
+    ) -> Session {
         Session {
             broker,
             clock: SystemClock::new(),
@@ -81,6 +95,10 @@ impl Session {
             fates: BTreeMap::new(),
             request: None,
             output,
+            tail,
+            asked: Instructions::default(),
+            unsaid: None,
+            venue_time: None,
         }
     }
 
@@ -108,14 +126,33 @@ impl Session {
                 *answer = Answer::of(*urn, &event, block).or(*answer);
             }
             match event {
-                BrokerEvent::Report { report, .. } => {
-                    // Who sent a request says what these two mean for it.
-                    let is_refusal =
-                        matches!(report, Outbound::NotApplied(_) | Outbound::Rejected(_));
-                    if !(quiet || is_refusal && request.is_some()) {
-                        output.report(&report, block);
+                BrokerEvent::Report { number, report } => {
+                    let mut details = Details { instructions: self.asked, event: None };
+                    let is_said = match report {
+                        // Who sent a request says what these two mean for it.
+                        Outbound::NotApplied(_) | Outbound::Rejected(_) if request.is_some() => {
+                            false
+                        }
+                        _ if quiet => false,
+                        Outbound::Rejected(m) => {
+                            self.unsaid.take_if(|reason| *reason == m.reason).is_none()
+                        }
+                        Outbound::Canceled(m) => {
+                            details.instructions = own.instructions(m.urn);
+                            true
+                        }
+                        Outbound::QueryResponse(m) => {
+                            self.venue_time = Some(m.timestamp);
+                            false
+                        }
+                        _ => true,
+                    };
+                    if is_said {
+                        details.event =
+                            self.tail.as_mut().and_then(|tail| tail.event(number, block));
+                        output.report(&report, block, &details);
                     }
-                    if let Some(change) = own.apply(&report) {
+                    if let Some(change) = own.apply_block(block) {
                         Fate::note(fates, &change);
                         progress.note(&change, &watched);
                     }
@@ -128,6 +165,10 @@ impl Session {
                     if !quiet && let Ok(response) = Response::decode(block) {
                         output.response(&response);
                     }
+                    if !quiet && let Ok(notice) = Notice::decode(block) {
+                        output.notice(&notice);
+                    }
+                    own.apply_block(block);
                 }
                 BrokerEvent::LoggedIn(_) | BrokerEvent::LoggedOff | BrokerEvent::EndOfDay => {}
             }
@@ -173,20 +214,22 @@ impl Session {
         Ok(None)
     }
 
-    pub(super) fn enter(&mut self, side: Side, a: &OrderArguments) -> anyhow::Result<ExitCode> {
-        let (price, quantity) = (a.price, Quantity(a.quantity));
-        let order = match a.tif {
-            Lifetime::Fok => NewOrder::fill_or_kill(side, a.symbol, quantity, price),
-            Lifetime::Day if price != Price::MARKET => {
-                NewOrder::limit(side, a.symbol, quantity, price)
-            }
-            Lifetime::Day | Lifetime::Ioc => NewOrder::immediate(side, a.symbol, quantity, price),
-        };
-        let order = NewOrder { account: a.account, cl_ord_id: a.id, ..order };
-        let instructions = Instructions::new(a.post_only, a.prevention.map(SelfMatch::from));
-        let sent = self.broker.enter_with(&order, instructions, None)?;
-        self.watched = [sent.urn; 2];
-        self.wait(sent, sent.urn, a.follow)
+    /// Asks the venue for its time, ns since midnight.
+    pub(super) fn venue_time(&mut self) -> anyhow::Result<u64> {
+        self.broker.query()?;
+        self.settle(|session| session.venue_time.is_some())?;
+        Ok(self.venue_time.unwrap_or_default())
+    }
+
+    pub(super) fn send_order(
+        &mut self,
+        order: &NewOrder,
+        instructions: Instructions,
+        follow: bool,
+    ) -> anyhow::Result<ExitCode> {
+        let sent = self.broker.enter_with(order, instructions, None)?;
+        (self.watched, self.asked) = ([sent.urn; 2], instructions);
+        self.wait(sent, sent.urn, follow)
     }
 
     /// The order, or else what is open, told.
@@ -230,7 +273,7 @@ impl Session {
         let total = Quantity(order.executed.0.saturating_add(quantity));
         let mut replace = ReplaceOrder::new(old, total, price);
         replace.cl_ord_id = order.cl_ord_id;
-        let sent = self.broker.replace(&replace)?;
+        let sent = self.broker.replace_with(&replace, self.own.instructions(old), None)?;
         self.watched = [old, sent.urn];
         self.wait(sent, sent.urn, follow)
     }
@@ -239,9 +282,12 @@ impl Session {
     fn wait(&mut self, sent: Sent, urn: Urn, follow: bool) -> anyhow::Result<ExitCode> {
         let mut settled: Option<Settled> = None;
         let (mut rejected, mut changed, mut canceled) = (false, false, false);
-        let mut heard = self.clock.now();
+        let (mut heard, has_unsaid) = (self.clock.now(), self.unsaid.is_some());
         loop {
             let progress = self.poll();
+            if has_unsaid && self.unsaid.is_none() {
+                return Ok(REFUSED.into());
+            }
             rejected |= progress.rejected;
             changed |= progress.changed;
             canceled |= progress.canceled;

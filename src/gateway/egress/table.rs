@@ -12,10 +12,11 @@ use crate::gateway::GatewayConfig;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
-use crate::gateway::translate::{encode_report, report_of, response_of};
+use crate::gateway::translate::{encode_report, report_of, write_report};
 use crate::planted::{self, Bug};
 use crate::store::Record;
 use crate::types::*;
+use crate::wire::ouch::REPORT_BYTES_MAX;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -72,7 +73,7 @@ impl Table {
         }
     }
 
-    /// Takes the event of `record` into the tables, if it is an ordinary one: of ours, no response, and not about a
+    /// Takes the event of `record` into the tables, if it is an ordinary one: of ours, no rare report, and not about a
     /// session itself. False: nothing was done, and it is for [`Table::note`]. `live` as there.
     #[inline(always)]
     pub(super) fn note_ordinary(&mut self, record: &Record<'_>, live: Option<Nanos>) -> bool {
@@ -82,10 +83,11 @@ impl Table {
             #[cfg_attr(not(debug_assertions), inline(always))]
             |event| {
                 use EventBody::{Applied, Enacted, EntrySwitched, LoggedIn, MassCanceled};
-                use EventBody::{SessionEnded, SessionMark};
+                use EventBody::{Broken, Restated, SessionEnded, SessionMark};
                 match event.body {
                     LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
                     Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
+                    Restated(_) | Broken(_) => None,
                     _ => Some(self.keep_report(event, record.time)),
                 }
             },
@@ -105,11 +107,11 @@ impl Table {
         {
             self.enact(&deed);
         }
-        let is_kept = self.keep_report(event, time) || self.keep_response(event, time);
+        let is_kept = self.keep_any(event, time);
         self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
     }
 
-    /// Puts the report that `event` is into memory; false if it is none.
+    /// Puts the report that `event` is into memory; false if [`report_of`] makes none of it.
     #[inline(always)]
     fn keep_report(&mut self, event: &Event, time: Nanos) -> bool {
         let EventHead { session, report: number, .. } = event.head;
@@ -126,13 +128,17 @@ impl Table {
         true
     }
 
-    /// The same for the response to a request about many orders.
-    fn keep_response(&mut self, event: &Event, time: Nanos) -> bool {
+    /// The same for a report of any kind.
+    fn keep_any(&mut self, event: &Event, time: Nanos) -> bool {
         let EventHead { session, report: number, .. } = event.head;
         let is_report = number != 0 && usize::from(session.0) < self.clients.len();
-        let response = response_of(event, time.since(self.midnight)).filter(|_| is_report);
-        let Some(response) = response else { return false };
-        self.memory.put(session, number, |out| response.encode(out));
+        let mut bytes = [0; REPORT_BYTES_MAX];
+        let len = write_report(event, time.since(self.midnight), &mut bytes);
+        let Some(len) = len.filter(|_| is_report) else { return false };
+        self.memory.put(session, number, |out| {
+            out[..len].copy_from_slice(&bytes[..len]);
+            len
+        });
         true
     }
 

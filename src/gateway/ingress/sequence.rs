@@ -149,10 +149,10 @@ impl<C: Commands> IngressState<C> {
     #[inline(never)]
     fn put_any(&mut self, head: MessageHead, block: &[u8], is_throttled: bool, now: Nanos) -> bool {
         let defaults = self.defaults;
-        let (mut verdict, mut body) = body_of(block, defaults);
+        let (mut verdict, mut body) = body_of(block, defaults, self.conditions);
         let mut origin = None;
         if verdict == Verdict::Malformed
-            && let Some(found) = body_and_origin_of(block, defaults)
+            && let Some(found) = body_and_origin_of(block, defaults, self.conditions)
         {
             // The logs of an older day have no place for it. The order is the same without it.
             (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));

@@ -3,6 +3,7 @@
 use super::appendage::tag_name;
 use super::{Appendage, Defaults};
 use crate::types::{ClOrdId, Quantity, Symbol, Urn};
+use core::mem::offset_of;
 use zerocopy::big_endian::{U32, U64};
 
 wire_bytes! {
@@ -55,6 +56,13 @@ pub(super) fn order_bytes(letter: u8) -> Option<usize> {
         _ => None,
     }
 }
+
+/// Where time in force, display and cross stand in an order.
+pub(super) const ENTER_LETTERS: [usize; 3] =
+    [offset_of!(EnterBytes, tif), offset_of!(EnterBytes, display), offset_of!(EnterBytes, cross)];
+/// Where time in force and display stand in a replace.
+pub(super) const REPLACE_LETTERS: [usize; 2] =
+    [offset_of!(ReplaceBytes, tif), offset_of!(ReplaceBytes, display)];
 
 /// New order (O).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -262,13 +270,8 @@ pub struct Malformed {
 pub fn malformed_fields(block: &[u8]) -> Malformed {
     let letter = block.first().copied().unwrap_or(0);
     let (urn_at, id_at) = match letter {
-        b'O' => {
-            (core::mem::offset_of!(EnterBytes, urn), core::mem::offset_of!(EnterBytes, cl_ord_id))
-        }
-        b'U' => (
-            core::mem::offset_of!(ReplaceBytes, urn),
-            core::mem::offset_of!(ReplaceBytes, cl_ord_id),
-        ),
+        b'O' => (offset_of!(EnterBytes, urn), offset_of!(EnterBytes, cl_ord_id)),
+        b'U' => (offset_of!(ReplaceBytes, urn), offset_of!(ReplaceBytes, cl_ord_id)),
         _ => return Malformed { letter, urn: None, cl_ord_id: ClOrdId::BLANK },
     };
     let urn = block

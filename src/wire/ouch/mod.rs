@@ -8,6 +8,7 @@
 mod appendage;
 mod inbound;
 mod instructions;
+mod notices;
 mod origin;
 mod outbound;
 mod refused_replace;
@@ -20,7 +21,10 @@ pub use inbound::{
     Cancel, Enter, INBOUND_BYTES_MAX, Inbound, InboundError, Malformed, Replace, decode_inbound,
     malformed_fields,
 };
-pub use instructions::{INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, split_instructions};
+pub use instructions::{
+    Cross, GoodTill, INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, split_instructions,
+};
+pub use notices::{Broken, Notice, Restated};
 pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, split_origin};
 pub use outbound::{
     Accepted, CancelRefused, Canceled, Executed, NotApplied, OUTBOUND_BYTES_MAX, Outbound,

@@ -1,6 +1,6 @@
 //! Reports of the exchange: S, A, U, C, E, J, I, Q, and our own N.
 
-use super::{Appendage, INSTRUCTIONS_BYTES_MAX};
+use super::Appendage;
 use crate::types::{ClOrdId, MatchNumber, OrderRef, Price, Quantity, Side, Symbol, Urn};
 use zerocopy::big_endian::{U16, U32, U64};
 
@@ -112,10 +112,19 @@ wire_bytes! {
 
 /// Bytes of the fixed part of an Accepted.
 pub(super) const ACCEPTED_BYTES: usize = AcceptedBytes::SIZE;
-/// Longest [`Outbound`]: an Accepted with both tags of its appendage. (Replaced carries none.)
+/// Where time in force, display and cross stand in it.
+pub(super) const ACCEPTED_LETTERS: [usize; 3] = {
+    use core::mem::offset_of;
+    [
+        offset_of!(AcceptedBytes, tif),
+        offset_of!(AcceptedBytes, display),
+        offset_of!(AcceptedBytes, cross),
+    ]
+};
+/// Longest report that [`Outbound::encode`] writes: an Accepted with both tags. (Replaced carries none.)
 pub const OUTBOUND_BYTES_MAX: usize = AcceptedBytes::SIZE + 2 + 12;
-/// Longest report on the wire: that Accepted, for an order with post-only and self-match prevention.
-pub const REPORT_BYTES_MAX: usize = OUTBOUND_BYTES_MAX + INSTRUCTIONS_BYTES_MAX;
+/// Longest report that the exchange sends: an Accepted with tags 2, 12, 29 and 202.
+pub const REPORT_BYTES_MAX: usize = AcceptedBytes::SIZE + 2 + 6 + 3 + 3 + 10;
 const _: () = assert!(ReplacedBytes::SIZE + 2 <= OUTBOUND_BYTES_MAX);
 
 /// First (`S`) or last (`E`) report of the day.
@@ -219,9 +228,9 @@ pub struct Executed {
     pub urn: Urn,
     /// Shares.
     pub quantity: Quantity,
-    /// Price of the resting order.
+    /// Price of the resting order, or of the auction.
     pub price: Price,
-    /// `A` added liquidity, `R` removed it.
+    /// `A` added liquidity, `J` added it hidden, `R` removed it; auctions: `O` opening, `K` re-opening, `C` closing.
     pub liquidity: u8,
     /// The same on both sides and on the feed.
     pub match_number: MatchNumber,

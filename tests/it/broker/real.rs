@@ -1,6 +1,7 @@
 //! The broker's client against the real exchange side: gateway, sequencer, logs, engine, egress.
 
 mod controls;
+mod kinds;
 
 use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
 use rialto::agent::Agent;

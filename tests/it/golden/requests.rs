@@ -120,7 +120,7 @@ fn instructions_are_tags_12_and_29() {
             .map(|(found, plain)| (found, plain.to_vec()))
     };
     let (firm, both) = ("050241434331", Instructions::new(true, Some(SelfMatch::Both)));
-    let mut out = [order(firm), vec![0xEE; ouch::INSTRUCTIONS_BYTES_MAX]].concat();
+    let mut out = [order(firm), vec![0xEE; 6]].concat();
     assert_eq!(Instructions::default().put(&mut out, 53), 53);
     assert_eq!((both.put(&mut out, 53), out), (59, order("050241434331 020c50 021d42")));
     assert_eq!(split("021d42 050241434331 020c50"), Some((both, order(firm))));

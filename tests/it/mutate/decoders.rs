@@ -204,6 +204,7 @@ fn targets() -> Vec<Target> {
         |name, sample, decode| targets.push(Target { name, sample, decode, answers: PLAIN });
     plain("OUCH requests CDE", request_bytes, decode_request);
     plain("OUCH responses XGK", response_bytes, decode_response);
+    plain("OUCH notices RB", notice_bytes, decode_notice);
     plain("OUCH instructions O", instructed_bytes, decode_instructions);
     targets
 }
@@ -426,12 +427,40 @@ fn decode_response(bytes: &[u8]) -> &'static str {
     "ok"
 }
 
+fn notice_bytes(random: &mut Random) -> Vec<u8> {
+    use rialto::types::{MatchNumber, OrderRef, Quantity, Urn};
+    let (timestamp, urn, number) = (random.draw() >> 17, Urn(7), random.draw());
+    let (shown_ref, quantity, reason) = (OrderRef(number), Quantity(100), *random.pick(b"RTS"));
+    let notice = match random.one_in(2) {
+        true => {
+            ouch::Notice::Restated(ouch::Restated { timestamp, urn, reason, shown_ref, quantity })
+        }
+        false => ouch::Notice::Broken(ouch::Broken {
+            timestamp,
+            urn,
+            match_number: MatchNumber(number),
+            reason,
+        }),
+    };
+    let mut bytes = [0; ouch::OUTBOUND_BYTES_MAX];
+    let len = notice.encode(&mut bytes);
+    bytes[..len].to_vec()
+}
+
+fn decode_notice(bytes: &[u8]) -> &'static str {
+    let Ok(notice) = ouch::Notice::decode(bytes) else { return "refused" };
+    let mut again = [0; ouch::OUTBOUND_BYTES_MAX];
+    let len = notice.encode(&mut again);
+    assert_eq!(ouch::Notice::decode(&again[..len]), Ok(notice));
+    "ok"
+}
+
 fn instructed_bytes(random: &mut Random) -> Vec<u8> {
     samples::instructed_bytes(random, 7)
 }
 
 fn decode_instructions(bytes: &[u8]) -> &'static str {
-    let mut again = [0; 128];
+    let mut again = [0; 120 + ouch::INSTRUCTIONS_BYTES_MAX];
     let Some((found, plain)) = ouch::split_instructions(bytes, &mut again[..120]) else {
         return "refused";
     };

@@ -136,12 +136,19 @@ pub fn request_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
     bytes
 }
 
-/// An O that is post-only or asks for self-match prevention, mostly.
+/// An O with instructions, mostly.
 pub fn instructed_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
     let mut bytes = [0; ouch::INBOUND_BYTES_MAX + ouch::INSTRUCTIONS_BYTES_MAX];
     let len = Inbound::Enter(enter(random, urn)).encode(&mut bytes);
     let self_match = ouch::SelfMatch::from_letter(*random.pick(b"*NWOBD"));
-    let len = ouch::Instructions::new(random.one_in(2), self_match).put(&mut bytes, len);
+    let mut instructions = ouch::Instructions::new(random.one_in(2), self_match);
+    let value = 1 + random.below(30_000) as u32;
+    instructions.hidden = random.one_in(8);
+    instructions.cross = random.one_in(8).then_some(ouch::Cross::Close);
+    instructions.peak = random.one_in(4).then_some(Quantity(value));
+    instructions.stop = random.one_in(4).then_some(Price(value * 100));
+    instructions.good_till = ouch::GoodTill::new(*random.pick(b"0061"), value);
+    let len = instructions.put(&mut bytes, len);
     bytes[..len].to_vec()
 }
 

@@ -104,6 +104,7 @@ impl Options {
         let mut config = GatewayConfig::new(GATEWAY, GATEWAY_KEY, MIDNIGHT);
         config.long_ids = genesis.rules().unwrap().long_ids();
         config.acts = genesis.rules().unwrap().acts();
+        config.conditions = genesis.trading.any();
         config.tokens_in_log = genesis.core_version == 1;
         config.reports_kept = self.reports_kept;
         config.replay_bytes_per_second = self.replay_rate;

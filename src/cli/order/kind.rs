@@ -1,0 +1,196 @@
+//! `rialto order buy` and `sell`: the options that say what kind of order it is, and how it is entered.
+
+use super::session::Session;
+use super::{Lifetime, OrderArguments, WRONG};
+use crate::cli::text::{parse_time, time_of_day};
+use clap::Args;
+use rialto::broker::NewOrder;
+use rialto::config::date_days;
+use rialto::types::*;
+use rialto::wire::ouch::{Cross, GoodTill, Instructions, SelfMatch};
+use std::process::ExitCode;
+
+const SECOND_NS: u64 = 1_000_000_000;
+const DAY_SECONDS: u64 = 86_400;
+
+/// When an order ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum End {
+    /// So many seconds after its entry.
+    After(u32),
+    /// At this time of the venue's day, ns since midnight.
+    At(u64),
+    /// With this date, days since 1970.
+    On(u32),
+}
+
+#[derive(Args, Debug)]
+pub(super) struct Kind {
+    /// Show only so many shares at a time (an iceberg): a multiple of the lot, at least 1/50 of the order
+    #[arg(long, value_name = "SHARES", value_parser = parse_peak, allow_negative_numbers = true)]
+    peak: Option<Quantity>,
+    /// Show no shares; the order trades after the shown orders of its price
+    #[arg(long)]
+    hidden: bool,
+    /// Wait, unseen, until the symbol trades at this price or above it (a sell: below it)
+    #[arg(long, value_name = "PRICE", value_parser = parse_stop, allow_negative_numbers = true)]
+    stop: Option<Price>,
+    /// End the order after a duration (90s, 15m, 2h), at a time of the venue's day (15:30), or with a
+    /// last date (2027-01-29), which includes --tif gtc
+    #[arg(long, value_name = "WHEN", value_parser = parse_end)]
+    good_till: Option<End>,
+}
+
+impl OrderArguments {
+    /// Why these options do not go together.
+    pub(super) fn contradiction(&self) -> Option<&'static str> {
+        let Kind { peak, hidden, stop, good_till } = self.kind;
+        let (is_market, is_stop) = (self.price == Price::MARKET, stop.is_some());
+        let kinds = [peak.is_some(), hidden, is_stop].into_iter().filter(|&is| is).count();
+        let lasts = good_till.is_some() || self.tif == Lifetime::Gtc;
+        Some(match self.tif {
+            Lifetime::Open | Lifetime::Close if kinds > 0 || lasts || self.post_only => {
+                "an order for an auction takes none of --peak, --hidden, --stop, --good-till and --post-only"
+            }
+            tif if self.post_only
+                && (is_market || matches!(tif, Lifetime::Ioc | Lifetime::Fok)) =>
+            {
+                "--post-only needs an order that can rest: a limit price, and --tif day or gtc"
+            }
+            Lifetime::Ioc | Lifetime::Fok if kinds > 0 || lasts => {
+                "--peak, --hidden, --stop and --good-till need an order that can wait: --tif day or gtc"
+            }
+            Lifetime::Gtc if matches!(good_till, Some(End::After(_) | End::At(_))) => {
+                "with --tif gtc, --good-till takes a last date, such as 2027-01-29"
+            }
+            _ if kinds > 1 => "an order takes only one of --peak, --hidden and --stop",
+            _ if is_stop && self.post_only => "a stop cannot be --post-only",
+            _ if is_market && !is_stop && (kinds > 0 || lasts) => {
+                "--peak, --hidden, --good-till and --tif gtc need a limit price"
+            }
+            _ => return None,
+        })
+    }
+}
+
+impl Session {
+    /// Enters the order, and prints what becomes of it.
+    pub(super) fn enter(&mut self, side: Side, a: &OrderArguments) -> anyhow::Result<ExitCode> {
+        let (price, quantity) = (a.price, Quantity(a.quantity));
+        let is_plain_market =
+            a.tif == Lifetime::Day && price == Price::MARKET && a.kind.stop.is_none();
+        let order = match a.tif {
+            Lifetime::Fok => NewOrder::fill_or_kill(side, a.symbol, quantity, price),
+            tif if tif == Lifetime::Ioc || is_plain_market => {
+                NewOrder::immediate(side, a.symbol, quantity, price)
+            }
+            _ => NewOrder::limit(side, a.symbol, quantity, price),
+        };
+        let order = NewOrder { account: a.account, cl_ord_id: a.id, ..order };
+        let mut asked = Instructions::new(a.post_only, a.prevention.map(SelfMatch::from));
+        (asked.peak, asked.hidden, asked.stop) = (a.kind.peak, a.kind.hidden, a.kind.stop);
+        asked.cross = match a.tif {
+            Lifetime::Open => Some(Cross::Open),
+            Lifetime::Close => Some(Cross::Close),
+            _ => None,
+        };
+        asked.good_till = match a.kind.good_till {
+            None => (a.tif == Lifetime::Gtc).then_some(GoodTill::Canceled),
+            Some(End::After(seconds)) => Some(GoodTill::Seconds(seconds)),
+            Some(End::On(date)) => Some(GoodTill::Date(date)),
+            Some(End::At(time)) => {
+                let now = self.venue_time()?;
+                let Some(seconds) = seconds_until(time, now) else {
+                    let now = &time_of_day(now)[..8];
+                    eprintln!(
+                        "rialto: --good-till must be within the next 24 hours; the venue's time is {now}"
+                    );
+                    return Ok(WRONG.into());
+                };
+                Some(GoodTill::Seconds(seconds))
+            }
+        };
+        if is_plain_market {
+            return self.enter_market(&order, asked, a.follow);
+        }
+        self.send_order(&order, asked, a.follow)
+    }
+
+    /// A call takes a market order only for its auction, and no report says which call runs. So the exchange's refusals
+    /// show the way; each uses a reference. An order on close would be taken at any time, so it is sent only right after the
+    /// exchange has said that there is a call, and before that, that it is not an opening one.
+    fn enter_market(
+        &mut self,
+        order: &NewOrder,
+        mut asked: Instructions,
+        follow: bool,
+    ) -> anyhow::Result<ExitCode> {
+        let in_call = (None, RejectReason::OrderType as u16);
+        for (cross, refusal) in [in_call, (Some(Cross::Open), RejectCode::CROSS.0), in_call] {
+            asked.cross = cross;
+            self.unsaid = Some(refusal);
+            let code = self.send_order(order, asked, follow)?;
+            if self.unsaid.take().is_some() {
+                return Ok(code);
+            }
+        }
+        asked.cross = Some(Cross::Close);
+        self.send_order(order, asked, follow)
+    }
+}
+
+/// Whole seconds from `now` to `time`, both ns since midnight; `None` unless an order can live that long. In a day that has
+/// gone on behind midnight, a time below 24:00 is one of the present date.
+fn seconds_until(time: u64, now: u64) -> Option<u32> {
+    let day = DAY_SECONDS * SECOND_NS;
+    let time = if time < day { time + now / day * day } else { time };
+    let seconds = time.checked_sub(now)?.div_ceil(SECOND_NS);
+    (1..DAY_SECONDS).contains(&seconds).then_some(seconds as u32)
+}
+
+fn parse_end(text: &str) -> Result<End, String> {
+    let duration = [("s", 1), ("m", 60), ("h", 3_600)].into_iter().find_map(|(unit, seconds)| {
+        Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds)
+    });
+    match duration {
+        Some(seconds @ 1..DAY_SECONDS) => Ok(End::After(seconds as u32)),
+        Some(_) => Err("a duration must be from 1s to below 24h; for longer, give a last date".into()),
+        None => parse_time(text)
+            .map(End::At)
+            .or_else(|| date_days(text).map(|days| End::On(days as u32)))
+            .ok_or_else(|| {
+                "must be a duration such as 90s, 15m or 2h, a time such as 15:30, or a date such as 2027-01-29".into()
+            }),
+    }
+}
+
+fn parse_peak(text: &str) -> Result<Quantity, String> {
+    let shares = text.parse().ok().filter(|&shares| shares > 0);
+    shares.map(Quantity).ok_or_else(|| "must be a whole number above 0, such as 100".into())
+}
+
+fn parse_stop(text: &str) -> Result<Price, String> {
+    let price = parse_price(text).filter(|price| price.0 > 0);
+    price.ok_or_else(|| "must be a price above 0, such as 10.05".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_of_day_becomes_seconds_to_live() {
+        for (time, now, seconds) in [
+            ("15:30", "15:29:00.5", Some(60)),
+            ("15:30", "15:30", None),
+            ("09:00", "15:30", None),
+            ("26:00", "22:00", Some(4 * 3_600)),
+            ("10:00", "33:00", Some(3_600)),
+            ("34:00", "33:00", Some(3_600)),
+            ("46:00", "22:00", None),
+        ] {
+            let found = seconds_until(parse_time(time).unwrap(), parse_time(now).unwrap());
+            assert_eq!(found, seconds, "{time} at {now}");
+        }
+    }
+}
