@@ -5,24 +5,39 @@
 //! after a failover. Must not know packets, sockets or clocks.
 
 use crate::exchange::event::{Event, EventBody};
-use crate::types::{Locate, Nanos};
-use crate::wire::itch::{self, Message, Prefix};
+use crate::types::{Locate, Nanos, OrderRef, Quantity};
+use crate::wire::itch::{self, AnyMessage, Message, Notice, Prefix};
 
-/// Liquidity flag of the resting side: only that side is told on the feed.
+/// Liquidity flag of a shown resting order outside an auction.
 const ADDED: u8 = b'A';
 
 /// The message of an event that has a feed number; `None` for an event that says nothing on the
 /// feed. `time` is the record's, `midnight` the one before the day begins (Genesis). The table
 /// stands at the head of `exchange::event`.
 #[inline(always)]
-pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
-    let prefix = |locate: Locate| Prefix {
+pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMessage> {
+    // The reports of a hidden order look like those of any other.
+    if event.head.feed == 0 {
+        return None;
+    }
+    usual(event, time, midnight).map(AnyMessage::Message).or_else(|| rare(event, time, midnight))
+}
+
+#[inline(always)]
+fn prefix(event: &Event, time: Nanos, midnight: Nanos, locate: Locate) -> Prefix {
+    Prefix {
         locate,
         // Low 16 bits: readers tell one matching event from the next by it.
         tracking: event.head.command.0 as u16,
         // Behind the 78 hours that the field has, time stands still rather than going back.
         timestamp: time.since(midnight).min(itch::TIMESTAMP_LIMIT - 1),
-    };
+    }
+}
+
+/// The message of an event with a feed number, if a day of plain orders has such events.
+#[inline(always)]
+pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
+    let prefix = |locate| prefix(event, time, midnight, locate);
     Some(match &event.body {
         EventBody::System(e) => {
             Message::System(itch::System { prefix: prefix(Locate(0)), code: e.code })
@@ -59,16 +74,7 @@ pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
             price: e.price,
         }),
         EventBody::Canceled(e) if e.was_resting == 1 => {
-            let prefix = prefix(e.locate);
-            if e.leaves.0 > 0 {
-                Message::Canceled(itch::Canceled {
-                    prefix,
-                    order_ref: e.order_ref,
-                    quantity: e.decrement,
-                })
-            } else {
-                Message::Deleted(itch::Deleted { prefix, order_ref: e.order_ref })
-            }
+            reduced(prefix(e.locate), e.order_ref, e.decrement, e.leaves)
         }
         EventBody::Replaced(e) if e.on_book == 1 => Message::Replaced(itch::Replaced {
             prefix: prefix(e.locate),
@@ -80,41 +86,102 @@ pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
         EventBody::Replaced(e) => {
             Message::Deleted(itch::Deleted { prefix: prefix(e.locate), order_ref: e.old_ref })
         }
-        EventBody::Accepted(_)
-        | EventBody::Executed(_)
-        | EventBody::Canceled(_)
-        | EventBody::SessionMark(_)
-        | EventBody::LoggedIn(_)
-        | EventBody::SessionEnded(_)
-        | EventBody::Applied(_)
-        | EventBody::Rejected(_)
-        | EventBody::NotApplied(_)
-        | EventBody::QueryResponse(_)
-        | EventBody::CancelRefused(_)
-        | EventBody::Clock(_)
-        | EventBody::ClientId(_)
-        | EventBody::KeyName(_)
-        | EventBody::ActReason(_)
-        | EventBody::Proposed(_)
-        | EventBody::Enacted(_)
-        | EventBody::Acted(_)
-        | EventBody::Shown(_)
-        | EventBody::Looked(_)
-        | EventBody::Swept(_)
-        | EventBody::MassCanceled(_)
-        | EventBody::Conditioned(_)
-        | EventBody::Restated(_)
-        | EventBody::Withdrawn(_)
-        | EventBody::Traded(_)
-        | EventBody::Crossed(_)
-        | EventBody::Imbalance(_)
-        | EventBody::Collars(_)
-        | EventBody::BreakerLevels(_)
-        | EventBody::BreakerReached(_)
-        | EventBody::Broken(_)
-        | EventBody::Lacking(_)
-        | EventBody::EntrySwitched(_) => return None,
+        _ => return None,
     })
+}
+
+/// The message of an event with a feed number for which [`usual`] has none.
+#[cold]
+#[inline(never)]
+pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMessage> {
+    let prefix = |locate| prefix(event, time, midnight, locate);
+    // Not printable: Q has the shares of all matches.
+    let in_auction = |locate, order_ref, quantity, match_number, price| {
+        let (prefix, printable) = (prefix(locate), b'N');
+        let executed =
+            itch::ExecutedAt { prefix, order_ref, quantity, match_number, printable, price };
+        Some(AnyMessage::Message(Message::ExecutedAt(executed)))
+    };
+    Some(AnyMessage::Notice(match event.body {
+        EventBody::Executed(e) if e.in_auction() => {
+            return in_auction(e.locate, e.order_ref, e.quantity, e.match_number, e.price);
+        }
+        EventBody::Traded(e) if e.order_ref.0 == 0 => Notice::HiddenTrade(itch::HiddenTrade {
+            prefix: prefix(e.locate),
+            order_ref: e.order_ref,
+            side: e.side,
+            quantity: e.quantity,
+            symbol: e.symbol,
+            price: e.price,
+            match_number: e.match_number,
+        }),
+        EventBody::Traded(e) if e.liquidity == ADDED => {
+            return Some(AnyMessage::Message(Message::Executed(itch::Executed {
+                prefix: prefix(e.locate),
+                order_ref: e.order_ref,
+                quantity: e.quantity,
+                match_number: e.match_number,
+            })));
+        }
+        EventBody::Traded(e) => {
+            return in_auction(e.locate, e.order_ref, e.quantity, e.match_number, e.price);
+        }
+        EventBody::Withdrawn(e) => {
+            let message = reduced(prefix(e.locate), e.order_ref, e.decrement, e.leaves);
+            return Some(AnyMessage::Message(message));
+        }
+        EventBody::Crossed(e) => Notice::CrossTrade(itch::CrossTrade {
+            prefix: prefix(e.locate),
+            shares: e.volume,
+            symbol: e.symbol,
+            price: e.price,
+            match_number: e.match_number,
+            cross: e.cross,
+        }),
+        EventBody::Broken(e) => Notice::BrokenTrade(itch::BrokenTrade {
+            prefix: prefix(e.locate),
+            match_number: e.match_number,
+        }),
+        EventBody::Imbalance(e) => Notice::Imbalance(itch::Imbalance {
+            prefix: prefix(e.locate),
+            paired: e.paired,
+            surplus: e.surplus,
+            direction: e.direction,
+            symbol: e.symbol,
+            far_price: e.price,
+            near_price: e.price,
+            reference_price: e.price,
+            cross: e.cross,
+            variation: if e.price.0 == 0 { b' ' } else { b'L' },
+        }),
+        EventBody::Collars(e) => Notice::Collars(itch::Collars {
+            prefix: prefix(e.locate),
+            symbol: e.symbol,
+            reference: e.reference,
+            upper: e.upper,
+            lower: e.lower,
+            extension: e.extension.into(),
+        }),
+        EventBody::BreakerLevels(e) => Notice::BreakerLevels(itch::BreakerLevels {
+            prefix: prefix(Locate(0)),
+            levels: [e.first, e.second, e.third],
+        }),
+        EventBody::BreakerReached(e) => Notice::BreakerReached(itch::BreakerReached {
+            prefix: prefix(Locate(0)),
+            level: b'0'.wrapping_add(e.level),
+        }),
+        _ => return None,
+    }))
+}
+
+/// X, or D if no shares are left.
+#[inline(always)]
+fn reduced(prefix: Prefix, order_ref: OrderRef, quantity: Quantity, leaves: Quantity) -> Message {
+    if leaves.0 > 0 {
+        Message::Canceled(itch::Canceled { prefix, order_ref, quantity })
+    } else {
+        Message::Deleted(itch::Deleted { prefix, order_ref })
+    }
 }
 
 #[cfg(test)]
@@ -148,7 +215,7 @@ mod tests {
     fn times_never_go_back_however_long_the_day_is() {
         let event = event(System { code: b'Q', zero: [0; 7] });
         let timestamp = |ns| match message(&event, Nanos(1_000 + ns), Nanos(1_000)) {
-            Some(Message::System(system)) => system.prefix.timestamp,
+            Some(AnyMessage::Message(Message::System(system))) => system.prefix.timestamp,
             other => panic!("{other:?}"),
         };
         let last = itch::TIMESTAMP_LIMIT - 1;
@@ -294,5 +361,65 @@ mod tests {
         assert_eq!(said(Applied { next_report: 1 }), None);
         assert_eq!(said(QueryResponse { next_urn: 1 }), None);
         assert_eq!(said(NotApplied { from: 1, count: 1 }), None);
+
+        // Auctions, and orders that the feed does not show as they are.
+        let unprinted = format!("{trade}4e00000064");
+        for liquidity in *b"OKC" {
+            assert_eq!(said(executed(liquidity)), bytes("43", "0a0b", &unprinted));
+        }
+        let traded = |order_ref, liquidity| Traded {
+            order_ref: OrderRef(order_ref),
+            match_number: MatchNumber(0x99),
+            symbol: aapl,
+            quantity: Quantity(0x64),
+            price: Price(100),
+            leaves: Quantity(0),
+            locate: Locate(1),
+            side: Side::Buy,
+            liquidity,
+        };
+        assert_eq!(said(traded(0x0102030405060708, b'A')), bytes("45", "0001", trade));
+        assert_eq!(said(traded(0x0102030405060708, b'K')), bytes("43", "0001", &unprinted));
+        let hidden = format!("00000000000000004200000064{symbol}000000640000000000000099");
+        assert_eq!(said(traded(0, b'J')), bytes("50", "0001", &hidden));
+        let withdrawn = |leaves| Withdrawn {
+            order_ref: OrderRef(7),
+            decrement: Quantity(3),
+            leaves: Quantity(leaves),
+            locate: Locate(1),
+            side: Side::Buy,
+            zero: 0,
+        };
+        assert_eq!(said(withdrawn(1)), bytes("58", "0001", cancel));
+        assert_eq!(said(withdrawn(0)), bytes("44", "0001", "0000000000000007"));
+        let (price, locate, cross) = (Price(10), Locate(1), b'H');
+        let imbalance = Imbalance {
+            paired: 5,
+            surplus: 6,
+            symbol: aapl,
+            price,
+            locate,
+            direction: b'S',
+            cross,
+        };
+        let body = format!("{:016x}{:016x}53{symbol}{}484c", 5, 6, "0000000a".repeat(3));
+        assert_eq!(said(imbalance), bytes("49", "0001", &body));
+        let (reference, upper, lower) = (price, Price(11), Price(9));
+        let collars =
+            Collars { symbol: aapl, reference, upper, lower, locate, extension: 2, zero: 0 };
+        let body = format!("{symbol}0000000a0000000b0000000900000002");
+        assert_eq!(said(collars), bytes("4a", "0001", &body));
+        let levels = BreakerLevels { first: 3, second: 2, third: 1 };
+        assert_eq!(said(levels), bytes("56", "0000", &format!("{:016x}{:016x}{:016x}", 3, 2, 1)));
+        assert_eq!(said(BreakerReached { level: 2, zero: [0; 7] }), bytes("57", "0000", "32"));
+    }
+
+    #[test]
+    fn a_report_without_a_feed_number_says_nothing() {
+        for body in [executed(b'A').into(), executed(b'C').into(), EventBody::from(replaced(0))] {
+            let mut report = event(body);
+            report.head.feed = 0;
+            assert_eq!(message(&report, Nanos(0), Nanos(0)), None);
+        }
     }
 }

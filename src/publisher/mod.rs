@@ -36,7 +36,7 @@ use crate::net::Port;
 use crate::planted::{self, Bug};
 use crate::store::{Log, LogIndex, ReadError, Reader, Record, StoreError};
 use crate::types::{Nanos, Seq, SessionName};
-use crate::wire::itch::Message;
+use crate::wire::itch::AnyMessage;
 use crate::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use progress::Progress;
 use standby::Recent;
@@ -367,23 +367,34 @@ impl<P: Port> Publisher<P> {
     }
 }
 
-/// Calls `then` with the message of a record that has a feed number; returns whether it is the day's last. Each kind of
-/// event has its own call of `then`.
+/// Calls `then` once, with the message of a record that has a feed number; returns whether it is the day's last. Each kind
+/// of event of plain orders has its own call of `then`, and all others share one.
 #[inline(always)]
-fn with_message(record: &Record<'_>, midnight: Nanos, then: impl FnOnce(Message)) -> bool {
+fn with_message(record: &Record<'_>, midnight: Nanos, mut then: impl FnMut(AnyMessage)) -> bool {
     let is_last = Event::decode_with(
         record.kind,
         record.payload,
         #[cfg_attr(not(debug_assertions), inline(always))]
         |event| {
-            then(
-                feed::message(event, record.time, midnight)
-                    .expect("an event with a feed number says something"),
-            );
-            matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES)
+            then(AnyMessage::Message(feed::usual(event, record.time, midnight)?));
+            Some(matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES))
         },
     );
-    is_last.expect("an event of ours")
+    match is_last {
+        Some(Some(is_last)) => is_last,
+        _ => {
+            then(rare_message(record.kind, record.payload, record.time, midnight));
+            false
+        }
+    }
+}
+
+/// Takes the record's parts: a reference would keep the record in memory on the usual way too.
+#[cold]
+#[inline(never)]
+fn rare_message(kind: u16, payload: &[u8], time: Nanos, midnight: Nanos) -> AnyMessage {
+    let event = Event::decode(kind, payload).expect("an event of ours");
+    feed::rare(&event, time, midnight).expect("an event with a feed number says something")
 }
 
 impl<P: Port> Agent for Publisher<P> {

@@ -8,11 +8,11 @@ use crate::exchange::event::EventHead;
 use crate::net::Port;
 use crate::store::ReadError;
 use crate::types::{Nanos, Seq};
-use crate::wire::itch::Message;
+use crate::wire::itch::AnyMessage;
 use std::collections::VecDeque;
 
 /// The last messages that the publisher has read, each with its command, oldest first.
-pub(super) struct Recent(VecDeque<(Seq, Message)>);
+pub(super) struct Recent(VecDeque<(Seq, AnyMessage)>);
 
 impl Recent {
     fn new() -> Recent {
@@ -21,7 +21,7 @@ impl Recent {
 
     /// Keeps the next message and forgets the oldest. Does not allocate.
     #[inline]
-    pub(super) fn push(&mut self, command: Seq, message: Message) {
+    pub(super) fn push(&mut self, command: Seq, message: AnyMessage) {
         if self.0.len() == RESENT_MESSAGES as usize {
             self.0.pop_front();
         }

@@ -1,7 +1,11 @@
-//! ITCH 5.0: the messages of the feed that the venue emits: S R H A E X D U.
+//! ITCH 5.0: the messages of the feed that the venue emits. [`Message`] has S R H A E C X D U, [`Notice`] the others.
 //!
 //! Consumes and produces one block's bytes. Source: Nasdaq TotalView-ITCH 5.0 (2026-02-19); tables
 //! stand in `itch.md`. Must not know packets, sequence numbers or the event log.
+
+mod notice;
+
+pub use notice::*;
 
 use crate::types::{Alpha, Locate, MatchNumber, OrderRef, Price, Quantity, Side, Symbol};
 use zerocopy::big_endian::{U16, U32, U64};
@@ -108,7 +112,7 @@ wire_bytes! {
     }
 }
 
-/// Longest message that the venue emits: a stock directory.
+/// Longest [`Message`]: a stock directory. A [`Notice`] can be longer: see [`ANY_BYTES_MAX`].
 pub const MESSAGE_BYTES_MAX: usize = DirectoryBytes::SIZE;
 const _: () = assert!(AddBytes::SIZE <= MESSAGE_BYTES_MAX && ReplacedBytes::SIZE <= AddBytes::SIZE);
 /// Timestamps stay below this: 48 bits on the wire.
@@ -204,7 +208,7 @@ pub struct TradingAction {
     pub prefix: Prefix,
     /// Symbol.
     pub symbol: Symbol,
-    /// `H` halted, `P` paused (the venue accepts cancels only), `T` trading. The standard also has Q.
+    /// `H` halted, `P` paused, `Q` in a call (the book may be crossed), `T` trading.
     pub state: u8,
     /// Reason, blank when there is none.
     pub reason: Alpha<4>,
@@ -240,8 +244,7 @@ pub struct Executed {
     pub match_number: MatchNumber,
 }
 
-/// A resting order traded at a price other than its own (C). The venue has no auctions and does not
-/// emit it; a subscriber reads it.
+/// A resting order traded at a price other than its own (C): in an auction. Both sides of a match can have one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ExecutedAt {
     /// Locate, tracking, time.
@@ -252,7 +255,7 @@ pub struct ExecutedAt {
     pub quantity: Quantity,
     /// As in both OUCH reports.
     pub match_number: MatchNumber,
-    /// `Y`: counts into time and sales; `N`: told elsewhere in bulk.
+    /// `Y`: counts into time and sales; `N`: the auction's [`CrossTrade`] has these shares.
     pub printable: u8,
     /// Price of the trade.
     pub price: Price,
@@ -321,7 +324,7 @@ pub enum Message {
 pub enum ItchError {
     /// No byte at all.
     Empty,
-    /// None of the letters above. A subscriber that only keeps books may pass over it.
+    /// The type has no message with this letter. A subscriber that only keeps books may pass over it.
     UnknownType(u8),
     /// The message has one length, and this is another.
     Length,

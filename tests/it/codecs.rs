@@ -357,10 +357,10 @@ fn survive(bytes: &[u8]) {
         let again = bytes_of(message.size(), |out| message.encode(out));
         assert_eq!(ouch::Outbound::decode(&again), Ok(message));
     }
-    if let Ok(message) = itch::Message::decode(bytes) {
+    if let Ok(message) = itch::AnyMessage::decode(bytes) {
         let again = bytes_of(message.size(), |out| message.encode(out));
         assert_eq!(again.len(), bytes.len());
-        assert_eq!(itch::Message::decode(&again), Ok(message));
+        assert_eq!(itch::AnyMessage::decode(&again), Ok(message));
     }
     if let Some(block) = session::Block::read(bytes) {
         let again = bytes_of(bytes.len(), |out| block.write(out));

@@ -117,7 +117,7 @@ impl Rig {
                     zero: [0; 2],
                     index: index as u32,
                     report: 0,
-                    feed: 0,
+                    feed: self.feed + 1,
                     applied: 0,
                     previous: 0,
                 },
@@ -125,10 +125,11 @@ impl Rig {
             };
             if let Some(message) = feed::message(&event, self.now, MIDNIGHT) {
                 self.feed += 1;
-                event.head.feed = self.feed;
                 let mut bytes = vec![0; message.size()];
                 message.encode(&mut bytes);
                 self.said.push(bytes);
+            } else {
+                event.head.feed = 0;
             }
             let kind = event.body.kind();
             loop {

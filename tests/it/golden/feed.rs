@@ -176,3 +176,140 @@ fn itch_replaced() {
         }),
     );
 }
+
+#[track_caller]
+fn check_notice(heading: &str, fields: Fields, notice: itch::Notice) {
+    let bytes = join(fields);
+    let mut out = [0xEE; itch::ANY_BYTES_MAX];
+    assert_eq!((notice.size(), notice.encode(&mut out)), (bytes.len(), bytes.len()));
+    assert_eq!(text_hex(&out[..bytes.len()]), text_hex(&bytes), "{heading}: encoded");
+    assert_eq!(itch::AnyMessage::decode(&bytes), Ok(itch::AnyMessage::Notice(notice)));
+    assert_eq!(*notice.prefix(), PREFIX);
+    for other in [&bytes[..bytes.len() - 1], &[&bytes[..], &[0]].concat()] {
+        assert_eq!(itch::AnyMessage::decode(other), Err(itch::ItchError::Length));
+    }
+    // Programs of earlier releases pass over it.
+    assert_eq!(itch::Message::decode(&bytes), Err(itch::ItchError::UnknownType(bytes[0])));
+    check_page(ITCH_PAGE, heading, fields);
+}
+
+#[test]
+fn itch_trades_and_busts() {
+    let (prefix, symbol) = (PREFIX, alpha("AAPL"));
+    let (price, match_number) = (Price(1_502_500), MatchNumber(0x1_0000_0002));
+    check_notice(
+        "### P: trade of a hidden order",
+        &[
+            (0, "prefix", "50 0102 0304 2dd6aa18c000"),
+            (11, "order reference", "0000000000000000"),
+            (19, "side", "42"),
+            (20, "quantity", "00000190"),
+            (24, "symbol", "4141504c20202020"),
+            (32, "price", "0016ed24"),
+            (36, "match number", "0000000100000002"),
+        ],
+        itch::Notice::HiddenTrade(itch::HiddenTrade {
+            prefix,
+            order_ref: OrderRef(0),
+            side: Side::Buy,
+            quantity: Quantity(400),
+            symbol,
+            price,
+            match_number,
+        }),
+    );
+    let (shares, cross) = (0x3_0000_0190, b'C');
+    check_notice(
+        "### Q: cross trade",
+        &[
+            (0, "prefix", "51 0102 0304 2dd6aa18c000"),
+            (11, "shares", "0000000300000190"),
+            (19, "symbol", "4141504c20202020"),
+            (27, "price", "0016ed24"),
+            (31, "match number", "0000000100000002"),
+            (39, "cross", "43"),
+        ],
+        itch::Notice::CrossTrade(itch::CrossTrade {
+            prefix,
+            shares,
+            symbol,
+            price,
+            match_number,
+            cross,
+        }),
+    );
+    check_notice(
+        "### B: broken trade",
+        &[(0, "prefix", "42 0102 0304 2dd6aa18c000"), (11, "match number", "0000000100000002")],
+        itch::Notice::BrokenTrade(itch::BrokenTrade { prefix, match_number }),
+    );
+}
+
+#[test]
+fn itch_calls_and_breakers() {
+    let (prefix, symbol) = (PREFIX, alpha("AAPL"));
+    let [first, second, third] = [1_502_500, 1_502_600, 1_502_400].map(Price);
+    check_notice(
+        "### I: imbalance",
+        &[
+            (0, "prefix", "49 0102 0304 2dd6aa18c000"),
+            (11, "paired", "0000000000000190"),
+            (19, "surplus", "0000000000000064"),
+            (27, "direction", "53"),
+            (28, "symbol", "4141504c20202020"),
+            (36, "far price", "0016ed24"),
+            (40, "near price", "0016ed88"),
+            (44, "reference price", "0016ecc0"),
+            (48, "cross", "4f"),
+            (49, "variation", "4c"),
+        ],
+        itch::Notice::Imbalance(itch::Imbalance {
+            prefix,
+            paired: 400,
+            surplus: 100,
+            direction: b'S',
+            symbol,
+            far_price: first,
+            near_price: second,
+            reference_price: third,
+            cross: b'O',
+            variation: b'L',
+        }),
+    );
+    let (reference, upper, lower) = (first, second, third);
+    check_notice(
+        "### J: auction collars",
+        &[
+            (0, "prefix", "4a 0102 0304 2dd6aa18c000"),
+            (11, "symbol", "4141504c20202020"),
+            (19, "reference", "0016ed24"),
+            (23, "upper", "0016ed88"),
+            (27, "lower", "0016ecc0"),
+            (31, "extension", "00000002"),
+        ],
+        itch::Notice::Collars(itch::Collars {
+            prefix,
+            symbol,
+            reference,
+            upper,
+            lower,
+            extension: 2,
+        }),
+    );
+    let levels = [930, 870, 800].map(|level| level * 100_000_000);
+    check_notice(
+        "### V: breaker levels",
+        &[
+            (0, "prefix", "56 0102 0304 2dd6aa18c000"),
+            (11, "level 1", "00000015a73b6200"),
+            (19, "level 2", "00000014419aa600"),
+            (27, "level 3", "00000012a05f2000"),
+        ],
+        itch::Notice::BreakerLevels(itch::BreakerLevels { prefix, levels }),
+    );
+    check_notice(
+        "### W: breaker reached",
+        &[(0, "prefix", "57 0102 0304 2dd6aa18c000"), (11, "level", "32")],
+        itch::Notice::BreakerReached(itch::BreakerReached { prefix, level: b'2' }),
+    );
+}
