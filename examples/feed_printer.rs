@@ -13,11 +13,11 @@ use common::say;
 use rialto::broker::Decimal;
 use rialto::clock::{Clock, SystemClock};
 use rialto::subscriber::{
-    Bbo, BookMirror, Execution, FeedAddresses, FeedHandler, FeedListener, FeedOptions,
-    MirrorListener, Top,
+    Bbo, BookMirror, FeedAddresses, FeedHandler, FeedListener, FeedOptions, MirrorListener, Top,
+    Trade,
 };
 use rialto::types::*;
-use rialto::wire::itch::Message;
+use rialto::wire::itch::{AnyMessage, Message};
 use std::net::SocketAddrV4;
 use std::process::ExitCode;
 
@@ -32,8 +32,10 @@ struct Prices;
 
 impl FeedListener for Printer {
     fn on_message(&mut self, sequence: u64, payload: &[u8], end_of_packet: bool) {
-        match Message::decode(payload) {
-            Ok(message) => say!("{sequence:>9}  {}", line(&message)),
+        match AnyMessage::decode(payload) {
+            Ok(AnyMessage::Message(message)) => say!("{sequence:>9}  {}", line(&message)),
+            // Auctions, busts, hidden trades: they change no book.
+            Ok(AnyMessage::Notice(notice)) => say!("{sequence:>9}  {notice:?}"),
             Err(error) => say!("{sequence:>9}  not a valid message of this feed: {error:?}"),
         }
         if let Err(error) = self.books.apply(payload, end_of_packet, &mut Prices) {
@@ -56,8 +58,8 @@ impl FeedListener for Printer {
 }
 
 impl MirrorListener for Prices {
-    fn on_execution(&mut self, e: &Execution) {
-        say!("           trade of symbol {}: {} at {}", e.locate.0, e.quantity.0, decimal(e.price));
+    fn on_trade(&mut self, t: &Trade) {
+        say!("           trade of symbol {}: {} at {}", t.locate.0, t.shares, decimal(t.price));
     }
 
     fn on_bbo(&mut self, locate: Locate, bbo: &Bbo, _timestamp: u64) {

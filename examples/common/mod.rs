@@ -4,7 +4,7 @@
 use rialto::broker::{Broker, BrokerConfig, BrokerEvent, Gone, refusal_text};
 use rialto::net::UdpPort;
 use rialto::subscriber::{
-    BookMirror, Execution, FeedAddresses, FeedHandler, FeedListener, FeedOptions, MirrorListener,
+    BookMirror, FeedAddresses, FeedHandler, FeedListener, FeedOptions, MirrorListener, Trade,
 };
 use rialto::types::*;
 use std::io::Write;
@@ -171,11 +171,11 @@ pub struct Trades {
 }
 
 impl MirrorListener for Trades {
-    fn on_execution(&mut self, e: &Execution) {
-        if self.locate == Some(e.locate) {
-            self.last = Some(e.price);
-            self.shares += e.quantity.0 as u64;
-            self.cash += e.price.times(e.quantity).0 as u128;
+    fn on_trade(&mut self, trade: &Trade) {
+        if self.locate == Some(trade.locate) {
+            self.last = Some(trade.price);
+            self.shares += trade.shares;
+            self.cash += u128::from(trade.price.0) * u128::from(trade.shares);
         }
     }
 }

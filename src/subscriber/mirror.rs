@@ -7,8 +7,9 @@
 //! counted, so that a venue can send new ones. Must not know packets or sockets.
 
 use super::orders::{MirrorOrder, NONE, Orders};
+use super::tape::Trade;
 use crate::types::*;
-use crate::wire::itch::{self, ItchError, Message};
+use crate::wire::itch::{self, ItchError, Message, Notice};
 use std::collections::BTreeMap;
 
 /// Why a message contradicts the feed so far. The state is as before the message.
@@ -48,7 +49,7 @@ pub struct Top {
     pub orders: u32,
 }
 
-/// Best bid and offer.
+/// Best bid and offer. In a call (state `Q`), and in a halt during one, the bid can be at or above the offer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Bbo {
     /// Highest price bid.
@@ -66,7 +67,7 @@ pub struct Execution {
     pub order_ref: OrderRef,
     /// Its side.
     pub side: Side,
-    /// Its price, which is the price of the trade.
+    /// Price of the trade: the order's own, or that of the auction.
     pub price: Price,
     /// Shares.
     pub quantity: Quantity,
@@ -78,8 +79,13 @@ pub struct Execution {
 
 /// What a user of the mirror may want to hear at once. Every method may be left out.
 pub trait MirrorListener {
-    /// A trade.
+    /// An order of the book has traded. An auction tells this of both sides, and hidden orders have none: count volume
+    /// with [`MirrorListener::on_trade`].
     fn on_execution(&mut self, _execution: &Execution) {}
+    /// Shares have traded. Each is told once; those of an auction all together, at its end.
+    fn on_trade(&mut self, _trade: &Trade) {}
+    /// A message that changes no book, such as a bust or an imbalance. It follows `on_trade`, if it is a trade.
+    fn on_notice(&mut self, _notice: &Notice) {}
     /// At the end of a command: the best prices of a symbol are other ones than before it.
     fn on_bbo(&mut self, _locate: Locate, _bbo: &Bbo, _timestamp: u64) {}
 }
@@ -101,7 +107,7 @@ pub struct MirrorSymbol {
     pub symbol: Symbol,
     /// Round lot, shares.
     pub round_lot: u32,
-    /// Trading state letter: `T` trading, `H` halted, `P` cancels only; 0 before the first one.
+    /// Trading state letter: `T` trading, `H` halted, `P` cancels only, `Q` in a call; 0 before the first one.
     pub state: u8,
 }
 
@@ -111,6 +117,8 @@ struct Book {
     /// Best prices as last reported; compared at the end of a command.
     reported: Bbo,
     touched: bool,
+    /// The last one since the last auction.
+    imbalance: Option<itch::Imbalance>,
 }
 
 impl Book {
@@ -183,18 +191,15 @@ impl BookMirror {
         end_of_packet: bool,
         listener: &mut impl MirrorListener,
     ) -> Result<(), MirrorError> {
-        let Some(message) = self.decode(payload)? else {
+        let Some(message) = Self::decode(payload)? else {
+            self.apply_other(payload, listener)?;
             if end_of_packet {
                 self.end_of_command(listener);
             }
             return Ok(());
         };
         let prefix = *message.prefix();
-        let command = (prefix.tracking, prefix.timestamp);
-        if command != self.command {
-            self.end_of_command(listener);
-            self.command = command;
-        }
+        self.enter_command(&prefix, listener);
         self.apply_message(&message, prefix, listener)?;
         self.messages += 1;
         if end_of_packet {
@@ -207,7 +212,11 @@ impl BookMirror {
     /// prices are told with the next [`end_of_command`](BookMirror::end_of_command), once for each symbol. O(log
     /// levels).
     pub fn load(&mut self, message: &[u8]) -> Result<(), MirrorError> {
-        let Some(message) = self.decode(message)? else { return Ok(()) };
+        let Some(message) = Self::decode(message)? else {
+            return self
+                .decode_notice(message)
+                .map(|notice| notice.iter().for_each(|n| self.keep(n)));
+        };
         let prefix = *message.prefix();
         // The newest time in the books is theirs.
         if prefix.timestamp >= self.command.1 {
@@ -216,16 +225,62 @@ impl BookMirror {
         self.apply_message(&message, prefix, &mut ())
     }
 
-    /// `None` for a message of an unknown type, which is counted.
+    /// `None` for a type that is no [`Message`].
     #[inline]
-    fn decode(&mut self, payload: &[u8]) -> Result<Option<Message>, MirrorError> {
+    fn decode(payload: &[u8]) -> Result<Option<Message>, MirrorError> {
         match Message::decode(payload) {
             Ok(message) => Ok(Some(message)),
+            Err(ItchError::UnknownType(_)) => Ok(None),
+            Err(error) => Err(MirrorError::Malformed(error)),
+        }
+    }
+
+    /// `None` for a message of an unknown type, which is counted.
+    fn decode_notice(&mut self, payload: &[u8]) -> Result<Option<Notice>, MirrorError> {
+        match Notice::decode(payload) {
+            Ok(notice) => Ok(Some(notice)),
             Err(ItchError::UnknownType(_)) => {
                 self.unknown += 1;
                 Ok(None)
             }
             Err(error) => Err(MirrorError::Malformed(error)),
+        }
+    }
+
+    /// Applies a message that changes no book.
+    #[cold]
+    fn apply_other(
+        &mut self,
+        payload: &[u8],
+        listener: &mut impl MirrorListener,
+    ) -> Result<(), MirrorError> {
+        let Some(notice) = self.decode_notice(payload)? else { return Ok(()) };
+        self.enter_command(notice.prefix(), listener);
+        self.keep(&notice);
+        self.messages += 1;
+        if let Some(trade) = Trade::of_notice(&notice) {
+            listener.on_trade(&trade);
+        }
+        listener.on_notice(&notice);
+        Ok(())
+    }
+
+    fn keep(&mut self, notice: &Notice) {
+        let Ok(book) = self.book_mut(notice.prefix().locate) else { return };
+        match notice {
+            Notice::Imbalance(imbalance) => book.imbalance = Some(*imbalance),
+            Notice::CrossTrade(_) => book.imbalance = None,
+            _ => {}
+        }
+    }
+
+    /// Ends the command before, if the message is the first of another one.
+    #[inline(always)]
+    fn enter_command(&mut self, prefix: &itch::Prefix, listener: &mut impl MirrorListener) {
+        let command = (prefix.tracking, prefix.timestamp);
+        if command != self.command {
+            self.end_of_command(listener);
+            self.command = command;
         }
     }
 
@@ -270,7 +325,7 @@ impl BookMirror {
             Message::Executed(m) => {
                 let order = self.checked(m.order_ref, prefix.locate, m.quantity)?;
                 self.reduce(m.order_ref, m.quantity);
-                listener.on_execution(&Execution {
+                let execution = Execution {
                     locate: order.locate,
                     order_ref: m.order_ref,
                     side: order.side,
@@ -278,12 +333,14 @@ impl BookMirror {
                     quantity: m.quantity,
                     match_number: m.match_number,
                     timestamp: prefix.timestamp,
-                });
+                };
+                listener.on_execution(&execution);
+                listener.on_trade(&Trade::of_execution(&execution));
             }
             Message::ExecutedAt(m) => {
                 let order = self.checked(m.order_ref, prefix.locate, m.quantity)?;
                 self.reduce(m.order_ref, m.quantity);
-                listener.on_execution(&Execution {
+                let execution = Execution {
                     locate: order.locate,
                     order_ref: m.order_ref,
                     side: order.side,
@@ -291,7 +348,11 @@ impl BookMirror {
                     quantity: m.quantity,
                     match_number: m.match_number,
                     timestamp: prefix.timestamp,
-                });
+                };
+                listener.on_execution(&execution);
+                if m.printable != b'N' {
+                    listener.on_trade(&Trade::of_execution(&execution));
+                }
             }
             Message::Canceled(m) => {
                 self.checked(m.order_ref, prefix.locate, m.quantity)?;
@@ -338,6 +399,7 @@ impl BookMirror {
             sides: [BTreeMap::new(), BTreeMap::new()],
             reported: Bbo::default(),
             touched: false,
+            imbalance: None,
         }));
         Ok(())
     }
@@ -453,6 +515,11 @@ impl BookMirror {
     /// Best prices of a symbol now (also within a command); `None` for an unknown locate.
     pub fn bbo(&self, locate: Locate) -> Option<Bbo> {
         self.book(locate).map(Book::bbo)
+    }
+
+    /// What the auction of a symbol's call would be, as the feed said last. `None` outside a call, and in its first second.
+    pub fn imbalance(&self, locate: Locate) -> Option<&itch::Imbalance> {
+        self.book(locate)?.imbalance.as_ref()
     }
 
     /// Prices of a side, best first. Empty for an unknown locate.

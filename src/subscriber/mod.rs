@@ -14,6 +14,7 @@
 //! | `pace` | how much to ask for |
 //! | [`snapshot`] | the books as they are now, for those who join late |
 //! | [`mirror`] | ITCH -> books, order by order |
+//! | `tape` | ITCH -> trades, each share once |
 
 #![forbid(unsafe_code)]
 
@@ -25,6 +26,7 @@ mod pace;
 pub mod repair;
 mod senders;
 pub mod snapshot;
+mod tape;
 mod timeout;
 mod window;
 
@@ -32,6 +34,7 @@ pub use arbiter::{FeedCounters, FeedListener, FeedOptions, Line};
 pub use mirror::{Bbo, BookDigest, BookMirror, Execution, MirrorError, MirrorListener, Top};
 pub use senders::OtherVenue;
 pub use snapshot::{SnapshotError, SnapshotServer, SnapshotState};
+pub use tape::{Trade, TradeKind};
 
 use crate::net::Port;
 use crate::net::UdpPort;

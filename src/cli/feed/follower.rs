@@ -190,6 +190,7 @@ impl Drop for Follower {
             standing: view.standing,
             other: view.other,
             unknown: view.unknown,
+            traded: view.whole.then_some((view.tape.shares, view.tape.busts)),
             overflowed: overflowed(&self.handler),
             snapshot: match self.handler.snapshot() {
                 Some(SnapshotState::Taken { messages, next }) => Some((*messages, *next)),

@@ -1,6 +1,6 @@
 //! The feeds with less depth than every order, as people read them: best prices, price levels, candles.
 
-use super::picture::unknown_symbol;
+use super::picture::{state_text, unknown_symbol};
 use crate::cli::text::{grouped, money, time_of_day};
 use clap::ValueEnum;
 use rialto::config::FeedLevel;
@@ -244,12 +244,7 @@ impl Depth {
         if self.lacks_symbol() {
             return unknown_symbol(self.symbol, self.directory.iter().copied());
         }
-        let state = match self.state {
-            Some(b'T') => "trading",
-            Some(b'H') => "halted",
-            Some(b'P') => "paused",
-            _ => "state unknown",
-        };
+        let state = state_text(self.state.unwrap_or(0));
         let mut text = format!("{}  {state}\n", self.symbol.text());
         if self.is_partial {
             text += "NOT COMPLETE: messages are missing. Prices that did not change since then are not shown\n";

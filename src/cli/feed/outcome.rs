@@ -31,6 +31,8 @@ pub(super) struct Outcome {
     pub(super) other: Option<OtherVenue>,
     /// Messages of types that this release does not know.
     pub(super) unknown: u64,
+    /// Shares on the tape and busts, since the first message or the snapshot; `None` without books.
+    pub(super) traded: Option<(u64, u64)>,
     /// Packets that this host threw away because its receive buffer was full.
     pub(super) overflowed: u64,
     /// Messages of the snapshot that it began with, and the feed's first one behind it.
@@ -74,6 +76,8 @@ impl Outcome {
             "contradiction": self.contradiction.as_ref().or(self.other_feed.as_ref()),
             "current": self.standing.is_current(),
             "unknown_types": self.unknown,
+            "traded_shares": self.traded.map(|(shares, _)| shares),
+            "busts": self.traded.map(|(_, busts)| busts),
             "receive_buffer_drops": self.overflowed,
             "snapshot": self.snapshot.map(|(messages, next)| serde_json::json!({
                 "messages": messages,

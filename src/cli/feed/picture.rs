@@ -1,14 +1,77 @@
 //! A book and a message as people read them.
 
 use crate::cli::text::{grouped, money, time_of_day};
-use rialto::subscriber::{BookMirror, Execution, FeedCounters, Top};
+use rialto::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
 use rialto::types::*;
-use rialto::wire::itch::{ItchError, Message, Prefix};
+use rialto::wire::itch::{AnyMessage, Imbalance, ItchError, Message, Notice, Prefix};
 use std::collections::VecDeque;
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 
 /// Symbols that are named where the wanted one does not exist.
 const SYMBOLS_NAMED: usize = 20;
+
+/// Trades and busts shown below a book.
+const TAPE_LINES: usize = 5;
+
+/// What has traded.
+#[derive(Default)]
+pub(super) struct Tape {
+    /// The symbol of `lines`, once the directory said it.
+    pub(super) locate: Option<Locate>,
+    /// The newest first.
+    lines: VecDeque<Printed>,
+    /// Of all symbols, busted ones included.
+    pub(super) shares: u64,
+    pub(super) busts: u64,
+}
+
+enum Printed {
+    Trade(Trade),
+    Bust(u64, MatchNumber),
+}
+
+impl Tape {
+    fn print(&mut self, locate: Locate, line: Printed) {
+        if self.locate == Some(locate) {
+            self.lines.push_front(line);
+            self.lines.truncate(TAPE_LINES);
+        }
+    }
+}
+
+impl MirrorListener for Tape {
+    fn on_trade(&mut self, trade: &Trade) {
+        self.shares = self.shares.saturating_add(trade.shares);
+        self.print(trade.locate, Printed::Trade(*trade));
+    }
+
+    fn on_notice(&mut self, notice: &Notice) {
+        if let Notice::BrokenTrade(m) = notice {
+            self.busts += 1;
+            self.print(m.prefix.locate, Printed::Bust(m.prefix.timestamp, m.match_number));
+        }
+    }
+}
+
+impl fmt::Display for Printed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let trade = match self {
+            Printed::Trade(trade) => trade,
+            Printed::Bust(time, number) => {
+                return write!(f, "{} match {} is busted", time_of_day(*time), number.0);
+            }
+        };
+        let how = match trade.kind {
+            TradeKind::Shown(Side::Buy) => "sold into the bid",
+            TradeKind::Shown(Side::Sell) => "bought from the offer",
+            TradeKind::Auction(cross) => auction_text(cross),
+            _ => "with a hidden order",
+        };
+        let (time, shares) = (time_of_day(trade.timestamp), grouped(trade.shares));
+        let (number, price) = (trade.match_number.0, price_text(trade.price));
+        write!(f, "{time} match {number}: {shares} at {price}, {how}")
+    }
+}
 
 /// What is shown in place of the book of a symbol that the session does not have.
 pub(super) fn unknown_symbol(symbol: Symbol, known: impl Iterator<Item = Symbol>) -> String {
@@ -27,20 +90,14 @@ pub(super) fn book(
     mirror: &BookMirror,
     symbol: Symbol,
     levels: usize,
-    trades: &VecDeque<Execution>,
+    tape: &Tape,
     c: &FeedCounters,
 ) -> String {
     let mut text = String::new();
     let Some(locate) = mirror.locate(symbol) else {
         return unknown_symbol(symbol, mirror.symbols().map(|s| s.1.symbol));
     };
-    let state = mirror.symbols().find(|s| s.0 == locate).map_or(0, |s| s.1.state);
-    let state = match state {
-        b'T' => "trading",
-        b'H' => "halted",
-        b'P' => "paused",
-        _ => "state unknown",
-    };
+    let state = state_text(mirror.symbols().find(|s| s.0 == locate).map_or(0, |s| s.1.state));
     let _ = writeln!(
         text,
         "{}  {state}   {} messages, gaps {}, repaired {}, lost {}",
@@ -71,23 +128,53 @@ pub(super) fn book(
         });
         let _ = writeln!(text, "{}", format!("{bid} | {ask}").trim_end());
     }
-    for trade in trades {
-        let _ = writeln!(
-            text,
-            "{} match {}: {} at {}, {}",
-            time_of_day(trade.timestamp),
-            trade.match_number.0,
-            grouped(u64::from(trade.quantity.0)),
-            money(u64::from(trade.price.0)),
-            if trade.side == Side::Buy { "sold into the bid" } else { "bought from the offer" }
-        );
+    if let Some(imbalance) = mirror.imbalance(locate) {
+        let _ = writeln!(text, "{}", imbalance_text(imbalance));
+    }
+    for line in &tape.lines {
+        let _ = writeln!(text, "{line}");
     }
     text
 }
 
+/// A trading state in words.
+pub(super) fn state_text(state: u8) -> &'static str {
+    match state {
+        b'T' => "trading",
+        b'H' => "halted",
+        b'P' => "paused",
+        b'Q' => "in a call",
+        _ => "state unknown",
+    }
+}
+
+fn auction_text(cross: u8) -> &'static str {
+    match cross {
+        b'O' => "opening auction",
+        b'H' => "re-opening auction",
+        b'C' => "closing auction",
+        _ => "auction",
+    }
+}
+
+fn imbalance_text(m: &Imbalance) -> String {
+    let (auction, surplus) = (auction_text(m.cross), grouped(m.surplus));
+    let left = match m.direction {
+        b'O' => return format!("{auction}: no price yet"),
+        b'B' => format!(", {surplus} more to buy"),
+        b'S' => format!(", {surplus} more to sell"),
+        _ => String::new(),
+    };
+    format!("{auction}: {} would trade at {}{left}", grouped(m.paired), price_text(m.near_price))
+}
+
+fn price_text(price: Price) -> String {
+    money(price.0.into())
+}
+
 /// One message as people read it.
 pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
-    let message = match Message::decode(payload) {
+    let message = match AnyMessage::decode(payload) {
         Ok(message) => message,
         Err(error) => {
             let hex: String = payload.iter().take(40).map(|b| format!("{b:02x}")).collect();
@@ -100,8 +187,49 @@ pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
     };
     let Prefix { locate, tracking, timestamp } = *message.prefix();
     let body = match message {
+        AnyMessage::Message(message) => message_text(message),
+        AnyMessage::Notice(notice) => notice_text(notice),
+    };
+    format!("{sequence:>9} {} {tracking:>5} {:>3} {body}", time_of_day(timestamp), locate.0)
+}
+
+fn notice_text(notice: Notice) -> String {
+    match notice {
+        Notice::HiddenTrade(m) => {
+            let (price, number) = (price_text(m.price), m.match_number.0);
+            format!("P {} {} at {price} match {number}", m.symbol, m.quantity.0)
+        }
+        Notice::CrossTrade(m) if m.shares == 0 => {
+            format!("Q {} {}: no trade", m.symbol, auction_text(m.cross))
+        }
+        Notice::CrossTrade(m) => {
+            let (auction, price) = (auction_text(m.cross), price_text(m.price));
+            format!("Q {} {auction}: {} at {price} match {}", m.symbol, m.shares, m.match_number.0)
+        }
+        Notice::BrokenTrade(m) => format!("B match {} is busted", m.match_number.0),
+        Notice::Imbalance(m) => format!("I {} {}", m.symbol, imbalance_text(&m)),
+        Notice::Collars(m) => {
+            let [lower, upper, around] = [m.lower, m.upper, m.reference].map(price_text);
+            format!(
+                "J {} collars {lower} to {upper} around {around}, extension {}",
+                m.symbol, m.extension
+            )
+        }
+        Notice::BreakerLevels(m) => {
+            let levels = m.levels.map(|level| money(level / 10_000));
+            format!("V the market halts at index {}", levels.join(", "))
+        }
+        Notice::BreakerReached(m) => format!("W the market halts: level {}", m.level as char),
+        other => format!("{other:?}"),
+    }
+}
+
+fn message_text(message: Message) -> String {
+    match message {
         Message::System(m) => format!("S system {}", m.code as char),
-        Message::Directory(m) => format!("R {} is {}, lot {}", locate.0, m.symbol, m.round_lot),
+        Message::Directory(m) => {
+            format!("R {} is {}, lot {}", m.prefix.locate.0, m.symbol, m.round_lot)
+        }
         Message::TradingAction(m) => {
             format!("H {} {} {}", m.symbol, m.state as char, m.reason).trim_end().to_string()
         }
@@ -117,11 +245,12 @@ pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
             format!("E {} {} match {}", m.order_ref.0, m.quantity.0, m.match_number.0)
         }
         Message::ExecutedAt(m) => format!(
-            "C {} {} at {} match {}",
+            "C {} {} at {} match {}{}",
             m.order_ref.0,
             m.quantity.0,
             money(u64::from(m.price.0)),
-            m.match_number.0
+            m.match_number.0,
+            if m.printable == b'N' { ", counted in Q" } else { "" }
         ),
         Message::Canceled(m) => format!("X {} less {}", m.order_ref.0, m.quantity.0),
         Message::Deleted(m) => format!("D {}", m.order_ref.0),
@@ -132,6 +261,5 @@ pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
             m.quantity.0,
             money(u64::from(m.price.0))
         ),
-    };
-    format!("{sequence:>9} {} {tracking:>5} {:>3} {body}", time_of_day(timestamp), locate.0)
+    }
 }

@@ -6,15 +6,12 @@
 use super::Arguments;
 use super::levels::{self, Depth};
 use super::outcome::two_venues;
-use super::picture::{book, line};
+use super::picture::{Tape, book, line};
 use super::standing::Standing;
 use rialto::config::FeedLevel;
-use rialto::subscriber::{
-    BookMirror, Execution, FeedCounters, FeedListener, MirrorListener, OtherVenue,
-};
-use rialto::types::{Locate, SessionName, Symbol};
-use rialto::wire::itch::{ItchError, Message};
-use std::collections::VecDeque;
+use rialto::subscriber::{BookMirror, FeedCounters, FeedListener, OtherVenue};
+use rialto::types::{SessionName, Symbol};
+use rialto::wire::itch::{AnyMessage, ItchError};
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{self, BufWriter, IsTerminal, Write};
@@ -32,15 +29,13 @@ pub(super) struct View {
     pub(super) whole: bool,
     record: Option<BufWriter<File>>,
     pub(super) mirror: BookMirror,
-    trades: VecDeque<Execution>,
+    pub(super) tape: Tape,
     pub(super) standing: Standing,
     pub(super) other: Option<OtherVenue>,
     pub(super) unknown: u64,
     out: BufWriter<io::Stdout>,
     /// Standard output is a terminal: draw over the last picture.
     pub(super) live: bool,
-    /// Locate of `symbol`, once the directory said it.
-    locate: Option<Locate>,
     pub(super) told: u64,
     pub(super) told_max: u64,
     pub(super) changed: bool,
@@ -51,30 +46,13 @@ pub(super) struct View {
     session: Option<SessionName>,
 }
 
-/// Trades shown below a book.
-const TRADES_SHOWN: usize = 5;
-
-struct Trades<'a> {
-    locate: Option<Locate>,
-    trades: &'a mut VecDeque<Execution>,
-}
-
-impl MirrorListener for Trades<'_> {
-    fn on_execution(&mut self, execution: &Execution) {
-        if self.locate == Some(execution.locate) {
-            self.trades.push_front(*execution);
-            self.trades.truncate(TRADES_SHOWN);
-        }
-    }
-}
-
 impl FeedListener for View {
     fn on_message(&mut self, sequence: u64, payload: &[u8], end_of_packet: bool) {
         if self.told >= self.told_max || self.contradiction.is_some() || self.other_feed.is_some() {
             return;
         }
         if self.beside.is_none()
-            && let Err(error) = Message::decode(payload)
+            && let Err(error) = AnyMessage::decode(payload)
         {
             self.other_feed = self.session.and_then(|s| levels::other_message(s, payload));
             if self.other_feed.is_some() {
@@ -92,11 +70,10 @@ impl FeedListener for View {
             self.failure = Some(error);
         }
         if self.whole {
-            if self.locate.is_none() {
-                self.locate = self.symbol.and_then(|s| self.mirror.locate(s));
+            if self.tape.locate.is_none() {
+                self.tape.locate = self.symbol.and_then(|s| self.mirror.locate(s));
             }
-            let mut trades = Trades { locate: self.locate, trades: &mut self.trades };
-            if let Err(error) = self.mirror.apply(payload, end_of_packet, &mut trades) {
+            if let Err(error) = self.mirror.apply(payload, end_of_packet, &mut self.tape) {
                 self.contradiction = Some(format!("message {sequence}: {error}"));
             }
             self.changed = true;
@@ -121,8 +98,7 @@ impl FeedListener for View {
         if let Some(depth) = &mut self.depth {
             depth.clear();
         }
-        self.trades.clear();
-        self.locate = None;
+        self.tape = Tape::default();
         if self.symbol.is_none() && !self.quiet {
             self.keep(|out| writeln!(out, "session {}", session.text()));
         }
@@ -201,13 +177,12 @@ impl View {
             whole: from == 1 && beside.is_none(),
             record,
             mirror: BookMirror::default(),
-            trades: VecDeque::new(),
+            tape: Tape::default(),
             standing: Standing::default(),
             other: None,
             unknown: 0,
             out: BufWriter::with_capacity(1 << 16, io::stdout()),
             live: io::stdout().is_terminal(),
-            locate: None,
             told: 0,
             told_max: a.count.unwrap_or(u64::MAX),
             changed: false,
@@ -273,7 +248,7 @@ impl View {
         }
         picture += &match &self.depth {
             Some(depth) => depth.picture(self.levels),
-            None => book(&self.mirror, symbol, self.levels, &self.trades, counters),
+            None => book(&self.mirror, symbol, self.levels, &self.tape, counters),
         };
         let clear = if self.live { "\x1b[H\x1b[2J" } else { "" };
         self.keep(|out| {

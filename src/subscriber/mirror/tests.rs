@@ -225,8 +225,8 @@ fn messages_of_unknown_types_are_counted_and_change_no_book() {
     let mut heard = Heard::default();
     let mut mirror = mirror_of(&mut heard, &[add(1, 7, Side::Buy, 100, 50_000)]);
     let digest = mirror.digest();
-    // Net order imbalance and a type that nobody has defined.
-    for bytes in [&[b'I'; 50][..], &[0xFF]] {
+    // Retail interest and a type that nobody has defined.
+    for bytes in [&[b'N'; 20][..], &[0xFF]] {
         assert_eq!(mirror.apply(bytes, true, &mut heard), Ok(()));
     }
     assert_eq!((mirror.unknown(), mirror.messages(), mirror.digest()), (2, 3, digest));

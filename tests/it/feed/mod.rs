@@ -2,6 +2,8 @@
 //! loses, at hand-moved time; and once over the kernel's multicast.
 
 #[cfg(feature = "cli")]
+mod auction;
+#[cfg(feature = "cli")]
 mod command;
 mod late;
 mod page;
