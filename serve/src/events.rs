@@ -2,11 +2,11 @@
 //!
 //! Consumes a [`Follower`]; produces decoded events, and notices about days and lost events. This is the only module that
 //! matches on what a follower returns, so a new kind of notice is translated here. Must not know what an event means,
-//! except for the two that say where an order comes from ([`Origins`]).
+//! except for those that say more about the order that follows ([`Origins`]).
 
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::event::{Conditioned, Event, EventBody};
 use rialto::store::{Followed, Follower, LogIndex, ReadError, Start, UpTo, files};
-use rialto::types::{Nanos, Origin, Seq};
+use rialto::types::{Nanos, OrderRef, Origin, Seq};
 use std::path::Path;
 
 /// One record of the event log.
@@ -59,12 +59,13 @@ pub fn next(follower: &mut Follower) -> Result<Option<Item>, ReadError> {
     }))
 }
 
-/// Joins the events that say where an order comes from with the later events of their command.
+/// Joins the events that say where an order comes from, and what its conditions are, with the later events of their command.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Origins {
     /// Of the last event.
     command: Seq,
     origin: Origin,
+    conditioned: Option<Conditioned>,
     is_waiting: bool,
 }
 
@@ -78,14 +79,20 @@ impl Origins {
         match &event.body {
             EventBody::ClientId(id) => (self.origin.client_id, self.is_waiting) = (id.text, true),
             EventBody::KeyName(key) => (self.origin.key, self.is_waiting) = (key.text, true),
-            // It may be about earlier messages: then the answer to this one still follows.
-            EventBody::NotApplied(_) => {}
+            EventBody::Conditioned(m) => (self.conditioned, self.is_waiting) = (Some(*m), true),
+            // The answer to this message may still follow. NotApplied may be about earlier ones.
+            EventBody::NotApplied(_) | EventBody::Withdrawn(_) | EventBody::TradingAction(_) => {}
             _ => self.is_waiting = false,
         }
         self.origin
     }
 
-    /// True between an origin and the answer to its message: a reader that continues here would not know the origin.
+    /// Of the order that the last event has accepted or replaced; `None` = it is an ordinary one.
+    pub fn conditioned(&self, order_ref: OrderRef) -> Option<&Conditioned> {
+        self.conditioned.as_ref().filter(|m| m.order_ref == order_ref)
+    }
+
+    /// True between an origin or conditions and the answer to their message: a reader that continues here would miss them.
     pub fn is_waiting(&self) -> bool {
         self.is_waiting
     }

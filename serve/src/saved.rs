@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "4";
+const VERSION: &str = "5";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -183,7 +183,7 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known =
-            [("4", "records", 0x45e3a853), ("4", "books", 0x0b6b4810), ("4", "feeds", 0x5bca4dd0)];
+            [("5", "records", 0x45e3a853), ("5", "books", 0x0b6b4810), ("5", "feeds", 0x5bca4dd0)];
         let sum = crc32c::crc32c(state);
         assert!(
             known.contains(&(VERSION, service, sum)),

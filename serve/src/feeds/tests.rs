@@ -230,7 +230,9 @@ fn trade(seconds: u64) -> Trade {
         time: Nanos(seconds * 1_000_000_000),
         price: Price(100),
         quantity: Quantity(1),
-        aggressor: Side::Buy,
+        aggressor: Some(Side::Buy),
+        auction: None,
+        busted: false,
     }
 }
 

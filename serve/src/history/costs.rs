@@ -72,6 +72,16 @@ impl CostsOfDay {
                     Side::Sell => *held = held.saturating_sub(e.quantity.0.into()),
                 }
             }
+            EventBody::Broken(e) => {
+                let (held, basis) = self.position(e.account, e.locate);
+                match e.side {
+                    Side::Buy => {
+                        basis.take_back(*held, e.price, e.quantity);
+                        *held = held.saturating_sub(e.quantity.0.into());
+                    }
+                    Side::Sell => *held += u64::from(e.quantity.0),
+                }
+            }
             EventBody::Enacted(e) => _ = e.deed.deed().and_then(|deed| self.enact(deed, roster)),
             _ => {}
         }

@@ -1,7 +1,7 @@
 //! A day in `market.db`: today's rows that memory has dropped, and an ended day until it has its files.
 
 use super::trades::{Filter, Key};
-use super::{CANDLE, DATABASE, Stored, Summary, candle_of, not_ready, trade_of};
+use super::{CANDLE, DATABASE, Stored, Summary, TRADE, candle_of, not_ready, trade_of};
 use crate::http::Problem;
 use crate::records::market::{Candle, Resolution, Trade};
 use crate::values::Day;
@@ -97,13 +97,16 @@ impl Stored for Database {
             to = to.min(self.first_with(key, range.end)?);
         }
         let direction = if newest_first { "DESC" } else { "ASC" };
+        let columns = TRADE.join(", ");
         let mut query = self.connection.prepare(&format!(
-            "SELECT seq, time, match_number, price, shares, aggressor FROM trades INDEXED BY trades_by_symbol
+            "SELECT {columns}, aggressor, ifnull(auction, '') FROM trades INDEXED BY trades_by_symbol
              WHERE day = ?1 AND symbol = ?2 AND seq >= ?3 AND seq < ?4 ORDER BY seq {direction} LIMIT ?5"
         ))?;
         let values = params![self.day, symbol.text(), int(from), int(to), int(limit as u64)];
-        let rows = query
-            .query_map(values, |row| Ok(trade_of(numbers(row)?, row.get_ref(5)?.as_bytes()?)))?;
+        let rows = query.query_map(values, |row| {
+            let (side, auction) = (row.get_ref(TRADE.len())?, row.get_ref(TRADE.len() + 1)?);
+            Ok(trade_of(numbers(row)?, [side.as_bytes()?, auction.as_bytes()?]))
+        })?;
         rows.map(|row| row?.context("a trade is damaged")).collect()
     }
 

@@ -1,7 +1,7 @@
 //! A past day in its files. The index and the footers say which row groups to read.
 
 use super::trades::Filter;
-use super::{CANDLE, Parquet, Stored, Summary, candle_of, common, index, trade_of};
+use super::{CANDLE, Parquet, Stored, Summary, TRADE, candle_of, common, index, trade_of};
 use crate::records::market::{Candle, Resolution, Trade};
 use anyhow::Context;
 use rialto::types::*;
@@ -41,10 +41,16 @@ impl Stored for Files {
             let mut rows = select(&file, group, symbol, &ranges)?;
             let surplus = rows.len().saturating_sub(limit - trades.len());
             rows.drain(if newest_first { 0..surplus } else { rows.len() - surplus..rows.len() });
-            let columns = ["seq", "time", "match_number", "price", "shares"];
             let sides = file.texts(group, "aggressor", &rows)?;
-            let found = numbers(&file, group, columns, &rows)?.into_iter().zip(sides);
-            let found = found.map(|(numbers, side)| trade_of(numbers, side?.data()));
+            let found = numbers(&file, group, TRADE, &rows)?.into_iter().zip(sides);
+            let found = found.zip(file.texts(group, "auction", &rows)?).map(
+                |((numbers, side), auction)| {
+                    trade_of(
+                        numbers,
+                        [side?.data(), auction.as_ref().map_or(&[][..], |text| text.data())],
+                    )
+                },
+            );
             let mut found = found.collect::<Option<Vec<Trade>>>().context("a trade is damaged")?;
             if newest_first {
                 found.reverse();

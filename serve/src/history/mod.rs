@@ -23,7 +23,7 @@ pub use trades::{Key, Place, TradeQuery};
 
 use crate::config::Config;
 use crate::http::Problem;
-use crate::records::market::{Candle, Resolution, Trade};
+use crate::records::market::{Candle, Cross, Resolution, Trade};
 use crate::values::Day;
 use axum::http::StatusCode;
 use database::Database;
@@ -300,15 +300,27 @@ fn common(one: &Range<u64>, other: &Range<u64>) -> Range<u64> {
     one.start.max(other.start)..one.end.min(other.end)
 }
 
-/// A stored trade: seq, time, match number, price, shares. `None` = a number is out of range.
-fn trade_of([seq, time, match_number, price, shares]: [u64; 5], aggressor: &[u8]) -> Option<Trade> {
+/// The columns of a stored trade that have numbers.
+const TRADE: [&str; 6] = ["seq", "time", "match_number", "price", "shares", "busted"];
+
+/// From the values of [`TRADE`], and the columns `aggressor` and `auction`. `None` = a number is out of range.
+fn trade_of(
+    [seq, time, match_number, price, shares, busted]: [u64; 6],
+    [aggressor, auction]: [&[u8]; 2],
+) -> Option<Trade> {
     Some(Trade {
         match_number: MatchNumber(match_number),
         seq: Seq(seq),
         time: Nanos(time),
         price: Price(price.try_into().ok()?),
         quantity: Quantity(shares.try_into().ok()?),
-        aggressor: if aggressor == b"buy" { Side::Buy } else { Side::Sell },
+        aggressor: match aggressor {
+            b"buy" => Some(Side::Buy),
+            b"sell" => Some(Side::Sell),
+            _ => None,
+        },
+        auction: Cross::of_text(auction),
+        busted: busted != 0,
     })
 }
 

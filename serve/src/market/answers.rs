@@ -1,7 +1,7 @@
 //! The answers of market data, as JSON.
 
 use crate::records::MarketState;
-use crate::records::market::{Book, Candle, Halt, Level, Trade};
+use crate::records::market::{Book, Call, Candle, Cross, Halt, Level, Trade};
 use crate::values::{Day, Money, Time};
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::{Price, Side};
@@ -15,12 +15,16 @@ use utoipa::{PartialSchema, ToSchema};
 pub struct Status {
     /// `running`, `starting`, `not running` or `ended`.
     pub exchange: &'static str,
-    /// `open`, `closed`, `halted`, `cancels only`, or `interrupted`: the market has not closed, but the exchange is down.
+    /// `open`, `closed`, `halted`, `cancels only`, `call`: all symbols collect orders for auctions, or `interrupted`: the
+    /// market has not closed, but the exchange is down.
     pub market: &'static str,
     /// Since when the market is so; null when that is not known.
     pub since: Option<Time>,
-    /// While an operator has halted the whole market, also outside its hours; else null.
+    /// While an operator or a circuit breaker has halted the whole market, also outside its hours; else null.
     pub halt: Option<HaltInfo>,
+    /// Only if the day has reached a level of the circuit breakers: the highest one, 1 to 3.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub breaker_level: Option<u8>,
     /// Only while `market` is `halted`: whether orders can be canceled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cancels: Option<bool>,
@@ -53,7 +57,7 @@ pub struct Status {
     pub cluster: Option<Cluster>,
 }
 
-/// A halt by an operator. Orders can be canceled, and nothing trades.
+/// A halt by an operator or a circuit breaker. Orders can be canceled, and nothing trades.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct HaltInfo {
     /// The operator's words, perhaps none. Plain text: escape it before you put it into HTML.
@@ -140,7 +144,7 @@ pub struct SymbolInfo {
     pub protection: Money,
     /// Price steps.
     pub ticks: Vec<Tick>,
-    /// `open`, `halted` or `cancels only`.
+    /// `open`, `call`, `halted` or `cancels only`.
     pub state: &'static str,
     /// While an operator has halted the symbol, or else the whole market; else null.
     pub halt: Option<HaltInfo>,
@@ -182,7 +186,7 @@ pub struct OneStatistics {
 pub struct SymbolStatistics {
     /// Name.
     pub symbol: String,
-    /// `open`, `halted` or `cancels only`.
+    /// `open`, `call`, `halted` or `cancels only`.
     pub state: &'static str,
     /// While an operator has halted the symbol, or else the whole market; else null.
     pub halt: Option<HaltInfo>,
@@ -216,6 +220,51 @@ pub struct SymbolStatistics {
     pub ask: Option<Money>,
     /// Shares there.
     pub ask_shares: Option<u64>,
+    /// Only during a call. `bid` may then be above `ask`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub call: Option<CallInfo>,
+    /// Only after an opening auction with trades: its price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub opening_price: Option<Money>,
+    /// Only after the symbol has traded and closed: the official closing price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub closing_price: Option<Money>,
+}
+
+/// What the auction of a call would be now. It changes once a second at most.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+pub struct CallInfo {
+    /// `opening`, `reopening` or `closing`; null for up to a second after the call has begun.
+    pub auction: Option<&'static str>,
+    /// The indicative price; null when nothing would trade.
+    pub price: Option<Money>,
+    /// Shares that would trade.
+    pub volume: u64,
+    /// Shares of one side that accept the price and would not trade.
+    pub surplus: u64,
+    /// That side, `buy` or `sell`; null without a surplus.
+    pub surplus_side: Option<&'static str>,
+    /// After a pause by the moving band: the call is extended if the price is below this. Else null.
+    pub collar_low: Option<Money>,
+    /// The same if it is above this.
+    pub collar_high: Option<Money>,
+    /// How often the call was extended.
+    pub extensions: u8,
+}
+
+impl From<Call> for CallInfo {
+    fn from(call: Call) -> CallInfo {
+        CallInfo {
+            auction: call.cross.map(Cross::text),
+            price: call.price.map(Money::from),
+            volume: call.paired,
+            surplus: call.surplus,
+            surplus_side: call.surplus_side.map(side_text),
+            collar_low: call.collars.map(|(low, _)| low.into()),
+            collar_high: call.collars.map(|(_, high)| high.into()),
+            extensions: call.extensions,
+        }
+    }
 }
 
 /// A level of a book: price, shares, orders.
@@ -294,12 +343,19 @@ pub struct TradeInfo {
     pub price: Money,
     /// Shares.
     pub shares: u32,
-    /// `buy` or `sell`: who came and traded with an order that was there.
+    /// `buy` or `sell`: who came and traded with an order that was there. `none` in an auction, and with a hidden order.
     pub aggressor: &'static str,
     /// Its trading day.
     pub day: Day,
     /// No other trade of any day has it.
     pub id: u64,
+    /// Only if an auction made it: `opening`, `reopening` or `closing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub auction: Option<&'static str>,
+    /// Only if true: an operator has taken it back. It counts in no candle and no statistics.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub busted: bool,
 }
 
 /// Candles of a symbol.
@@ -357,6 +413,7 @@ pub fn market_text(state: MarketState) -> &'static str {
         MarketState::Open => "open",
         MarketState::CancelsOnly => "cancels only",
         MarketState::Halted => "halted",
+        MarketState::Call => "call",
     }
 }
 
@@ -365,6 +422,7 @@ pub fn state_text(state: u8) -> &'static str {
     match state {
         b'H' => "halted",
         b'P' => "cancels only",
+        b'Q' => "call",
         _ => "open",
     }
 }
@@ -385,7 +443,9 @@ impl TradeInfo {
             time: Time(trade.time),
             price: trade.price.into(),
             shares: trade.quantity.0,
-            aggressor: side_text(trade.aggressor),
+            aggressor: trade.aggressor_text(),
+            auction: trade.auction.map(Cross::text),
+            busted: trade.busted,
         }
     }
 }

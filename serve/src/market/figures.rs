@@ -1,7 +1,7 @@
 //! A symbol's figures: copied under the records' lock, told outside of it.
 
-use super::answers::{HaltInfo, SymbolStatistics, state_text};
-use crate::records::market::{Halt, Level, Statistics, SymbolRecords};
+use super::answers::{CallInfo, HaltInfo, SymbolStatistics, state_text};
+use crate::records::market::{Auctions, Halt, Level, Statistics, SymbolRecords};
 use crate::values::Money;
 use rialto::types::{Notional, Price, Side, Symbol};
 
@@ -12,6 +12,7 @@ pub struct Figures {
     state: u8,
     halt: Option<Halt>,
     statistics: Statistics,
+    auctions: Auctions,
     /// Best level of buyers and of sellers.
     best: [Option<(Price, Level)>; 2],
 }
@@ -24,6 +25,7 @@ impl From<&SymbolRecords> for Figures {
             state: symbol.state,
             halt: symbol.halt.clone(),
             statistics: symbol.statistics,
+            auctions: symbol.auctions,
             best: [Side::Buy, Side::Sell].map(|side| symbol.book.best(side)),
         }
     }
@@ -53,6 +55,9 @@ impl From<Figures> for SymbolStatistics {
             bid_shares: bid.map(|(_, level)| level.shares),
             ask: ask.map(|(price, _)| price.into()),
             ask_shares: ask.map(|(_, level)| level.shares),
+            call: figures.auctions.call.map(CallInfo::from),
+            opening_price: money(figures.auctions.opening),
+            closing_price: money(figures.auctions.closing),
         }
     }
 }

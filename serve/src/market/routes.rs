@@ -26,11 +26,12 @@ impl MarketData {
         let standing = self.live.standing();
         let day = self.live.read(|records| {
             let state = (records.state(), records.state_since());
+            let market = &records.market;
             let acts =
-                (records.market.halt.clone(), records.takes_cancels(), records.market.listed);
+                (market.halt.clone(), market.breaker_level, records.takes_cancels(), market.listed);
             (records.day().to_string(), records.seq().0, records.time(), state, acts)
         });
-        let (day, seq, time, (state, since), (halt, cancels, listed)) = match day {
+        let (day, seq, time, (state, since), (halt, level, cancels, listed)) = match day {
             Some((day, seq, time, state, acts)) => (Some(day), seq, Some(Time(time)), state, acts),
             None => (None, 0, None, (MarketState::Closed, None), Default::default()),
         };
@@ -44,6 +45,7 @@ impl MarketData {
             market: if is_interrupted { "interrupted" } else { market_text(state) },
             since: since.filter(|_| serves).map(Time),
             halt: halt.map(HaltInfo::from),
+            breaker_level: (level > 0).then_some(level),
             cancels: (serves && state == MarketState::Halted).then_some(cancels),
             symbols_seq: listed.0,
             day,

@@ -68,7 +68,7 @@ pub fn families(live: &Live, now: Nanos) -> Vec<Family> {
     all
 }
 
-fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 5] {
+fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 9] {
     let (tally, totals) = (&records.tally, records.tally.totals());
     let mut orders =
         Family::counter("rialto_orders", "What happened to orders today, by the event log");
@@ -83,9 +83,19 @@ fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 5]
     };
     let unserved = tally.knows_outages().then(|| tally.unserved_ns(until) as f64 / 1e9);
     let halted = records.market.symbols().iter().filter(|symbol| symbol.halt.is_some()).count();
+    let symbols = || records.market.symbols().iter();
+    let calls = symbols().filter(|symbol| symbol.auctions.call.is_some()).count();
     [
         orders,
-        Family::gauge("rialto_market_halted", "1 while an operator has halted the whole market")
+        Family::gauge("rialto_symbols_in_call", "Symbols that collect orders for an auction")
+            .value(Some(calls as f64)),
+        Family::gauge("rialto_breaker_level", "Highest level of the circuit breakers today; 0 = none")
+            .value(Some(records.market.breaker_level.into())),
+        Family::gauge("rialto_day_busts", "Matches that operators have busted today")
+            .value(Some(symbols().map(|symbol| symbol.busts.len()).sum::<usize>() as f64)),
+        Family::gauge("rialto_day_fees", "Fees less rebates of today, in the currency")
+            .value(Some(tally.fees as f64 / 1e4)),
+        Family::gauge("rialto_market_halted", "1 while an operator or a breaker has halted the whole market")
             .value(truth(records.market.halt.is_some())),
         Family::gauge("rialto_symbols_halted", "Symbols that an operator has halted, also with the market")
             .value(Some(halted as f64)),

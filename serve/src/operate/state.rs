@@ -141,6 +141,7 @@ impl Day {
                 MarketState::Open => "open",
                 MarketState::CancelsOnly => "cancels only",
                 MarketState::Halted => "halted",
+                MarketState::Call => "call",
             },
             "unserved_ms": self.unserved_ns.map(|ns| ns / 1_000_000),
             "orders_per_second": all.map(|[orders, _]| orders),

@@ -38,6 +38,8 @@ pub enum MarketState {
     CancelsOnly,
     /// Every symbol is halted. [`Records::takes_cancels`] says whether orders can be canceled.
     Halted,
+    /// Orders are collected for auctions, and no symbol trades.
+    Call,
 }
 
 /// The state of one day after its event number [`Records::seq`].
@@ -119,7 +121,7 @@ impl Records {
             }
         }
         if let Some(record) = self.acts.take(&event.body).filter(|record| record.is_done()) {
-            let last = |locate| self.market.symbol(locate)?.statistics.last;
+            let last = |locate| self.market.symbol(locate)?.auctions.last_match;
             self.accounts.enact(seq, &record.deed, last);
             self.market.enact(seq, &record, self.accounts.roster());
         }
@@ -130,7 +132,7 @@ impl Records {
             }
             _ => self.tally.apply(time, event),
         }
-        self.market.apply(seq, time, event);
+        self.market.apply(seq, time, event, self.accounts.roster());
         self.accounts.apply(seq, time, event);
         if matches!(event.body, EventBody::System(_) | EventBody::TradingAction(_)) {
             self.judge(time);
@@ -143,6 +145,7 @@ impl Records {
             (false, Some(b'H')) if self.market.is_halted_by_operators() => MarketState::Closed,
             (_, Some(b'H')) => MarketState::Halted,
             (true, Some(b'P')) => MarketState::CancelsOnly,
+            _ if !self.over && self.market.is_in_call() => MarketState::Call,
             (true, _) => MarketState::Open,
             (false, _) => MarketState::Closed,
         };

@@ -37,7 +37,7 @@ impl Totals {
             EventBody::Replaced(_) => self.replaced += 1,
             EventBody::Rejected(_) | EventBody::CancelRefused(_) => self.rejected += 1,
             EventBody::Canceled(_) => self.canceled += 1,
-            EventBody::Executed(e) if e.liquidity == b'R' => self.trades += 1,
+            EventBody::Executed(e) if !e.is_first() => self.trades += 1,
             _ => {}
         }
     }
@@ -66,6 +66,8 @@ pub struct Tally {
     halted: bool,
     over: bool,
     unserved_ns: u64,
+    /// Fees less rebates, without those of busted matches; 1/10,000 of the currency.
+    pub fees: i64,
     /// By session and by reason.
     #[serde(skip)]
     pub details: Details,
@@ -82,6 +84,7 @@ impl Tally {
             halted: false,
             over: false,
             unserved_ns: 0,
+            fees: 0,
             details: Details::default(),
         }
     }
@@ -103,6 +106,8 @@ impl Tally {
             EventBody::Enacted(e) if matches!(e.deed.deed(), Some(Deed::AddSession { .. })) => {
                 self.logged_in.push(false)
             }
+            EventBody::Executed(e) => self.fees = self.fees.saturating_add(e.fee),
+            EventBody::Broken(e) => self.fees = self.fees.saturating_sub(e.fee),
             EventBody::LoggedIn(_) => self.log_in(event, true),
             EventBody::SessionEnded(_) => self.log_in(event, false),
             EventBody::TradingAction(e) if e.state != b'H' => self.halted = false,

@@ -3,6 +3,7 @@
 
 pub(crate) mod acts;
 mod restored;
+mod trading;
 
 use super::*;
 use crate::records::market::{RESOLUTIONS, Resolution};
@@ -23,7 +24,8 @@ struct Match {
     time: u64,
     price: u32,
     shares: u64,
-    buys: bool,
+    number: MatchNumber,
+    aggressor: Option<Side>,
 }
 
 pub(crate) struct Day {
@@ -94,14 +96,19 @@ impl Day {
             self.records.apply(Seq(self.event), Nanos(self.time), event);
             self.log.push((Seq(self.event), Nanos(self.time), *event));
             if let EventBody::Executed(e) = &event.body
-                && e.liquidity == b'R'
+                && !e.is_first()
             {
+                let is_shown = matches!(self.log[self.log.len() - 2].2.body, EventBody::Executed(first) if first.liquidity == b'A');
                 self.matches[usize::from(e.locate.0) - 1].push(Match {
                     time: self.time,
                     price: e.price.0,
                     shares: e.quantity.0.into(),
-                    buys: e.side == Side::Buy,
+                    number: e.match_number,
+                    aggressor: is_shown.then_some(e.side),
                 });
+            }
+            if let EventBody::Broken(e) = &event.body {
+                self.matches[usize::from(e.locate.0) - 1].retain(|m| m.number != e.match_number);
             }
         }
     }
@@ -112,6 +119,7 @@ impl Day {
             verdict: Verdict::Ok as u8,
             body: match body {
                 MessageBody::Enter(_) => body::ENTER,
+                MessageBody::EnterWith(..) => body::ENTER_WITH,
                 MessageBody::Replace(_) => body::REPLACE,
                 MessageBody::MassCancel(_) => body::MASS_CANCEL,
                 MessageBody::SwitchEntry(_) => body::SWITCH_ENTRY,
@@ -218,12 +226,12 @@ impl Day {
 
     fn check_trades(&self) {
         for (symbol, matches) in self.records.market.symbols().iter().zip(&self.matches) {
-            let tape: Vec<_> = symbol.trades.iter().collect();
+            let tape: Vec<_> = symbol.trades.iter().filter(|trade| !trade.busted).collect();
             assert_eq!(tape.len(), matches.len(), "the test has fewer trades than are kept");
             for (trade, m) in tape.iter().zip(matches) {
                 let own = (trade.time.0, trade.price.0, u64::from(trade.quantity.0));
                 assert_eq!(own, (m.time, m.price, m.shares));
-                assert_eq!(trade.aggressor == Side::Buy, m.buys);
+                assert_eq!(trade.aggressor, m.aggressor);
             }
             let figures = &symbol.statistics;
             let prices = || matches.iter().map(|m| Price(m.price));

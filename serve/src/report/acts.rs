@@ -176,8 +176,8 @@ fn subject(deed: &Deed) -> (&'static str, Option<Target>) {
 
 /// Writes the files of both tables into `dir`, and adds the transfers to `balances`.
 pub fn write(db: &Connection, dir: &Path, balances: &mut Balances) -> Result<(), FilesError> {
-    export(db, dir, "acts", FILES[0], |_| Ok(()))?;
-    export(db, dir, "transfers", FILES[1], |row| {
+    export(db, dir, "acts ORDER BY number", FILES[0], |_| Ok(()))?;
+    export(db, dir, "transfers ORDER BY number", FILES[1], |row| {
         let amount = row.get::<_, Option<i64>>("shares")?.or(row.get("cash")?).unwrap_or(0);
         let deposits = row.get_ref("kind")?.as_str()? == "deposit";
         balances.transfer(row.get("account")?, row.get("symbol")?, deposits, amount);
@@ -207,23 +207,24 @@ pub fn write_adjustments(
     out.finish()
 }
 
-/// Writes the columns `head` of `table` into the file `name`; `each` sees every row.
-fn export(
+/// Writes the columns `head` into the file `name`; `each` sees every row. `from`: the table and what follows it in SQL.
+pub fn export(
     db: &Connection,
     dir: &Path,
-    table: &str,
+    from: &str,
     (name, head): (&str, &str),
     mut each: impl FnMut(&Row<'_>) -> Result<()>,
 ) -> Result<(), FilesError> {
     let mut out = Draft::new(dir, name, head)?;
-    let mut select =
-        db.prepare(&format!("SELECT *, time_ns AS time FROM {table} ORDER BY number"))?;
+    let mut select = db.prepare(&format!("SELECT *, time_ns AS time FROM {from}"))?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
         let field = |name| {
             Ok(match (name, row.get_ref(name)?) {
                 ("time", ValueRef::Integer(ns)) => format!("{:#}", Time(Nanos(ns.unsigned_abs()))),
-                ("cash", ValueRef::Integer(units)) => decimal(units.into()),
+                ("cash" | "price" | "stop_price" | "fee", ValueRef::Integer(units)) => {
+                    decimal(units.into())
+                }
                 (_, ValueRef::Integer(number)) => number.to_string(),
                 (_, value) => plain(value.as_str_or_null()?.unwrap_or_default()),
             })

@@ -19,7 +19,7 @@ pub struct Balance {
     pub received: i128,
     /// What went out: cash for bought shares, or sold shares.
     pub delivered: i128,
-    /// Fees, below 0 = rebates; 0 for shares.
+    /// Fees, below 0 = rebates, or what the venue's account has collected; 0 for shares.
     pub fees: i128,
     /// What acts have added.
     pub deposited: i128,
@@ -98,7 +98,7 @@ impl Balances {
         all
     }
 
-    /// Adds one side of a match.
+    /// Adds one side of a match; with quantity and fee turned round it takes one back.
     pub fn execute(&mut self, side: Side) {
         let shares = i128::from(side.quantity);
         let paid = shares * i128::from(side.price);

@@ -8,8 +8,8 @@ use super::acts;
 use super::check::CHECKED;
 use super::files::{self, FilesError, Outcome, SUMMARY};
 use super::rows::Rows;
-use super::schema::{STEPS, WITH_ACTS};
-use super::step;
+use super::schema::{STEPS, WITH_ACTS, WITH_FEES};
+use super::{step, trading};
 use crate::database::{DatabaseError, Writer, open_reader};
 use crate::events::{self, Entry, Item};
 use rialto::exchange::closing::Closing;
@@ -117,7 +117,9 @@ impl DayReport<'_> {
         let complete = ["executions.csv", "positions.csv", "cash.csv", SUMMARY];
         let steps: i64 = db.query_row("PRAGMA user_version", [], |row| row.get(0)).ok()?;
         let newer = acts::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_ACTS);
-        let complete = complete.iter().chain(newer).all(|name| self.dir.join(name).is_file());
+        let newest = trading::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_FEES);
+        let complete =
+            complete.iter().chain(newer).chain(newest).all(|name| self.dir.join(name).is_file());
         (mark.log_id == log_id && compared && complete).then_some(outcome)
     }
 

@@ -1,10 +1,11 @@
-//! The files of a day for settlement: executions, acts, transfers, positions, cash, and a summary that says whether they are right.
+//! The files of a day for settlement: executions, acts, transfers, fees, positions, cash, and a summary that says whether they are right.
 //!
 //! CSV after RFC 4180, decimals as text. Each file is written under another name, synced and renamed; the summary comes
 //! last, so a directory that has it has everything. The same tables always make the same bytes.
 
 use super::balances::{Balance, Balances, Side, decimal};
 use super::rows::Rows;
+use super::trading::{self, FeeSums};
 use super::{acts, step};
 use crate::database::{DatabaseError, check_room};
 use crate::values::Time;
@@ -21,7 +22,7 @@ pub const SUMMARY: &str = "summary.csv";
 
 const EXECUTIONS: &str = "day,seq,match,other_seq,other_firm,received,time,firm,account,session,symbol,side,quantity,\
                           price,amount,fee,capacity,liquidity,reference,urn,client_order,client_order_id,\
-                          order_id,api_key";
+                          order_id,api_key,busted";
 const POSITIONS: &str =
     "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference,deposited,withdrawn";
 const CASH: &str =
@@ -107,13 +108,17 @@ pub fn write(
     let mut select = db.prepare(
         "SELECT day, seq, match_number, other_seq, other_firm, received_ns, time_ns, firm, account, session, symbol, \
          side, quantity, price, fee, capacity, liquidity, reference, urn, client_order, client_order_id, order_id, \
-         api_key FROM executions ORDER BY seq",
+         api_key, match_number IN (SELECT match_number FROM busts) AS busted FROM executions ORDER BY seq",
     )?;
-    let mut rows = select.query([])?;
-    while let Some(row) = rows.next()? {
+    let (mut executions, mut fees) = (select.query([])?, FeeSums::default());
+    while let Some(row) = executions.next()? {
         let side = side(row)?;
         let paid = i128::from(side.quantity) * i128::from(side.price);
-        (sides, shares, amount) = (sides + 1, shares + i128::from(side.quantity), amount + paid);
+        if !row.get::<_, bool>("busted")? {
+            (sides, shares, amount) =
+                (sides + 1, shares + i128::from(side.quantity), amount + paid);
+        }
+        fees.add(&row.get::<_, String>("liquidity")?, &side);
         out.line(&execution(row, paid)?)?;
         if sides.is_multiple_of(LOOK_EVERY) {
             check_room(dir)?;
@@ -121,6 +126,7 @@ pub fn write(
         balances.execute(side);
     }
     out.finish()?;
+    trading::write(db, dir, day, rows, (fees, &mut balances))?;
     if let Some(closing) = closing {
         balances.close(closing);
     }
@@ -199,7 +205,8 @@ fn judge(day: &str, balances: &Balances, closing: Option<&Closing>) -> Outcome {
     Outcome::Differs(count)
 }
 
-fn side(row: &Row<'_>) -> rusqlite::Result<Side> {
+/// Of a row of `executions` or `busts`.
+pub(super) fn side(row: &Row<'_>) -> rusqlite::Result<Side> {
     Ok(Side {
         account: row.get("account")?,
         symbol: row.get("symbol")?,
@@ -210,7 +217,7 @@ fn side(row: &Row<'_>) -> rusqlite::Result<Side> {
     })
 }
 
-fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 24]> {
+fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 25]> {
     let text =
         |name| row.get::<_, Option<String>>(name).map(|text| plain(&text.unwrap_or_default()));
     let number = |name| row.get::<_, i64>(name).map(|number| number.to_string());
@@ -245,6 +252,7 @@ fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 24]> {
         text("client_order_id")?,
         text("order_id")?,
         text("api_key")?,
+        if row.get("busted")? { "1" } else { "" }.into(),
     ])
 }
 
@@ -328,7 +336,7 @@ mod tests {
                    'A001' AS account, 'ALFA01' AS session, 'ALPH' AS symbol, 'buy' AS side, \
                    100 AS quantity, 10000 AS price, -25000 AS fee, 'P' AS capacity, \
                    'added' AS liquidity, 1 AS reference, 1 AS urn, ?1 AS client_order, \
-                   ?1 AS client_order_id, NULL AS order_id, ?1 AS api_key";
+                   ?1 AS client_order_id, NULL AS order_id, ?1 AS api_key, 0 AS busted";
         for (id, written) in [
             ("=1+1", "'=1+1"),
             ("+1", "'+1"),
@@ -342,7 +350,7 @@ mod tests {
             ("", ""),
         ] {
             let fields = db.query_row(sql, [id], |row| execution(row, 1_000_000)).unwrap();
-            assert_eq!(fields[20..], [written, written, "", written]);
+            assert_eq!(fields[20..24], [written, written, "", written]);
             // A rebate stays a number.
             assert!(fields[15].starts_with('-'), "{}", fields[15]);
         }

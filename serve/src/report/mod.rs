@@ -15,6 +15,7 @@ mod schema;
 pub mod statement;
 #[cfg(test)]
 pub(crate) mod tests;
+mod trading;
 
 use crate::config::Reports;
 use crate::database::{Health, keep_running, private_directory};

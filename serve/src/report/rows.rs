@@ -1,4 +1,4 @@
-//! Events of a day as rows: one for each order, one for each side of a match.
+//! Events of a day as rows: one for each order, one for each side of a match or of a bust.
 //!
 //! Consumes the events in order; writes into the tables of [`super::schema`], within a transaction of the caller. Keeps
 //! nothing but the first side of a match until the second comes, and the origin of an order until its answer comes. So
@@ -6,12 +6,15 @@
 
 use super::acts::{Acts, firm_of};
 use crate::events::Origins;
-use crate::records::accounts::{DayCode, OrderId, OrderKey, canceled_by_text};
+use crate::records::accounts::{
+    Conditions, DayCode, OrderId, OrderKey, canceled_by_text, liquidity_text, minimum_of,
+};
 use rialto::broker::{cancel_text, reject_text};
+use rialto::config::date_text;
 use rialto::exchange::act::Prevention;
-use rialto::exchange::command::FLAG_POST_ONLY;
+use rialto::exchange::command::{FLAG_POST_ONLY, GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use rialto::exchange::event::{
-    Accepted, Barred, Canceled, Event, EventBody, Executed, Rejected, Replaced,
+    Accepted, Barred, Broken, Canceled, Event, EventBody, Executed, Rejected, Replaced,
 };
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
@@ -119,6 +122,12 @@ impl Rows {
             EventBody::Replaced(m) => self.replaced(db, arrival, m),
             EventBody::Rejected(m) if m.is_order() => self.rejected(db, arrival, m),
             EventBody::Canceled(m) => canceled(db, time, m),
+            EventBody::Restated(m) if m.reason == b'T' => {
+                let sql =
+                    "UPDATE orders SET triggered_ns = ?2, changed_ns = ?2 WHERE reference = ?1";
+                db.prepare_cached(sql)?.execute([m.order_ref.0, time.0].map(number)).map(drop)
+            }
+            EventBody::Broken(m) => self.busted(db, arrival, m),
             EventBody::Executed(m) => match self.first_side.take() {
                 Some((first_seq, _, Event { body: EventBody::Executed(first), .. }))
                     if first.match_number == m.match_number =>
@@ -152,8 +161,8 @@ impl Rows {
             side(m.side),
             m.quantity.0,
             limit(m.price),
-            time_in_force(m.tif),
-            Some(m.min_quantity.0).filter(|shares| *shares > 0),
+            time_in_force(m.tif, m.cross),
+            Some(minimum_of(m).0).filter(|shares| *shares > 0),
             letter(m.capacity),
             m.urn.0,
             text(&m.cl_ord_id),
@@ -166,6 +175,25 @@ impl Rows {
             long_text(&origin.key),
             (m.flags & FLAG_POST_ONLY != 0).then_some(1),
             Prevention::of_flags(m.flags).map(Prevention::text),
+        ])?;
+        self.add_conditions(db, m.order_ref, m.display)
+    }
+
+    /// Completes the row of a new order that is no ordinary one.
+    fn add_conditions(&self, db: &Connection, reference: OrderRef, display: u8) -> Result<()> {
+        let Some(of) = self.origins.conditioned(reference).map(Conditions::from) else {
+            return Ok(());
+        };
+        let sql = "UPDATE orders SET hidden = ?2, peak = ?3, stop_price = ?4, expires_ns = ?5, last_date = ?6, \
+                   earlier_reference = ?7 WHERE reference = ?1";
+        db.prepare_cached(sql)?.execute(params![
+            number(reference.0),
+            (display == b'N').then_some(1),
+            of.peak.map(|peak| peak.0),
+            of.stop.map(|stop| stop.0),
+            of.expires.and_then(known),
+            of.last_date.map(|date| date_text(date.into())),
+            of.earlier.map(|earlier| number(earlier.0)),
         ])?;
         Ok(())
     }
@@ -193,7 +221,7 @@ impl Rows {
             side(m.side),
             m.quantity.0,
             limit(m.price),
-            time_in_force(m.tif),
+            time_in_force(m.tif, m.cross),
             None::<u32>,
             letter(m.capacity),
             m.urn.0,
@@ -208,7 +236,7 @@ impl Rows {
             post_only,
             self_match,
         ])?;
-        Ok(())
+        self.add_conditions(db, m.order_ref, m.display)
     }
 
     /// What it asked for stands as it was sent: it may name no symbol or account that exists.
@@ -279,7 +307,6 @@ impl Rows {
         // Without the order the tables are not those of this log.
         let order = order.ok_or(rusqlite::Error::QueryReturnedNoRows)?;
         let (firm, account) = self.account(m.account);
-        let symbol = self.roster().symbols.get(usize::from(m.locate.0).wrapping_sub(1));
         let sql = "INSERT INTO executions VALUES \
                    (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         db.prepare_cached(sql)?.execute(params![
@@ -293,13 +320,13 @@ impl Rows {
             firm,
             account,
             order.session,
-            symbol.map_or("?".into(), |listing| listing.spec.symbol.text()),
+            self.symbol(m.locate),
             side(m.side),
             m.quantity.0,
             m.price.0,
             m.fee,
             letter(m.capacity).or(order.capacity),
-            if m.liquidity == b'A' { "added" } else { "removed" },
+            liquidity_text(m.liquidity),
             m.leaves.0,
             reference,
             m.urn.0,
@@ -309,6 +336,33 @@ impl Rows {
             order.api_key,
         ])?;
         Ok(())
+    }
+
+    /// One side of a bust. Its execution and its order stay as they are.
+    fn busted(&self, db: &Connection, arrival: Arrival<'_>, m: &Broken) -> Result<()> {
+        let (firm, account) = self.account(m.account);
+        let sql = "INSERT INTO busts VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        db.prepare_cached(sql)?.execute(params![
+            self.day,
+            number(arrival.seq.0),
+            number(arrival.time.0),
+            number(m.match_number.0),
+            firm,
+            account,
+            self.session(arrival.session),
+            self.symbol(m.locate),
+            side(m.side),
+            m.quantity.0,
+            m.price.0,
+            m.fee,
+            self.order_id(arrival.session, m.urn),
+        ])?;
+        Ok(())
+    }
+
+    fn symbol(&self, locate: Locate) -> String {
+        let listing = self.roster().symbols.get(usize::from(locate.0).wrapping_sub(1));
+        listing.map_or("?".into(), |listing| listing.spec.symbol.text())
     }
 
     /// The id under which the trading API knows an order.
@@ -375,9 +429,13 @@ fn side(side: Side) -> &'static str {
     }
 }
 
-/// Source: Ouch.v5.0, Enter Order, Time In Force.
-fn time_in_force(tif: u8) -> String {
+/// Source: Ouch.v5.0, Enter Order, Time In Force and Cross Type.
+fn time_in_force(tif: u8, cross: u8) -> String {
     match tif {
+        _ if matches!(cross, b'O' | b'H') => "on open".into(),
+        _ if cross == b'C' => "on close".into(),
+        GOOD_TILL_TIME => "good till time".into(),
+        GOOD_TILL_CANCELED => "good till canceled".into(),
         b'0' => "day".into(),
         b'3' => "immediate or cancel".into(),
         other => char::from(other).to_string(),

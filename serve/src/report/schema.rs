@@ -57,7 +57,7 @@ CREATE TABLE executions (
     price         INTEGER NOT NULL,
     fee           INTEGER NOT NULL,    -- below 0 = rebate
     capacity      TEXT,
-    liquidity     TEXT NOT NULL,       -- added, removed
+    liquidity     TEXT NOT NULL,       -- added, removed, added hidden, or an auction
     leaves        INTEGER NOT NULL,
     reference     INTEGER NOT NULL,
     urn           INTEGER NOT NULL,
@@ -108,7 +108,34 @@ CREATE TABLE transfers (
     PRIMARY KEY (day, number)
 ) STRICT, WITHOUT ROWID;
 ",
+    "
+ALTER TABLE orders ADD COLUMN hidden INTEGER;
+ALTER TABLE orders ADD COLUMN peak INTEGER;
+ALTER TABLE orders ADD COLUMN stop_price INTEGER;
+ALTER TABLE orders ADD COLUMN triggered_ns INTEGER;
+ALTER TABLE orders ADD COLUMN expires_ns INTEGER;
+ALTER TABLE orders ADD COLUMN last_date TEXT;
+ALTER TABLE orders ADD COLUMN earlier_reference INTEGER;
+CREATE TABLE busts (
+    day           TEXT NOT NULL,
+    seq           INTEGER NOT NULL,    -- its event; a bust has one for each side
+    time_ns       INTEGER NOT NULL,
+    match_number  INTEGER NOT NULL,
+    firm          TEXT NOT NULL,
+    account       TEXT NOT NULL,
+    session       TEXT,
+    symbol        TEXT NOT NULL,
+    side          TEXT NOT NULL,       -- this and the next three as in the execution
+    quantity      INTEGER NOT NULL,
+    price         INTEGER NOT NULL,
+    fee           INTEGER NOT NULL,
+    order_id      TEXT NOT NULL,
+    PRIMARY KEY (day, seq)
+) STRICT, WITHOUT ROWID;
+",
 ];
 
 /// Reports with so many steps or more have acts and transfers.
 pub const WITH_ACTS: i64 = 3;
+/// The same for fees, busts and orders that are carried over.
+pub const WITH_FEES: i64 = 4;

@@ -3,8 +3,8 @@
 //! Consumes the files of complete reports, of any release, and nothing else; produces CSV in pieces, so memory does not
 //! grow with the day. Everything here blocks. Must not know who asks.
 
-use super::acts;
 use super::files::{SUMMARY, plain, writer};
+use super::{acts, trading};
 use csv::ByteRecord;
 use rialto::store::is_day;
 use std::fs::File;
@@ -12,8 +12,16 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 /// The files that a statement has.
-pub const FILES: [&str; 5] =
-    ["executions.csv", "positions.csv", "cash.csv", "transfers.csv", "adjustments.csv"];
+pub const FILES: [&str; 8] = [
+    "executions.csv",
+    "positions.csv",
+    "cash.csv",
+    "transfers.csv",
+    "adjustments.csv",
+    "fees.csv",
+    "busts.csv",
+    "carried.csv",
+];
 /// Columns that tell of the other side of a match.
 const OF_OTHERS: [&[u8]; 2] = [b"other_seq", b"other_firm"];
 /// Rows that are read for one piece: about 1 MB.
@@ -45,10 +53,19 @@ fn is_complete(own: &Path, day: &str) -> io::Result<bool> {
     Ok(is_day(day) && reports(own).join(day).join(SUMMARY).try_exists()?)
 }
 
-/// False for a report of release 0.2.0, whose day had none.
-fn knows_acts(dir: &Path) -> io::Result<bool> {
-    let mut cash = csv::Reader::from_path(dir.join("cash.csv"))?;
-    Ok(cash.byte_headers()?.iter().any(|name| name == b"deposited"))
+/// The header line of `file`, if the report in `dir` is of a release that did not write it: its day had no such rows.
+fn head_if_newer(dir: &Path, file: &str) -> io::Result<Option<&'static str>> {
+    // Each group came together with a column of an older file.
+    let groups =
+        [(acts::FILES, "cash.csv", "deposited"), (trading::FILES, "executions.csv", "busted")];
+    for (files, older, column) in groups {
+        if let Some((_, head)) = files.into_iter().find(|(name, _)| *name == file) {
+            let mut older = csv::Reader::from_path(dir.join(older))?;
+            let is_known = older.byte_headers()?.iter().any(|name| name == column.as_bytes());
+            return Ok((!is_known).then_some(head));
+        }
+    }
+    Ok(None)
 }
 
 /// One file of a statement, while it is read.
@@ -70,9 +87,9 @@ impl Statement {
             return Ok(None);
         }
         let dir = reports(own).join(day);
-        let bytes: Box<dyn Read + Send> = match acts::FILES.iter().find(|(name, _)| *name == file) {
-            Some((_, head)) if !knows_acts(&dir)? => Box::new(head.as_bytes()),
-            _ => Box::new(File::open(dir.join(file))?),
+        let bytes: Box<dyn Read + Send> = match head_if_newer(&dir, file)? {
+            Some(head) => Box::new(head.as_bytes()),
+            None => Box::new(File::open(dir.join(file))?),
         };
         let mut file = csv::Reader::from_reader(bytes);
         let head = file.byte_headers()?.clone();
@@ -159,6 +176,10 @@ mod tests {
         let of_old_report = read(own, FILES[3], &firms[0]).unwrap();
         assert_eq!(of_old_report, format!("{}\r\n", acts::FILES[1].1));
         assert!(read(own, FILES[2], &firms[0]).is_err(), "a row is cut");
+        std::fs::remove_file(dir.join("fees.csv")).unwrap();
+        assert!(read(own, "fees.csv", &firms[0]).is_err(), "the file is lost");
+        std::fs::write(dir.join(FILES[0]), "day,firm,api_key\r\n").unwrap();
+        assert_eq!(read(own, "fees.csv", &firms[0]).unwrap().trim_end(), trading::FILES[0].1);
         std::fs::remove_file(dir.join(SUMMARY)).unwrap();
         assert!(!is_there(DAY, FILES[0]) && days(own).unwrap().is_empty());
     }

@@ -2,6 +2,7 @@
 
 mod acts;
 mod ids;
+mod trading;
 
 use super::check::{CHECKED, Checker};
 use super::day::{DATABASE, DayReport, ReportError};
@@ -122,7 +123,7 @@ fn content(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let files = files.filter(|path| path.extension().is_some_and(|extension| extension == "csv"));
     let mut content: BTreeMap<_, _> =
         files.map(|path| (path.file_name().unwrap().into(), fs::read(&path).unwrap())).collect();
-    for table in ["progress", "orders", "executions", "acts", "transfers"] {
+    for table in ["progress", "orders", "executions", "acts", "transfers", "busts"] {
         content.insert(
             PathBuf::from(table),
             rows(dir, &format!("SELECT * FROM {table}")).into_bytes(),

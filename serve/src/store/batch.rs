@@ -44,10 +44,10 @@ impl DayNames {
     }
 }
 
-/// The trade that an event tells: a match has two events, and that of the resting order counts.
-pub fn trade_of(seq: Seq, time: Nanos, event: &Event) -> Option<(Locate, Trade)> {
+/// The match that an event busts: of its two events, that on the feed counts.
+pub fn bust_of(event: &Event) -> Option<(Locate, MatchNumber)> {
     match &event.body {
-        EventBody::Executed(e) if e.liquidity == b'A' => Some((e.locate, Trade::new(seq, time, e))),
+        EventBody::Broken(e) if event.head.feed != 0 => Some((e.locate, e.match_number)),
         _ => None,
     }
 }
@@ -59,6 +59,8 @@ pub struct Batch {
     pub symbols: Vec<(Seq, Locate, Symbol)>,
     /// In order.
     pub trades: Vec<(Locate, Trade)>,
+    /// Of these trades or of earlier ones, each with its event.
+    pub busts: Vec<(Seq, Locate, MatchNumber)>,
     /// Of these trades alone, by length, symbol and start.
     pub candles: BTreeMap<(Resolution, Locate, Nanos), Candle>,
     /// Time of the newest event, also of those that are no trade.
@@ -72,7 +74,8 @@ impl Batch {
         if let EventBody::Directory(e) = &event.body {
             self.symbols.push((seq, e.locate, e.symbol));
         }
-        if let Some((locate, trade)) = trade_of(seq, time, event) {
+        self.busts.extend(bust_of(event).map(|(locate, number)| (seq, locate, number)));
+        if let Some((locate, trade)) = Trade::of(seq, time, event) {
             self.trades.push((locate, trade));
             self.add_to_candles(locate, &trade, midnight);
         }
@@ -94,6 +97,7 @@ impl Batch {
     pub fn clear(&mut self) {
         self.symbols.clear();
         self.trades.clear();
+        self.busts.clear();
         self.candles.clear();
     }
 }

@@ -3,7 +3,7 @@
 //! A day that is over and has no files gets them, the newest day first, also when it ended while the services were
 //! down. Its files are written into a directory of another name, synced, and appear at once as a whole.
 
-use super::batch::trade_of;
+use super::batch::bust_of;
 use super::dbn::Mbo;
 use super::orders::{self, Orders};
 use super::routes;
@@ -14,8 +14,9 @@ use crate::events::{self, Entry, Item};
 use crate::finished;
 use crate::history::index;
 use crate::history::{actions, costs};
+use crate::records::market::Trade;
 use anyhow::{Context, bail};
-use rialto::exchange::event::EventBody;
+use rialto::exchange::event::{Event, EventBody};
 use rialto::replay::genesis;
 use rialto::store::{
     Bookmark, DayView, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
@@ -160,38 +161,26 @@ impl Days {
         let public = Draft::new(&public_directory(&self.data)?, day)?;
         let private = Draft::new(&private_directory(&self.data)?, day)?;
         check_room(&public.path)?;
-        let mut follower = follower(&self.exchange, Start::Day(day.into()));
-        if !matches!(events::next(&mut follower)?, Some(Item::Begins { day: begun, .. }) if begun == day)
-        {
-            bail!("the day is gone");
-        }
+        let mut follower = self.begin(day)?;
         let genesis = genesis(follower.day().context("the day is gone")?)?;
         let log_id = follower.bookmark().context("the day is gone")?.log_id;
         let mut tape = Tape::create(&public.path, day, &genesis)?;
         let mut mbo = Mbo::create(&public.path, &genesis, times)?;
         let mut orders = Orders::create(&private.path, day, &genesis)?;
-        loop {
-            match events::next(&mut follower)? {
-                Some(Item::Event(Entry { event: None, .. })) => {}
-                Some(Item::Event(Entry { seq, time, event: Some(event) })) => {
-                    if let EventBody::Directory(e) = &event.body {
-                        tape.list(e.locate, e.symbol);
-                    }
-                    if let Some((locate, trade)) = trade_of(seq, time, &event) {
-                        tape.take(locate, &trade)?;
-                    }
-                    mbo.take(seq, time, &event)?;
-                    orders.take(seq, time, &event)?;
-                    if seq.0.is_multiple_of(1 << 16) {
-                        check_room(&public.path)?;
-                        if stop.load(Ordering::Acquire) {
-                            bail!("the program ends; the next start makes them");
-                        }
-                    }
-                }
-                Some(Item::Ends) => break,
-                _ => bail!("the day's log ends before its end"),
-            }
+        let mut busted = BTreeSet::new();
+        read(&mut follower, &public.path, stop, |seq, time, event| {
+            busted.extend(bust_of(event).map(|(_, number)| number.0));
+            put_on_tape(&mut tape, &busted, seq, time, event)?;
+            mbo.take(seq, time, event)?;
+            orders.take(seq, time, event)
+        })?;
+        // A bust comes after its trade was written.
+        if !busted.is_empty() {
+            drop(tape);
+            tape = Tape::create(&public.path, day, &genesis)?;
+            read(&mut self.begin(day)?, &public.path, stop, |seq, time, event| {
+                put_on_tape(&mut tape, &busted, seq, time, event)
+            })?;
         }
         let figures = tape.finish()?;
         mbo.finish()?;
@@ -207,6 +196,55 @@ impl Days {
         public.publish()?;
         Ok(true)
     }
+
+    /// A follower before the day's first event.
+    fn begin(&self, day: &str) -> anyhow::Result<Follower> {
+        let mut follower = follower(&self.exchange, Start::Day(day.into()));
+        match events::next(&mut follower)? {
+            Some(Item::Begins { day: begun, .. }) if begun == day => Ok(follower),
+            _ => bail!("the day is gone"),
+        }
+    }
+}
+
+/// Gives `each` the events up to the day's end. `dir`: where it writes.
+fn read(
+    follower: &mut Follower,
+    dir: &Path,
+    stop: &AtomicBool,
+    mut each: impl FnMut(Seq, Nanos, &Event) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    loop {
+        match events::next(follower)? {
+            Some(Item::Event(Entry { event: None, .. })) => {}
+            Some(Item::Event(Entry { seq, time, event: Some(event) })) => {
+                each(seq, time, &event)?;
+                if seq.0.is_multiple_of(1 << 16) {
+                    check_room(dir)?;
+                    if stop.load(Ordering::Acquire) {
+                        bail!("the program ends; the next start makes them");
+                    }
+                }
+            }
+            Some(Item::Ends) => return Ok(()),
+            _ => bail!("the day's log ends before its end"),
+        }
+    }
+}
+
+/// `busted`: match numbers.
+fn put_on_tape(
+    tape: &mut Tape,
+    busted: &BTreeSet<u64>,
+    seq: Seq,
+    time: Nanos,
+    event: &Event,
+) -> anyhow::Result<()> {
+    if let EventBody::Directory(e) = &event.body {
+        tape.list(e.locate, e.symbol);
+    }
+    let Some((locate, trade)) = Trade::of(seq, time, event) else { return Ok(()) };
+    tape.take(locate, &Trade { busted: busted.contains(&trade.match_number.0), ..trade })
 }
 
 fn log_line(log_id: u64) -> String {
@@ -283,7 +321,9 @@ impl Drop for Draft {
 mod tests {
     use super::*;
     use crate::history::{Parquet, costs::Costs};
-    use crate::report::tests::{DAY, store, store_acts};
+    use crate::records::market::{Candle, Resolution};
+    use crate::records::tests::Day as RandomDay;
+    use crate::report::tests::{DAY, store, store_acts, store_day};
     use crate::values::Day;
 
     #[test]
@@ -343,6 +383,47 @@ mod tests {
             costs.after(vec![day], Day::of(today).unwrap(), account).unwrap()["NEWC"].times(1)
         };
         assert_eq!(["2026-03-09", "2026-03-06-B"].map(average), [5_3000, 10_6000]);
+    }
+
+    #[test]
+    fn the_files_have_auctions_and_busts_and_nothing_hidden() {
+        let home = tempfile::tempdir().unwrap();
+        let random = store_day(home.path(), DAY, RandomDay::of_all_kinds(1, Vec::new()));
+        let data = home.path().join("serve");
+        std::fs::create_dir(&data).unwrap();
+        let health = Arc::new(Health::new("files of past days"));
+        let days = Days { exchange: home.path().join("data"), data: data.clone(), health };
+        days.make_all(&mut Done::default(), &AtomicBool::new(false)).unwrap();
+        let public = data.join("public/days").join(DAY);
+        let (market, file) =
+            (&random.records.market, Parquet::open(&public.join("trades.parquet")).unwrap());
+        for (name, candle) in index::candles(&public).unwrap() {
+            let symbol = market.symbol(market.locate(&name.text()).unwrap()).unwrap();
+            let day = symbol.candles.of(Resolution::DAY).last().unwrap();
+            assert_eq!(Candle { start: day.start, changed: day.changed, ..candle }, *day);
+            let rows = file.find(0, "symbol", &name.text()).unwrap();
+            let busted = file.numbers(0, "busted", &rows).unwrap();
+            assert!(
+                busted.iter().map(Option::is_some).eq(symbol.trades.iter().map(|of| of.busted))
+            );
+        }
+
+        // Its orders are those of the feed, and its trades all matches.
+        let dbn = zstd::decode_all(File::open(public.join("mbo.dbn.zst")).unwrap()).unwrap();
+        let records = &dbn[8 + u32::from_le_bytes(dbn[4..8].try_into().unwrap()) as usize..];
+        let (mut shown, mut trades) = (0_i64, 0);
+        for record in records.chunks(56) {
+            let shares = i64::from(u32::from_le_bytes(record[32..36].try_into().unwrap()));
+            match record[38] {
+                b'A' => shown += shares,
+                b'C' => shown -= shares,
+                action => trades += u64::from(action == b'T'),
+            }
+        }
+        let books =
+            (1..=5).flat_map(|n| [Side::Buy, Side::Sell].map(|side| random.rows(Locate(n), side)));
+        assert_eq!(shown as u64, books.flatten().map(|(_, shares, _)| shares).sum::<u64>());
+        assert_eq!(trades, random.records.tally.totals().trades);
     }
 
     #[test]

@@ -1,9 +1,10 @@
 //! The market of a past day, order by order, in Databento's format DBN (version 3, schema MBO).
 //!
 //! A file of research tools: whoever replays its records `A` and `C` has the books. The numbers of orders are those of the
-//! feed; no account is named. Source: `databento-dbn` 0.70, `rust/dbn/src/encode/dbn` and `record.rs`.
+//! feed; no account is named, and nothing that the feed hides. Source: `databento-dbn` 0.70, `rust/dbn/src/encode/dbn` and `record.rs`.
 
 use super::slots::Slots;
+use crate::records::market::Trade;
 use anyhow::Context;
 use rialto::config::date_text;
 use rialto::exchange::event::{Event, EventBody};
@@ -96,7 +97,14 @@ impl Mbo {
             self.end_command()?;
             self.command = event.head.command;
         }
+        if let Some((locate, trade)) = Trade::of(seq, time, event) {
+            let side = trade.aggressor.map_or(b'N', |side| dbn_side(side.letter()));
+            let told =
+                Told { side, ..told(b'T', Side::Buy, OrderRef(0), trade.price, trade.quantity) };
+            self.put(seq, time, locate, &told)?;
+        }
         match &event.body {
+            _ if event.head.feed == 0 => Ok(()),
             EventBody::Directory(e) if usize::from(e.locate.0) == self.symbols.len() + 1 => {
                 self.symbols.push(e.symbol);
                 self.put(seq, time, e.locate, &CLEAR)
@@ -109,21 +117,14 @@ impl Mbo {
                 let order = Resting { price: e.price, open: e.quantity };
                 self.add(seq, time, e.locate, (e.order_ref, e.side, order))
             }
-            EventBody::Executed(e) if e.liquidity == b'A' => {
-                let price = i64::from(e.price.0) * PRICE_FACTOR;
-                let side = e.side.letter();
-                let trade = Told {
-                    action: b'T',
-                    side: dbn_side(e.side.opposite().letter()),
-                    order_ref: 0,
-                    price,
-                    shares: e.quantity.0,
-                };
-                let order_ref = e.order_ref.0;
-                let fill = Told { action: b'F', side: dbn_side(side), order_ref, ..trade };
-                self.put(seq, time, e.locate, &trade)?;
-                self.put(seq, time, e.locate, &fill)?;
-                self.reduce(seq, time, e.locate, (e.order_ref, e.side, e.quantity))
+            EventBody::Executed(e) => {
+                self.fill(seq, time, e.locate, (e.order_ref, e.side, e.quantity), e.price)
+            }
+            EventBody::Traded(e) if e.order_ref.0 != 0 => {
+                self.fill(seq, time, e.locate, (e.order_ref, e.side, e.quantity), e.price)
+            }
+            EventBody::Withdrawn(e) => {
+                self.reduce(seq, time, e.locate, (e.order_ref, e.side, e.decrement))
             }
             EventBody::Canceled(e) if e.was_resting == 1 => {
                 self.reduce(seq, time, e.locate, (e.order_ref, e.side, e.decrement))
@@ -151,6 +152,19 @@ impl Mbo {
         self.resting.put(order_ref, order);
         let told = told(b'A', side, order_ref, order.price, order.open);
         self.put(seq, time, locate, &told)
+    }
+
+    /// Shown shares of a resting order trade at `price`.
+    fn fill(
+        &mut self,
+        seq: Seq,
+        time: Nanos,
+        locate: Locate,
+        (order_ref, side, shares): (OrderRef, Side, Quantity),
+        price: Price,
+    ) -> anyhow::Result<()> {
+        self.put(seq, time, locate, &told(b'F', side, order_ref, price, shares))?;
+        self.reduce(seq, time, locate, (order_ref, side, shares))
     }
 
     /// Takes shares off a resting order.

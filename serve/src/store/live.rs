@@ -240,7 +240,9 @@ impl Writing<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::tests::{store_acts, store_as};
+    use crate::records::market::Resolution;
+    use crate::records::tests::Day as RandomDay;
+    use crate::report::tests::{store_acts, store_as, store_day};
     use std::path::Path;
 
     /// Days in the tables that have trades.
@@ -295,6 +297,47 @@ mod tests {
     }
 
     #[test]
+    fn busts_are_marked_and_leave_the_candles_until_they_are_lost() {
+        let home = tempfile::tempdir().unwrap();
+        let live = live(home.path());
+        let day = store_day(home.path(), "2026-03-06", RandomDay::of_all_kinds(1, Vec::new()));
+        let mut writing = live.open(0).unwrap();
+        while writing.batch.busts.len() < 3 {
+            assert!(writing.step().unwrap());
+        }
+        writing.write(false).unwrap();
+        read(&mut writing);
+        let number = |writing: &Writing<'_>, sql: &str| -> u64 {
+            writing.writer.query_row(sql, [], |row| row.get::<_, i64>(0)).unwrap() as u64
+        };
+        let symbols = day.records.market.symbols();
+        let busts = || symbols.iter().flat_map(|symbol| &symbol.busts);
+        assert_eq!(
+            number(&writing, "SELECT count(busted) FROM trades_text"),
+            busts().count() as u64
+        );
+        let candles = symbols
+            .iter()
+            .flat_map(|of| Resolution::all().flat_map(|length| of.candles.of(length).iter()));
+        let sum =
+            candles.map(|of| u64::from(of.open.0 + of.high.0 + of.low.0 + of.close.0) + of.volume);
+        assert_eq!(
+            number(&writing, "SELECT sum(open + high + low + close + shares) FROM candles"),
+            sum.sum::<u64>()
+        );
+
+        let mark = Bookmark {
+            seq: Seq(busts().map(|(seq, _)| seq.0).min().unwrap() - 1),
+            ..tables::marks(&writing.writer).unwrap().remove(0)
+        };
+        tables::take_back(&mut writing.writer, &writing.names, &Batch::default(), &mark).unwrap();
+        assert_eq!(number(&writing, "SELECT count(busted) FROM trades"), 0);
+        let sums = ["trades", "candles WHERE seconds = 60"]
+            .map(|of| number(&writing, &format!("SELECT sum(shares) FROM {of}")));
+        assert_eq!(sums[0], sums[1]);
+    }
+
+    #[test]
     fn a_database_without_the_table_of_symbols_continues() {
         let home = tempfile::tempdir().unwrap();
         let live = live(home.path());
@@ -302,7 +345,9 @@ mod tests {
         let mut writing = live.open(0).unwrap();
         (0..200).for_each(|_| _ = writing.step().unwrap());
         writing.write(false).unwrap();
-        writing.writer.execute_batch("DROP TABLE symbols; PRAGMA user_version = 3").unwrap();
+        let older = "DROP TABLE symbols; DROP VIEW trades_text; ALTER TABLE trades DROP auction; \
+                     ALTER TABLE trades DROP busted; PRAGMA user_version = 3";
+        writing.writer.execute_batch(older).unwrap();
         drop(writing);
         let mut writing = live.open(0).unwrap();
         read(&mut writing);

@@ -6,9 +6,12 @@ use super::columns::{Cell, Table};
 use super::slots::Slots;
 use crate::events::Origins;
 use crate::history::costs::CostsOfDay;
-use crate::records::accounts::{DayCode, OrderId, OrderKey, canceled_by_text};
+use crate::records::accounts::{
+    Conditions, DayCode, OrderId, OrderKey, canceled_by_text, minimum_of,
+};
 use parquet::data_type::ByteArray;
 use rialto::broker::{cancel_text, reject_text};
+use rialto::config::date_text;
 use rialto::exchange::act::Prevention;
 use rialto::exchange::command::FLAG_POST_ONLY;
 use rialto::exchange::event::{Barred, Event, EventBody};
@@ -53,6 +56,13 @@ const ORDERS: &str = "message orders {
     OPTIONAL BYTE_ARRAY self_match (STRING);
     OPTIONAL BYTE_ARRAY cause (STRING);
     OPTIONAL BYTE_ARRAY canceled_by (STRING);
+    OPTIONAL INT64 hidden;
+    OPTIONAL BYTE_ARRAY cross_type (STRING);
+    OPTIONAL INT64 peak;
+    OPTIONAL INT64 stop_price (DECIMAL(18,4));
+    OPTIONAL INT64 expires (TIMESTAMP(NANOS,true));
+    OPTIONAL BYTE_ARRAY last_date (STRING);
+    OPTIONAL INT64 earlier_reference;
 }";
 
 /// The file.
@@ -65,8 +75,8 @@ pub struct Orders {
     accounts: Vec<ByteArray>,
     /// Firm and user of each session.
     sessions: Vec<(ByteArray, ByteArray)>,
-    /// First reference of each open order: a replace gives it a new one.
-    first: Slots<OrderRef>,
+    /// First reference of each open order, as a replace gives it a new one, and its account.
+    first: Slots<(OrderRef, AccountSlot)>,
     code: DayCode,
     origins: Origins,
     costs: CostsOfDay,
@@ -98,6 +108,9 @@ struct Row<'a> {
     flags: u8,
     barred: u8,
     canceled_by: u8,
+    display: u8,
+    cross: u8,
+    conditions: Conditions,
 }
 
 impl Default for Row<'_> {
@@ -126,6 +139,9 @@ impl Default for Row<'_> {
             flags: 0,
             barred: 0,
             canceled_by: 0,
+            display: 0,
+            cross: 0,
+            conditions: Conditions::default(),
         }
     }
 }
@@ -172,6 +188,14 @@ impl Orders {
         self.accounts.get(usize::from(slot.0)).map_or("".into(), Cell::from)
     }
 
+    fn first_of(&self, reference: OrderRef) -> OrderRef {
+        self.first.get(reference).map_or(reference, |(first, _)| first)
+    }
+
+    fn conditions(&self, reference: OrderRef) -> Conditions {
+        self.origins.conditioned(reference).map(Conditions::from).unwrap_or_default()
+    }
+
     /// Takes the next event; those that are about no order leave no row.
     pub fn take(&mut self, seq: Seq, time: Nanos, event: &Event) -> anyhow::Result<()> {
         let origin = self.origins.follow(event);
@@ -185,7 +209,7 @@ impl Orders {
                 return Ok(());
             }
             EventBody::Accepted(e) => {
-                self.first.put(e.order_ref, e.order_ref);
+                self.first.put(e.order_ref, (e.order_ref, e.account));
                 Row {
                     event: "accepted",
                     received: e.received,
@@ -200,7 +224,10 @@ impl Orders {
                     shares: e.quantity,
                     open_shares: Some(e.quantity),
                     flags: e.flags,
-                    min_shares: Some(e.min_quantity).filter(|shares| shares.0 > 0),
+                    min_shares: Some(minimum_of(e)).filter(|shares| shares.0 > 0),
+                    display: e.display,
+                    cross: e.cross,
+                    conditions: self.conditions(e.order_ref),
                     time_in_force: e.tif,
                     capacity: e.capacity,
                     ..Row::default()
@@ -222,6 +249,28 @@ impl Orders {
                 fee: Some(e.fee),
                 ..Row::default()
             },
+            EventBody::Restated(e) if e.reason == b'T' => Row {
+                event: "triggered",
+                reference: Some(e.order_ref),
+                account: self.first.get(e.order_ref).map_or("".into(), |of| self.account(of.1)),
+                urn: e.urn,
+                symbol: self.symbol(e.locate),
+                shares: e.quantity,
+                open_shares: Some(e.quantity),
+                ..Row::default()
+            },
+            EventBody::Broken(e) => Row {
+                event: "busted",
+                account: self.account(e.account),
+                urn: e.urn,
+                symbol: self.symbol(e.locate),
+                side: Some(e.side),
+                price: Some(e.price),
+                shares: e.quantity,
+                match_number: Some(e.match_number),
+                fee: Some(e.fee),
+                ..Row::default()
+            },
             EventBody::Canceled(e) => Row {
                 event: "canceled",
                 received: e.received,
@@ -239,8 +288,8 @@ impl Orders {
                 ..Row::default()
             },
             EventBody::Replaced(e) => {
-                let first = self.first.get(e.old_ref).unwrap_or(e.old_ref);
-                self.first.put(e.order_ref, first);
+                let first = self.first_of(e.old_ref);
+                self.first.put(e.order_ref, (first, e.account));
                 Row {
                     event: "replaced",
                     received: e.received,
@@ -254,6 +303,9 @@ impl Orders {
                     price: limit(e.price),
                     shares: e.quantity,
                     open_shares: Some(e.quantity),
+                    display: e.display,
+                    cross: e.cross,
+                    conditions: self.conditions(e.order_ref),
                     time_in_force: e.tif,
                     capacity: e.capacity,
                     ..Row::default()
@@ -282,7 +334,7 @@ impl Orders {
 
     fn push(&mut self, seq: Seq, time: Nanos, by: SessionSlot, row: Row<'_>) -> anyhow::Result<()> {
         let session = self.sessions.get(usize::from(by.0));
-        let order = row.reference.map(|reference| self.first.get(reference).unwrap_or(reference));
+        let order = row.reference.map(|reference| self.first_of(reference));
         let client = row.client_order_id.filter(|id| **id != ClOrdId::BLANK);
         let id = OrderId { day: self.code, key: OrderKey { session: by, urn: row.urn } };
         self.table.push([
@@ -318,6 +370,15 @@ impl Orders {
             Prevention::of_flags(row.flags).map(Prevention::text).into(),
             Barred::from_byte(row.barred).map(Barred::text).into(),
             canceled_by_text(row.canceled_by).into(),
+            (row.display == b'N').then_some(1_u64).into(),
+            if row.cross == b'N' { Cell::Null } else { letter(row.cross) },
+            row.conditions.peak.into(),
+            row.conditions.stop.into(),
+            row.conditions.expires.into(),
+            row.conditions
+                .last_date
+                .map_or(Cell::Null, |date| Cell::Text(date_text(date.into()).as_str().into())),
+            row.conditions.earlier.map(|reference| reference.0).into(),
         ])
     }
 

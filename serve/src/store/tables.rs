@@ -5,17 +5,19 @@
 
 use super::batch::{Batch, DayNames};
 use crate::database::{DatabaseError, Writer};
-use crate::records::market::Trade;
+use crate::records::market::{Cross, Trade};
 use rialto::store::Bookmark;
 use rialto::types::*;
 use rusqlite::{Transaction, TransactionBehavior, params};
+use std::collections::BTreeSet;
 
 /// Each release adds steps at the end.
-pub const STEPS: [&str; 4] = [
+pub const STEPS: [&str; 5] = [
     include_str!("tables.sql"),
     include_str!("views.sql"),
     include_str!("by_symbol.sql"),
     include_str!("symbols.sql"),
+    include_str!("busts.sql"),
 ];
 
 /// Events whose trades are removed at once: some 10 ms.
@@ -86,6 +88,10 @@ pub fn write(
         write_symbols(transaction, batch, &mark.day)?;
         write_trades(transaction, names, batch, &mark.day)?;
         write_candles(transaction, names, batch, &mark.day)?;
+        let busted: BTreeSet<_> = batch.busts.iter().map(|(_, of, _)| names.symbol(*of)).collect();
+        for symbol in busted {
+            remake_candles(transaction, names, &mark.day, Some(symbol))?;
+        }
         note(transaction, mark, batch.time, ended)
     })
 }
@@ -106,8 +112,8 @@ fn write_trades(
     day: &str,
 ) -> rusqlite::Result<()> {
     let mut insert = transaction.prepare_cached(
-        "INSERT INTO trades (day, seq, time, symbol, price, shares, aggressor, match_number)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8) ON CONFLICT DO NOTHING",
+        "INSERT INTO trades (day, seq, time, symbol, price, shares, aggressor, match_number, auction)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING",
     )?;
     for (locate, trade) in &batch.trades {
         insert.execute(params![
@@ -117,11 +123,54 @@ fn write_trades(
             names.symbol(*locate),
             trade.price.0,
             trade.quantity.0,
-            if trade.aggressor == Side::Buy { "buy" } else { "sell" },
+            trade.aggressor_text(),
             int(trade.match_number.0),
+            trade.auction.map(Cross::text),
         ])?;
     }
+    for (seq, locate, number) in &batch.busts {
+        let sql =
+            "UPDATE trades SET busted = ?4 WHERE day = ?1 AND symbol = ?2 AND match_number = ?3";
+        transaction.execute(sql, params![day, names.symbol(*locate), int(number.0), int(seq.0)])?;
+    }
     Ok(())
+}
+
+/// Makes the candles of a symbol, or of all, again from the trades that stand. Returns the time of the last one.
+/// O(those trades).
+fn remake_candles(
+    transaction: &Transaction<'_>,
+    names: &DayNames,
+    day: &str,
+    symbol: Option<&str>,
+) -> rusqlite::Result<Nanos> {
+    let which =
+        if symbol.is_some() { "day = ?1 AND symbol = ?2" } else { "day = ?1 AND ?2 IS NULL" };
+    transaction.execute(&format!("DELETE FROM candles WHERE {which}"), params![day, symbol])?;
+    let mut stay = Batch::default();
+    let mut rows = transaction.prepare(&format!(
+        "SELECT seq, time, symbol, price, shares FROM trades WHERE {which} AND busted IS NULL ORDER BY seq"
+    ))?;
+    let mut rows = rows.query(params![day, symbol])?;
+    while let Some(row) = rows.next()? {
+        let (seq, time): (i64, i64) = (row.get(0)?, row.get(1)?);
+        let symbol: String = row.get(2)?;
+        let trade = Trade {
+            match_number: MatchNumber(0),
+            seq: Seq(seq.unsigned_abs()),
+            time: Nanos(time.unsigned_abs()),
+            price: Price(row.get(3)?),
+            quantity: Quantity(row.get(4)?),
+            aggressor: None,
+            auction: None,
+            busted: false,
+        };
+        if let Some(locate) = names.locate(&symbol) {
+            stay.add_to_candles(locate, &trade, names.midnight);
+        }
+    }
+    write_candles(transaction, names, &stay, day)?;
+    Ok(stay.time)
 }
 
 fn write_candles(
@@ -188,30 +237,11 @@ pub fn take_back(
             let sql = format!("DELETE FROM {table} WHERE day = ?1 AND seq > ?2");
             transaction.execute(&sql, params![day, int(mark.seq.0)])?;
         }
-        transaction.execute("DELETE FROM candles WHERE day = ?1", [day])?;
-        let mut stay = Batch::default();
-        let mut rows = transaction.prepare(
-            "SELECT seq, time, symbol, price, shares FROM trades WHERE day = ?1 ORDER BY seq",
-        )?;
-        let mut rows = rows.query([day])?;
-        while let Some(row) = rows.next()? {
-            let (seq, time): (i64, i64) = (row.get(0)?, row.get(1)?);
-            let symbol: String = row.get(2)?;
-            let trade = Trade {
-                match_number: MatchNumber(0),
-                seq: Seq(seq.unsigned_abs()),
-                time: Nanos(time.unsigned_abs()),
-                price: Price(row.get(3)?),
-                quantity: Quantity(row.get(4)?),
-                aggressor: Side::Buy,
-            };
-            if let Some(locate) = names.locate(&symbol) {
-                stay.add_to_candles(locate, &trade, names.midnight);
-            }
-        }
-        write_candles(transaction, names, &stay, day)?;
+        let sql = "UPDATE trades SET busted = NULL WHERE day = ?1 AND busted > ?2";
+        transaction.execute(sql, params![day, int(mark.seq.0)])?;
+        let time = remake_candles(transaction, names, day, None)?;
         transaction.execute("UPDATE days SET time = 0 WHERE day = ?1", [day])?;
-        note(transaction, mark, stay.time, false)
+        note(transaction, mark, time, false)
     })
 }
 

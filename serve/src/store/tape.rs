@@ -1,7 +1,7 @@
 //! Trades and candles of a past day as Parquet, and its figures by symbol.
 
 use super::columns::{Cell, Table};
-use crate::records::market::{Candle, Resolution, Statistics, Trade};
+use crate::records::market::{Candle, Cross, Resolution, Statistics, Trade};
 use parquet::data_type::ByteArray;
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
@@ -16,6 +16,8 @@ const TRADES: &str = "message trades {
     REQUIRED INT64 shares;
     REQUIRED BYTE_ARRAY aggressor (STRING);
     REQUIRED INT64 match_number;
+    OPTIONAL BYTE_ARRAY auction (STRING);
+    OPTIONAL INT64 busted;
 }";
 
 const CANDLES: &str = "message candles {
@@ -86,13 +88,12 @@ impl Tape {
         }
     }
 
-    /// Takes the next trade.
+    /// Takes the next trade. One that is busted later must be marked already.
     pub fn take(&mut self, locate: Locate, trade: &Trade) -> anyhow::Result<()> {
         let index = usize::from(locate.0).checked_sub(1);
         let Some(symbol) = index.and_then(|index| self.symbols.get_mut(index)) else {
             anyhow::bail!("event {} has the unknown symbol number {}", trade.seq.0, locate.0);
         };
-        let aggressor = if trade.aggressor == Side::Buy { "buy" } else { "sell" };
         self.trades.push([
             (&self.day).into(),
             trade.seq.0.into(),
@@ -100,9 +101,14 @@ impl Tape {
             (&symbol.name).into(),
             trade.price.into(),
             trade.quantity.into(),
-            aggressor.into(),
+            trade.aggressor_text().into(),
             trade.match_number.0.into(),
+            trade.auction.map(Cross::text).into(),
+            trade.busted.then_some(1_u64).into(),
         ])?;
+        if trade.busted {
+            return Ok(());
+        }
         symbol.statistics.add(trade);
         for (resolution, current) in Resolution::all().zip(&mut symbol.candles) {
             let start = resolution.start(trade.time, self.midnight);

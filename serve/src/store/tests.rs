@@ -2,7 +2,7 @@
 
 mod history;
 
-use super::batch::{Batch, DayNames, trade_of};
+use super::batch::{Batch, DayNames};
 use super::columns::Table;
 use super::dbn::{MBO, Mbo};
 use super::orders::Orders;
@@ -31,7 +31,9 @@ fn day() -> Day {
 }
 
 fn trades(log: &[(Seq, Nanos, Event)]) -> Vec<(Locate, Trade)> {
-    log.iter().filter_map(|(seq, time, event)| trade_of(*seq, *time, event)).collect()
+    log.iter()
+        .filter_map(|(seq, time, event)| crate::records::market::Trade::of(*seq, *time, event))
+        .collect()
 }
 
 fn mark(seq: Seq) -> Bookmark {
@@ -95,7 +97,8 @@ fn a_candle_that_release_0_2_began_goes_on_without_a_turnover() {
     let (path, (morning, rest)) = (dir.path().join("a.db"), day.log.split_at(day.log.len() / 2));
     let mut writer = Writer::open(&path, &tables::STEPS).unwrap();
     write(&mut writer, &day, morning);
-    let old = "DROP TABLE symbols; DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; PRAGMA user_version = 2";
+    let old = "DROP TABLE symbols; DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; \
+               DROP VIEW trades_text; ALTER TABLE trades DROP auction; ALTER TABLE trades DROP busted; PRAGMA user_version = 2";
     writer.execute_batch(old).unwrap();
     drop(writer);
     let mut writer = Writer::open(&path, &tables::STEPS).unwrap();
@@ -202,7 +205,7 @@ fn files_have_what_the_events_add_up_to() {
     let mut tape = Tape::create(dir.path(), NAME, genesis).unwrap();
     let mut orders = Orders::create(dir.path(), NAME, genesis).unwrap();
     for (seq, time, event) in &day.log {
-        if let Some((locate, trade)) = trade_of(*seq, *time, event) {
+        if let Some((locate, trade)) = crate::records::market::Trade::of(*seq, *time, event) {
             tape.take(locate, &trade).unwrap();
         }
         orders.take(*seq, *time, event).unwrap();

@@ -143,7 +143,7 @@ pub fn status_text(status: Status) -> &'static str {
         Status::Filled => "filled",
         Status::Canceled => "canceled",
         Status::Rejected => "rejected",
-        Status::Replaced => "replaced",
+        Status::Replaced | Status::Carried => "replaced",
     }
 }
 
@@ -153,6 +153,10 @@ pub fn lives_text(lives: Lives) -> &'static str {
         Lives::Day => "day",
         Lives::Immediate => "ioc",
         Lives::FillOrKill => "fok",
+        Lives::TillTime => "gtt",
+        Lives::TillCanceled => "gtc",
+        Lives::OnOpen => "opg",
+        Lives::OnClose => "cls",
     }
 }
 

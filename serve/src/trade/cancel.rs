@@ -90,7 +90,9 @@ impl Trading {
     pub(super) fn done(&self, order: &Order) -> Problem {
         let detail = match order.status {
             Status::Filled => format!("Too late: all {} shares have traded", order.executed.0),
-            Status::Replaced => "a later order took its place: see replaced_by".into(),
+            Status::Replaced | Status::Carried => {
+                "a later order took its place: see replaced_by".into()
+            }
             Status::Rejected => "the exchange had rejected the order".into(),
             Status::Canceled | Status::Open => "the order is canceled already".into(),
         };

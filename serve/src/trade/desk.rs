@@ -329,6 +329,7 @@ mod tests {
             price: Price(1),
             shares: Quantity(1),
             lives: Some(Lives::Day),
+            kind: Default::default(),
         };
         desk.state().under_way.insert(id, UnderWay { account, terms, way: Way::Queued });
         assert_eq!(desk.look_up(account, id), Some(Outcome::Unknown), "under way");

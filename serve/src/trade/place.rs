@@ -27,7 +27,7 @@ fn new_order(caller: &Caller, id: ClOrdId, terms: &Terms, capacity: Capacity) ->
     let (tif, min_quantity) = match terms.lives {
         Some(Lives::Immediate) => (TimeInForce::Immediate, None),
         Some(Lives::FillOrKill) => (TimeInForce::Immediate, Some(terms.shares)),
-        Some(Lives::Day) | None => (TimeInForce::Day, None),
+        _ => (TimeInForce::Day, None),
     };
     let side = terms.side.unwrap_or(Side::Buy);
     NewOrder {

@@ -52,6 +52,7 @@ fn code_of_cause(reason: u16, barred: Option<Barred>) -> &'static str {
         Some(Barred::Collar) => "collar",
         Some(Barred::OpenOrders) => "open_orders",
         Some(Barred::FirmLimit) => "firm_limit",
+        Some(_) => code(reason),
     }
 }
 

@@ -143,7 +143,14 @@ impl NewOrderRequest {
             }
         };
         let shares = Quantity(self.shares);
-        Ok(Terms { symbol, side: Some(side), price, shares, lives: Some(lives) })
+        Ok(Terms {
+            symbol,
+            side: Some(side),
+            price,
+            shares,
+            lives: Some(lives),
+            kind: Default::default(),
+        })
     }
 }
 

@@ -31,6 +31,10 @@ pub(super) struct Part {
     carried: Open,
     /// Orders that begin here and end later, as they end.
     ended_later: Vec<Order>,
+    /// Number of its last match, or of an earlier one if it has none.
+    last_match: u64,
+    /// Numbers of its matches that were busted.
+    busted: BTreeSet<u64>,
 }
 
 impl Part {
@@ -57,6 +61,9 @@ impl Part {
                 orders.insert(order.created_seq, *order);
             }));
         }
+        executions
+            .iter_mut()
+            .for_each(|row: &mut Execution| row.busted = self.busted.contains(&row.match_number.0));
         orders.extend(self.ended_later.iter().map(|order| (order.created_seq, *order)));
         Ok((orders.split_off(self.seqs.start()).into_values().collect(), executions))
     }
@@ -101,6 +108,8 @@ impl Index {
                 named: BTreeSet::new(),
                 carried: carried.collect(),
                 ended_later: Vec::new(),
+                last_match: self.parts.last().map_or(0, |part| part.last_match),
+                busted: BTreeSet::new(),
             };
             let mut ended = Vec::new();
             for row in &rows {
@@ -116,6 +125,7 @@ impl Index {
                     }
                 });
                 part.traded.extend(execution.map(|execution| execution.symbol));
+                part.last_match = execution.map_or(part.last_match, |of| of.match_number.0);
             }
             // Ten symbols or checksums take about as much memory as an order.
             self.weight += 2
@@ -123,16 +133,19 @@ impl Index {
                 + (part.ordered.len() + part.traded.len() + part.named.len()) / 10;
             self.parts.push(part);
             ended.into_iter().for_each(|order| self.note_end(order));
+            for number in rows.iter().filter_map(rows::Row::busts) {
+                // The two sides of a match may lie in two parts.
+                let first = self.parts.partition_point(|part| part.last_match < number.0);
+                self.parts[first..]
+                    .iter_mut()
+                    .take(2)
+                    .for_each(|part| _ = part.busted.insert(number.0));
+            }
         }
         self.groups += 1;
         if self.is_complete(file) {
-            // A day that was given up has no events for the orders that ended with it.
             for mut order in std::mem::take(&mut self.open).into_values() {
-                order.cancel(
-                    (order.changed_seq, order.changed),
-                    Quantity(0),
-                    Reason::Canceled(b'E'),
-                );
+                order.end_day();
                 self.note_end(order);
             }
         }

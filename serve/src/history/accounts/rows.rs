@@ -5,9 +5,10 @@ use crate::records::accounts::*;
 use anyhow::{Context, bail};
 use parquet::data_type::ByteArray;
 use rialto::broker::{cancel_text, reject_text};
+use rialto::config::date_days;
 use rialto::exchange::act::Prevention;
 use rialto::exchange::command::FLAG_POST_ONLY;
-use rialto::exchange::event::Barred;
+use rialto::exchange::event::{Barred, CanceledBy};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use std::collections::BTreeMap;
@@ -37,7 +38,9 @@ pub(super) struct Row {
 enum Step {
     Entered(Order),
     Replaced(Order),
-    Executed { number: MatchNumber, traded: (Price, Quantity), leaves: Quantity, added: bool },
+    Triggered,
+    Executed(Fill),
+    Busted(MatchNumber),
     Canceled { leaves: Quantity, reason: Reason, by: u8 },
 }
 
@@ -45,24 +48,28 @@ enum Step {
 pub(super) type Open = BTreeMap<u64, Order>;
 
 impl Row {
+    /// The match that it busts.
+    pub fn busts(&self) -> Option<MatchNumber> {
+        if let Step::Busted(number) = self.step { Some(number) } else { None }
+    }
+
     /// Applies the event. `changed` gets each order that it makes or changes.
     pub fn apply(&self, open: &mut Open, mut changed: impl FnMut(&Order)) -> Option<Execution> {
         let mut execution = None;
         let mut order = match self.step {
             Step::Entered(new) => new,
+            Step::Busted(_) => return None,
             _ => open.remove(&self.chain)?,
         };
         match self.step {
-            Step::Entered(_) => {}
+            Step::Entered(_) | Step::Busted(_) => {}
+            Step::Triggered => order.trigger(self.at),
             Step::Replaced(new) => {
                 let new = order.replace(new);
                 changed(&order);
                 order = new;
             }
-            Step::Executed { number, traded, leaves, added } => {
-                order.execute(self.at, traded.0, traded.1, leaves);
-                execution = Some(Execution::new(&order, number, traded, added));
-            }
+            Step::Executed(fill) => execution = Some(order.execute(self.at, &fill)),
             Step::Canceled { leaves, reason, by } => {
                 order.cancel(self.at, leaves, reason);
                 order.canceled_by = by;
@@ -82,7 +89,7 @@ static CANCELS: LazyLock<BTreeMap<&str, u8>> =
 static REJECTS: LazyLock<BTreeMap<&str, u16>> =
     LazyLock::new(|| (0..=u16::MAX).map(|number| (reject_text(number), number)).collect());
 
-const NUMBERS: [&str; 10] = [
+const NUMBERS: [&str; 15] = [
     "seq",
     "time",
     "order_id",
@@ -93,8 +100,13 @@ const NUMBERS: [&str; 10] = [
     "match_number",
     "min_shares",
     "post_only",
+    "hidden",
+    "peak",
+    "stop_price",
+    "expires",
+    "earlier_reference",
 ];
-const TEXTS: [&str; 16] = [
+const TEXTS: [&str; 18] = [
     "event",
     "firm",
     "session",
@@ -111,6 +123,8 @@ const TEXTS: [&str; 16] = [
     "self_match",
     "cause",
     "canceled_by",
+    "cross_type",
+    "last_date",
 ];
 
 /// The rows of a group that belong to `owner`, in their order. Blocks.
@@ -120,10 +134,12 @@ pub(super) fn read(file: &Parquet, group: usize, owner: &Owner) -> anyhow::Resul
     let numbers = numbers.collect::<anyhow::Result<Vec<_>>>()?;
     let texts = TEXTS.iter().map(|column| file.texts(group, column, &own));
     let texts = texts.collect::<anyhow::Result<Vec<_>>>()?;
+    let fees = file.numbers(group, "fee", &own)?;
     let rows = (0..own.len()).filter_map(|index| {
         let number = |column: usize| numbers[column][index].and_then(|n| u64::try_from(n).ok());
         let text = |column: usize| texts[column][index].as_ref().map_or("", text_of);
-        row(std::array::from_fn(number), std::array::from_fn(text), owner).transpose()
+        row(std::array::from_fn(number), std::array::from_fn(text), fees[index].unwrap_or(0), owner)
+            .transpose()
     });
     rows.collect()
 }
@@ -140,11 +156,13 @@ fn byte_of(text: &str, text_of: impl Fn(u8) -> Option<&'static str>) -> u8 {
 
 /// From the values of [`NUMBERS`] and [`TEXTS`]. `None` = another firm has only written the account's name.
 fn row(
-    numbers: [Option<u64>; 10],
-    texts: [&str; 16],
+    numbers: [Option<u64>; NUMBERS.len()],
+    texts: [&str; TEXTS.len()],
+    fee: i64,
     owner: &Owner,
 ) -> anyhow::Result<Option<Row>> {
-    let [seq, time, chain, urn, price, shares, leaves, number, minimum, post_only] = numbers;
+    let [seq, time, chain, urn, price, shares, leaves, number, minimum, post_only, ..] = numbers;
+    let [.., hidden, peak, stop, expires, earlier] = numbers;
     let [
         event,
         firm,
@@ -162,6 +180,8 @@ fn row(
         self_match,
         cause,
         by,
+        cross,
+        last_date,
     ] = texts;
     let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));
     let letter = |text: &str| text.bytes().next().unwrap_or(0);
@@ -186,9 +206,16 @@ fn row(
             side: Side::from_letter(letter(side).to_ascii_uppercase()),
             price,
             shares,
-            lives: (event != "rejected").then(|| Lives::new(letter(tif), minimum)),
+            lives: (event != "rejected").then(|| Lives::new(letter(tif), letter(cross), minimum)),
+            kind: Kind {
+                peak: Quantity(small(peak)?),
+                stop: Price(small(stop)?),
+                hidden: hidden.is_some(),
+            },
         };
         let mut order = Order::new(at, key, terms);
+        (order.expires, order.earlier) = (expires.map(Nanos), earlier.map(OrderRef));
+        order.last_date = date_days(last_date).and_then(|days| days.try_into().ok());
         // A service sends a digest there, which means nothing to the client.
         order.cl_ord_id = ClOrdId::new(short_id).filter(|_| !is_service).unwrap_or(ClOrdId::BLANK);
         order.client_id = LongText::new(long_id).unwrap_or_default();
@@ -208,18 +235,19 @@ fn row(
             order.reject(rejection(reason));
             Step::Entered(order)
         }
-        "executed" => Step::Executed {
-            number: MatchNumber(number.unwrap_or(0)),
-            traded: (price, shares),
-            leaves,
-            added: liquidity == "A",
-        },
+        "triggered" => Step::Triggered,
+        "executed" => {
+            let (match_number, liquidity) = (MatchNumber(number.unwrap_or(0)), letter(liquidity));
+            Step::Executed(Fill { match_number, price, shares, leaves, liquidity, fee })
+        }
+        "busted" => Step::Busted(MatchNumber(number.unwrap_or(0))),
         "canceled" => {
-            let reason = match refused {
-                "" => Reason::Canceled(CANCELS.get(reason).copied().unwrap_or(0)),
-                refused => Reason::ReplaceRefused(rejection(refused)),
+            let by = byte_of(by, canceled_by_text);
+            let reason = match refused.is_empty() || by >= CanceledBy::Carry as u8 {
+                true => Reason::Canceled(CANCELS.get(reason).copied().unwrap_or(0)),
+                false => Reason::ReplaceRefused(rejection(refused)),
             };
-            Step::Canceled { leaves, reason, by: byte_of(by, canceled_by_text) }
+            Step::Canceled { leaves, reason, by }
         }
         _ => bail!("the event {event:?} is not known to this release"),
     };

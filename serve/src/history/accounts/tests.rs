@@ -3,7 +3,8 @@
 use super::*;
 use crate::history::costs::Costs;
 use crate::records::accounts::tests::Pair;
-use crate::records::accounts::{Account, Execution, Filter, Lives, Reason, Status, Which};
+use crate::records::accounts::{Account, Execution, Filter, Lives, Status, Which};
+use crate::records::tests::Day as RandomDay;
 use crate::store::orders::Orders;
 use ::parquet::basic::Type as Physical;
 use ::parquet::data_type::{ByteArrayType, Int64Type};
@@ -101,12 +102,39 @@ fn listed<T: Row + PartialEq + Debug>(past: &PastAccounts, owner: &Owner) -> Vec
 fn ended(account: &Account) -> Vec<Order> {
     let mut orders = account.orders(Which::All, &ALL).rows;
     for order in orders.iter_mut() {
-        order.locate = Locate(0);
+        (order.locate, order.held) = (Locate(0), None);
         if order.is_open() {
-            order.cancel((order.changed_seq, order.changed), Quantity(0), Reason::Canceled(b'E'));
+            order.end_day();
         }
     }
     orders
+}
+
+#[test]
+fn a_past_day_has_conditions_fees_and_busts() {
+    let (random, data) = (RandomDay::of_all_kinds(1, Vec::new()), tempfile::tempdir().unwrap());
+    let (dir, genesis) = (data.path().join("private/days").join(DAY), random.records.genesis());
+    std::fs::create_dir_all(&dir).unwrap();
+    let mut orders = Orders::create(&dir, DAY, genesis).unwrap();
+    random.log.iter().for_each(|(seq, time, event)| orders.take(*seq, *time, event).unwrap());
+    orders.finish().unwrap();
+    regroup(data.path(), usize::MAX);
+    let (account, firm) = (genesis.accounts[0].name, genesis.firms[0].text());
+    let own = Owner { account, firm, services: Vec::new(), genesis: genesis.clone() };
+    let (past, account) =
+        (PastAccounts::new(data.path()), random.records.accounts.account(account).unwrap());
+    let (orders, expected) = (listed::<Order>(&past, &own), ended(account));
+    assert_eq!(orders.len(), expected.len());
+    orders.iter().zip(&expected).for_each(|(order, expected)| assert_eq!(order, expected));
+    assert!(orders.iter().any(|order| order.status == Status::Carried));
+    let executions = listed::<Execution>(&past, &own);
+    let expected = account.executions(&ALL).rows.into_iter();
+    assert!(
+        expected
+            .map(|row| Execution { locate: Locate(0), position: None, ..row })
+            .eq(executions.iter().copied())
+    );
+    assert!(executions.iter().any(|row| row.busted && row.fee != 0));
 }
 
 #[test]

@@ -39,8 +39,8 @@ pub enum News {
     Snapshot([Vec<Row>; 2]),
     /// Those that changed since `prev`.
     Changes { prev: u64, sides: [Vec<Row>; 2] },
-    /// Oldest first.
-    Trades { prev: u64, trades: Vec<TradeInfo> },
+    /// Oldest first. `busted`: numbers of the matches that were busted since.
+    Trades { prev: u64, trades: Vec<TradeInfo>, busted: Vec<u64> },
     /// Oldest first. `skipped`: candles before them have changed too, and are left out.
     Candles { resolution: Resolution, candles: Vec<CandleInfo>, skipped: bool },
     /// Of symbols that changed.
@@ -131,7 +131,8 @@ fn trades(symbol: &SymbolRecords, day: Day, known: Option<u64>, first: bool) -> 
         .filter_map(|index| ring.get(index))
         .map(|of| TradeInfo::new(day, of))
         .collect();
-    if new.is_empty() && !first {
+    let busts = known.map_or(&[][..], |seq| symbol.busted_after(Seq(seq)));
+    if new.is_empty() && busts.is_empty() && !first {
         return None;
     }
     // Where some were left out, `prev` is the last of them: the client sees that it lacks them.
@@ -140,7 +141,7 @@ fn trades(symbol: &SymbolRecords, day: Day, known: Option<u64>, first: bool) -> 
     let left_out = left_out
         .or(ring.get(0).filter(|_| symbol.has_dropped_trades()).map(|oldest| oldest.seq.0 - 1));
     let prev = known.unwrap_or_default().max(left_out.unwrap_or_default());
-    Some(News::Trades { prev, trades: new })
+    Some(News::Trades { prev, trades: new, busted: busts.iter().map(|(_, of)| of.0).collect() })
 }
 
 fn candles(
@@ -150,10 +151,13 @@ fn candles(
     known: Option<u64>,
 ) -> Option<News> {
     let ring = symbol.candles.of(resolution);
+    // A bust may have changed any candle, so the newest one is sent with `skipped`.
+    let busted = known.is_some_and(|seq| !symbol.busted_after(Seq(seq)).is_empty());
     let begin = match known {
         None => ring.len().checked_sub(1)?,
         Some(seq) => {
             let new = ring.partition_point(|candle| candle.changed.0 <= seq);
+            let new = if busted { new.min(ring.len().saturating_sub(1)) } else { new };
             new.max(ring.len().saturating_sub(CANDLES_MAX))
         }
     };
@@ -167,7 +171,11 @@ fn candles(
     let is_new = |index| ring.get(index).is_some_and(|candle| Some(candle.changed.0) > known);
     let skipped = known.is_some()
         && begin.checked_sub(1).map_or_else(|| symbol.has_dropped_candles(resolution), is_new);
-    (!new.is_empty()).then_some(News::Candles { resolution, candles: new, skipped })
+    (!new.is_empty()).then_some(News::Candles {
+        resolution,
+        candles: new,
+        skipped: skipped || busted,
+    })
 }
 
 #[derive(Serialize)]
@@ -182,6 +190,8 @@ struct Sides {
 struct NewTrades {
     prev: u64,
     trades: Vec<TradeInfo>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    busted: Vec<u64>,
 }
 
 #[derive(Serialize)]
@@ -208,7 +218,9 @@ impl News {
             News::Changes { prev, sides: [bids, asks] } => {
                 vec![at.text("changes", Sides { prev: Some(prev), bids, asks })]
             }
-            News::Trades { prev, trades } => vec![at.text("trades", NewTrades { prev, trades })],
+            News::Trades { prev, trades, busted } => {
+                vec![at.text("trades", NewTrades { prev, trades, busted })]
+            }
             News::Candles { resolution, candles, mut skipped } => {
                 let resolution = resolution.name();
                 let each = candles.into_iter();
@@ -288,6 +300,8 @@ mod tests {
             trades: Ring::new(150),
             candles: Candles::new(Nanos(0), |_| 150),
             statistics: Statistics::new(None),
+            auctions: Default::default(),
+            busts: Vec::new(),
         };
         for n in 1..=200 {
             let (seq, time) = (Seq(10 * n), Nanos(n * 1_000_000_000));
@@ -298,7 +312,9 @@ mod tests {
                 time,
                 price,
                 quantity,
-                aggressor: Side::Buy,
+                aggressor: Some(Side::Buy),
+                auction: None,
+                busted: false,
             };
             symbol.trades.push(trade);
             symbol.candles.add(&trade);

@@ -40,20 +40,62 @@ pub struct Execution {
     pub executed: Quantity,
     /// Shares that its order could still trade then.
     pub leaves: Quantity,
-    /// True when the order was resting.
+    /// True when the order was resting, and the match was not one of an auction.
     pub added: bool,
+    /// The exchange's letter: see [`super::liquidity_text`].
+    pub liquidity: u8,
+    /// In 1/10,000 of the currency; below 0 = rebate.
+    pub fee: i64,
+    /// An operator has taken the match back.
+    pub busted: bool,
     /// Shares of the symbol that the account had after it; `None` on a past day.
     pub position: Option<u64>,
 }
 
+/// What the exchange says of one side of a match.
+#[derive(Clone, Copy, Debug)]
+pub struct Fill {
+    /// Match.
+    pub match_number: MatchNumber,
+    /// Price.
+    pub price: Price,
+    /// Shares.
+    pub shares: Quantity,
+    /// Open shares after it.
+    pub leaves: Quantity,
+    /// The exchange's letter.
+    pub liquidity: u8,
+    /// In 1/10,000.
+    pub fee: i64,
+}
+
+/// One side of a busted match: shares, cash and fee have gone back.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Bust {
+    /// Number of its event.
+    pub seq: Seq,
+    /// When.
+    pub time: Nanos,
+    /// Match.
+    pub match_number: MatchNumber,
+    /// Order.
+    pub order: OrderKey,
+    /// Symbol.
+    pub symbol: Symbol,
+    /// Side that the account had in the match.
+    pub side: Side,
+    /// Price.
+    pub price: Price,
+    /// Shares.
+    pub shares: Quantity,
+    /// The fee that it had paid, in 1/10,000.
+    pub fee: i64,
+}
+
 impl Execution {
     /// The one that has just changed `order`.
-    pub fn new(
-        order: &Order,
-        match_number: MatchNumber,
-        (price, shares): (Price, Quantity),
-        added: bool,
-    ) -> Execution {
+    pub(super) fn new(order: &Order, fill: &Fill) -> Execution {
+        let Fill { match_number, price, shares, liquidity, fee, .. } = *fill;
         Execution {
             seq: order.changed_seq,
             time: order.changed,
@@ -69,7 +111,10 @@ impl Execution {
             shares,
             executed: order.executed,
             leaves: order.open,
-            added,
+            added: matches!(liquidity, b'A' | b'J'),
+            liquidity,
+            fee,
+            busted: false,
             position: None,
         }
     }
@@ -169,7 +214,7 @@ pub struct Account {
     pub limits: Limits,
     /// A session has disabled order entry for it.
     pub disabled: bool,
-    /// The last event by which an act or a session has changed its balances, limits or rights; 0 = none has.
+    /// The last event by which an act, a session or the fees of others have changed its balances, limits or rights; 0 = none has.
     pub acted: Seq,
     /// Balances.
     pub ledger: Ledger,
@@ -184,6 +229,8 @@ pub struct Account {
     pub(super) service_orders: usize,
     done_of_others: VecDeque<Seq>,
     executions: VecDeque<Execution>,
+    /// Twice as many as the day has acts at most.
+    busts: Vec<Bust>,
     /// Number of the change, and which order.
     changes: VecDeque<(Seq, Seq)>,
     /// Changes through this number are not kept any more.
@@ -213,6 +260,7 @@ impl Account {
             service_orders: 0,
             done_of_others: VecDeque::new(),
             executions: VecDeque::new(),
+            busts: Vec::new(),
             changes: VecDeque::new(),
             forgotten: [Seq(0); 2],
         }
@@ -306,6 +354,32 @@ impl Account {
         }
         let from = self.executions.partition_point(|execution| execution.seq <= after);
         Ok(self.executions.range(from..).copied().collect())
+    }
+
+    /// Busts behind the event `after`, oldest first.
+    pub fn busted_after(&self, after: Seq) -> &[Bust] {
+        &self.busts[self.busts.partition_point(|bust| bust.seq <= after)..]
+    }
+
+    /// The execution of a bust, if it is still kept. O(log executions).
+    pub fn execution_of(&self, bust: &Bust) -> Option<&Execution> {
+        self.executions.get(self.index_of(bust)?)
+    }
+
+    /// An account may be on both sides of a match.
+    fn index_of(&self, bust: &Bust) -> Option<usize> {
+        let first = self.executions.partition_point(|row| row.match_number.0 < bust.match_number.0);
+        let is_it =
+            |row: &Execution| (row.match_number, row.side) == (bust.match_number, bust.side);
+        (first..first + 2).find(|index| self.executions.get(*index).is_some_and(is_it))
+    }
+
+    pub(super) fn note_bust(&mut self, bust: Bust) {
+        if let Some(index) = self.index_of(&bust) {
+            self.executions[index].busted = true;
+        }
+        self.acted = bust.seq;
+        self.busts.push(bust);
     }
 
     pub(super) fn note_execution(&mut self, execution: Execution) {

@@ -69,6 +69,19 @@ impl Basis {
         self.paid.0 = mean(self.paid.0, Average::from(price).0);
     }
 
+    /// An account that has `held` shares gives back `shares` of a busted purchase. The average is then as without that
+    /// purchase, unless shares were sold since. O(1).
+    pub fn take_back(&mut self, held: u64, price: Price, shares: Quantity) {
+        let (held, shares) = (u128::from(held), u128::from(shares.0));
+        let Some(left) = held.checked_sub(shares).filter(|left| *left > 0) else { return };
+        let without = |mean: u64, of_purchase: u64| {
+            let sum = (u128::from(mean) * held).saturating_sub(u128::from(of_purchase) * shares);
+            u64::try_from((sum + left / 2) / left).unwrap_or(u64::MAX)
+        };
+        self.kept = without(self.kept, 0).min(1 << WEIGHT_PLACES);
+        self.paid.0 = without(self.paid.0, Average::from(price).0);
+    }
+
     /// The average now. `None` = it depends on that of the morning, which is not known.
     pub fn average(self, morning: Option<Average>) -> Option<Average> {
         let morning = morning.or((self.kept == 0).then(Average::default))?;
@@ -94,6 +107,9 @@ mod tests {
         assert_eq!(cost(basis, Some(10_0000), 1), Some(16_6667));
         assert_eq!(cost(basis, Some(10_0000), 30), Some(500_0000));
         assert_eq!(cost(basis, None, 30), None);
+        basis.buy(30, Price(90_0000), Quantity(7));
+        basis.take_back(37, Price(90_0000), Quantity(7));
+        assert_eq!(cost(basis, Some(10_0000), 30), Some(500_0000));
         // All were sold.
         basis.buy(0, Price(7_0000), Quantity(5));
         assert_eq!(

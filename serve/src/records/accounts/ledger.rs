@@ -1,9 +1,11 @@
 //! Cash and shares of one account, counted from its orders and executions as the exchange counts them.
 //!
-//! A resting buy order holds price x open shares in cash, a resting sell order its open shares. Every operation is
-//! O(log symbols).
+//! A buy order that can rest holds its price and the highest fee for each open share, a sell order its open shares. Every
+//! operation is O(log symbols). Sums wrap: an order of the day before may be accepted without the means, and is canceled
+//! by the same command.
 
-use super::Basis;
+use super::{Basis, Order};
+use rialto::exchange::event::{Broken, Executed};
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,7 +30,7 @@ pub struct Position {
 impl Position {
     /// Shares that the account has.
     pub fn shares(&self) -> u64 {
-        self.free + self.held
+        self.free.wrapping_add(self.held)
     }
 
     /// Shares that count against the account's limit of a day.
@@ -48,6 +50,8 @@ pub struct Ledger {
     pub deposited: Notional,
     /// Cash that was withdrawn today.
     pub withdrawn: Notional,
+    /// Fees less rebates of today, in 1/10,000, without those of busted matches. Below 0 for the venue's account.
+    pub fees: i64,
     /// By symbol.
     pub positions: BTreeMap<Locate, Position>,
 }
@@ -84,58 +88,58 @@ impl Ledger {
         *free = free.saturating_sub(amount);
     }
 
-    /// `open` shares of an order rest at `price`.
-    pub(super) fn hold(&mut self, locate: Locate, side: Side, price: Price, open: Quantity) {
-        let shares = u64::from(open.0);
-        let position = self.positions.entry(locate).or_default();
-        position.open += shares;
-        match side {
-            Side::Buy => {
-                let cash = price.times(open).0;
-                self.free.0 = self.free.0.saturating_sub(cash);
-                self.held.0 += cash;
-            }
-            Side::Sell => {
-                position.free = position.free.saturating_sub(shares);
-                position.held += shares;
-            }
-        }
+    /// `order` holds the means for so many more shares; below 0 it releases them.
+    pub(super) fn hold(&mut self, order: &Order, shares: i64) {
+        let Some((each, side)) = order.held.zip(order.terms.side) else { return };
+        let position = self.positions.entry(order.locate).or_default();
+        position.open = position.open.wrapping_add_signed(shares);
+        let (free, held, amount) = match side {
+            Side::Buy => (&mut self.free.0, &mut self.held.0, shares.wrapping_mul(each.0.into())),
+            Side::Sell => (&mut position.free, &mut position.held, shares),
+        };
+        *free = free.wrapping_add_signed(amount.wrapping_neg());
+        *held = held.wrapping_add_signed(amount);
     }
 
-    /// `quantity` shares of a resting order rest no longer.
-    pub(super) fn release(&mut self, locate: Locate, side: Side, price: Price, quantity: Quantity) {
-        let shares = u64::from(quantity.0);
-        let position = self.positions.entry(locate).or_default();
-        position.open = position.open.saturating_sub(shares);
-        match side {
-            Side::Buy => {
-                let cash = price.times(quantity).0;
-                self.held.0 = self.held.0.saturating_sub(cash);
-                self.free.0 += cash;
-            }
-            Side::Sell => {
-                position.held = position.held.saturating_sub(shares);
-                position.free += shares;
-            }
-        }
+    /// `order` holds nothing more for so many of its shares.
+    pub(super) fn release(&mut self, order: &Order, shares: Quantity) {
+        self.hold(order, -i64::from(shares.0));
     }
 
-    /// Shares traded at `price`. Those of a resting order are released first.
-    pub(super) fn trade(&mut self, locate: Locate, side: Side, price: Price, quantity: Quantity) {
-        let (shares, cash) = (u64::from(quantity.0), price.times(quantity).0);
-        let position = self.positions.entry(locate).or_default();
-        match side {
+    /// Shares traded. What their order held for them is released first.
+    pub(super) fn trade(&mut self, m: &Executed) {
+        let (position, shares) = (self.positions.entry(m.locate).or_default(), m.quantity.0);
+        match m.side {
             Side::Buy => {
-                self.free.0 = self.free.0.saturating_sub(cash);
-                position.basis.buy(position.shares(), price, quantity);
-                position.free += shares;
-                position.bought += shares;
+                position.basis.buy(position.shares(), m.price, m.quantity);
+                position.bought += u64::from(shares);
             }
-            Side::Sell => {
-                self.free.0 += cash;
-                position.free = position.free.saturating_sub(shares);
-                position.sold += shares;
-            }
+            Side::Sell => position.sold += u64::from(shares),
         }
+        self.settle(m.locate, m.side, m.price, m.quantity);
+        self.pay(m.fee);
+    }
+
+    /// A trade is taken back. It still counts against the limit of the day.
+    pub(super) fn bust(&mut self, m: &Broken) {
+        if m.side == Side::Buy {
+            let position = self.positions.entry(m.locate).or_default();
+            position.basis.take_back(position.shares(), m.price, m.quantity);
+        }
+        self.settle(m.locate, m.side.opposite(), m.price, m.quantity);
+        self.pay(m.fee.wrapping_neg());
+    }
+
+    /// Pays a fee, or gets one if it is below 0.
+    pub(super) fn pay(&mut self, fee: i64) {
+        self.free.0 = self.free.0.wrapping_add_signed(fee.wrapping_neg());
+        self.fees = self.fees.wrapping_add(fee);
+    }
+
+    fn settle(&mut self, locate: Locate, side: Side, price: Price, quantity: Quantity) {
+        let shares = i64::from(quantity.0) * if side == Side::Buy { 1 } else { -1 };
+        let position = self.positions.entry(locate).or_default();
+        position.free = position.free.wrapping_add_signed(shares);
+        self.free.0 = self.free.0.wrapping_add_signed((-shares).wrapping_mul(price.0.into()));
     }
 }

@@ -8,16 +8,18 @@
 mod account;
 mod acts;
 mod basis;
+mod kinds;
 mod ledger;
 mod order;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use account::{Account, Execution, Filter, Gap, Gaps, Page, TooLate, Which};
+pub use account::{Account, Bust, Execution, Fill, Filter, Gap, Gaps, Page, TooLate, Which};
 pub use basis::{Average, Basis};
+pub use kinds::{Conditions, Kind, Lives, liquidity_text, minimum_of};
 pub use ledger::{Ledger, Position};
 pub use order::{
-    DayCode, Lives, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms, canceled_by_text,
+    DayCode, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms, canceled_by_text,
 };
 
 use rialto::exchange::act::Record;
@@ -30,7 +32,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Orders of an account and day that services enter at most. All are kept, because a repeated request has to find its
-/// order: some 450 bytes each.
+/// order: some 520 bytes each.
 pub const SERVICE_ORDERS_MAX: usize = 500_000;
 /// Done orders of an account that other programs entered: the newest are kept.
 pub const DONE_OF_OTHERS_KEPT: usize = 10_000;
@@ -81,17 +83,16 @@ pub struct Accounts {
     places: BTreeMap<OrderKey, (usize, Seq)>,
     /// First order of each client order id that a service sent.
     by_client: BTreeMap<ClOrdId, OrderKey>,
-    /// The order that the exchange works on: what is left of it may rest.
-    working: Option<OrderKey>,
     named: Named,
 }
 
-/// The last whole client order id of the log. It belongs to the order of the same command.
+/// The last whole client order id of the log, and the last conditions. They belong to the next order of the same command.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Named {
     command: Seq,
     #[serde(with = "order::long_text")]
     client_id: LongText,
+    conditions: Conditions,
 }
 
 /// The fields of [`Accounts`] that are saved, in their order.
@@ -101,7 +102,6 @@ type SavedAccounts = (
     BTreeSet<SessionSlot>,
     BTreeMap<OrderKey, (usize, Seq)>,
     BTreeMap<ClOrdId, OrderKey>,
-    Option<OrderKey>,
     Named,
 );
 
@@ -120,7 +120,6 @@ impl Accounts {
             disabled: BTreeSet::new(),
             places: BTreeMap::new(),
             by_client: BTreeMap::new(),
-            working: None,
             named: Named::default(),
         };
         for (slot, spec) in (0..).map(AccountSlot).zip(&genesis.accounts) {
@@ -147,14 +146,14 @@ impl Accounts {
             EventBody::ClientId(m) => self.named.client_id = m.text,
             EventBody::Accepted(m) => self.accepted(seq, time, session, m),
             EventBody::Replaced(m) => self.replaced(seq, time, session, m),
-            EventBody::Rested(m) => {
-                if let Some((account, created)) = self.working.and_then(|key| self.place(key)) {
-                    let account = &mut self.accounts[account];
-                    account.ledger.hold(m.locate, m.side, m.price, m.quantity);
-                    account.open.insert(created);
-                }
+            EventBody::Conditioned(m) => self.named.conditions = m.into(),
+            EventBody::Restated(m) if m.reason == b'T' => {
+                self.change(OrderKey { session, urn: m.urn }, |order, _| {
+                    order.trigger((seq, time))
+                });
             }
             EventBody::Executed(m) => self.executed(seq, time, session, m),
+            EventBody::Broken(m) => self.busted(seq, time, session, m),
             EventBody::Canceled(m) => self.canceled(seq, time, session, m),
             EventBody::Rejected(m) if m.is_order() => self.rejected(seq, time, session, m),
             EventBody::EntrySwitched(m) => self.switched(seq, session, m),
@@ -228,21 +227,12 @@ impl Accounts {
     /// sessions were watched then.
     pub(super) fn restored(mut self, saved: SavedAccounts, acts: &[Record]) -> Option<Accounts> {
         acts.iter().filter(|act| act.is_done()).for_each(|act| self.follow_roster(&act.deed));
-        let (accounts, services, disabled, places, by_client, working, named) = saved;
+        let (accounts, services, disabled, places, by_client, named) = saved;
         let name = |account: &Account| account.name;
         let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
             && services.keys().eq(self.services.keys())
             && places.values().all(|(account, _)| *account < accounts.len());
-        fits.then_some(Accounts {
-            accounts,
-            services,
-            disabled,
-            places,
-            by_client,
-            working,
-            named,
-            ..self
-        })
+        fits.then_some(Accounts { accounts, services, disabled, places, by_client, named, ..self })
     }
 
     fn place(&self, key: OrderKey) -> Option<(usize, Seq)> {
@@ -272,19 +262,21 @@ impl Accounts {
         Some(order)
     }
 
-    /// Takes a new order; `rests` = open shares that rest at once.
-    fn add(&mut self, order: Order, rests: bool) {
+    /// Takes a new order. `limit`: how far it may trade, if its price does not say that.
+    fn add(&mut self, mut order: Order, limit: Option<Price>) {
         let (seq, key) = (order.created_seq, order.key);
         let service = self.services.contains_key(&key.session);
         let account = &mut self.accounts[order.account];
+        if order.terms.lives.is_some_and(Lives::rests) {
+            let limit = limit.filter(|_| order.terms.price == Price::MARKET);
+            let (limit, fees) = (limit.unwrap_or(order.terms.price), &self.genesis.trading.fees);
+            order.held = Some(fees.as_ref().map_or(limit, |fees| fees.held(account.firm, limit)));
+            account.ledger.hold(&order, order.open.0.into());
+            account.open.insert(seq);
+        }
         self.places.insert(key, (order.account, seq));
         account.orders.insert(seq, order);
         account.note_change(seq, seq);
-        if rests && let Some(side) = order.terms.side {
-            account.ledger.hold(order.locate, side, order.terms.price, order.open);
-            account.open.insert(seq);
-        }
-        self.working = (order.is_open() && !rests).then_some(key);
         if service {
             account.service_orders += 1;
             if !order.cl_ord_id.is_blank() {
@@ -298,35 +290,37 @@ impl Accounts {
     }
 
     fn accepted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Accepted) {
-        self.working = None;
+        let conditions = std::mem::take(&mut self.named.conditions);
         let Some(&account) = self.slots.get(&m.account) else { return };
         let terms = Terms {
             symbol: m.symbol,
             side: Some(m.side),
             price: m.price,
             shares: m.quantity,
-            lives: Some(Lives::new(m.tif, m.min_quantity)),
+            lives: Some(Lives::new(m.tif, m.cross, minimum_of(m))),
+            kind: conditions.kind(m.display),
         };
         let order = Order {
             account,
             cl_ord_id: m.cl_ord_id,
             client_id: self.named.client_id,
             capacity: m.capacity,
-            flags: m.flags,
+            flags: m.flags & !FLAGS_ECHO,
             locate: m.locate,
             ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };
-        self.add(order, m.on_book == 1);
+        self.add(order.with(&conditions), conditions.limit);
     }
 
     fn replaced(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Replaced) {
-        self.working = None;
+        let conditions = std::mem::take(&mut self.named.conditions);
         let terms = Terms {
             symbol: m.symbol,
             side: Some(m.side),
             price: m.price,
             shares: m.quantity,
-            lives: Some(Lives::new(m.tif, Quantity(0))),
+            lives: Some(Lives::new(m.tif, m.cross, Quantity(0))),
+            kind: conditions.kind(m.display),
         };
         let mut new = Order {
             cl_ord_id: m.cl_ord_id,
@@ -336,39 +330,68 @@ impl Accounts {
             ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };
         let old = self.change(OrderKey { session, urn: m.old_urn }, |old, ledger| {
-            ledger.release(m.locate, m.side, old.terms.price, old.open);
+            ledger.release(old, old.open);
             new = old.replace(new);
         });
         if old.is_some() {
-            self.add(new, m.on_book == 1);
+            self.add(new.with(&conditions), conditions.limit);
         }
     }
 
     fn executed(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Executed) {
-        let added = m.liquidity == b'A';
+        self.collect(seq, m.fee);
+        let Executed { match_number, price, quantity: shares, leaves, liquidity, fee, .. } = *m;
+        let (fill, mut execution) =
+            (Fill { match_number, price, shares, leaves, liquidity, fee }, None);
         let order = self.change(OrderKey { session, urn: m.urn }, |order, ledger| {
-            if added {
-                ledger.release(m.locate, m.side, m.price, m.quantity);
-            }
-            ledger.trade(m.locate, m.side, m.price, m.quantity);
-            order.execute((seq, time), m.price, m.quantity, m.leaves);
+            ledger.release(order, shares);
+            ledger.trade(m);
+            execution = Some(order.execute((seq, time), &fill));
         });
-        let Some(order) = order else { return };
+        let Some((order, execution)) = order.zip(execution) else { return };
         let account = &mut self.accounts[order.account];
         let position = account.ledger.positions.get(&m.locate).map(Position::shares);
-        let execution = Execution::new(&order, m.match_number, (m.price, m.quantity), added);
         account.note_execution(Execution { position, ..execution });
+    }
+
+    fn busted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Broken) {
+        self.collect(seq, m.fee.wrapping_neg());
+        let Some(&index) = self.slots.get(&m.account) else { return };
+        let symbol = self.symbol(m.locate).map(|spec| spec.symbol).unwrap_or_default();
+        let Broken { match_number, side, price, quantity: shares, fee, urn, .. } = *m;
+        let (account, order) = (&mut self.accounts[index], OrderKey { session, urn });
+        account.ledger.bust(m);
+        account.note_bust(Bust {
+            seq,
+            time,
+            match_number,
+            order,
+            symbol,
+            side,
+            price,
+            shares,
+            fee,
+        });
+    }
+
+    /// The venue's account gets a fee.
+    fn collect(&mut self, seq: Seq, fee: i64) {
+        let fees = self.genesis.trading.fees.as_ref().filter(|_| fee != 0);
+        if let Some(&index) = fees.and_then(|fees| self.slots.get(&fees.account)) {
+            self.accounts[index].ledger.pay(fee.wrapping_neg());
+            self.accounts[index].acted = seq;
+        }
     }
 
     fn canceled(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Canceled) {
         let reason = match m.refused {
             0 => Reason::Canceled(m.reason),
+            // No replace was refused: the order itself does not fit any more.
+            _ if m.by >= CanceledBy::Carry as u8 => Reason::Canceled(m.reason),
             refused => Reason::ReplaceRefused(refused),
         };
         self.change(OrderKey { session, urn: m.urn }, |order, ledger| {
-            if m.was_resting == 1 {
-                ledger.release(m.locate, m.side, order.terms.price, m.decrement);
-            }
+            ledger.release(order, m.decrement);
             order.cancel((seq, time), m.leaves, reason);
             order.canceled_by = m.by;
         });
@@ -385,7 +408,8 @@ impl Accounts {
         let Some(account) = self.accounts.iter().position(own) else { return };
         let price = Price(u32::try_from(m.price).unwrap_or(0));
         let side = Side::from_letter(m.side);
-        let terms = Terms { symbol: m.symbol, side, price, shares: m.quantity, lives: None };
+        let (shares, kind) = (m.quantity, Kind::default());
+        let terms = Terms { symbol: m.symbol, side, price, shares, lives: None, kind };
         let mut order = Order {
             account,
             cl_ord_id: m.cl_ord_id,
@@ -396,6 +420,6 @@ impl Accounts {
             ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
         };
         order.reject(m.reason);
-        self.add(order, false);
+        self.add(order, None);
     }
 }

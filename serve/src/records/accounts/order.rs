@@ -1,5 +1,6 @@
 //! One order as its owner sees it, and the id under which the world outside knows it.
 
+use super::{Conditions, Execution, Fill, Kind, Lives};
 use rialto::exchange::act::Prevention;
 use rialto::exchange::command::FLAG_POST_ONLY;
 use rialto::exchange::event::{Barred, CanceledBy};
@@ -104,6 +105,8 @@ pub enum Status {
     Rejected,
     /// A later order took its place.
     Replaced,
+    /// It was open when its day ended, and is a new order of the next day. Only on past days.
+    Carried,
 }
 
 /// Why an order ended, or lost shares.
@@ -130,38 +133,15 @@ pub struct Terms {
     pub shares: Quantity,
     /// How long it lives; `None` = not known, as the log of a rejection does not say.
     pub lives: Option<Lives>,
+    /// Peak, stop price and display; the default if `lives` is not known.
+    pub kind: Kind,
 }
 
 impl Terms {
     /// True when both may be of one request: what is not known is not compared.
     pub fn may_equal(&self, other: &Terms) -> bool {
-        let lives = match (self.lives, other.lives) {
-            (Some(one), Some(two)) => one == two,
-            _ => true,
-        };
-        lives && Terms { lives: None, ..*self } == Terms { lives: None, ..*other }
-    }
-}
-
-/// How long an order lives.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Lives {
-    /// Until it is filled or canceled, or the day ends.
-    Day,
-    /// What does not trade at once is canceled.
-    Immediate,
-    /// All of it trades at once, or nothing.
-    FillOrKill,
-}
-
-impl Lives {
-    /// From the letter of a time in force, and the minimum quantity.
-    pub fn new(letter: u8, minimum: Quantity) -> Lives {
-        match (letter, minimum) {
-            (b'0', _) => Lives::Day,
-            (_, Quantity(0)) => Lives::Immediate,
-            _ => Lives::FillOrKill,
-        }
+        let known = |terms: &Terms| Terms { lives: None, kind: Kind::default(), ..*terms };
+        self == other || self.lives.and(other.lives).is_none() && known(self) == known(other)
     }
 }
 
@@ -191,7 +171,7 @@ pub struct Order {
     pub locate: Locate,
     /// Shares wanted now, those executed in its replace chain included: `executed + open` while it is open.
     pub shares: Quantity,
-    /// Shares executed in its replace chain.
+    /// Shares executed in its replace chain. A bust changes nothing of an order.
     pub executed: Quantity,
     /// Cash of those executions.
     pub notional: Notional,
@@ -215,6 +195,18 @@ pub struct Order {
     pub replaces: Option<Urn>,
     /// The order that took its place.
     pub replaced_by: Option<Urn>,
+    /// Fees of the executions in its replace chain, in 1/10,000; below 0 = rebates.
+    pub fees: i64,
+    /// When it expires, if it lives until a time.
+    pub expires: Option<Nanos>,
+    /// Its last date in days since 1970, if it lives until it is canceled.
+    pub last_date: Option<u32>,
+    /// Its reference on the day before, if it was carried over.
+    pub earlier: Option<OrderRef>,
+    /// It is a stop that was triggered and has entered.
+    pub triggered: bool,
+    /// Cash that a buy holds for each open share, with the highest fee. `None` = it cannot rest, or is of a past day.
+    pub held: Option<Price>,
 }
 
 impl Order {
@@ -244,7 +236,25 @@ impl Order {
             reduced_seq: Seq(0),
             replaces: None,
             replaced_by: None,
+            fees: 0,
+            expires: None,
+            last_date: None,
+            earlier: None,
+            triggered: false,
+            held: None,
         }
+    }
+
+    /// The same with what its terms do not have of `conditions`.
+    pub fn with(self, conditions: &Conditions) -> Order {
+        let Conditions { expires, last_date, earlier, .. } = *conditions;
+        Order { expires, last_date, earlier, ..self }
+    }
+
+    /// This stop enters.
+    pub fn trigger(&mut self, at: (Seq, Nanos)) {
+        (self.changed_seq, self.changed) = at;
+        self.triggered = true;
     }
 
     /// The exchange refused this new order.
@@ -253,15 +263,18 @@ impl Order {
         self.reason = Some(Reason::Rejected(reason));
     }
 
-    /// It trades `shares` at `price`.
-    pub fn execute(&mut self, at: (Seq, Nanos), price: Price, shares: Quantity, leaves: Quantity) {
+    /// It trades. Returns the execution.
+    pub fn execute(&mut self, at: (Seq, Nanos), fill: &Fill) -> Execution {
+        let Fill { price, shares, leaves, fee, .. } = *fill;
         (self.changed_seq, self.changed) = at;
+        self.fees = self.fees.saturating_add(fee);
         self.executed.0 = self.executed.0.saturating_add(shares.0);
         self.notional.0 = self.notional.0.saturating_add(price.times(shares).0);
         self.open = leaves;
         if leaves.0 == 0 {
             self.status = Status::Filled;
         }
+        Execution::new(self, fill)
     }
 
     /// All of its open shares but `leaves` are canceled.
@@ -273,6 +286,15 @@ impl Order {
         } else {
             self.shares = Quantity(self.executed.0.saturating_add(leaves.0));
             self.reduced_seq = self.changed_seq;
+        }
+    }
+
+    /// Its day is over, and no event has ended it: it lasts several days, or the day was given up.
+    pub fn end_day(&mut self) {
+        if self.terms.lives == Some(Lives::TillCanceled) {
+            self.status = Status::Carried;
+        } else {
+            self.cancel((self.changed_seq, self.changed), Quantity(0), Reason::Canceled(b'E'));
         }
     }
 
@@ -290,6 +312,7 @@ impl Order {
             shares,
             executed: self.executed,
             notional: self.notional,
+            fees: self.fees,
             replaces: Some(self.key.urn),
             ..new
         }
@@ -310,7 +333,7 @@ impl Order {
         Barred::from_byte(self.barred)
     }
 
-    /// True when the end of the day has canceled it.
+    /// True when its time, or the end of the day, has canceled it.
     pub fn is_expired(&self) -> bool {
         self.status == Status::Canceled
             && matches!(self.reason, Some(Reason::Canceled(b'T' | b'E')))
@@ -345,6 +368,8 @@ pub fn canceled_by_text(by: u8) -> Option<&'static str> {
         (CanceledBy::Officer, "risk officer"),
         (CanceledBy::Prevention, "self-match prevention"),
         (CanceledBy::MatchLimit, "limit of matches"),
+        (CanceledBy::Carry, "next day"),
+        (CanceledBy::Capacity, "capacity"),
     ];
     all.into_iter().find(|(known, _)| *known as u8 == by).map(|(_, text)| text)
 }

@@ -145,6 +145,15 @@ impl Candles {
         &self.rings[usize::from(resolution.0)]
     }
 
+    pub(super) fn of_mut(&mut self, resolution: Resolution) -> &mut Ring<Candle> {
+        &mut self.rings[usize::from(resolution.0)]
+    }
+
+    /// First moment of the candle with this time.
+    pub(super) fn start(&self, resolution: Resolution, time: Nanos) -> Nanos {
+        resolution.start(time, self.midnight)
+    }
+
     /// Takes the next trade. O(1).
     pub fn add(&mut self, trade: &Trade) {
         for (ring, resolution) in self.rings.iter_mut().zip(Resolution::all()) {

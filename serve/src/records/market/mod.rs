@@ -1,9 +1,11 @@
 //! The market of a day: every symbol's book, trades, candles and statistics.
 //!
 //! Consumes events in order. An order is found by its arena slot, the low half of its reference: the exchange
-//! reuses slots, so the table is as long as its own. Must not know accounts.
+//! reuses slots, so the table is as long as its own. Books have only what the feed shows. Must not know accounts.
 
+mod auctions;
 mod book;
+mod busts;
 mod candles;
 mod listing;
 mod orders;
@@ -11,6 +13,7 @@ mod ring;
 mod statistics;
 mod trades;
 
+pub use auctions::{Auctions, Call, Cross};
 pub use book::{Book, Level};
 pub use candles::{Candle, Candles, RESOLUTIONS, Resolution};
 pub use listing::Listing;
@@ -19,8 +22,9 @@ pub use ring::Ring;
 pub use statistics::Statistics;
 pub use trades::Trade;
 
+use busts::MatchTimes;
 use rialto::exchange::act::{Deed, Record, Target};
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::event::{Event, EventBody, TradingAction};
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
@@ -34,7 +38,10 @@ pub const TOUCHED_KEPT: usize = 16_384;
 /// Symbols that get rings of full length; of more, each has its share, so that memory stays bounded.
 const FULL_RINGS: usize = 400;
 
-/// A halt by an operator.
+/// ITCH reason of a pause by the moving band. A call begins with it.
+const PAUSE: Alpha<4> = Alpha(*b"LUDP");
+
+/// A halt by an operator, or by a circuit breaker.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Halt {
     /// Time of the act, perhaps on an earlier day; 0 = not known.
@@ -50,7 +57,7 @@ pub struct Halt {
 pub struct SymbolRecords {
     /// Its name and rules, with the band of now.
     pub spec: SymbolSpec,
-    /// Trading state as ITCH has it: `T` trading, `P` cancels only, `H` halted.
+    /// Trading state as ITCH has it: `T` trading, `Q` in a call, `P` cancels only, `H` halted.
     pub state: u8,
     /// Its own halt, or else that of the market.
     pub halt: Option<Halt>,
@@ -64,24 +71,34 @@ pub struct SymbolRecords {
     pub candles: Candles,
     /// Of the day.
     pub statistics: Statistics,
+    /// Its call, opening and closing price.
+    pub auctions: Auctions,
+    /// Busted matches, each with the event that did it. As many as the day has acts at most.
+    pub busts: Vec<(Seq, MatchNumber)>,
 }
 
 impl SymbolRecords {
+    /// The busts behind the event `after`.
+    pub fn busted_after(&self, after: Seq) -> &[(Seq, MatchNumber)] {
+        &self.busts[self.busts.partition_point(|(seq, _)| *seq <= after)..]
+    }
+
     /// True when the day has older trades than those in memory.
     pub fn has_dropped_trades(&self) -> bool {
-        self.statistics.trades > self.trades.len() as u64
+        self.statistics.trades + self.busts.len() as u64 > self.trades.len() as u64
     }
 
     /// The same for candles. O(candles kept).
     pub fn has_dropped_candles(&self, resolution: Resolution) -> bool {
         let ring = self.candles.of(resolution);
         let kept = || ring.iter().map(|candle| u64::from(candle.trades)).sum();
-        ring.is_full() && self.statistics.trades > kept()
+        (ring.is_full() || !self.busts.is_empty()) && self.statistics.trades > kept()
     }
 
-    /// Event of the newest change of state, last price or best prices.
+    /// Event of the newest change of state, call, last price or best prices.
     pub fn changed(&self) -> Seq {
-        self.stated.max(self.statistics.changed).max(self.book.top_changed())
+        let figures = self.statistics.changed.max(self.auctions.changed);
+        self.stated.max(figures).max(self.book.top_changed())
     }
 }
 
@@ -91,10 +108,13 @@ pub struct Market {
     symbols: Vec<SymbolRecords>,
     by_name: BTreeMap<Symbol, Locate>,
     orders: Orders,
-    /// Resting orders by session.
+    /// Open orders by session, also hidden ones: for operators only.
     open: Vec<u32>,
-    /// The session of the last accepted order: `Rested` names none.
-    entering: SessionSlot,
+    match_times: MatchTimes,
+    /// The highest level of the circuit breakers that the day has reached; 0 = none.
+    pub breaker_level: u8,
+    /// True while `halt` is that of a circuit breaker: it may end without an act.
+    breaker_halts: bool,
     /// Of the whole market.
     pub halt: Option<Halt>,
     /// Event that last added a symbol or set one of its limits; 0 = none did.
@@ -112,7 +132,9 @@ impl Market {
             by_name: BTreeMap::new(),
             orders: Orders::new(genesis.capacities.orders_max),
             open: vec![0; genesis.sessions_max()],
-            entering: SessionSlot(0),
+            match_times: MatchTimes::default(),
+            breaker_level: 0,
+            breaker_halts: false,
             halt: None,
             listed: Seq(0),
             midnight: genesis.midnight,
@@ -140,6 +162,8 @@ impl Market {
             trades: Ring::new(share(TRADES_KEPT)),
             candles: Candles::new(self.midnight, share),
             statistics: Statistics::new(previous_close),
+            auctions: Auctions::default(),
+            busts: Vec::new(),
         });
         self.by_name.insert(spec.symbol, Locate(self.symbols.len() as u16));
     }
@@ -178,7 +202,7 @@ impl Market {
         for (symbol, _) in all.filter(|(_, listing)| listing.halt.is_none()) {
             (symbol.halt, symbol.stated) = (halt.clone(), seq);
         }
-        self.halt = halt;
+        (self.halt, self.breaker_halts) = (halt, false);
     }
 
     /// The ITCH reason while an operator has halted a symbol, or the market.
@@ -186,7 +210,7 @@ impl Market {
         Some(self.symbol(locate)?.halt.as_ref()?.code)
     }
 
-    /// True when operators have halted every symbol, at once or one by one. O(symbols).
+    /// True when operators or a circuit breaker have halted every symbol, at once or one by one. O(symbols).
     pub(super) fn is_halted_by_operators(&self) -> bool {
         self.symbols.iter().all(|symbol| symbol.halt.is_some())
     }
@@ -206,7 +230,7 @@ impl Market {
         &self.symbols
     }
 
-    /// Resting orders of each session, by slot.
+    /// Open orders of each session, by slot. Not public: hidden ones count too.
     pub fn open_orders(&self) -> &[u32] {
         &self.open
     }
@@ -217,43 +241,88 @@ impl Market {
         self.symbols.iter().all(|symbol| symbol.state == first).then_some(first)
     }
 
-    pub(super) fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
-        let Market { orders, symbols, open, entering, .. } = self;
-        if matches!(event.body, EventBody::Accepted(_) | EventBody::Replaced(_)) {
-            *entering = event.head.session;
-        }
+    /// True when some symbols are in a call, and all others are halted. O(symbols).
+    pub(super) fn is_in_call(&self) -> bool {
+        let mut states = self.symbols.iter().map(|symbol| symbol.state);
+        states.clone().all(|state| state != b'T') && states.any(|state| state == b'Q')
+    }
+
+    pub(super) fn apply(&mut self, seq: Seq, time: Nanos, event: &Event, roster: &Roster) {
+        let Market { orders, symbols, open, .. } = self;
         orders.apply(event, |change| {
-            let (session, by) = match change.kind {
-                ChangeKind::Added => (*entering, 1),
-                ChangeKind::Reduced => (event.head.session, 0),
-                ChangeKind::Gone => (event.head.session, -1),
-            };
-            if let Some(open) = open.get_mut(usize::from(session.0)) {
-                *open = open.saturating_add_signed(by);
-            }
             let index = usize::from(change.locate.0).checked_sub(1);
             if let Some(symbol) = index.and_then(|index| symbols.get_mut(index)) {
                 symbol.book.change(seq, &change);
             }
         });
-        match &event.body {
-            EventBody::TradingAction(e) => {
-                if let Some(symbol) = self.symbol_mut(e.locate) {
-                    (symbol.state, symbol.stated) = (e.state, seq);
-                }
+        let body = &event.body;
+        if let Some(open) = open.get_mut(usize::from(event.head.session.0)) {
+            *open = open.saturating_add_signed(match body {
+                EventBody::Accepted(_) => 1,
+                EventBody::Executed(e) if e.leaves.0 == 0 => -1,
+                EventBody::Canceled(e) if e.leaves.0 == 0 => -1,
+                _ => 0,
+            });
+        }
+        let mut follow_call = |locate: Locate| {
+            if let Some(symbol) = symbols.get_mut(usize::from(locate.0).wrapping_sub(1)) {
+                symbol.auctions.apply(seq, body);
             }
-            EventBody::Executed(e) if e.liquidity == b'A' => {
-                let Some(symbol) = self.symbol_mut(e.locate) else { return };
+        };
+        match body {
+            EventBody::System(_) => symbols.iter_mut().for_each(|of| of.auctions.apply(seq, body)),
+            EventBody::Imbalance(e) => follow_call(e.locate),
+            EventBody::Collars(e) => follow_call(e.locate),
+            EventBody::Crossed(e) => follow_call(e.locate),
+            EventBody::TradingAction(e) => {
+                follow_call(e.locate);
+                self.set_state(seq, e, roster);
+            }
+            EventBody::BreakerReached(e) => self.reach_breaker(seq, time, e.level, roster),
+            EventBody::Executed(e) if e.is_first() => {
                 let trade = Trade::new(seq, time, e);
+                self.match_times.add(&trade);
+                let Some(symbol) = self.symbol_mut(e.locate) else { return };
                 symbol.trades.push(trade);
                 symbol.candles.add(&trade);
                 symbol.statistics.add(&trade);
+                symbol.auctions.last_match = Some(e.price);
+            }
+            EventBody::Broken(e) if event.head.feed != 0 => {
+                let matched = self.match_times.of(e.match_number);
+                if let Some((symbol, matched)) = self.symbol_mut(e.locate).zip(matched) {
+                    symbol.bust(seq, matched, e);
+                }
             }
             _ => {}
         }
     }
 
-    fn symbol_mut(&mut self, locate: Locate) -> Option<&mut SymbolRecords> {
+    fn set_state(&mut self, seq: Seq, action: &TradingAction, roster: &Roster) {
+        let is_by_breaker = |code: Alpha<4>| code.0.starts_with(b"MWC");
+        let has_own = roster.symbols.get(usize::from(action.locate.0).wrapping_sub(1));
+        let has_own = has_own.is_some_and(|listing| listing.halt.is_some());
+        if self.breaker_halts && !has_own && !is_by_breaker(action.reason) {
+            self.set_halt(seq, Target::Market, None, roster);
+        }
+        if let Some(symbol) = self.symbol_mut(action.locate) {
+            let is_paused = action.state == b'P' && action.reason == PAUSE;
+            (symbol.state, symbol.stated) = (if is_paused { b'Q' } else { action.state }, seq);
+        }
+    }
+
+    fn reach_breaker(&mut self, seq: Seq, since: Nanos, level: u8, roster: &Roster) {
+        self.breaker_level = level;
+        // An operator's halt keeps its reason.
+        if self.halt.is_none() || self.breaker_halts {
+            let code = Alpha([b'M', b'W', b'C', b'0'.saturating_add(level)]);
+            let halt = Halt { since, code, why: format!("circuit breaker, level {level}") };
+            self.set_halt(seq, Target::Market, Some(halt), roster);
+            self.breaker_halts = true;
+        }
+    }
+
+    pub(super) fn symbol_mut(&mut self, locate: Locate) -> Option<&mut SymbolRecords> {
         self.symbols.get_mut(usize::from(locate.0).checked_sub(1)?)
     }
 }

@@ -1,4 +1,4 @@
-//! The table of resting orders, by arena slot; and what each event changes at which price.
+//! The table of the orders that the feed shows, by arena slot; and what each event changes at which price.
 
 use rialto::exchange::event::{Event, EventBody};
 use rialto::types::*;
@@ -68,14 +68,18 @@ impl Orders {
 
     /// Takes the next event, and tells what it changes: the removal of a replaced order first.
     pub fn apply(&mut self, event: &Event, mut on_change: impl FnMut(Change)) {
+        // Reports have what is hidden.
+        if event.head.feed == 0 {
+            return;
+        }
         let added = match &event.body {
             EventBody::Accepted(e) if e.on_book == 1 => {
                 (e.order_ref, e.locate, e.side, e.price, e.quantity)
             }
             EventBody::Rested(e) => (e.order_ref, e.locate, e.side, e.price, e.quantity),
-            EventBody::Executed(e) if e.liquidity == b'A' => {
-                return self.reduce(e.order_ref, e.quantity, on_change);
-            }
+            EventBody::Executed(e) => return self.reduce(e.order_ref, e.quantity, on_change),
+            EventBody::Traded(e) => return self.reduce(e.order_ref, e.quantity, on_change),
+            EventBody::Withdrawn(e) => return self.reduce(e.order_ref, e.decrement, on_change),
             EventBody::Canceled(e) if e.was_resting == 1 => {
                 return self.reduce(e.order_ref, e.decrement, on_change);
             }

@@ -51,6 +51,18 @@ impl<T: Copy> Ring<T> {
         older.get(index).or_else(|| newer.get(index.checked_sub(older.len())?))
     }
 
+    /// The same, to change it.
+    pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
+        let (newer, older) = self.values.split_at_mut(self.oldest);
+        older.iter_mut().chain(newer).nth(index)
+    }
+
+    /// Takes out the value at `index`, which is below the length. O(length).
+    pub fn remove(&mut self, index: usize) {
+        self.values.rotate_left(std::mem::take(&mut self.oldest));
+        self.values.remove(index);
+    }
+
     /// The newest value.
     pub fn last(&self) -> Option<&T> {
         self.get(self.len().checked_sub(1)?)

@@ -1,10 +1,10 @@
 //! A symbol's figures of the day.
 
-use super::Trade;
+use super::{Candle, Trade};
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 
-/// Since the day's begin. Prices are `None` before the first trade.
+/// Since the day's begin, without busted trades. Prices are `None` before the first trade.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Statistics {
     /// Last price of the day before; `None` = not known.
@@ -23,7 +23,7 @@ pub struct Statistics {
     pub turnover: Notional,
     /// Matches.
     pub trades: u64,
-    /// Event of the newest trade.
+    /// Event of the newest trade or bust.
     pub changed: Seq,
 }
 
@@ -31,6 +31,17 @@ impl Statistics {
     /// Before the first trade.
     pub fn new(previous_close: Option<Price>) -> Statistics {
         Statistics { previous_close, ..Statistics::default() }
+    }
+
+    /// Takes the figures of the day's candle, which the event `seq` has changed. `None` = no trade is left.
+    pub fn set(&mut self, seq: Seq, day: Option<&Candle>) {
+        *self = Statistics { changed: seq, ..Statistics::new(self.previous_close) };
+        if let Some(day) = day {
+            [self.open, self.high, self.low, self.last] =
+                [day.open, day.high, day.low, day.close].map(Some);
+            (self.volume, self.turnover, self.trades) =
+                (day.volume, day.turnover, day.trades.into());
+        }
     }
 
     /// Takes the next trade.

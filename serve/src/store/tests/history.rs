@@ -41,7 +41,9 @@ fn trades(genesis: &Genesis, count: u64, symbols: u64) -> Vec<(Locate, Trade)> {
         time: Nanos(genesis.midnight.0 + 33_300 * SECOND + n / 4 * 4 * (18_000 * SECOND / count)),
         price: Price(10_000 + ((n + genesis.midnight.0 / DAY_NS) * 7_919 % 501) as u32),
         quantity: Quantity(1 + n as u32 % 9),
-        aggressor: if n.is_multiple_of(3) { Side::Buy } else { Side::Sell },
+        aggressor: [Some(Side::Buy), Some(Side::Sell), None][n as usize % 3],
+        auction: (n % 6 == 2).then_some(crate::records::market::Cross::Reopening),
+        busted: false,
     };
     (0..count).map(|n| (Locate(1 + (n % symbols) as u16), trade(n))).collect()
 }
@@ -92,6 +94,8 @@ fn in_memory(genesis: &Genesis, trades: &[(Locate, Trade)]) -> SymbolRecords {
         trades: Ring::new(40),
         candles: Candles::new(genesis.midnight, |kept| kept.min(7)),
         statistics: Statistics::new(None),
+        auctions: Default::default(),
+        busts: Vec::new(),
     };
     for (_, trade) in trades.iter().filter(|(locate, _)| *locate == Locate(1)) {
         symbol.trades.push(*trade);

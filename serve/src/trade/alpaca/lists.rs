@@ -73,7 +73,7 @@ pub fn status_text(order: &Order) -> &'static str {
         Status::Filled => "filled",
         Status::Canceled if order.is_expired() => "expired",
         Status::Canceled => "canceled",
-        Status::Replaced => "replaced",
+        Status::Replaced | Status::Carried => "replaced",
         Status::Rejected => "rejected",
     }
 }

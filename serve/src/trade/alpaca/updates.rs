@@ -209,7 +209,7 @@ fn updates(
         let event = match order.status {
             Status::Canceled if order.is_expired() => "expired",
             Status::Canceled => "canceled",
-            Status::Replaced => "replaced",
+            Status::Replaced | Status::Carried => "replaced",
             Status::Rejected => "rejected",
             Status::Filled => continue,
             // It is new, or it traded, or it lost shares.

@@ -35,7 +35,7 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
     let (status, reason) = match order.status {
         Status::Open => ("open", None),
         Status::Filled => ("done", Some("filled")),
-        Status::Canceled | Status::Replaced => ("done", Some("canceled")),
+        Status::Canceled | Status::Replaced | Status::Carried => ("done", Some("canceled")),
         Status::Rejected => ("rejected", None),
     };
     let time_in_force = match answer.time_in_force {

@@ -171,7 +171,7 @@ fn trade_json(day: Day, trade: &Trade) -> Value {
         "maker_order_id": SOMEBODY,
         "taker_order_id": SOMEBODY,
         "sequence": trade.seq.0,
-        "side": side_text(trade.aggressor.opposite()),
+        "side": side_text(trade.aggressor.map_or(Side::Buy, Side::opposite)),
         "price": text(trade.price),
         "size": trade.quantity.0.to_string(),
         "time": Time(trade.time),

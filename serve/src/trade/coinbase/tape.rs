@@ -95,7 +95,7 @@ pub async fn trades(
             "size": trade.quantity.0.to_string(),
             "time": Time(trade.time),
             // Here it is the resting order's.
-            "side": side_text(trade.aggressor.opposite()),
+            "side": side_text(trade.aggressor.unwrap_or(rialto::types::Side::Sell).opposite()),
         })
     }))
 }

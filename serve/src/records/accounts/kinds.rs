@@ -1,0 +1,114 @@
+//! What kind of order it is: how long it lives, what it shows, and when it enters.
+
+use rialto::exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
+use rialto::exchange::event::{Accepted, Conditioned, FLAGS_ECHO};
+use rialto::types::*;
+use serde::{Deserialize, Serialize};
+
+/// How long an order lives.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Lives {
+    /// Until it is filled or canceled, or the day ends.
+    Day,
+    /// What does not trade at once is canceled.
+    Immediate,
+    /// All of it trades at once, or nothing.
+    FillOrKill,
+    /// Until a time of its day.
+    TillTime,
+    /// Through a last date.
+    TillCanceled,
+    /// For the opening or re-opening auction whose call runs.
+    OnOpen,
+    /// For the closing auction.
+    OnClose,
+}
+
+impl Lives {
+    /// From the letters of time in force and cross, and the minimum quantity.
+    pub fn new(tif: u8, cross: u8, minimum: Quantity) -> Lives {
+        match (cross, tif, minimum) {
+            (b'O' | b'H', ..) => Lives::OnOpen,
+            (b'C', ..) => Lives::OnClose,
+            (_, b'0', _) => Lives::Day,
+            (_, GOOD_TILL_TIME, _) => Lives::TillTime,
+            (_, GOOD_TILL_CANCELED, _) => Lives::TillCanceled,
+            (.., Quantity(0)) => Lives::Immediate,
+            _ => Lives::FillOrKill,
+        }
+    }
+
+    /// False when it ends with the command that enters it.
+    pub fn rests(self) -> bool {
+        !matches!(self, Lives::Immediate | Lives::FillOrKill)
+    }
+}
+
+/// The default is that of an ordinary order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Kind {
+    /// Shares that it shows at most; 0 = all.
+    pub peak: Quantity,
+    /// Stop price; 0 = none.
+    pub stop: Price,
+    /// It shows nothing.
+    pub hidden: bool,
+}
+
+/// [`Conditioned`] in a form that can be saved. The default is that of an order without such an event.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Conditions {
+    /// Shares that it shows at most.
+    pub peak: Option<Quantity>,
+    /// Stop price.
+    pub stop: Option<Price>,
+    /// How far it may trade: of a market order, the protection price.
+    pub limit: Option<Price>,
+    /// When it expires.
+    pub expires: Option<Nanos>,
+    /// Its last date, days since 1970.
+    pub last_date: Option<u32>,
+    /// Its reference on the day before.
+    pub earlier: Option<OrderRef>,
+}
+
+impl Conditions {
+    /// `display`: the order's letter.
+    pub fn kind(&self, display: u8) -> Kind {
+        let (peak, stop) = (self.peak.unwrap_or_default(), self.stop.unwrap_or_default());
+        Kind { peak, stop, hidden: display == b'N' }
+    }
+}
+
+impl From<&Conditioned> for Conditions {
+    fn from(m: &Conditioned) -> Conditions {
+        fn known<T: Default + PartialEq>(value: T) -> Option<T> {
+            (value != T::default()).then_some(value)
+        }
+        Conditions {
+            peak: known(m.peak),
+            stop: known(m.stop),
+            limit: known(m.limit),
+            expires: known(m.expires),
+            last_date: known(m.last_date),
+            earlier: known(m.earlier),
+        }
+    }
+}
+
+/// The minimum quantity of an accepted order: the field may repeat a condition instead.
+pub fn minimum_of(m: &Accepted) -> Quantity {
+    if m.flags & FLAGS_ECHO == 0 { m.min_quantity } else { Quantity(0) }
+}
+
+/// An execution's letter of liquidity, as answers and reports say it.
+pub fn liquidity_text(letter: u8) -> &'static str {
+    match letter {
+        b'A' => "added",
+        b'J' => "added hidden",
+        b'O' => "opening auction",
+        b'K' => "reopening auction",
+        b'C' => "closing auction",
+        _ => "removed",
+    }
+}

@@ -1,0 +1,124 @@
+//! A symbol's call and the prices of its auctions, as the feed tells them.
+
+use rialto::exchange::event::{Collars, EventBody, Imbalance};
+use rialto::types::*;
+use serde::{Deserialize, Serialize};
+
+/// Which auction.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Cross {
+    /// The day's first.
+    Opening,
+    /// After a halt, a pause, or an operator's call.
+    Reopening,
+    /// The day's last.
+    Closing,
+}
+
+impl Cross {
+    /// From the letter of a cross, or of an execution's liquidity. `None` = it is none of an auction.
+    pub fn of_letter(letter: u8) -> Option<Cross> {
+        match letter {
+            b'O' => Some(Cross::Opening),
+            b'H' | b'K' => Some(Cross::Reopening),
+            b'C' => Some(Cross::Closing),
+            _ => None,
+        }
+    }
+
+    /// As answers and files say it.
+    pub fn text(self) -> &'static str {
+        ["opening", "reopening", "closing"][self as usize]
+    }
+
+    /// Reads [`Cross::text`].
+    pub fn of_text(text: &[u8]) -> Option<Cross> {
+        let all = [Cross::Opening, Cross::Reopening, Cross::Closing];
+        all.into_iter().find(|cross| cross.text().as_bytes() == text)
+    }
+}
+
+/// A call, with what its auction would be now. The exchange says that once a second.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Call {
+    /// `None` until the exchange has said it.
+    pub cross: Option<Cross>,
+    /// The indicative price; `None` = nothing would trade.
+    pub price: Option<Price>,
+    /// Shares that would trade.
+    pub paired: u64,
+    /// Shares of one side that accept the price and would not trade.
+    pub surplus: u64,
+    /// That side.
+    pub surplus_side: Option<Side>,
+    /// After a pause: the call is extended if the price is below the first or above the second.
+    pub collars: Option<(Price, Price)>,
+    /// How often it was extended.
+    pub extensions: u8,
+}
+
+/// See the module's head.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Auctions {
+    /// The call that runs, also while the symbol is halted.
+    pub call: Option<Call>,
+    /// Price of the opening auction; `None` = there was none, or it had no match.
+    pub opening: Option<Price>,
+    /// The official closing price, once the symbol has closed: [`Auctions::last_match`].
+    pub closing: Option<Price>,
+    /// The exchange's last price. A bust does not change it.
+    pub last_match: Option<Price>,
+    /// Event of the newest change of call, opening or closing price.
+    pub changed: Seq,
+}
+
+impl Auctions {
+    /// Takes the next event of its symbol, or of the whole market. O(1).
+    pub(super) fn apply(&mut self, seq: Seq, event: &EventBody) {
+        let before = (self.call, self.opening, self.closing);
+        match *event {
+            EventBody::System(e) if e.code == b'Q' => self.closing = None,
+            EventBody::System(e) if e.code == b'C' || e.code == b'M' && self.call.is_none() => {
+                (self.call, self.closing) = (None, self.last_match)
+            }
+            EventBody::TradingAction(e) if e.state == b'Q' => _ = self.call(),
+            EventBody::TradingAction(e) if e.state == b'T' => self.call = None,
+            EventBody::Imbalance(Imbalance {
+                paired, surplus, price, direction, cross, ..
+            }) => {
+                let call = self.call();
+                (call.cross, call.price) = (Cross::of_letter(cross), known(price));
+                (call.paired, call.surplus) = (paired, surplus);
+                call.surplus_side = Side::from_letter(direction);
+                call.collars = call.collars.filter(|_| cross == b'H');
+            }
+            EventBody::Collars(Collars { lower, upper, extension, .. }) => {
+                let call = self.call();
+                (call.cross, call.collars) = (Some(Cross::Reopening), Some((lower, upper)));
+                call.extensions = extension;
+            }
+            EventBody::Crossed(e) => {
+                self.call = None;
+                match Cross::of_letter(e.cross) {
+                    Some(Cross::Opening) => self.opening = self.opening.or(known(e.price)),
+                    Some(Cross::Closing) => self.closing = self.last_match,
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+        if (self.call, self.opening, self.closing) != before {
+            self.changed = seq;
+        }
+    }
+
+    /// A symbol in a call has not closed.
+    fn call(&mut self) -> &mut Call {
+        self.closing = None;
+        self.call.get_or_insert_default()
+    }
+}
+
+fn known(price: Price) -> Option<Price> {
+    (price.0 > 0).then_some(price)
+}
