@@ -282,9 +282,7 @@ fn apply(
             }
             kind::END_OF_DAY => status.set_day_ended(record.time.min(now)),
             kind::CONTINUE => status.count_continue(),
-            kind::TICK if status.wants_ticks() => {
-                status.note_tick(record.seq, exchange.state_hash())
-            }
+            kind::TICK => note_tick(exchange, record.seq, status),
             _ => {}
         }
     }
@@ -297,7 +295,16 @@ fn note_phase(exchange: &Exchange, status: &EngineStatus) {
     if exchange.roster().closed {
         status.set_closed_early();
     }
+    status.set_calls(exchange.calls() > 0);
     status.set_phase(exchange.phase());
+}
+
+#[cold]
+fn note_tick(exchange: &Exchange, seq: Seq, status: &EngineStatus) {
+    status.set_calls(exchange.calls() > 0);
+    if status.wants_ticks() {
+        status.note_tick(seq, exchange.state_hash());
+    }
 }
 
 /// The balances of a day that is over. Without every last price whoever needs them replays the day.

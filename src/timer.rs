@@ -14,6 +14,7 @@ use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::counters::counters;
 use crate::exchange::command::{Command, Mode, Phase, SessionDown};
+use crate::exchange::genesis::Auctions;
 use crate::planted::{self, Bug};
 use crate::ring::Producer;
 use crate::store::{Control, LogIndex};
@@ -62,6 +63,15 @@ pub enum Schedule {
     OpenAtOnce,
     /// Phases by time, rising; before the first it is PreOpen.
     Times(Vec<(Nanos, Phase)>),
+    /// The same for a day with auctions. The market closes at the day's end at the latest, and the end waits for the closing
+    /// auctions, at most [`end_wait_ns`].
+    Calls(Vec<(Nanos, Phase)>, Auctions),
+}
+
+/// How long the end of a day waits for calls at most, ns. The call of a halted symbol never ends, so there is a limit: the
+/// latest random end, and 10 s for a restart or a failover.
+pub fn end_wait_ns(auctions: Auctions) -> u64 {
+    (u64::from(auctions.random_ms) + 10_000) * 1_000_000
 }
 
 /// The timer. See the module's head.
@@ -204,7 +214,7 @@ impl Timer {
     fn phase_due(&self, wall: Nanos) -> Phase {
         match &self.schedule {
             Schedule::OpenAtOnce => Phase::Open,
-            Schedule::Times(times) => times
+            Schedule::Times(times) | Schedule::Calls(times, _) => times
                 .iter()
                 .take_while(|(at, _)| *at <= wall)
                 .last()
@@ -218,17 +228,20 @@ impl Timer {
         }
         // Market hours are the host's wall clock's, also when it is set while the venue runs.
         let wall = Nanos(now.0.saturating_add_signed(self.board.wall_ahead()));
+        let mut due = self.phase_due(wall);
         if let Some(end) = self.end.filter(|end| wall >= *end) {
             // A clock that was set forward by mistake must not end the day, which nothing takes back.
             // Until then the market is closed by its hours, which can be taken back.
             let since = *self.end_reached.get_or_insert(now);
             if now >= end || now.since(since) >= END_BY_SET_CLOCK_NS {
-                return self.end_day(now);
+                if !self.waits_for_auctions(wall.since(end)) {
+                    return self.end_day(now);
+                }
+                due = Phase::Closed;
             }
         } else {
             self.end_reached = None;
         }
-        let due = self.phase_due(wall);
         if due == self.status.phase() || self.status.closed_early() {
             return 0;
         }
@@ -240,6 +253,14 @@ impl Timer {
         self.phase_pushed = Some((due, now));
         self.counters.phases.add(1);
         1
+    }
+
+    /// True while a day whose end was `late_ns` ago may still get closing auctions. The close begins those of orders on close.
+    fn waits_for_auctions(&self, late_ns: u64) -> bool {
+        let Schedule::Calls(_, auctions) = self.schedule else { return false };
+        // The phase first: whoever sees it also sees the calls that it has begun.
+        let is_trading = !matches!(self.status.phase(), Phase::PreOpen | Phase::Closed);
+        late_ns < end_wait_ns(auctions) && (is_trading || self.status.has_calls())
     }
 
     fn change_mode(&mut self) -> usize {
@@ -419,6 +440,26 @@ mod tests {
         assert_eq!(only(kind::PHASE, &b.run(320, 400)), [360]);
         b.status.set_phase(Phase::Closed);
         assert_eq!(only(kind::PHASE, &b.run(400, 900)), [0u64; 0]);
+    }
+
+    #[test]
+    fn the_end_waits_for_the_closing_auctions_but_not_for_ever() {
+        let auctions = Auctions { reopening_seconds: 0, random_ms: 500, extensions_max: 0 };
+        for (complete_ms, ends_ms) in [(700, 700), (20_000, 10_660)] {
+            let mut b = bench(Schedule::Calls(vec![(START, Phase::Open)], auctions), 64);
+            b.timer = b.timer.ends(Some(START.plus(150 * MS)));
+            b.status.set_phase(Phase::Open);
+            let seen = b.run(0, 200);
+            assert_eq!(only(kind::PHASE, &seen), [160]);
+            assert_eq!(only(kind::END_OF_DAY, &seen), [0u64; 0]);
+            b.status.set_calls(true);
+            b.status.set_phase(Phase::Closed);
+            let mut seen = b.run(200, complete_ms);
+            b.status.set_calls(false);
+            seen.extend(b.run(complete_ms, complete_ms + 100));
+            assert_eq!(only(kind::END_OF_DAY, &seen)[0], ends_ms);
+            assert_eq!(only(kind::PHASE, &seen), [0u64; 0]);
+        }
     }
 
     #[test]

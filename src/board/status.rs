@@ -19,6 +19,7 @@ pub struct EngineStatus {
     continue_wanted: AtomicBool,
     phase: AtomicU8,
     closed_early: AtomicBool,
+    has_calls: AtomicBool,
     mode: AtomicU8,
     /// Time of EndOfDay; 0 before it.
     day_ended: AtomicU64,
@@ -103,7 +104,7 @@ impl EngineStatus {
         self.open_orders.load(Ordering::Relaxed)
     }
 
-    /// True when the exchange wants Continue commands for a bounded mass action.
+    /// True when the exchange wants Continue commands for work that it does in steps: mass cancels, auctions, stops.
     #[inline]
     pub fn continue_wanted(&self) -> bool {
         self.continue_wanted.load(Ordering::Acquire)
@@ -128,6 +129,11 @@ impl EngineStatus {
             2 => Phase::Closed,
             _ => Phase::PreOpen,
         }
+    }
+
+    /// True if a symbol was in a call or an auction after the last Tick, Phase command or act.
+    pub fn has_calls(&self) -> bool {
+        self.has_calls.load(Ordering::Acquire)
     }
 
     /// True once an operator has closed the market for the day: Phase commands have no effect then.
@@ -176,7 +182,7 @@ impl EngineStatus {
         self.applied.store(seq.0, Ordering::Release);
     }
 
-    /// Whether a mass action has work left. Engine only.
+    /// Whether work in steps is left. Engine only.
     #[inline]
     pub fn set_continue_wanted(&self, wanted: bool) {
         if self.continue_wanted.load(Ordering::Relaxed) != wanted {
@@ -194,6 +200,11 @@ impl EngineStatus {
     /// The phase changed. Engine only.
     pub fn set_phase(&self, phase: Phase) {
         self.phase.store(phase as u8, Ordering::Release);
+    }
+
+    /// Whether a symbol is in a call or an auction. Engine only; before [`EngineStatus::set_phase`].
+    pub fn set_calls(&self, has_calls: bool) {
+        self.has_calls.store(has_calls, Ordering::Release);
     }
 
     /// An operator has closed the market. Engine only; before [`EngineStatus::set_phase`].

@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::spoken as hours;
 use rialto::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
+use rialto::exchange::genesis::Trading;
 use rialto::retransmitter::RetransmitterConfig;
 use rialto::store::files;
 use rialto::topology::{StartError, act_notes, host_notes, ignored_values};
@@ -94,6 +95,9 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if let Some(admin) = &config.admin {
         admin_lines(admin).iter().for_each(|line| say!("  {line}"));
     }
+    if config.trading.rules.any() {
+        say!("  offers: {}", offers(&config.trading.rules));
+    }
     let now = SystemClock::new().now();
     say!("  hours: {}", hours::hours(&config, now));
     if let Some(next) = hours::next(&config, now) {
@@ -140,6 +144,23 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     Ok(if cannot_begin { ExitCode::from(1) } else { ExitCode::SUCCESS })
 }
 
+/// What the venue has beyond continuous trading of limit and market orders.
+fn offers(rules: &Trading) -> String {
+    let all = [
+        ("icebergs", rules.icebergs),
+        ("hidden orders", rules.hidden),
+        ("stops", rules.stops),
+        ("good till time", rules.good_till),
+        ("good till canceled", rules.lasting.orders_max > 0),
+        ("auctions", rules.auctions.is_some()),
+        ("moving bands", rules.pauses.any()),
+        ("breakers", rules.breakers.is_some()),
+        ("fees", rules.fees.is_some()),
+    ];
+    let offered: Vec<&str> = all.into_iter().filter(|one| one.1).map(|one| one.0).collect();
+    offered.join(", ")
+}
+
 /// The admin port, and a warning if other hosts can use it with a key that anybody can guess.
 fn admin_lines(admin: &rialto::config::AdminConfig) -> Vec<String> {
     let officers = admin.operators.iter().filter(|operator| operator.firm.is_some()).count();
@@ -169,6 +190,7 @@ fn print_acts(config: &Config) {
     for (title, notes) in [
         ("acts that count before this file", notes.kept),
         ("acts that do not apply on the next day", notes.ended),
+        ("open orders that end without a report", notes.orders),
     ] {
         if !notes.is_empty() {
             say!("  {title}:");

@@ -77,6 +77,10 @@ impl Report {
         if let Some(admin) = &config.admin {
             rules += &format!(" {} {}", admin.two_people, admin.request_seconds);
         }
+        let calls = [config.trading.opening_seconds, config.trading.closing_seconds];
+        if calls != [0; 2] {
+            rules += &format!(" calls {calls:?}");
+        }
         Report {
             id: cluster.node,
             venue: short(config.name.text().as_bytes()),

@@ -109,7 +109,7 @@ fn session(s: &mut Section) -> Option<Deed> {
 }
 
 fn symbol(s: &mut Section) -> Option<Deed> {
-    let (spec, _, band) = read_symbol(s, Locate(1))?;
+    let (spec, _, band) = read_symbol(s, Locate(1), false)?;
     let (band, reference) = band.map_or((0, Price(0)), |band| (band.percent, band.reference));
     if band > WHOLE {
         s.fault("band_percent", None, "must be at most 100 for an added symbol");

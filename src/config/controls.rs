@@ -133,7 +133,7 @@ impl Config {
 
     /// Adds the configured values that acts can replace and that the rest of Genesis does not have.
     pub(crate) fn prepare_for_acts(&self, admin: &mut Administration) {
-        let bands = self.bands.iter().filter_map(|band| {
+        let bands = self.bands.iter().filter(|band| band.percent > 0).filter_map(|band| {
             let SymbolSpec { price_min, price_max, .. } =
                 *self.symbols.get(usize::from(band.locate.0) - 1)?;
             Some(Band { locate: band.locate, percent: band.percent, price_min, price_max })

@@ -41,7 +41,7 @@ impl Config {
                 false => Vec::new(),
             },
             admin: self.administration(),
-            trading: Default::default(),
+            trading: self.trading_of(days),
         };
         self.set_bands(&mut genesis, |_, _| None);
         genesis

@@ -129,7 +129,7 @@ impl Config {
         ahead_ns(self.zone.as_ref(), self.zone_offset_minutes.into(), now)
     }
 
-    fn instant(&self, days: u64, seconds: u32) -> Nanos {
+    pub(super) fn instant(&self, days: u64, seconds: u32) -> Nanos {
         if let Some(zone) = &self.zone {
             let (year, month, day, _) = civil_date(days + u64::from(seconds / DAY_S));
             return zone.instant((year, month, day), seconds % DAY_S);

@@ -13,6 +13,7 @@ mod calendar;
 mod cluster;
 mod controls;
 mod dates;
+mod fees;
 #[cfg(feature = "cli")]
 mod file;
 mod genesis;
@@ -33,6 +34,7 @@ mod symbols;
 mod table;
 #[cfg(feature = "cli")]
 mod timetable;
+mod trading;
 mod value;
 mod zone;
 
@@ -45,6 +47,7 @@ pub use cluster::{
 };
 pub use controls::Spare;
 pub use dates::{civil_date, date_days, date_text};
+pub use fees::Tiers;
 pub use hours::DayTimes;
 pub use levels::{FeedLevel, LevelConfig};
 pub use placement::{AgentName, Idle, ThreadConfig};
@@ -56,6 +59,7 @@ pub use symbols::BandConfig;
 pub use table::{Fault, parse_money};
 #[cfg(feature = "cli")]
 pub use timetable::HOURS_FILE;
+pub use trading::TradingConfig;
 pub use value::{Table, Value};
 pub use zone::Zone;
 
@@ -359,8 +363,10 @@ pub struct Config {
     pub symbols: Vec<SymbolSpec>,
     /// Ticks by price range, by locate and price.
     pub tick_ranges: Vec<TickRange>,
-    /// Price bands around a reference price, by locate.
+    /// Reference prices and the price bands around them, by locate.
     pub bands: Vec<BandConfig>,
+    /// Order types, auctions, breakers and fees.
+    pub trading: TradingConfig,
     /// Firms.
     pub firms: Vec<Alpha<4>>,
     /// Accounts.

@@ -4,11 +4,13 @@ use super::accounts::{Firms, read_accounts, read_firms, read_sessions};
 use super::admin::{Beside, of_venue, read_admin, read_operators};
 use super::cluster::{Node, read_cluster};
 use super::controls::{read_matches, read_spare};
+use super::fees::read_fees;
 use super::hours::{Hours, read_hours};
 use super::placement::{Layout, read_threads};
 use super::ports::UsedPorts;
 use super::symbols::{Symbols, read_symbols};
 use super::table::{Fault, Section, directory};
+use super::trading::{read_auctions, read_breakers, read_orders};
 use super::value::Table;
 use super::*;
 
@@ -60,6 +62,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         ["gateway", "feed", "symbol", "account"]
             .map(|key| purpose == Purpose::Exchange || table.contains_key(key));
     let [has_cluster, has_admin] = ["cluster", "admin"].map(|key| table.contains_key(key));
+    let [has_auctions, has_breakers, has_fees] =
+        ["auctions", "breakers", "fees"].map(|key| table.contains_key(key));
     // Not a copy of all: a file can have a million accounts.
     let addresses = UsedPorts::tables_of(&table);
     let mut root = Section::new("", table);
@@ -80,6 +84,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let sessions = root.tables("session");
     let operators = root.tables("operator");
     let observe = root.table("observe");
+    let [orders, auctions, breakers, fees] =
+        ["orders", "auctions", "breakers", "fees"].map(|key| root.table(key));
     // Of the program rialto-serve, which checks it: `rialto serve --check`.
     root.table("serve");
     root.finish(faults);
@@ -137,15 +143,30 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
                     .into(),
         });
     }
-    let symbols = if reads_symbols { read_symbols(symbols, faults) } else { Symbols::default() };
+    let symbols = match reads_symbols {
+        true => read_symbols(symbols, [has_auctions, has_breakers], faults),
+        false => Symbols::default(),
+    };
+    let mut trading = TradingConfig::default();
+    let market = (venue.as_ref().map(|venue| &venue.hours), &symbols);
+    read_orders(orders, &mut trading.rules, faults);
+    if has_auctions {
+        read_auctions(auctions, market, &mut trading, faults);
+    }
+    if has_breakers {
+        read_breakers(breakers, market, &mut trading, faults);
+    }
     let mut standing: Vec<Deed> = venue.iter().filter_map(|venue| venue.matches).collect();
     let firms = read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
-    let Symbols { specs: symbols, ranges: tick_ranges, bands } = symbols;
+    let Symbols { specs: symbols, ranges: tick_ranges, bands, .. } = symbols;
     let (accounts, openings) = match reads_accounts {
         true => read_accounts(accounts, &symbols, &by_name, &mut standing, faults),
         false => Default::default(),
     };
+    if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), faults) {
+        (trading.rules.fees, trading.tiers) = (Some(fees), tiers);
+    }
     let sessions = read_sessions(sessions, &by_name, &accounts, faults);
     let signers = read_operators(operators, faults);
     let operators = of_venue(&signers);
@@ -186,6 +207,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         symbols,
         tick_ranges,
         bands,
+        trading,
         firms,
         accounts,
         openings,

@@ -28,7 +28,7 @@ pub struct Sizing {
     pub event_log: u64,
     /// Hot tier, in shared memory: both logs' segments.
     pub hot_tier: u64,
-    /// Orders, their indices, price pages and the record of acts.
+    /// Orders, their indices, price pages, what auctions and order types add, and the record of acts.
     pub tables: u64,
     /// Accounts and what they hold.
     pub accounts: u64,
@@ -81,7 +81,13 @@ impl Sizing {
                 symbols,
                 &config.tick_ranges,
                 with(config.sessions.len(), room.sessions),
-            ) + config.capacities.room_bytes(room),
+            ) + config.capacities.room_bytes(room)
+                + config.capacities.trading_bytes(
+                    &config.trading.rules,
+                    symbols,
+                    &config.tick_ranges,
+                    room,
+                ),
             accounts: Capacities::wallet_bytes(accounts_max, symbols_max)
                 + holdings * HOLDING_BYTES,
         }

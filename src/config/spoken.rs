@@ -20,6 +20,11 @@ pub fn hours(config: &Config, now: Nanos) -> String {
         DayEnd::At(end) => text += &format!(", the day ends {}", clock(end)),
         DayEnd::After(seconds) => text += &format!(", each day lasts {seconds} s"),
     }
+    let calls =
+        [("opening", config.trading.opening_seconds), ("closing", config.trading.closing_seconds)];
+    for (call, seconds) in calls.into_iter().filter(|(_, seconds)| *seconds > 0) {
+        text += &format!(", {call} call {seconds} s");
+    }
     if let Some(calendar) = &config.calendar {
         text += &format!(", trading dates by the calendar until {}", date_text(calendar.last()));
     }

@@ -4,6 +4,7 @@
 //! price of the day before. Must not know days.
 
 use super::table::{Fault, Section, at_most};
+use super::trading::read_pause;
 use super::value::Table;
 use crate::exchange::act::WHOLE;
 use crate::exchange::genesis::{Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders};
@@ -23,7 +24,7 @@ const SIGNS: &[u8] = b"./-+=^#*$@%!~";
 pub struct BandConfig {
     /// Symbol.
     pub locate: Locate,
-    /// Distance on either side, in 1/10,000 %.
+    /// Distance on either side, in 1/10,000 %; 0 = the symbol has a reference price, but no band.
     pub percent: u32,
     /// Reference price of the symbol's first day.
     pub reference: Price,
@@ -35,6 +36,8 @@ pub(super) struct Symbols {
     pub(super) specs: Vec<SymbolSpec>,
     pub(super) ranges: Vec<TickRange>,
     pub(super) bands: Vec<BandConfig>,
+    /// Their own `pause_percent`.
+    pub(super) pauses: Vec<(Locate, u32)>,
 }
 
 /// A symbol as markets write it: `BRK.B`, `BF/B`, `BAC-L`. 1 to 8 characters: A-Z, 0-9, and signs behind the first.
@@ -46,7 +49,12 @@ pub(super) fn symbol_name(text: &str) -> Option<Symbol> {
     Symbol::new(text).filter(|_| good)
 }
 
-pub(super) fn read_symbols(tables: Vec<Table>, faults: &mut Vec<Fault>) -> Symbols {
+/// `has_auctions`, `has_breakers`: the file has these tables.
+pub(super) fn read_symbols(
+    tables: Vec<Table>,
+    [has_auctions, has_breakers]: [bool; 2],
+    faults: &mut Vec<Fault>,
+) -> Symbols {
     let mut symbols = Symbols::default();
     if tables.is_empty() {
         let allowed = "is missing: at least one table [[symbol]]".into();
@@ -60,7 +68,16 @@ pub(super) fn read_symbols(tables: Vec<Table>, faults: &mut Vec<Fault>) -> Symbo
         let mut s = Section::new(format!("symbol[{i}]"), table);
         // Faulty ones are not counted: then nothing comes of the file.
         let locate = Locate(symbols.specs.len() as u16 + 1);
-        if let Some((spec, ranges, band)) = read_symbol(&mut s, locate) {
+        let read = read_symbol(&mut s, locate, has_auctions || has_breakers);
+        let pause = read_pause(&mut s);
+        if pause.is_some() && !has_auctions {
+            s.fault(
+                "pause_percent",
+                None,
+                "needs the table [auctions]: a pause ends with an auction",
+            );
+        }
+        if let Some((spec, ranges, band)) = read {
             if !taken.insert(spec.symbol) {
                 s.fault(
                     "name",
@@ -71,6 +88,7 @@ pub(super) fn read_symbols(tables: Vec<Table>, faults: &mut Vec<Fault>) -> Symbo
             symbols.specs.push(spec);
             symbols.ranges.extend(ranges);
             symbols.bands.extend(band);
+            symbols.pauses.extend(pause.map(|percent| (locate, percent)));
         }
         s.finish(faults);
     }
@@ -79,7 +97,12 @@ pub(super) fn read_symbols(tables: Vec<Table>, faults: &mut Vec<Fault>) -> Symbo
 
 type Symbol3 = (SymbolSpec, Vec<TickRange>, Option<BandConfig>);
 
-pub(super) fn read_symbol(s: &mut Section, locate: Locate) -> Option<Symbol3> {
+/// `uses_reference`: the reference price has an effect also without a band.
+pub(super) fn read_symbol(
+    s: &mut Section,
+    locate: Locate,
+    uses_reference: bool,
+) -> Option<Symbol3> {
     let highest = u64::from(Price::MAX.0);
     let allowed = "must be the symbol, 1 to 8 characters such as \"BRK.B\": A-Z and 0-9, after \
                    the first character also . / - + = ^ # * $ @ % ! ~";
@@ -117,7 +140,7 @@ pub(super) fn read_symbol(s: &mut Section, locate: Locate) -> Option<Symbol3> {
     if percent > 0 && reference.0 == 0 {
         s.fault("reference", None, "is missing: band_percent needs it on the symbol's first day");
     }
-    if percent == 0 && reference.0 > 0 {
+    if percent == 0 && reference.0 > 0 && !uses_reference {
         s.fault("band_percent", None, "is missing: reference has no effect without it");
     }
     let spec = SymbolSpec {
@@ -128,7 +151,8 @@ pub(super) fn read_symbol(s: &mut Section, locate: Locate) -> Option<Symbol3> {
         price_max: max,
         protection: protection? as u32,
     };
-    let band = (percent > 0).then_some(BandConfig { locate, percent, reference });
+    let band =
+        (percent > 0 || reference.0 > 0).then_some(BandConfig { locate, percent, reference });
     Some((spec, ranges, band))
 }
 
@@ -199,8 +223,10 @@ pub(super) fn set_bands(
     for (locate, ((ladder, limits), spec)) in (1u16..).map(Locate).zip(all) {
         let Some(band) = bands.next_if(|band| band.locate == locate) else { continue };
         let price = last(spec.symbol, band.reference).unwrap_or(band.reference);
-        let outermost = (limits.price_min, limits.price_max);
-        (spec.price_min, spec.price_max) = ladder.band(outermost, price, band.percent);
+        if band.percent > 0 {
+            let outermost = (limits.price_min, limits.price_max);
+            (spec.price_min, spec.price_max) = ladder.band(outermost, price, band.percent);
+        }
         genesis.references.push(Reference { locate, price, configured: band.reference });
     }
 }

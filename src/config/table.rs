@@ -45,7 +45,7 @@ impl Section {
         Section { path: path.into(), table, faults: Vec::new(), known: Vec::new() }
     }
 
-    fn key(&self, key: &str) -> String {
+    pub(super) fn key(&self, key: &str) -> String {
         if self.path.is_empty() { key.to_string() } else { format!("{}.{key}", self.path) }
     }
 

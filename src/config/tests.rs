@@ -436,7 +436,7 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
     note(&format!("nokey = 1\n{GOOD}"));
     let root: Vec<&str> = vec![
         "venue", "capacity", "gateway", "feed", "network", "capture", "snapshot", "host",
-        "observe", "admin",
+        "observe", "admin", "orders", "auctions", "breakers", "fees",
     ];
     let mut text = GOOD.to_string();
     for table in root {
@@ -450,6 +450,7 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
         text += &format!("\n[[{table}]]\nnokey = 1\n");
     }
     text += "\n[cluster]\nnokey = 1\n[[cluster.member]]\nnokey = 1\n";
+    text += "\n[[fees.schedule]]\nnokey = 1\ntiers = [{ nokey = 1 }]\n";
     text += "\n[[symbol]]\nticks = [{ nokey = 1 }]\n";
     note(&text);
     found
@@ -466,7 +467,7 @@ fn the_page_has_the_keys_that_are_read() {
             table = head.trim_matches(['[', ']']).to_string();
         } else if let Some(list) = line.strip_prefix("| key of `") {
             let (list, _) = list.split_once('`').unwrap();
-            table = format!("{}.{list}", table.split('.').next().unwrap());
+            table = format!("{table}.{list}");
         } else if let Some(row) = line.strip_prefix("| `") {
             let (key, _) = row.split_once('`').unwrap();
             documented.entry(table.clone()).or_default().insert(key.to_string());

@@ -2,18 +2,20 @@
 //!
 //! Consumes the exchange as its last command left it; produces the lines of the day's file `closing`,
 //! and reads them again. With them a later release begins the next day without running this one's
-//! commands. What open orders hold is free here: none of them outlives the day. Layout: `exchange.md`,
-//! Closing balances. Must not know files.
+//! commands. What open orders hold is free here: one that outlives the day holds it again on the next. Layout:
+//! `exchange.md`, Closing balances. Must not know files.
 
 mod acts;
 mod corporate;
+mod trading;
 
 pub use acts::{Configured, Lasting, Setting};
 pub use corporate::{Adjustment, CorporateAction};
+pub use trading::OpenOrder;
 
 use super::Exchange;
 use super::act::{Limit, Target, transfer_marks};
-use super::genesis::{Opening, TRANSFERS_KEPT};
+use super::genesis::{Opening, TRANSFERS_KEPT, Volume};
 use crate::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -68,6 +70,10 @@ pub struct Closing {
     pub adjustments: Vec<Adjustment>,
     /// Marks of the newest deposits and withdrawals, oldest first: their ids stay used.
     pub transfers: Vec<[u64; 2]>,
+    /// The orders that last into the next day, in queue order.
+    pub orders: Vec<OpenOrder>,
+    /// What firms have executed on this day and in the period before it, oldest first.
+    pub volumes: Vec<Volume>,
 }
 
 /// Why bytes are no closing balances.
@@ -127,9 +133,11 @@ impl Closing {
             openings: roster.accounts.iter().map(|account| account.name).zip(openings).collect(),
             acts: acts::lasting(exchange),
             transfers,
+            volumes: trading::volumes(exchange),
             ..Closing::empty()
         };
         closing.add_corporate_actions(roster);
+        closing.orders = trading::orders(exchange, &closing.actions);
         closing
     }
 
@@ -148,6 +156,8 @@ impl Closing {
             actions: Vec::new(),
             adjustments: Vec::new(),
             transfers: Vec::new(),
+            orders: Vec::new(),
+            volumes: Vec::new(),
         }
     }
 
@@ -189,6 +199,10 @@ impl Closing {
         out.extend(self.adjustments.iter().map(|one| format!("adjustment\t{}\n", one.line())));
         for [id, deed] in &self.transfers {
             let _ = writeln!(out, "transfer\t{id:016x}\t{deed:016x}");
+        }
+        out.extend(self.orders.iter().map(|order| format!("order\t{}\n", order.line())));
+        for Volume { firm, date, shares } in &self.volumes {
+            let _ = writeln!(out, "volume\t{firm}\t{date}\t{shares}");
         }
         let sum = crc32c::crc32c(out.as_bytes());
         let _ = writeln!(out, "checksum\t{sum:08x}");
@@ -263,6 +277,12 @@ impl Closing {
                 let mut mark = || u64::from_str_radix(fields.next()?, 16).ok();
                 self.transfers.push([mark()?, mark()?]);
             }
+            "order" => self.orders.push(OpenOrder::read(&fields.collect::<Vec<_>>())?),
+            "volume" => self.volumes.push(Volume {
+                firm: Alpha::new(fields.next()?)?,
+                date: fields.next()?.parse().ok()?,
+                shares: fields.next()?.parse().ok()?,
+            }),
             _ => {}
         }
         Some(())
@@ -303,6 +323,21 @@ impl Closing {
 
 fn read_money(text: &str) -> Option<u64> {
     parse_decimal(text, 4)
+}
+
+/// Without the zeros at the end.
+fn hex(bytes: &[u8]) -> String {
+    let used = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
+    let digits: Vec<String> = bytes[..used].iter().map(|byte| format!("{byte:02x}")).collect();
+    digits.concat()
+}
+
+fn read_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let mut bytes = [0; N];
+    for at in (0..text.len()).step_by(2) {
+        *bytes.get_mut(at / 2)? = u8::from_str_radix(text.get(at..at + 2)?, 16).ok()?;
+    }
+    Some(bytes)
 }
 
 #[cfg(test)]

@@ -13,7 +13,9 @@ pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
 pub use stored::{GenesisReader, StoredGenesis, begun_by};
-pub use trading::{Auctions, Breakers, Carried, LASTING_MAX, LastingOrders, Pauses, Trading};
+pub use trading::{
+    Auctions, Breakers, Carried, LASTING_MAX, LastingOrders, Pauses, Trading, Volume,
+};
 
 use super::rules::Rules;
 use super::ticks::{Ladder, TickRange};

@@ -18,6 +18,9 @@ pub struct Status {
     pub state: State,
     /// Since 0.2.0.
     pub hours: Option<Hours>,
+    /// `pre_open`, `opening_call`, `open`, `closing_call` or `closed`. Since 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phase: Option<String>,
     /// The command that crashed the exchange, while the venue waits for operators.
     pub halted_before: Option<u64>,
     pub mode: Mode,

@@ -275,7 +275,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if behind > RECOVERY_TOLD {
         tracing::info!("recovery: replaying {behind} of {found} commands of the day");
     }
-    let ends = plan.ends(config, recovered.begun);
+    let (begun, ends) = (recovered.begun, plan.ends(config, recovered.begun));
     let wall = clock.wall();
     let last = recovered.commands.last_time.min(wall);
     // A follower's log may end between the commands with which a late leader ended the day.
@@ -299,15 +299,19 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         return Err(StartError::EndPassed { day: day.dir().to_path_buf(), minutes });
     }
     let ports = front_ports(ports.take(&mut joined, &mut times)?)?;
-    let ended_late = ends.is_some_and(|end| clock.wall() >= end) && !status.day_ended();
+    // A restart just after the end does not take the closing auctions away.
+    let wait_ns =
+        genesis.trading.auctions.filter(|_| status.has_calls()).map_or(0, timer::end_wait_ns);
+    let ended_late =
+        ends.is_some_and(|end| clock.wall() >= end.plus(wait_ns)) && !status.day_ended();
     if ended_late && switch.is_on() {
         // Before anything that clients may have sent meanwhile.
         inbound.append_now(kind::END_OF_DAY, &[], clock.now()).map_err(StartError::FirstRecord)?;
     }
 
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
-    let day_times = config.open_day_times(plan.days);
-    let options = front_options(config, &genesis, key, day_times, ends);
+    let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
+    let options = front_options(config, &genesis, key, day_times, begun);
     let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
@@ -354,7 +358,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         changes,
         ignored,
         carried_from: plan.from.filter(|_| found == 0).map(|ended| ended.dir),
-        times: DayTimes { ends, ..day_times },
+        times: day_times,
         ends,
         ended_late,
     };
@@ -460,7 +464,7 @@ fn front_options(
     genesis: &Genesis,
     key: [u8; 32],
     times: DayTimes,
-    ends: Option<Nanos>,
+    begun: Nanos,
 ) -> FrontOptions {
     let mut repair = RetransmitterConfig::new(genesis.feed_session(), genesis.midnight);
     repair.per_client = retransmitter::Rate {
@@ -477,8 +481,12 @@ fn front_options(
             midnight: genesis.midnight,
         },
         repair,
-        schedule: schedule(times.market),
-        ends,
+        // The day's Genesis decides: an exchange without auctions ignores the phases of calls.
+        schedule: match genesis.trading.auctions {
+            Some(auctions) => timer::Schedule::Calls(config.phases(&times, begun), auctions),
+            None => schedule(times.market),
+        },
+        ends: times.ends,
     }
 }
 

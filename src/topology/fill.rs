@@ -61,6 +61,7 @@ impl Filler {
         // The made flow has one tick, and trades where it likes.
         config.tick_ranges.clear();
         config.bands.clear();
+        (config.trading.rules.pauses, config.trading.rules.breakers) = Default::default();
         let plenty = PLENTY.min(TOTAL_MAX / config.accounts.len().max(1) as u64);
         for account in &mut config.accounts {
             account.cash = Notional(plenty);

@@ -2,6 +2,7 @@
 //! moved by hand, with brokers and a subscriber of the libraries. `world` has the surroundings.
 
 mod acts;
+mod auctions;
 mod crash;
 mod hours;
 mod rules;

@@ -58,6 +58,10 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
                     == (&made.acts, &made.actions, &made.adjustments, &made.transfers),
                 "the file `closing` has other acts than the logs"
             );
+            ensure!(
+                (&closing.orders, &closing.volumes) == (&made.orders, &made.volumes),
+                "the file `closing` has other open orders or volumes than the logs"
+            );
             "closing balances"
         }
         Err(error) if error.kind() == ErrorKind::NotFound => "no closing balances there",

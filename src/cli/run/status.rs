@@ -10,7 +10,7 @@ use rialto::agent::{IdleStrategy, RunnerHandle};
 use rialto::config::spoken as hours;
 use rialto::config::{AgentName, Config, DayTimes, ThreadConfig};
 use rialto::counters::Distribution;
-use rialto::exchange::command::Mode;
+use rialto::exchange::command::{Mode, Phase};
 use rialto::host::sandbox::Sandbox;
 use rialto::status::{
     self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
@@ -109,8 +109,16 @@ pub(super) fn status(
         hours.next =
             hours::status(config, &DayTimes { market: None, ..venue.facts.times }, now).next;
     }
+    let phase = match venue.status.phase() {
+        Phase::PreOpen => "pre_open",
+        Phase::OpeningCall => "opening_call",
+        Phase::Open => "open",
+        Phase::ClosingCall => "closing_call",
+        Phase::Closed => "closed",
+    };
     Status {
         state,
+        phase: Some(phase.into()),
         hours: Some(hours),
         halted_before: venue.status.halted_before().map(|seq| seq.0),
         mode: match venue.status.mode() {

@@ -3,6 +3,7 @@
 //! Consumes the standing deeds and the journal of a day; produces the lines `act` of its closing file. So the file grows
 //! with the number of changed values, not with the number of days. Must not know the next configuration.
 
+use super::{hex, read_hex};
 use crate::exchange::Exchange;
 use crate::exchange::act::*;
 use crate::exchange::event::Acted;
@@ -217,10 +218,8 @@ impl Lasting {
     pub(super) fn line(&self) -> String {
         let Record { acted, deed, why } = self.record;
         let Acted { number, time, by, asked_by, member, .. } = acted;
-        let bytes = deed.pack().0;
-        let used = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
-        let hex: Vec<String> = bytes[..used].iter().map(|byte| format!("{byte:02x}")).collect();
-        let (time, number, configured, hex) = (time.0, number.0, self.configured, hex.concat());
+        let (time, number, configured, hex) =
+            (time.0, number.0, self.configured, hex(&deed.pack().0));
         format!("{deed}\t{why}\t{by}\t{asked_by}\t{member}\t{time}\t{number}\t{configured}\t{hex}")
     }
 
@@ -230,10 +229,7 @@ impl Lasting {
         let member = Alpha::new(fields.next()?)?;
         let mut next = || fields.next()?.parse::<u64>().ok();
         let (time, number, configured) = (Nanos(next()?), Seq(next()?), next()?);
-        let (hex, mut bytes) = (fields.next()?, [0; Packed::BYTES]);
-        for at in (0..hex.len()).step_by(2) {
-            *bytes.get_mut(at / 2)? = u8::from_str_radix(hex.get(at..at + 2)?, 16).ok()?;
-        }
+        let bytes = read_hex(fields.next()?)?;
         let acted = Acted { number, time, by, asked_by, member, ..Acted::NONE };
         Some(Lasting { record: Record { acted, deed: Packed(bytes).deed()?, why }, configured })
     }

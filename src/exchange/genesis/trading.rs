@@ -82,7 +82,7 @@ pub struct LastingOrders {
     pub orders_max: u32,
     /// Their last date is at most this many days after [`LastingOrders::date`].
     pub days: u32,
-    /// The trading date, days since 1970.
+    /// The trading date, days since 1970. A day with fees has it too.
     pub date: u32,
     /// Those of the day before, in the order in which they enter.
     pub carried: Vec<Carried>,
@@ -102,6 +102,20 @@ pub struct Carried {
     /// It is only reported as canceled: its price means something else now.
     pub void: bool,
 }
+
+layout! {
+    /// What a firm has executed on one day.
+    pub struct Volume: 16 {
+        /// The firm.
+        0 firm: Alpha<4>,
+        /// The trading date, days since 1970.
+        4 date: u32,
+        /// Shares bought and sold.
+        8 shares: u64,
+    }
+}
+
+nested!(Volume);
 
 /// See the module's head.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -124,6 +138,9 @@ pub struct Trading {
     pub breakers: Option<Breakers>,
     /// Orders that last several days.
     pub lasting: LastingOrders,
+    /// Of earlier days, as far as tiers of fees need them, oldest first. The exchange only passes them on to the closing
+    /// file, so that this depends on the command log alone.
+    pub volumes: Vec<Volume>,
 }
 
 fn put<T: Field>(w: &mut Vec<u8>, value: T) {
@@ -181,6 +198,8 @@ impl Trading {
             w.put_u64_le(earlier.0);
             w.put_u8(void.into());
         }
+        w.put_u32_le(self.volumes.len() as u32);
+        self.volumes.iter().for_each(|&volume| put(w, volume));
     }
 
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<Trading, GenesisError> {
@@ -219,6 +238,7 @@ impl Trading {
                 void: r.field()?,
             });
         }
+        trading.volumes = (0..r.u32()?).map(|_| r.field()).collect::<Result<_, _>>()?;
         Ok(trading)
     }
 }

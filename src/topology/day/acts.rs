@@ -19,6 +19,8 @@ pub struct ActNotes {
     pub kept: Vec<String>,
     /// Acts that do not, with the cause.
     pub ended: Vec<String>,
+    /// Orders of the day before that end without a report, with the cause.
+    pub orders: Vec<String>,
 }
 
 impl ActNotes {
@@ -96,16 +98,21 @@ pub(super) fn list_added(
     added
 }
 
-/// Gives a reference price to the symbols that have none in the configuration, but one from an act or a split.
+/// Gives a reference price to the symbols that have none in the configuration, but one from an act or a split. In a day
+/// with auctions or breakers every symbol with a closing price gets one.
 pub(super) fn add_references(closing: &Closing, genesis: &mut Genesis) {
     let banded: BTreeSet<Locate> = genesis.references.iter().map(|r| r.locate).collect();
     let mut brought: BTreeSet<Symbol> = closing.references.keys().copied().collect();
     brought.extend(closing.actions.iter().map(|action| action.symbol));
     let configured = Price(0);
+    let for_all = genesis.trading.auctions.is_some() || genesis.trading.breakers.is_some();
+    let price_of = |symbol| match for_all {
+        true => closing.next_price(symbol),
+        false => brought.get(&symbol).and_then(|_| closing.next_reference(symbol, configured)),
+    };
     for (locate, spec) in (1u16..).map(Locate).zip(&genesis.symbols) {
-        if brought.contains(&spec.symbol)
-            && !banded.contains(&locate)
-            && let Some(price) = closing.next_reference(spec.symbol, configured)
+        if !banded.contains(&locate)
+            && let Some(price) = price_of(spec.symbol)
         {
             genesis.references.push(Reference { locate, price, configured });
         }

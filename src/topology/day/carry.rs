@@ -4,9 +4,11 @@
 //! day's Genesis, or every reason why the two do not fit. What the closed day knew is carried: cash of an
 //! account, shares of an account in a symbol. What it did not know (a new account, a new symbol) starts
 //! with the configured values. Price bands are made around the last prices. Splits and dividends are applied, and
-//! `acts` adds what operators have changed. Everything else is the configuration's. Must not know where a day lies.
+//! `acts` adds what operators have changed, `trading` open orders and tiers of fees.
+//! Everything else is the configuration's. Must not know where a day lies.
 
 use super::acts::{self, ActNotes};
+use super::trading;
 use crate::config::Config;
 use crate::exchange::act::Deed;
 use crate::exchange::closing::{Closing, ClosingAccount};
@@ -67,6 +69,8 @@ pub(in crate::topology) fn carry(
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
     acts::add_references(closing, &mut genesis);
     acts::keep(config, closing, &added, &mut genesis, notes);
+    trading::set_tiers(config, closing, &mut genesis);
+    trading::carry_orders(closing, &mut genesis, notes);
     let mut faults = without_place(closing, &genesis);
     faults.extend(too_much(&genesis));
     if faults.is_empty() { Ok(genesis) } else { Err(CarryError::NoPlace(faults)) }

@@ -7,7 +7,7 @@ use super::genesis::set_bands_of_day;
 use crate::config::Config;
 use crate::exchange::act::Target;
 use crate::exchange::closing::Setting;
-use crate::exchange::genesis::{Genesis, Limits, SymbolSpec};
+use crate::exchange::genesis::{Breakers, Genesis, Limits, SymbolSpec, Trading};
 use crate::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,8 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
         ("capacity.spare_sessions", room.sessions != wanted.sessions),
         ("capacity.acts_max", room.acts != wanted.acts),
     ];
-    let values = values.into_iter().filter(|(_, differs)| *differs).map(|(key, _)| key.to_string());
+    let values = values.into_iter().chain(trading_tables(day, config, &mut now.trading));
+    let values = values.filter(|(_, differs)| *differs).map(|(key, _)| key.to_string());
     let lists = [
         list("new symbols", &symbols.new),
         list("changed symbols", &symbols.changed),
@@ -75,6 +76,27 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
         removed.into_iter().filter_map(|(list, effect)| Some(format!("{}: {effect}", list?))),
     );
     told
+}
+
+/// The tables that make [`Trading`], each with whether it says something else than `day`. `now` is what they say.
+fn trading_tables(day: &Genesis, config: &Config, now: &mut Trading) -> [(&'static str, bool); 4] {
+    let today = &day.trading;
+    // What depends on the date or on earlier days is made for this day.
+    now.lasting.date = today.lasting.date;
+    now.volumes.clone_from(&today.volumes);
+    config.trading.tiers.assign(&day.firms, now);
+    if let (Some(now), Some(Breakers { until, .. })) = (&mut now.breakers, &today.breakers) {
+        now.until = config.breakers_until(config.date_at(*until));
+    }
+    let orders = |of: &Trading| {
+        ([of.icebergs, of.hidden, of.stops, of.good_till], of.lasting.orders_max, of.lasting.days)
+    };
+    [
+        ("[orders]", orders(today) != orders(now)),
+        ("[auctions]", today.auctions != now.auctions || today.pauses != now.pauses),
+        ("[breakers]", today.breakers != now.breakers),
+        ("[fees]", today.fees != now.fees),
+    ]
 }
 
 /// `what` and the names, or `None` without any.

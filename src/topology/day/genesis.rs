@@ -50,6 +50,7 @@ pub(in crate::topology) fn make(
         let (left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
         fresh = continued(config, &**storage, (closed, left), fresh, &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
+        notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
     }
     Ok(StoredGenesis::new(&fresh)?)
 }

@@ -1,6 +1,6 @@
 //! The life of a day. This file opens one, with its logs recovered, before any agent exists.
 //!
-//! In order: `calendar` names the day; `carry`, `acts` and `genesis` begin a new one; `recover` continues an open one;
+//! In order: `calendar` names the day; `carry`, `acts`, `trading` and `genesis` begin a new one; `recover` continues an open one;
 //! `consent`, `promise` and `give_up` handle one whose memory was lost; `ending`, `close` and `closing` end it. `changes`,
 //! `ignored` and `key_changes` compare it with the configuration. `joined` begins or gives up the day of a cluster.
 //!
@@ -22,6 +22,7 @@ mod joined;
 mod key_changes;
 pub(super) mod promise;
 pub(super) mod recover;
+mod trading;
 
 pub(super) use joined::{give_up_day, remove_unserved, write_first_records};
 
