@@ -31,7 +31,8 @@ fn needs_two(deed: &Deed) -> bool {
     use Deed::*;
     let adds =
         matches!(deed, AddFirm { .. } | AddAccount { .. } | AddSession { .. } | AddSymbol { .. });
-    adds || transfer_id(deed).is_some() || matches!(deed, Close {} | Split { .. } | Dividend { .. })
+    let is_final = matches!(deed, Close {} | Split { .. } | Dividend { .. } | Bust { .. });
+    adds || is_final || transfer_id(deed).is_some()
 }
 
 impl Naive {
@@ -79,6 +80,9 @@ impl Naive {
         if outcome != Outcome::Refused(Refusal::JournalFull) {
             self.records.push(record);
         }
+        if outcome == Outcome::Refused(Refusal::Lacks) {
+            self.say(self.lacking(&record.deed).expect("it was refused for this"));
+        }
         if outcome == Outcome::Done {
             self.perform(record.deed, member);
             self.set(record.deed);
@@ -93,10 +97,15 @@ impl Naive {
         let sent = record.deed;
         let stops = matches!(
             sent,
-            Halt { .. } | Block { .. } | Cancel { .. } | NewKey { .. } | Disconnect { .. }
+            Halt { .. }
+                | Block { .. }
+                | Cancel { .. }
+                | NewKey { .. }
+                | Disconnect { .. }
+                | Breaker { .. }
         );
         let sixteenths = match (member.is_blank(), stops) {
-            (true, _) if matches!(sent, Resume { .. } | Unblock { .. }) => 16,
+            (true, _) if matches!(sent, Resume { .. } | Unblock { .. } | Uncross { .. }) => 16,
             (true, true) => 15,
             (true, false) | (false, true) => 14,
             (false, false) => 12,
@@ -200,6 +209,7 @@ impl Naive {
                 self.today.symbols.push(spec);
                 self.book_prices.push((price_min.0, price_max.0));
                 self.books.push(Default::default());
+                self.markets.push(Default::default());
                 self.last.push(None);
                 for account in &mut self.accounts {
                     account.shares.push(0);
@@ -233,6 +243,12 @@ impl Naive {
             Deed::Disconnect { user } => {
                 self.throw_out(self.session_slot(user).expect("it is known"), EndedBy::Operator);
             }
+            Deed::Call { symbol } => self.call_by_act(self.locate(symbol).expect("it is known")),
+            Deed::Uncross { symbol } => {
+                self.uncross_by_act(self.locate(symbol).expect("it is known"))
+            }
+            Deed::Breaker { level } => self.reach_level(level),
+            Deed::Bust { .. } => self.bust(&deed),
             _ => {}
         }
     }
@@ -263,7 +279,10 @@ impl Naive {
         let controls = &mut self.controls;
         match deed {
             Deed::Halt { target, code } => _ = controls.halts.insert(target, code),
-            Deed::Resume { target } => _ = controls.halts.remove(&target),
+            Deed::Resume { target } => {
+                controls.halts.remove(&target);
+                self.breaker.halts &= target != Target::Market;
+            }
             Deed::Close {} => controls.closed = true,
             Deed::AddFirm { firm, bounds, prevention } => {
                 controls.set_bounds(Target::Firm(firm), bounds);
@@ -288,7 +307,11 @@ impl Naive {
             Deed::SetLimit { target, limit, value, own } => {
                 controls.set_limit((target, limit, own), value);
                 if let Target::Symbol(symbol) = target {
-                    self.make_band(self.locate(symbol).expect("it is known"));
+                    let locate = self.locate(symbol).expect("it is known");
+                    self.make_band(locate);
+                    if limit == Limit::Reference {
+                        self.center(locate, value as u32);
+                    }
                 }
             }
             Deed::Restrict { target, symbol, on, own } => {
@@ -304,22 +327,16 @@ impl Naive {
     /// What the feed and a new session hear of a deed.
     fn announce(&mut self, deed: Deed) {
         match deed {
-            Deed::Halt { target, .. } | Deed::Resume { target } => {
-                for locate in self.locates() {
-                    let own = Target::Symbol(self.symbol(locate));
-                    let follows_market = !self.controls.halts.contains_key(&own);
-                    if target == own || (target == Target::Market && follows_market) {
-                        self.say_state(locate);
-                    }
-                }
-            }
+            Deed::Halt { target, .. } | Deed::Resume { target } => self.announce_halt(target),
             Deed::Close {} => {
                 self.phase = Phase::Closed;
                 self.say_close();
+                self.follow_phase();
             }
             Deed::AddSymbol { symbol, lot, .. } => {
                 let locate = Locate(self.books.len() as u16);
                 self.say(Directory { locate, zero: [0; 2], lot, symbol });
+                self.begin_by_phase(locate);
                 self.say_state(locate);
             }
             Deed::AddSession { .. } => {
@@ -327,6 +344,18 @@ impl Naive {
                 self.report(slot, SessionMark { code: b'S', zero: [0; 7] });
             }
             _ => {}
+        }
+    }
+
+    /// Says that the halt of a symbol or of the market has begun or ended.
+    pub(super) fn announce_halt(&mut self, target: Target) {
+        for locate in self.locates() {
+            let own = Target::Symbol(self.symbol(locate));
+            let follows_market = !self.controls.halts.contains_key(&own);
+            if target == own || (target == Target::Market && follows_market) {
+                self.reopen(locate);
+                self.say_state(locate);
+            }
         }
     }
 

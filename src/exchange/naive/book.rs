@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Cause, Naive, Order};
 use crate::exchange::act::{Limit, Prevention, Target};
-use crate::exchange::event::{Canceled, CanceledBy, Executed};
+use crate::exchange::event::*;
 use crate::types::*;
 
 /// Ticks of one price page.
@@ -31,7 +31,7 @@ impl Naive {
         &mut self.books[locate.0 as usize - 1][side.index()]
     }
 
-    /// Best price of a side: highest bid, lowest offer.
+    /// Best price of a side, with hidden orders: highest bid, lowest offer.
     pub(super) fn best_price(&self, locate: Locate, side: Side) -> Option<u32> {
         let levels = self.levels_of(locate, side);
         match side {
@@ -41,16 +41,18 @@ impl Naive {
     }
 
     /// True when an order of `side` with this limit would trade at `price`.
-    fn is_within(side: Side, limit: u32, price: u32) -> bool {
+    pub(super) fn is_within(side: Side, limit: u32, price: u32) -> bool {
         match side {
             Side::Buy => price <= limit,
             Side::Sell => price >= limit,
         }
     }
 
-    /// True when an order of `side` with this limit would trade at once.
-    pub(super) fn crosses(&self, locate: Locate, side: Side, limit: u32) -> bool {
-        self.best_price(locate, side.opposite()).is_some_and(|p| Self::is_within(side, limit, p))
+    /// True when an incoming order meets a resting one now.
+    pub(super) fn would_trade(&self, order: &Order) -> bool {
+        let best = self.best_price(order.locate, order.side.opposite());
+        let crosses = best.is_some_and(|best| Self::is_within(order.side, order.price.0, best));
+        crosses && order.is_in_book() && self.call(order.locate).is_none()
     }
 
     /// What happens when an incoming order meets a resting one; `None`: they trade.
@@ -67,18 +69,35 @@ impl Naive {
         if most != u64::MAX || self.prevention(taker, taker) != Prevention::None {
             most = most.min(LOOKED_AT_MAX);
         }
-        let mut found = 0;
-        for (looked_at, view) in (1..).zip(self.orders(taker.locate, taker.side.opposite())) {
-            if looked_at > most || !Self::is_within(taker.side, taker.price.0, view.price.0) {
+        let mut levels = Vec::from_iter(self.levels_of(taker.locate, taker.side.opposite()));
+        if taker.side == Side::Sell {
+            levels.reverse();
+        }
+        let (low, high) = self.moving_band(taker.locate);
+        let (mut found, mut looked_at) = (0, 0);
+        for (&price, queue) in levels {
+            if !Self::is_within(taker.side, taker.price.0, price) || price < low || price > high {
                 break;
             }
-            match self.prevention(taker, &self.orders[&view.order_ref]) {
-                Prevention::None => found += u64::from(view.open.0),
-                Prevention::Oldest => {}
-                _ => break,
+            // Each part: its order, its shares, and if the order is met here first.
+            let makers = || queue.iter().map(|order_ref| &self.orders[order_ref]);
+            let shown = makers().filter(|o| !o.hidden).map(|o| (o, o.shown, 1));
+            let reserves = makers().filter(|o| !o.hidden).map(|o| (o, o.open - o.shown, 0));
+            let hidden = makers().filter(|o| o.hidden).map(|o| (o, o.open, 1));
+            for (maker, shares, is_new) in shown.chain(reserves).chain(hidden) {
+                looked_at += is_new;
+                match self.prevention(taker, maker) {
+                    _ if looked_at > most => return false,
+                    Prevention::None => found += shares,
+                    Prevention::Oldest => {}
+                    _ => return false,
+                }
+                if found >= taker.open {
+                    return true;
+                }
             }
         }
-        found >= u64::from(taker.open)
+        false
     }
 
     /// The live order of a session under this client reference.
@@ -92,49 +111,84 @@ impl Naive {
             self.slots_used += 1;
             self.slots_used - 1
         });
+        self.next_rank(OrderRef(slot.into()))
+    }
+
+    /// A new reference with the slot of this one.
+    pub(super) fn next_rank(&mut self, order_ref: OrderRef) -> OrderRef {
         self.refs_issued += 1;
-        OrderRef(u64::from(self.refs_issued) << 32 | u64::from(slot))
+        OrderRef(u64::from(self.refs_issued) << 32 | u64::from(order_ref.0 as u32))
     }
 
     pub(super) fn give_back(&mut self, order_ref: OrderRef) {
         self.free_slots.push(order_ref.0 as u32);
     }
 
-    /// Puts an order at the back of its price's queue.
+    /// Keeps an open order. In the book it stands behind those of its price, but a shown one before the hidden ones.
     pub(super) fn rest(&mut self, order_ref: OrderRef, order: Order) {
-        let levels = self.levels_mut(order.locate, order.side);
-        levels.entry(order.price.0).or_default().push_back(order_ref);
+        if order.is_in_book() {
+            let queue = self.levels_of(order.locate, order.side).get(&order.price.0);
+            let at =
+                queue.map_or(0, |q| q.partition_point(|r| order.hidden || !self.orders[r].hidden));
+            let levels = self.levels_mut(order.locate, order.side);
+            levels.entry(order.price.0).or_default().insert(at, order_ref);
+        }
         self.orders.insert(order_ref, order);
     }
 
-    /// Takes an order off the book and gives its slot back.
-    pub(super) fn remove(&mut self, order_ref: OrderRef) -> Order {
+    /// Takes an order out of every list. It keeps its slot.
+    pub(super) fn lift(&mut self, order_ref: OrderRef) -> Order {
         let order = self.orders.remove(&order_ref).expect("an open order");
-        let levels = self.levels_mut(order.locate, order.side);
-        let queue = levels.get_mut(&order.price.0).expect("the level of an open order");
-        queue.retain(|&r| r != order_ref);
-        if queue.is_empty() {
-            levels.remove(&order.price.0);
+        if order.is_in_book() {
+            let levels = self.levels_mut(order.locate, order.side);
+            let queue = levels.get_mut(&order.price.0).expect("the level of an open order");
+            queue.retain(|&r| r != order_ref);
+            if queue.is_empty() {
+                levels.remove(&order.price.0);
+            }
         }
-        self.give_back(order_ref);
         order
+    }
+
+    /// Takes an order away and gives its slot back.
+    pub(super) fn remove(&mut self, order_ref: OrderRef) -> Order {
+        self.give_back(order_ref);
+        self.lift(order_ref)
     }
 
     /// Cancels all of a resting order.
     pub(super) fn cancel_resting(&mut self, order_ref: OrderRef, cause: Cause) {
-        let order = self.remove(order_ref);
-        self.report_canceled(order_ref, &order, order.open, 0, cause, true);
+        self.reduce(order_ref, self.orders[&order_ref].open, cause);
     }
 
-    /// Cancels some or all shares of a resting order. It keeps its place.
+    /// Cancels some or all shares of a resting order, its reserve first. It keeps its place.
     pub(super) fn reduce(&mut self, order_ref: OrderRef, shares: u32, cause: Cause) {
         let order = self.orders.get_mut(&order_ref).expect("an open order");
-        if shares == order.open {
-            return self.cancel_resting(order_ref, cause);
+        let (before, open) = (*order, order.open - shares);
+        (order.open, order.shown) = (open, before.shown.min(open));
+        if open == 0 {
+            self.remove(order_ref);
         }
-        order.open -= shares;
-        let order = *order;
-        self.report_canceled(order_ref, &order, shares, order.open, cause, true);
+        self.report_canceled(order_ref, &before, shares, open, cause, before.is_plain());
+        self.say_withdrawn(&before, before.shown.min(open));
+    }
+
+    /// Tells the feed that an order shows only `leaves` now, if that is less and its report does not say it.
+    pub(super) fn say_withdrawn(&mut self, before: &Order, leaves: u32) {
+        let Order { rank: order_ref, locate, side, shown, .. } = *before;
+        if !before.is_plain() && leaves < shown {
+            let (decrement, leaves) = (Quantity(shown - leaves), Quantity(leaves));
+            self.say(Withdrawn { order_ref, decrement, leaves, locate, side, zero: 0 });
+        }
+    }
+
+    /// Tells the feed what an order shows, if anything.
+    pub(super) fn say_rested(&mut self, order: &Order) {
+        let Order { rank: order_ref, price, locate, side, shown, .. } = *order;
+        if shown > 0 {
+            let (quantity, symbol) = (Quantity(shown), self.symbol(locate));
+            self.say(Rested { order_ref, price, quantity, symbol, locate, side, zero: 0 });
+        }
     }
 
     pub(super) fn report_canceled(
@@ -167,22 +221,31 @@ impl Naive {
         );
     }
 
-    /// Trades an incoming order, which is not on the book, while it crosses: best price first,
-    /// oldest first, at the price of the resting order. Returns why the rest of it must be canceled, if it must.
-    pub(super) fn trade(&mut self, taker_ref: OrderRef, taker: &mut Order) -> Option<Cause> {
+    /// Trades an incoming order, which is not on the book, while it crosses: best price first, in the order of the
+    /// queue, at the price of the resting order. Returns why the rest of it must be canceled, if it must.
+    pub(super) fn trade(
+        &mut self,
+        taker_ref: OrderRef,
+        taker: &mut Order,
+        fill_or_kill: bool,
+    ) -> Option<Cause> {
+        let (locate, resting) = (taker.locate, taker.side.opposite());
         let mut met = 0;
-        while taker.open > 0 && self.crosses(taker.locate, taker.side, taker.price.0) {
-            if met == self.controls.limit(Target::Market, Limit::Matches) {
+        while taker.open > 0 && self.would_trade(taker) {
+            let price = self.best_price(locate, resting).expect("it crosses");
+            let (low, high) = self.moving_band(locate);
+            if !fill_or_kill && (price < low || price > high) {
+                self.pause(locate, price.clamp(low, high));
+                break;
+            }
+            if !fill_or_kill && met == self.controls.limit(Target::Market, Limit::Matches) {
                 return Some(Cause { reason: b'Z', by: CanceledBy::MatchLimit, refused: 0 });
             }
             met += 1;
-            let resting = taker.side.opposite();
-            let price = self.best_price(taker.locate, resting).expect("it crosses");
-            let maker_ref = self.levels_of(taker.locate, resting)[&price][0];
+            let maker_ref = self.levels_of(locate, resting)[&price][0];
             let maker = self.orders[&maker_ref];
-            let quantity = maker.open.min(taker.open);
             match self.prevention(taker, &maker) {
-                Prevention::None => self.execute(maker_ref, taker_ref, taker, quantity),
+                Prevention::None => self.execute(maker_ref, taker_ref, taker),
                 Prevention::Newest => return Some(PREVENTED),
                 Prevention::Oldest => self.cancel_resting(maker_ref, PREVENTED),
                 Prevention::Both => {
@@ -190,6 +253,7 @@ impl Naive {
                     return Some(PREVENTED);
                 }
                 Prevention::Decrement => {
+                    let quantity = maker.open.min(taker.open);
                     self.reduce(maker_ref, quantity, PREVENTED);
                     taker.open -= quantity;
                     self.report_canceled(taker_ref, taker, quantity, taker.open, PREVENTED, false);
@@ -199,75 +263,44 @@ impl Naive {
         None
     }
 
-    /// One match.
-    fn execute(
-        &mut self,
-        maker_ref: OrderRef,
-        taker_ref: OrderRef,
-        taker: &mut Order,
-        quantity: u32,
-    ) {
+    /// One match of continuous trading.
+    fn execute(&mut self, maker_ref: OrderRef, taker_ref: OrderRef, taker: &mut Order) {
         let maker = self.orders.get_mut(&maker_ref).expect("an open order");
+        let quantity = taker.open.min(if maker.hidden { maker.open } else { maker.shown });
         for order in [&mut *maker, &mut *taker] {
             order.open -= quantity;
             order.executed += quantity;
         }
-        let (maker, price) = (*maker, maker.price.0);
+        maker.shown = maker.shown.saturating_sub(quantity);
+        let (maker, locate, price) = (*maker, maker.locate, maker.price.0);
+        let liquidity = if maker.hidden { b'J' } else { b'A' };
+        self.settle([(maker_ref, maker, liquidity), (taker_ref, *taker, b'R')], price, quantity);
+        self.say_traded(&maker, price, quantity, liquidity);
         if maker.open == 0 {
             self.remove(maker_ref);
+        } else if maker.shown == 0 && !maker.hidden {
+            self.next_peak(maker_ref);
         }
-        self.matches += 1;
-        self.last[taker.locate.0 as usize - 1] = Some(Price(price));
-        self.settle(&maker, taker, price, quantity);
-        self.report_executed(maker_ref, &maker, price, quantity, b'A');
-        self.report_executed(taker_ref, taker, price, quantity, b'R');
+        self.last[locate.0 as usize - 1] = Some(Price(price));
+        self.count_in_window(locate, price);
+        self.trigger(locate, price);
     }
 
-    fn report_executed(
-        &mut self,
-        order_ref: OrderRef,
-        order: &Order,
-        price: u32,
-        quantity: u32,
-        liquidity: u8,
-    ) {
-        let match_number = MatchNumber(self.matches);
-        self.report(
-            order.session,
-            Executed {
-                order_ref,
-                match_number,
-                urn: order.urn,
+    /// Tells the feed of the last match of a resting order, unless its report does.
+    pub(super) fn say_traded(&mut self, after: &Order, price: u32, quantity: u32, liquidity: u8) {
+        if !after.is_plain() && quantity > 0 {
+            self.say(Traded {
+                order_ref: if after.hidden { OrderRef(0) } else { after.rank },
+                match_number: MatchNumber(self.matches),
+                symbol: self.symbol(after.locate),
                 quantity: Quantity(quantity),
                 price: Price(price),
-                leaves: Quantity(order.open),
-                locate: order.locate,
-                account: order.account,
-                side: order.side,
+                leaves: Quantity(after.shown),
+                locate: after.locate,
+                side: if after.hidden { Side::Buy } else { after.side },
                 liquidity,
-                capacity: if self.rules.long_records() { order.capacity } else { 0 },
-                zero: 0,
-                fee: 0,
-            },
-        );
-    }
-
-    /// Cash goes from buyer to seller, shares from seller to buyer.
-    fn settle(&mut self, one: &Order, other: &Order, price: u32, quantity: u32) {
-        let (buyer, seller) = if one.side == Side::Buy { (one, other) } else { (other, one) };
-        let index = one.locate.0 as usize - 1;
-        let cash = u64::from(price) * u64::from(quantity);
-        let shares = u64::from(quantity);
-
-        let account = &mut self.accounts[buyer.account.0 as usize];
-        account.cash -= cash;
-        account.shares[index] += shares;
-        account.executed[index] += shares;
-
-        let account = &mut self.accounts[seller.account.0 as usize];
-        account.shares[index] -= shares;
-        account.cash += cash;
-        account.executed[index] += shares;
+            });
+        }
     }
 
     /// Price step at `price`.
@@ -282,8 +315,14 @@ impl Naive {
         tick
     }
 
+    /// The nearest admitted prices that are not above, and not below `price`.
+    pub(super) fn valid_around(&self, locate: Locate, price: u32) -> [u32; 2] {
+        let tick = self.tick_at(locate, price);
+        [price - price % tick, price.next_multiple_of(tick)]
+    }
+
     /// Admitted prices from 0 up to `price`, which is one, without it.
-    fn prices_below(&self, locate: Locate, price: u32) -> u32 {
+    pub(super) fn prices_below(&self, locate: Locate, price: u32) -> u32 {
         let borders = self.genesis.tick_ranges.iter().filter(|range| range.locate == locate);
         let borders = borders.map(|range| range.from.0).skip(1).filter(|&from| from < price);
         let (mut count, mut from) = (0, 0);
@@ -299,8 +338,12 @@ impl Naive {
     pub(super) fn has_page(&self, locate: Locate, price: u32) -> bool {
         let page_of = |price: u32| self.prices_below(locate, price) / PAGE_TICKS;
         let page = page_of(price);
-        let prices = self.books[locate.0 as usize - 1].iter().flat_map(|levels| levels.keys());
-        let used: BTreeSet<u32> = prices.map(|&price| page_of(price)).collect();
+        // Hidden orders need no page, and they stand last at their price.
+        let shown = |side| {
+            let levels = self.levels_of(locate, side).iter();
+            levels.filter(|(_, queue)| !self.orders[&queue[0]].hidden).map(|(&price, _)| price)
+        };
+        let used: BTreeSet<u32> = shown(Side::Buy).chain(shown(Side::Sell)).map(page_of).collect();
         if used.contains(&page) {
             return true;
         }
@@ -309,9 +352,8 @@ impl Naive {
             pool = pool.min(ADDED_POOL);
         }
         let left = pool - used.len();
-        let near = [Side::Buy, Side::Sell].into_iter().any(|side| {
-            self.best_price(locate, side).is_some_and(|best| page_of(best).abs_diff(page) <= NEAR)
-        });
+        let best = [shown(Side::Buy).next_back(), shown(Side::Sell).next()];
+        let near = best.into_iter().flatten().any(|best| page_of(best).abs_diff(page) <= NEAR);
         if near || pool <= SMALL_POOL { left >= 1 } else { left > NEAR_PAGES_KEPT }
     }
 }

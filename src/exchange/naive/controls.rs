@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::order::{No, Pricing};
+use super::order::{No, Pricing, barred};
 use super::{Naive, Order};
 use crate::exchange::act::*;
 use crate::exchange::event::{Barred, Shown};
+use crate::exchange::genesis::SymbolSpec;
 use crate::types::*;
 
 /// Everything that is in force beside the lists of Genesis. `bool` in a key: it is the member's own.
@@ -74,6 +75,10 @@ impl Naive {
         self.today.symbols[locate.0 as usize - 1].symbol
     }
 
+    pub(super) fn spec(&self, locate: Locate) -> &SymbolSpec {
+        &self.today.symbols[locate.0 as usize - 1]
+    }
+
     pub(super) fn account_slot(&self, name: AccountName) -> Option<AccountSlot> {
         let at = self.today.accounts.iter().position(|spec| spec.name == name)?;
         Some(AccountSlot(at as u16))
@@ -121,10 +126,11 @@ impl Naive {
         }
     }
 
-    /// The code of the halt that keeps a symbol from trading: its own, or else the market's.
+    /// The code of the halt that keeps a symbol from trading: its own, or else the market's, or else a breaker's.
     pub(super) fn halt_of(&self, locate: Locate) -> Option<Alpha<4>> {
         let halts = &self.controls.halts;
-        halts.get(&Target::Symbol(self.symbol(locate))).or(halts.get(&Target::Market)).copied()
+        let of_act = halts.get(&Target::Symbol(self.symbol(locate))).or(halts.get(&Target::Market));
+        of_act.copied().or(self.breaker.code())
     }
 
     pub(super) fn is_disabled(&self, session: SessionSlot, account: AccountSlot) -> bool {
@@ -146,18 +152,29 @@ impl Naive {
         self.controls.value(Target::Symbol(self.symbol(locate)), limit, false) as u32
     }
 
-    /// Makes the band again. It is rounded away from the reference price.
+    /// The prices that lie `percent` around `middle`, rounded away from it, but not beyond `low` and `high`.
+    pub(super) fn band(
+        &self,
+        locate: Locate,
+        (low, high): (u32, u32),
+        middle: u32,
+        percent: u32,
+    ) -> (u32, u32) {
+        let (middle, percent) = (u64::from(middle.clamp(low, high)), u64::from(percent));
+        let whole = u64::from(WHOLE);
+        let below = (middle * whole.saturating_sub(percent) / whole) as u32;
+        let above = (middle * (whole + percent)).div_ceil(whole).min(high.into()) as u32;
+        (low.max(self.valid_around(locate, below)[0]), self.valid_around(locate, above)[1])
+    }
+
+    /// Makes the day's band again.
     pub(super) fn make_band(&mut self, locate: Locate) {
-        let (mut low, mut high) = self.outermost(locate);
-        let percent = u64::from(self.of_symbol(locate, Limit::Band));
-        if percent > 0 {
-            let middle = u64::from(self.of_symbol(locate, Limit::Reference).clamp(low, high));
-            let whole = u64::from(WHOLE);
-            let below = (middle * whole.saturating_sub(percent) / whole) as u32;
-            let above = (middle * (whole + percent)).div_ceil(whole).min(high.into()) as u32;
-            low = low.max(below - below % self.tick_at(locate, below));
-            high = above.next_multiple_of(self.tick_at(locate, above));
-        }
+        let (outermost, reference) =
+            (self.outermost(locate), self.of_symbol(locate, Limit::Reference));
+        let (low, high) = match self.of_symbol(locate, Limit::Band) {
+            0 => outermost,
+            percent => self.band(locate, outermost, reference, percent),
+        };
         let spec = &mut self.today.symbols[locate.0 as usize - 1];
         (spec.price_min, spec.price_max) = (Price(low), Price(high));
     }
@@ -168,11 +185,9 @@ impl Naive {
         &self,
         order: &Order,
         pricing: Pricing,
-        rests: bool,
         without: Option<OrderRef>,
     ) -> Result<Pricing, No> {
         use RejectReason as R;
-        let barred = |reason, cause| Err(No { reason, barred: Some(cause) });
         let controls = &self.controls;
         let firm = Target::Firm(self.firm_of_account(order.account));
         let both = [self.account_target(order.account), firm];
@@ -196,6 +211,14 @@ impl Naive {
             (Some((low, _)), Pricing::Market(price), Side::Sell) => Pricing::Market(price.max(low)),
             _ => pricing,
         };
+        let pricing = match pricing {
+            Pricing::Market(price) if order.rests() => {
+                let (lowest, highest) = self.book_prices[order.locate.0 as usize - 1];
+                let [down, up] = self.valid_around(order.locate, price.clamp(lowest, highest));
+                Pricing::Market(if order.side == Side::Buy { down } else { up })
+            }
+            _ => pricing,
+        };
         // A sum over all orders is made only where there is a limit.
         let is_above = |target, limit, used: &dyn Fn() -> u64| {
             let most = controls.limit(target, limit);
@@ -203,7 +226,7 @@ impl Naive {
         };
         for target in both {
             let with_it = || self.orders_open(target, without) + 1;
-            if rests && is_above(target, Limit::OpenOrders, &with_it) {
+            if order.rests() && is_above(target, Limit::OpenOrders, &with_it) {
                 return barred(R::AggregateExposure, Barred::OpenOrders);
             }
         }
@@ -240,7 +263,12 @@ impl Naive {
     }
 
     /// Shares of a symbol that a firm or an account has executed today or has open.
-    fn shares_counted(&self, target: Target, locate: Locate, without: Option<OrderRef>) -> u64 {
+    pub(super) fn shares_counted(
+        &self,
+        target: Target,
+        locate: Locate,
+        without: Option<OrderRef>,
+    ) -> u64 {
         let all = (0..self.accounts.len() as u16).map(AccountSlot);
         let own = all.filter(|&slot| {
             [self.account_target(slot), Target::Firm(self.firm_of_account(slot))].contains(&target)

@@ -1,9 +1,11 @@
 //! Whether a deed can be done now: the table "Deeds" of `acts.md`, each row from left to right.
 
 use super::Naive;
+use super::order::QUANTITY_END;
 use super::sweep::Asker;
 use crate::exchange::act::Refusal::*;
 use crate::exchange::act::*;
+use crate::exchange::command::{Mode, Phase};
 use crate::exchange::genesis::TOTAL_MAX;
 use crate::types::*;
 
@@ -90,7 +92,10 @@ impl Naive {
 
     /// Row 9 of an act: names, values and spare places.
     pub(super) fn check_deed(&self, deed: &Deed) -> Verdict {
-        let is_halted = |target| self.controls.halts.contains_key(&target);
+        let is_halted = |target| {
+            self.controls.halts.contains_key(&target)
+                || (target == Target::Market && self.breaker.halts)
+        };
         let check_haltable = |target| {
             self.check_known(target)?;
             refuse_if(!matches!(target, Target::Market | Target::Symbol(_)), WrongTarget)
@@ -161,9 +166,6 @@ impl Naive {
                 refuse_if(own && self.controls.blocks.contains(&(firm, false)), BlockedByVenue)
             }
             Deed::Cancel { target } | Deed::Show { target } => self.check_known(target),
-            Deed::Call { .. } | Deed::Uncross { .. } | Deed::Breaker { .. } | Deed::Bust { .. } => {
-                Err(Refusal::NoAuctions)
-            }
             Deed::NewKey { user, .. } | Deed::Disconnect { user } => {
                 self.check_known(Target::Session(user))
             }
@@ -183,6 +185,26 @@ impl Naive {
             Deed::Dividend { symbol, per_share } => {
                 self.check_known(Target::Symbol(symbol))?;
                 refuse_if(per_share > Price::MAX, BadValue)
+            }
+            Deed::Call { symbol } | Deed::Uncross { symbol } => {
+                self.check_known(Target::Symbol(symbol))
+            }
+            Deed::Breaker { level } => refuse_if(level == 0 || level > 3, BadValue),
+            Deed::Bust { symbol, price, quantity, buyer, seller, .. } => {
+                self.check_known(Target::Symbol(symbol))?;
+                for party in [buyer, seller] {
+                    let both = [Target::Account(party.account), Target::Session(party.user)];
+                    both.into_iter().try_for_each(|target| self.check_known(target))?;
+                    refuse_if(self.firm_of(both[0]) != self.firm_of(both[1]), OtherFirm)?;
+                }
+                refuse_if(price.0 == 0 || price > Price::MAX, BadValue)?;
+                refuse_if(quantity.0 == 0 || quantity.0 >= QUANTITY_END, BadValue)?;
+                let most = i128::from(Price::MAX.0) * i128::from(QUANTITY_END) / 10;
+                let fees = [buyer.fee, seller.fee].map(i128::from);
+                refuse_if(
+                    fees.iter().any(|fee| fee.abs() > most) || fees[0] + fees[1] < 0,
+                    BadValue,
+                )
             }
             Deed::Close {} | Deed::Approve { .. } | Deed::Decline { .. } => Ok(()),
         }
@@ -221,7 +243,7 @@ impl Naive {
         refuse_if(limit == PriceMax && (off_tick || price < min), OffTick)
     }
 
-    /// Row 11 of an act: money, room for a sweep, the login.
+    /// Row 11 of an act: money, room for a sweep, the login, calls, breakers and busts.
     pub(super) fn check_possible(&self, member: FirmName, deed: &Deed) -> Verdict {
         match *deed {
             Deed::Deposit { symbol, amount, .. } => {
@@ -242,6 +264,21 @@ impl Naive {
                 let slot = self.session_slot(user).expect("it is known");
                 refuse_if(!self.state_of(slot).bound, NotLoggedIn)
             }
+            Deed::Call { symbol } | Deed::Uncross { symbol } => {
+                let locate = self.locate(symbol).expect("it is known");
+                refuse_if(self.genesis.trading.auctions.is_none(), NoAuctions)?;
+                refuse_if(self.phase != Phase::Open, NotOpen)?;
+                if matches!(deed, Deed::Call { .. }) {
+                    return refuse_if(self.call(locate).is_some(), InCall);
+                }
+                refuse_if(self.call(locate).is_none() || self.is_uncrossing(locate), NoCall)?;
+                refuse_if(self.halt_of(locate).is_some() || self.mode != Mode::Normal, Halted)
+            }
+            Deed::Breaker { level } => {
+                refuse_if(self.genesis.trading.breakers.is_none(), NoBreakers)?;
+                refuse_if(level <= self.breaker.level, LevelReached)
+            }
+            Deed::Bust { .. } => self.check_bust(deed),
             _ => Ok(()),
         }
     }

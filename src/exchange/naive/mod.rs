@@ -11,9 +11,14 @@
 //! which arena slot an order gets (it is part of the reference) and when the price pages run out.
 
 mod act;
+mod auction;
+mod band;
 mod book;
+mod call;
 mod controls;
 mod judge;
+mod kinds;
+mod money;
 mod order;
 mod session;
 mod sweep;
@@ -34,6 +39,9 @@ use crate::types::*;
 /// Orders that one command may cancel; the rest goes on in Continue commands.
 const MASS_CANCEL_MAX: usize = 256;
 
+/// In ns.
+const SECOND: u64 = 1_000_000_000;
+
 /// How far the day has come.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Day {
@@ -47,7 +55,7 @@ enum Day {
     Over,
 }
 
-/// One open order. It rests in its book, at the price and in the queue that its reference tells.
+/// One open order. It rests in its book, unless it waits as a stop or for an auction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Order {
     session: SessionSlot,
@@ -55,6 +63,7 @@ struct Order {
     account: AccountSlot,
     locate: Locate,
     side: Side,
+    /// Its limit; of a market order, the protection price.
     price: Price,
     open: u32,
     /// Executed so far, in this order and in those that it replaced.
@@ -63,6 +72,37 @@ struct Order {
     cross: u8,
     /// Its flags, of which those for post-only and prevention count; 0 in a day without them.
     flags: u8,
+    cl_ord_id: ClOrdId,
+    tif: u8,
+    market: bool,
+    hidden: bool,
+    /// Its reference on the feed, and its place in a queue.
+    rank: OrderRef,
+    /// Shares that the feed has of it.
+    shown: u32,
+    /// Open shares with which it, or its last replace, was accepted.
+    entered: u32,
+    /// This and the next three are 0 where it has none.
+    peak: u32,
+    stop: u32,
+    expires: u64,
+    last_date: u32,
+    /// Number of the match that has triggered the stop; 0 = none has.
+    triggered: u64,
+    /// It was a stop, and has entered.
+    was_stop: bool,
+    /// The mass cancel that goes on has passed over it.
+    passed: bool,
+}
+
+/// What a symbol has beside its orders.
+#[derive(Clone, Default)]
+struct Market {
+    call: Option<call::Call>,
+    /// Of the moving band; 0 = none yet.
+    middle: u32,
+    /// The matches of the window: number of the part, and price.
+    window: Vec<(u64, u32)>,
 }
 
 /// What an account owns; how much of it is held follows from its open orders.
@@ -83,6 +123,12 @@ struct Cause {
     by: CanceledBy,
     /// Reason of the replace that was refused, 0 without one.
     refused: u16,
+}
+
+impl Cause {
+    fn by_terms(reason: u8) -> Cause {
+        Cause { reason, by: CanceledBy::Terms, refused: 0 }
+    }
 }
 
 /// One session's day.
@@ -111,7 +157,7 @@ impl Session {
     };
 }
 
-/// Resting orders of a side by price, oldest first.
+/// Shown and hidden orders of a side by price, in the order in which they trade.
 type Levels = BTreeMap<u32, VecDeque<OrderRef>>;
 
 /// The naive exchange.
@@ -142,6 +188,12 @@ pub struct Naive {
     received: Nanos,
     /// By locate - 1, then by side.
     books: Vec<[Levels; 2]>,
+    /// By locate - 1.
+    markets: Vec<Market>,
+    breaker: band::Breaker,
+    /// Times of the command being applied, and of the last Tick, ns.
+    now: u64,
+    ticked: u64,
     accounts: Vec<Account>,
     sessions: Vec<Session>,
     /// Every open order, oldest first: references count up.
@@ -190,6 +242,10 @@ impl Naive {
             genesis_left: genesis.encode().len(),
             received: Nanos(0),
             books: vec![Default::default(); symbols],
+            markets: vec![Market::default(); symbols],
+            breaker: band::Breaker::default(),
+            now: 0,
+            ticked: 0,
             accounts: accounts.collect(),
             sessions: vec![Session::NEW; genesis.sessions.len()],
             orders: BTreeMap::new(),
@@ -210,6 +266,7 @@ impl Naive {
         for reference in &genesis.references {
             let key = (Target::Symbol(naive.symbol(reference.locate)), Limit::Reference, false);
             naive.controls.set_limit(key, reference.price.0.into());
+            naive.center(reference.locate, reference.price.0);
         }
         for band in &genesis.admin.bands {
             let key = (Target::Symbol(naive.symbol(band.locate)), Limit::Band, false);
@@ -229,12 +286,12 @@ impl Naive {
         sink: &mut impl EventSink,
     ) {
         self.seq = seq;
-        self.received = Nanos(0);
+        (self.now, self.received) = (time.0, Nanos(0));
         match (self.day, command) {
             (Day::New, Command::Genesis(bytes)) => {
                 self.genesis_left -= bytes.len();
                 if self.genesis_left == 0 {
-                    self.second = time.0 / 1_000_000_000;
+                    self.second = time.0 / SECOND;
                     self.on_genesis();
                 }
             }
@@ -246,7 +303,7 @@ impl Naive {
                 self.received = head.received;
                 self.on_message(head, body, origin);
             }
-            (Day::Running, Command::Tick) => self.on_tick(time),
+            (Day::Running, Command::Tick) => self.on_tick(),
             (Day::Running, Command::Login(login)) => self.on_login(login),
             (Day::Running, Command::Logoff(logoff)) => self.on_logoff(logoff),
             (Day::Running, Command::SessionDown(down)) => self.on_session_down(down),
@@ -296,30 +353,42 @@ impl Naive {
         }
         self.locates().for_each(|locate| self.say_state(locate));
         self.say(System { code: b'S', zero: [0; 7] });
+        self.say_breaker_levels();
         for slot in self.slots() {
             self.report(slot, SessionMark { code: b'S', zero: [0; 7] });
         }
+        self.genesis.trading.lasting.carried.clone().iter().for_each(|order| self.carry(order));
     }
 
-    fn on_tick(&mut self, time: Nanos) {
-        let second = time.0 / 1_000_000_000;
-        if self.rules.clock_events() && second > self.second {
+    fn on_tick(&mut self) {
+        let second = self.now / SECOND;
+        let is_first = self.rules.clock_events() && second > self.second;
+        if is_first {
             self.second = second;
-            self.say(Clock { second: Nanos(second * 1_000_000_000) });
+            self.say(Clock { second: Nanos(second * SECOND) });
         }
+        self.move_bands();
+        self.ticked = self.now;
+        self.watch_index();
+        self.watch_calls(is_first);
+        self.step_all();
     }
 
     fn on_phase(&mut self, phase: Phase) {
-        if self.controls.closed {
+        let is_call = matches!(phase, Phase::OpeningCall | Phase::ClosingCall);
+        if self.controls.closed || (is_call && self.genesis.trading.auctions.is_none()) {
             return;
         }
-        self.phase = phase;
+        let before = std::mem::replace(&mut self.phase, phase);
         if phase == Phase::Open && !self.said_open {
             self.said_open = true;
             self.say(System { code: b'Q', zero: [0; 7] });
         }
         if phase == Phase::Closed {
             self.say_close();
+        }
+        if phase != before {
+            self.follow_phase();
         }
     }
 
@@ -336,12 +405,16 @@ impl Naive {
             return;
         }
         let (locate, symbol) = (m.locate, self.symbol(m.locate));
+        let was_halted = self.halt_of(locate).is_some();
         if m.state == b'H' {
             self.controls.halts.insert(Target::Symbol(symbol), m.reason);
         } else {
             self.controls.halts.remove(&Target::Symbol(symbol));
         }
-        if self.halt_of(locate).is_none() && self.mode == Mode::Normal {
+        if was_halted {
+            self.reopen(locate);
+        }
+        if self.feed_state(locate).0 == b'T' {
             self.say(TradingAction { locate, state: b'T', zero: 0, reason: m.reason, symbol });
         } else {
             self.say_state(locate);
@@ -360,19 +433,32 @@ impl Naive {
         }
     }
 
-    /// The state of a symbol, by its halt or else by the exchange's mode.
-    fn say_state(&mut self, locate: Locate) {
-        let (state, reason) = match (self.halt_of(locate), self.mode) {
+    /// The state of a symbol and its reason: by its halt, or else by the exchange's mode, or else by its call.
+    fn feed_state(&self, locate: Locate) -> (u8, Alpha<4>) {
+        match (self.halt_of(locate), self.mode) {
             (Some(code), _) => (b'H', code),
+            (None, Mode::Normal) if self.call(locate).is_some() => (b'Q', Alpha::BLANK),
             (None, Mode::Normal) => (b'T', Alpha::BLANK),
             (None, Mode::CancelOnly) => (b'P', Alpha(*b"O1  ")),
             (None, Mode::Halt) => (b'H', Alpha(*b"O1  ")),
-        };
+        }
+    }
+
+    fn say_state(&mut self, locate: Locate) {
+        let (state, reason) = self.feed_state(locate);
         self.say(TradingAction { locate, state, zero: 0, reason, symbol: self.symbol(locate) });
     }
 
     fn slots(&self) -> impl Iterator<Item = SessionSlot> + use<> {
         (0..self.sessions.len() as u16).map(SessionSlot)
+    }
+
+    fn market(&self, locate: Locate) -> &Market {
+        &self.markets[locate.0 as usize - 1]
+    }
+
+    fn market_mut(&mut self, locate: Locate) -> &mut Market {
+        &mut self.markets[locate.0 as usize - 1]
     }
 
     fn state_of(&self, slot: SessionSlot) -> &Session {
@@ -385,55 +471,55 @@ impl Naive {
 
     /// An event addressed to nobody.
     fn say(&mut self, body: impl Into<EventBody>) {
-        self.emit(NO_SESSION, body.into());
+        self.emit(NO_SESSION, body.into(), false);
     }
 
     /// An event addressed to a session.
     fn report(&mut self, slot: SessionSlot, body: impl Into<EventBody>) {
-        self.emit(slot, body.into());
+        self.emit(slot, body.into(), false);
     }
 
-    /// Numbers an event by the table in event.rs.
-    fn emit(&mut self, session: SessionSlot, body: EventBody) {
+    /// Numbers an event by the table in event.rs. `public` decides where the event does not tell if it is on the feed.
+    fn emit(&mut self, session: SessionSlot, body: EventBody, public: bool) {
+        use EventBody as E;
         let (is_report, on_feed) = match &body {
-            EventBody::System(_) | EventBody::Directory(_) | EventBody::TradingAction(_) => {
-                (false, true)
-            }
-            EventBody::SessionMark(_) => (true, false),
-            EventBody::LoggedIn(_) | EventBody::SessionEnded(_) | EventBody::Applied(_) => {
-                (false, false)
-            }
-            EventBody::Accepted(e) => (true, e.on_book == 1),
-            EventBody::Executed(e) => (true, e.liquidity == b'A'),
-            EventBody::Rested(_) => (false, true),
-            EventBody::Canceled(e) => (true, e.was_resting == 1),
-            EventBody::Replaced(_) => (true, true),
-            EventBody::Rejected(_)
-            | EventBody::NotApplied(_)
-            | EventBody::QueryResponse(_)
-            | EventBody::CancelRefused(_) => (true, false),
-            EventBody::Clock(_)
-            | EventBody::ClientId(_)
-            | EventBody::KeyName(_)
-            | EventBody::ActReason(_)
-            | EventBody::Proposed(_)
-            | EventBody::Enacted(_)
-            | EventBody::Acted(_)
-            | EventBody::Shown(_)
-            | EventBody::Looked(_)
-            | EventBody::Swept(_) => (false, false),
-            EventBody::MassCanceled(_) | EventBody::EntrySwitched(_) => (true, false),
-            EventBody::Conditioned(_)
-            | EventBody::Restated(_)
-            | EventBody::Withdrawn(_)
-            | EventBody::Traded(_)
-            | EventBody::Crossed(_)
-            | EventBody::Imbalance(_)
-            | EventBody::Collars(_)
-            | EventBody::BreakerLevels(_)
-            | EventBody::BreakerReached(_)
-            | EventBody::Broken(_)
-            | EventBody::Lacking(_) => (false, false),
+            E::System(_)
+            | E::Directory(_)
+            | E::TradingAction(_)
+            | E::Rested(_)
+            | E::Withdrawn(_)
+            | E::Traded(_)
+            | E::Crossed(_)
+            | E::Imbalance(_)
+            | E::Collars(_)
+            | E::BreakerLevels(_)
+            | E::BreakerReached(_) => (false, true),
+            E::Accepted(e) => (true, e.on_book == 1),
+            E::Canceled(e) => (true, e.was_resting == 1),
+            E::Executed(_) | E::Replaced(_) | E::Broken(_) => (true, public),
+            E::SessionMark(_)
+            | E::Rejected(_)
+            | E::NotApplied(_)
+            | E::QueryResponse(_)
+            | E::CancelRefused(_)
+            | E::MassCanceled(_)
+            | E::EntrySwitched(_)
+            | E::Restated(_) => (true, false),
+            E::LoggedIn(_)
+            | E::SessionEnded(_)
+            | E::Applied(_)
+            | E::Clock(_)
+            | E::ClientId(_)
+            | E::KeyName(_)
+            | E::ActReason(_)
+            | E::Proposed(_)
+            | E::Enacted(_)
+            | E::Acted(_)
+            | E::Shown(_)
+            | E::Looked(_)
+            | E::Swept(_)
+            | E::Conditioned(_)
+            | E::Lacking(_) => (false, false),
         };
         let mut head = EventHead {
             command: self.seq,

@@ -1,18 +1,14 @@
 //! Orders: new, replace and cancel, with every check in the order in which it is answered.
 
-use super::{Cause, Naive, Order};
+use super::kinds::{TIF_DAY, TIF_IOC, Way};
+use super::{Cause, Naive, Order, SECOND};
 use crate::exchange::act::Limit;
 use crate::exchange::command::*;
-use crate::exchange::event::{Accepted, Barred, CancelRefused, CanceledBy, Replaced, Rested};
-use crate::exchange::genesis::SymbolSpec;
+use crate::exchange::event::{Accepted, Barred, CancelRefused, CanceledBy, Replaced};
 use crate::types::*;
 
 /// Order quantities stay below this.
-const QUANTITY_END: u32 = 1_000_000;
-/// Time in force: day.
-const TIF_DAY: u8 = b'0';
-/// Time in force: immediate or cancel.
-const TIF_IOC: u8 = b'3';
+pub(super) const QUANTITY_END: u32 = 1_000_000;
 
 /// What kind of order it is, as far as its price decides.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,72 +22,96 @@ pub(super) enum Pricing {
 }
 
 /// Why an order is refused.
+#[derive(Clone, Copy)]
 pub(super) struct No {
-    pub reason: RejectReason,
+    pub reason: u16,
     pub barred: Option<Barred>,
 }
 
 impl From<RejectReason> for No {
     fn from(reason: RejectReason) -> No {
-        No { reason, barred: None }
+        No { reason: reason as u16, barred: None }
     }
 }
 
-/// A new order that has passed all checks, or the new half of a replace.
-struct Incoming {
-    order: Order,
-    pricing: Pricing,
-    tif: u8,
-    fill_or_kill: bool,
+pub(super) fn barred<T>(reason: RejectReason, cause: Barred) -> Result<T, No> {
+    Err(No { reason: reason as u16, barred: Some(cause) })
+}
+
+/// The minimum quantity of an order; 0 = none.
+fn minimum(m: &Enter) -> u32 {
+    if m.flags & FLAG_MIN_QUANTITY != 0 { m.min_quantity.0 } else { 0 }
 }
 
 impl Naive {
-    pub(super) fn on_enter(&mut self, slot: SessionSlot, m: &Enter) {
+    pub(super) fn on_enter(&mut self, slot: SessionSlot, m: &Enter, with: Conditions) {
         if !self.consume(slot, m.urn) {
             return;
         }
-        match self.check_enter(slot, m) {
-            Err(No { reason, barred }) => {
-                self.reject_enter(slot, m, self.code(reason, [m.iso, m.cross, m.tif]), barred);
-            }
-            Ok(incoming) => {
-                let order_ref = self.take_ref();
-                let order = incoming.order;
-                let on_book = self.rests_at_once(&incoming) as u8;
-                self.report(
-                    slot,
-                    Accepted {
-                        order_ref,
-                        urn: m.urn,
-                        quantity: m.quantity,
-                        price: Price(m.price as u32),
-                        locate: order.locate,
-                        account: order.account,
-                        symbol: m.symbol,
-                        cl_ord_id: m.cl_ord_id,
-                        side: order.side,
-                        tif: m.tif,
-                        display: m.display,
-                        capacity: m.capacity,
-                        iso: m.iso,
-                        cross: m.cross,
-                        state: b'L',
-                        on_book,
-                        flags: m.flags,
-                        zero: 0,
-                        account_name: m.account,
-                        min_quantity: m.min_quantity,
-                        received: self.received,
-                    },
-                );
-                self.work(order_ref, incoming);
+        let checked = self.check_open(slot, m.symbol);
+        match checked.and_then(|()| self.check_enter(slot, m, with, Way::New)) {
+            Err(No { reason, barred }) => self.reject_enter(slot, m, reason, barred),
+            Ok(mut order) => {
+                order.rank = self.take_ref();
+                let on_book = order.is_plain() && self.rests_at_once(&order);
+                self.say_conditions(&order, OrderRef(0));
+                self.report_accepted(&order, m, with, on_book);
+                self.work_and_step(order, minimum(m) != 0, on_book);
             }
         }
     }
 
-    fn check_enter(&self, slot: SessionSlot, m: &Enter) -> Result<Incoming, No> {
+    pub(super) fn report_accepted(
+        &mut self,
+        order: &Order,
+        m: &Enter,
+        with: Conditions,
+        on_book: bool,
+    ) {
+        let (echo, min_quantity) = with.echo().unwrap_or((0, m.min_quantity));
+        self.report(
+            order.session,
+            Accepted {
+                order_ref: order.rank,
+                urn: m.urn,
+                quantity: m.quantity,
+                price: Price(m.price as u32),
+                locate: order.locate,
+                account: order.account,
+                symbol: m.symbol,
+                cl_ord_id: m.cl_ord_id,
+                side: order.side,
+                tif: m.tif,
+                display: m.display,
+                capacity: m.capacity,
+                iso: m.iso,
+                cross: m.cross,
+                state: b'L',
+                on_book: on_book as u8,
+                flags: m.flags | echo,
+                zero: 0,
+                account_name: m.account,
+                min_quantity,
+                received: self.received,
+            },
+        );
+    }
+
+    /// True when the phase lets a symbol take orders.
+    fn phase_admits(&self, locate: Option<Locate>) -> bool {
+        match self.phase {
+            Phase::Open | Phase::OpeningCall | Phase::ClosingCall => true,
+            Phase::Closed => {
+                !self.controls.closed && locate.is_some_and(|l| self.call(l).is_some())
+            }
+            Phase::PreOpen => false,
+        }
+    }
+
+    /// Checks 1 to 3b.
+    fn check_open(&self, slot: SessionSlot, symbol: Symbol) -> Result<(), No> {
         use RejectReason as R;
-        if self.phase != Phase::Open || self.is_entry_closed(slot) {
+        if !self.phase_admits(self.locate(symbol)) || self.is_entry_closed(slot) {
             return Err(R::DestinationClosed.into());
         }
         match self.mode {
@@ -99,92 +119,143 @@ impl Naive {
             Mode::CancelOnly => return Err(R::CancelsOnly.into()),
             Mode::Halt => return Err(R::Halted.into()),
         }
-        let index = self.today.symbols.iter().position(|s| s.symbol == m.symbol);
-        let index = index.ok_or(R::Symbol)?;
-        let locate = Locate(index as u16 + 1);
+        let locate = self.locate(symbol).ok_or(R::Symbol)?;
         if self.halt_of(locate).is_some() {
             return Err(R::Halted.into());
         }
-        let side = Side::from_letter(m.side).ok_or(R::Side)?;
-        if !self.is_display(m.display) {
+        if self.is_uncrossing(locate) { barred(R::Halted, Barred::Uncrossing) } else { Ok(()) }
+    }
+
+    /// The order that a message asks for, unchecked. It has the session's account in the place of an unknown one.
+    pub(super) fn order_of(
+        &self,
+        slot: SessionSlot,
+        m: &Enter,
+        with: Conditions,
+    ) -> Result<Order, No> {
+        let (trading, session) = (&self.genesis.trading, &self.today.sessions[slot.0 as usize]);
+        let latest = trading.lasting.date + trading.lasting.days;
+        Ok(Order {
+            session: slot,
+            urn: m.urn,
+            account: self.check_account(slot, m).unwrap_or(session.default_account),
+            locate: self.locate(m.symbol).ok_or(RejectReason::Symbol)?,
+            side: Side::from_letter(m.side).ok_or(RejectReason::Side)?,
+            price: Price(m.price as u32),
+            open: m.quantity.0,
+            executed: 0,
+            capacity: m.capacity,
+            cross: m.cross,
+            flags: if self.rules.acts() { m.flags } else { 0 },
+            cl_ord_id: m.cl_ord_id,
+            tif: m.tif,
+            market: m.price == u64::from(Price::MARKET.0),
+            hidden: m.display == b'N' && trading.hidden,
+            rank: OrderRef(0),
+            shown: 0,
+            entered: m.quantity.0,
+            peak: with.peak.0,
+            stop: with.stop.0,
+            expires: if m.tif == GOOD_TILL_TIME {
+                self.now + u64::from(with.until) * SECOND
+            } else {
+                0
+            },
+            last_date: match (m.tif, with.until) {
+                (GOOD_TILL_CANCELED, 0) => latest,
+                (GOOD_TILL_CANCELED, date) => date,
+                _ => 0,
+            },
+            triggered: 0,
+            was_stop: false,
+            passed: false,
+        })
+    }
+
+    /// Checks 4 to 14.
+    pub(super) fn check_enter(
+        &self,
+        slot: SessionSlot,
+        m: &Enter,
+        with: Conditions,
+        way: Way,
+    ) -> Result<Order, No> {
+        use RejectReason as R;
+        let order = self.order_of(slot, m, with)?;
+        if !order.hidden && !self.is_display(m.display) {
             return Err(R::Display.into());
         }
         if !matches!(m.capacity, b'A' | b'P' | b'R' | b'O') {
             return Err(R::Other.into());
         }
-        if m.iso != b'N' || m.cross != b'N' || !matches!(m.tif, TIF_DAY | TIF_IOC) {
-            return Err(R::OrderType.into());
-        }
-        let spec = self.today.symbols[index];
-        let quantity = m.quantity.0;
-        if quantity == 0 || quantity >= QUANTITY_END || !quantity.is_multiple_of(spec.lot) {
+        self.check_offered(m.iso == b'N', 0x0008)?;
+        self.check_kind_offered(&order, with.until)?;
+        let (quantity, lot) = (order.open, self.spec(order.locate).lot);
+        if quantity == 0 || quantity >= QUANTITY_END || !quantity.is_multiple_of(lot) {
             return Err(R::Quantity.into());
         }
-        let minimum = if m.flags & FLAG_MIN_QUANTITY != 0 { m.min_quantity.0 } else { 0 };
-        if minimum != 0 && (m.tif != TIF_IOC || minimum != quantity) {
-            return Err(R::OrderType.into());
-        }
-        let pricing = self.check_price(&spec, locate, side, m.price, m.tif)?;
-        let account = self.check_account(slot, m)?;
-        let mut order = Order {
-            session: slot,
-            urn: m.urn,
-            account,
-            locate,
-            side,
-            price: Price(0),
-            open: quantity,
-            executed: 0,
-            capacity: m.capacity,
-            cross: m.cross,
-            flags: if self.rules.acts() { m.flags } else { 0 },
-        };
-        let pricing = self.check_controls(&order, pricing, m.tif == TIF_DAY, None)?;
-        self.check_limits(account, locate, side, quantity, pricing, None)?;
-        if m.tif == TIF_DAY && self.orders.len() == self.genesis.capacities.orders_max as usize {
-            return Err(R::ProcessingError.into());
-        }
-        self.check_capacity(locate, pricing, m.tif)?;
-        order.price = Price(pricing.limit());
-        Ok(Incoming { order, pricing, tif: m.tif, fill_or_kill: minimum != 0 })
+        let fill_or_kill = minimum(m) != 0;
+        self.check_offered(!fill_or_kill || (m.tif == TIF_IOC && minimum(m) == quantity), 0x000D)?;
+        self.check_kind(&order, fill_or_kill, way)?;
+        self.check_conditions(&order, with.until, way)?;
+        let pricing = self.check_price(&order, m.price)?;
+        self.check_account(slot, m)?;
+        let order = self.check_means(order, pricing, None)?;
+        if self.has_room(&order) { Ok(order) } else { Err(R::ProcessingError.into()) }
     }
 
-    fn check_price(
-        &self,
-        spec: &SymbolSpec,
-        locate: Locate,
-        side: Side,
-        price: u64,
-        tif: u8,
-    ) -> Result<Pricing, RejectReason> {
-        let band = spec.price_min.0..=spec.price_max.0;
-        if price == u64::from(Price::MARKET.0) {
-            if tif != TIF_IOC {
-                return Err(RejectReason::Price);
-            }
-            let Some(best) = self.best_price(locate, side.opposite()) else {
-                return Ok(Pricing::MarketAlone);
-            };
-            let limit = match side {
-                Side::Buy => best.saturating_add(spec.protection).min(*band.end()),
-                Side::Sell => best.saturating_sub(spec.protection).max(*band.start()),
-            };
-            return Ok(Pricing::Market(limit));
+    /// Version 1 said "order type" of whatever is not offered.
+    pub(super) fn check_offered(&self, offered: bool, code: u16) -> Result<(), No> {
+        let reason =
+            if self.rules.standard_codes() { code } else { RejectReason::OrderType as u16 };
+        if offered { Ok(()) } else { Err(No { reason, barred: None }) }
+    }
+
+    fn check_price(&self, order: &Order, price: u64) -> Result<Pricing, RejectReason> {
+        if !order.market {
+            return self.check_limit_price(order.locate, price).map(Pricing::Limit);
         }
+        let spec = self.spec(order.locate);
+        let (low, high) = (spec.price_min.0, spec.price_max.0);
+        if order.is_for_auction() {
+            return Ok(Pricing::Market(if order.side == Side::Buy { high } else { low }));
+        }
+        let from = match order.stop {
+            0 if order.tif != TIF_IOC => return Err(RejectReason::Price),
+            0 => self.best_price(order.locate, order.side.opposite()),
+            stop => Some(stop),
+        };
+        let Some(from) = from else { return Ok(Pricing::MarketAlone) };
+        Ok(Pricing::Market(match order.side {
+            Side::Buy => from.saturating_add(spec.protection).min(high),
+            Side::Sell => from.saturating_sub(spec.protection).max(low),
+        }))
+    }
+
+    /// Checks 10b and 10c.
+    pub(super) fn check_limit_price(
+        &self,
+        locate: Locate,
+        price: u64,
+    ) -> Result<u32, RejectReason> {
         if price == 0 || price > u64::from(Price::MAX.0) {
             return Err(RejectReason::Price);
         }
-        let price = price as u32;
+        let (price, spec) = (price as u32, self.spec(locate));
         if !price.is_multiple_of(self.tick_at(locate, price)) {
             return Err(RejectReason::Price);
         }
-        if !band.contains(&price) {
+        if !(spec.price_min.0..=spec.price_max.0).contains(&price) {
             return Err(RejectReason::FatFinger);
         }
-        Ok(Pricing::Limit(price))
+        Ok(price)
     }
 
-    fn check_account(&self, slot: SessionSlot, m: &Enter) -> Result<AccountSlot, RejectReason> {
+    pub(super) fn check_account(
+        &self,
+        slot: SessionSlot,
+        m: &Enter,
+    ) -> Result<AccountSlot, RejectReason> {
         let session = &self.today.sessions[slot.0 as usize];
         if m.flags & FLAG_ACCOUNT == 0 {
             return Ok(session.default_account);
@@ -196,37 +267,43 @@ impl Naive {
         }
     }
 
-    /// Limits and funds of an account, were the order `without` not there.
-    fn check_limits(
+    /// Controls, limits, funds, price page and reference. The old order of a replace, `without`, counts only for the
+    /// page. Returns the order with its limit.
+    fn check_means(
         &self,
-        account: AccountSlot,
-        locate: Locate,
-        side: Side,
-        quantity: u32,
+        order: Order,
         pricing: Pricing,
         without: Option<OrderRef>,
-    ) -> Result<(), RejectReason> {
-        let target = self.account_target(account);
+    ) -> Result<Order, No> {
+        let pricing = self.check_controls(&order, pricing, without)?;
+        let order = Order { price: Price(pricing.limit()), ..order };
+        self.check_limits(&order, without)?;
+        let needs_page = order.rests() && order.is_in_book() && !order.hidden;
+        if (needs_page && !self.has_page(order.locate, order.price.0))
+            || self.refs_issued == u32::MAX
+        {
+            return Err(RejectReason::ProcessingError.into());
+        }
+        Ok(order)
+    }
+
+    /// Limits and funds of an account, were the order `without` not there.
+    fn check_limits(&self, order: &Order, without: Option<OrderRef>) -> Result<(), RejectReason> {
+        let Order { account, locate, .. } = *order;
+        let (target, quantity) = (self.account_target(account), u64::from(order.open));
         let over = |amount: u64, limit| amount > self.controls.limit(target, limit);
-        let cost = match pricing {
-            Pricing::MarketAlone => None,
-            Pricing::Limit(price) | Pricing::Market(price) => {
-                Some(u64::from(price) * u64::from(quantity))
-            }
-        };
-        if over(u64::from(quantity), Limit::OrderQuantity) {
+        if over(quantity, Limit::OrderQuantity) {
             return Err(RejectReason::SharesThreshold);
         }
-        if cost.is_some_and(|cost| over(cost, Limit::OrderNotional)) {
+        if over(u64::from(order.price.0) * quantity, Limit::OrderNotional) {
             return Err(RejectReason::MaxNotional);
         }
-        let counted = self.day_shares(account, locate, without);
-        if over(counted + u64::from(quantity), Limit::DayShares) {
+        if over(self.day_shares(account, locate, without) + quantity, Limit::DayShares) {
             return Err(RejectReason::VolumeLimit);
         }
-        let enough = match side {
-            Side::Buy => cost.is_none_or(|cost| self.cash_free(account, without) >= cost),
-            Side::Sell => self.shares_free(account, locate, without) >= u64::from(quantity),
+        let enough = match order.side {
+            Side::Buy => self.cash_free(account, without) >= self.cash_held(order),
+            Side::Sell => self.shares_free(account, locate, without) >= quantity,
         };
         if enough { Ok(()) } else { Err(RejectReason::AggregateExposure) }
     }
@@ -247,58 +324,52 @@ impl Naive {
         executed + open.sum::<u64>()
     }
 
-    /// Price page and reference; the old order of a replace still stands in its place.
-    fn check_capacity(
-        &self,
-        locate: Locate,
-        pricing: Pricing,
-        tif: u8,
-    ) -> Result<(), RejectReason> {
-        let no_page = tif == TIF_DAY && !self.has_page(locate, pricing.limit());
-        if no_page || self.refs_issued == u32::MAX {
-            return Err(RejectReason::ProcessingError);
-        }
-        Ok(())
-    }
-
     /// True when all of the order rests without trading.
-    fn rests_at_once(&self, incoming: &Incoming) -> bool {
-        let o = &incoming.order;
-        incoming.tif == TIF_DAY && !self.crosses(o.locate, o.side, o.price.0)
+    pub(super) fn rests_at_once(&self, order: &Order) -> bool {
+        order.rests() && !self.would_trade(order)
     }
 
-    /// Trades an order that was just accepted, then rests it or cancels what is left.
-    fn work(&mut self, order_ref: OrderRef, incoming: Incoming) {
-        let on_book = self.rests_at_once(&incoming);
-        let Incoming { mut order, pricing, tif, fill_or_kill } = incoming;
-        let by_terms = |reason| Some(Cause { reason, by: CanceledBy::Terms, refused: 0 });
-        let crosses = self.crosses(order.locate, order.side, order.price.0);
-        let stopped = if crosses && order.flags & FLAG_POST_ONLY != 0 {
-            by_terms(b'G')
+    /// Works an order that was just accepted. A step for its symbol follows a match or a pause.
+    fn work_and_step(&mut self, order: Order, fill_or_kill: bool, on_book: bool) {
+        let before = (self.matches, self.call(order.locate));
+        self.work(order.rank, order, fill_or_kill, on_book);
+        if before != (self.matches, self.call(order.locate)) {
+            self.step_one(order.locate);
+        }
+    }
+
+    /// Trades an incoming order, then rests it or cancels what is left. `on_book`: the feed has it already.
+    pub(super) fn work(
+        &mut self,
+        order_ref: OrderRef,
+        mut order: Order,
+        fill_or_kill: bool,
+        on_book: bool,
+    ) {
+        let executed_before = order.executed;
+        let stopped = if self.would_trade(&order) && order.flags & FLAG_POST_ONLY != 0 {
+            Some(Cause::by_terms(b'G'))
         } else if fill_or_kill && !self.would_fill(&order) {
-            by_terms(b'I')
+            Some(Cause::by_terms(b'I'))
         } else {
-            self.trade(order_ref, &mut order)
+            self.trade(order_ref, &mut order, fill_or_kill)
         };
-        let immediate = by_terms(if matches!(pricing, Pricing::Limit(_)) { b'I' } else { b'K' });
+        let immediate = Cause::by_terms(if order.market { b'K' } else { b'I' });
+        let stays = order.rests() && !(order.market && order.was_stop);
         if order.open == 0 {
             self.give_back(order_ref);
-        } else if let Some(cause) = stopped.or(immediate.filter(|_| tif == TIF_IOC)) {
+        } else if let Some(cause) = stopped.or((!stays).then_some(immediate)) {
             self.give_back(order_ref);
             self.report_canceled(order_ref, &order, order.open, 0, cause, false);
         } else {
+            order.shown = match order.peak {
+                _ if order.hidden || !order.is_in_book() => 0,
+                0 => order.open,
+                peak => order.open.min(peak - (order.executed - executed_before) % peak),
+            };
             self.rest(order_ref, order);
             if !on_book {
-                let symbol = self.today.symbols[order.locate.0 as usize - 1].symbol;
-                self.say(Rested {
-                    order_ref,
-                    price: order.price,
-                    quantity: Quantity(order.open),
-                    symbol,
-                    locate: order.locate,
-                    side: order.side,
-                    zero: 0,
-                });
+                self.say_rested(&order);
             }
         }
     }
@@ -310,7 +381,7 @@ impl Naive {
         if wanted >= order.open {
             return;
         }
-        if self.mode == Mode::Halt {
+        if self.refuses_cancels(order.locate) {
             return self.report(slot, CancelRefused { urn: m.urn });
         }
         self.reduce(order_ref, order.open - wanted, by_client(0));
@@ -326,7 +397,8 @@ impl Naive {
             self.reject_replace(slot, m, &old, RejectReason::DestinationClosed.into());
             return;
         }
-        if self.phase != Phase::Open || self.halt_of(old.locate).is_some() {
+        let is_halted = self.halt_of(old.locate).is_some();
+        if !self.phase_admits(Some(old.locate)) || is_halted || self.is_uncrossing(old.locate) {
             self.reject_replace(slot, m, &old, RejectReason::ReplaceNotAllowed.into());
             return;
         }
@@ -339,64 +411,44 @@ impl Naive {
             return;
         }
         if self.is_disabled(slot, old.account) {
-            let no = No { reason: RejectReason::FirmNotAuthorised, barred: Some(Barred::Disabled) };
+            let no =
+                No { barred: Some(Barred::Disabled), ..RejectReason::FirmNotAuthorised.into() };
             return self.reject_replace(slot, m, &old, no);
         }
-        let incoming = match self.check_replace(old_ref, m) {
-            Ok(incoming) => incoming,
-            Err(No { reason, .. }) => {
-                let reason = self.code(reason, [m.iso, b'N', m.tif]);
-                self.cancel_resting(old_ref, by_client(reason));
-                return;
-            }
+        let mut order = match self.check_replace(old_ref, m) {
+            Ok(order) => order,
+            Err(no) => return self.cancel_resting(old_ref, by_client(no.reason)),
         };
         self.consume(slot, m.urn);
         self.remove(old_ref);
-        let order_ref = self.take_ref();
-        let order = incoming.order;
-        let on_book = self.rests_at_once(&incoming) as u8;
-        self.report(
-            slot,
-            Replaced {
-                old_ref,
-                order_ref,
-                old_urn: m.old_urn,
-                urn: m.urn,
-                quantity: Quantity(order.open),
-                price: Price(m.price as u32),
-                locate: order.locate,
-                account: order.account,
-                symbol: self.today.symbols[order.locate.0 as usize - 1].symbol,
-                cl_ord_id: m.cl_ord_id,
-                side: order.side,
-                tif: m.tif,
-                display: m.display,
-                capacity: order.capacity,
-                iso: m.iso,
-                cross: order.cross,
-                state: b'L',
-                on_book,
-                zero: [0; 2],
-                received: self.received,
-            },
-        );
-        self.work(order_ref, incoming);
-    }
-
-    /// What the client hears. Version 1 said "order type" of whatever is not offered.
-    fn code(&self, reason: RejectReason, [iso, cross, tif]: [u8; 3]) -> u16 {
-        if reason != RejectReason::OrderType || !self.rules.standard_codes() {
-            return reason as u16;
-        }
-        if iso != b'N' {
-            0x0008
-        } else if cross != b'N' {
-            0x0014
-        } else if tif != TIF_DAY && tif != TIF_IOC {
-            0x000F
-        } else {
-            0x000D
-        }
+        self.say_withdrawn(&old, 0);
+        order.rank = self.take_ref();
+        let on_book = old.is_plain() && self.rests_at_once(&order);
+        self.say_conditions(&order, OrderRef(0));
+        let replaced = Replaced {
+            old_ref,
+            order_ref: order.rank,
+            old_urn: m.old_urn,
+            urn: m.urn,
+            quantity: Quantity(order.open),
+            price: Price(m.price as u32),
+            locate: order.locate,
+            account: order.account,
+            symbol: self.symbol(order.locate),
+            cl_ord_id: m.cl_ord_id,
+            side: order.side,
+            tif: m.tif,
+            display: m.display,
+            capacity: order.capacity,
+            iso: m.iso,
+            cross: order.cross,
+            state: b'L',
+            on_book: on_book as u8,
+            zero: [0; 2],
+            received: self.received,
+        };
+        self.emit(slot, replaced.into(), old.is_plain());
+        self.work_and_step(order, false, on_book);
     }
 
     /// Hidden orders came into version 1 by mistake: they were shown.
@@ -406,29 +458,34 @@ impl Naive {
 
     /// The new half of a replace. To the client it does not show which check fails: the answer is always
     /// Canceled.
-    fn check_replace(&self, old_ref: OrderRef, m: &Replace) -> Result<Incoming, No> {
+    fn check_replace(&self, old_ref: OrderRef, m: &Replace) -> Result<Order, No> {
         use RejectReason as R;
         let old = self.orders[&old_ref];
-        let spec = self.today.symbols[old.locate.0 as usize - 1];
-        if !self.is_display(m.display) {
+        if if old.hidden { m.display != b'N' } else { !self.is_display(m.display) } {
             return Err(R::Display.into());
         }
-        if m.iso != b'N' || !matches!(m.tif, TIF_DAY | TIF_IOC) {
-            return Err(R::OrderType.into());
-        }
+        self.check_offered(m.iso == b'N', 0x0008)?;
+        let are_short = [m.tif, old.tif].iter().all(|tif| [TIF_DAY, TIF_IOC].contains(tif));
+        self.check_offered(m.tif == old.tif || are_short, 0x000F)?;
         let total = m.quantity.0;
         let open = total.saturating_sub(old.executed);
-        if total >= QUANTITY_END || open == 0 || !open.is_multiple_of(spec.lot) {
+        if total >= QUANTITY_END || open == 0 || !open.is_multiple_of(self.spec(old.locate).lot) {
             return Err(R::Quantity.into());
         }
-        let pricing = self.check_price(&spec, old.locate, old.side, m.price, m.tif)?;
-        let without = Some(old_ref);
-        let pricing =
-            self.check_controls(&Order { open, ..old }, pricing, m.tif == TIF_DAY, without)?;
-        self.check_limits(old.account, old.locate, old.side, open, pricing, without)?;
-        self.check_capacity(old.locate, pricing, m.tif)?;
-        let order = Order { urn: m.urn, price: Price(pricing.limit()), open, ..old };
-        Ok(Incoming { order, pricing, tif: m.tif, fill_or_kill: false })
+        let order = Order {
+            urn: m.urn,
+            open,
+            cl_ord_id: m.cl_ord_id,
+            tif: m.tif,
+            market: m.price == u64::from(Price::MARKET.0),
+            shown: 0,
+            entered: open,
+            was_stop: false,
+            ..old
+        };
+        self.check_kind(&order, false, Way::Replace)?;
+        let pricing = self.check_price(&order, m.price)?;
+        self.check_means(order, pricing, Some(old_ref))
     }
 }
 
@@ -438,7 +495,7 @@ fn by_client(refused: u16) -> Cause {
 }
 
 impl Pricing {
-    /// Price up to which it trades; 0, and not used, for a market order that stands alone.
+    /// Price up to which it trades; 0, so that it costs nothing, for a market order that stands alone.
     pub(super) fn limit(self) -> u32 {
         match self {
             Pricing::Limit(price) | Pricing::Market(price) => price,

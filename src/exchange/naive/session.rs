@@ -43,6 +43,7 @@ impl Naive {
 
     fn say_origin(&mut self, session: SessionSlot, body: &MessageBody, origin: &Origin) {
         let (MessageBody::Enter(Enter { urn, .. })
+        | MessageBody::EnterWith(Enter { urn, .. }, _)
         | MessageBody::Replace(Replace { urn, .. })
         | MessageBody::Unparsed(Unparsed { urn, .. })) = *body
         else {
@@ -77,21 +78,25 @@ impl Naive {
         let ok = head.verdict == Verdict::Ok as u8;
         let throttled = head.verdict == Verdict::Throttled as u8;
         match body {
-            MessageBody::Enter(m) if ok => self.on_enter(slot, m),
+            MessageBody::Enter(m) if ok => self.on_enter(slot, m, Conditions::NONE),
+            MessageBody::EnterWith(..) if !self.rules.acts() => {
+                self.not_applied(slot, head.client_seq, 1)
+            }
+            MessageBody::EnterWith(m, with) if ok => self.on_enter(slot, m, *with),
             MessageBody::Replace(m) if ok => self.on_replace(slot, m),
             MessageBody::Cancel(m) if ok || throttled => self.on_cancel(slot, m),
             MessageBody::Query if ok => {
                 let next_urn = self.next_urn(slot);
                 self.report(slot, event::QueryResponse { next_urn });
             }
-            MessageBody::Enter(m) if throttled => {
+            MessageBody::Enter(m) | MessageBody::EnterWith(m, _) if throttled => {
                 if self.consume(slot, m.urn) {
                     self.reject_enter(slot, m, RejectReason::PortRate as u16, None);
                 }
             }
             MessageBody::Replace(m) if throttled => {
                 if let Some(old) = self.find(slot, m.old_urn) {
-                    if self.mode == Mode::Halt {
+                    if self.refuses_cancels(self.orders[&old].locate) {
                         self.report(slot, event::CancelRefused { urn: m.old_urn });
                     } else {
                         let by = event::CanceledBy::Throttle;
@@ -199,7 +204,7 @@ impl Naive {
             side: order.side.letter(),
             capacity: order.capacity,
             barred: no.barred.map_or(0, |cause| cause as u8),
-            ..self.rejected(m.urn, m.cl_ord_id, no.reason as u16)
+            ..self.rejected(m.urn, m.cl_ord_id, no.reason)
         };
         self.report(slot, rejected);
     }
@@ -264,6 +269,7 @@ impl Naive {
         if self.state_of(slot).cancel_on_disconnect && !self.closing.contains(&slot) {
             self.closing.push_back(slot);
             self.cancel_some(Some(slot));
+            self.start_over(slot);
         }
     }
 
@@ -276,9 +282,9 @@ impl Naive {
 
     /// Cancels up to [`MASS_CANCEL_MAX`] orders, of `only` that session or else of those that wait,
     /// first come first; a session without orders waits no longer.
-    /// In a halt nothing is canceled.
+    /// In a halt and in an auction nothing is canceled.
     fn cancel_some(&mut self, only: Option<SessionSlot>) {
-        if self.mode == Mode::Halt {
+        if self.mass_cancels_wait() {
             if let Some(slot) = only
                 && self.orders_of(slot).is_empty()
             {
@@ -292,17 +298,40 @@ impl Naive {
         };
         let mut left = MASS_CANCEL_MAX;
         for slot in waiting {
-            for order in self.orders_of(slot).into_iter().take(left) {
+            for order in self.not_passed(slot).into_iter().take(left) {
                 let by = event::CanceledBy::Disconnect;
                 let cause = Cause { reason: CancelReason::System as u8, by, refused: 0 };
-                self.cancel_resting(order, cause);
+                self.cancel_or_pass(order, cause, |order| order.tif == GOOD_TILL_CANCELED);
                 left -= 1;
             }
-            if !self.orders_of(slot).is_empty() {
+            if !self.not_passed(slot).is_empty() {
                 return;
             }
             self.closing.retain(|&s| s != slot);
+            self.start_over(slot);
         }
+    }
+
+    /// Forgets which orders of a session were passed over.
+    fn start_over(&mut self, slot: SessionSlot) {
+        self.orders.values_mut().for_each(|order| order.passed &= order.session != slot);
+    }
+
+    fn cancel_or_pass(
+        &mut self,
+        order_ref: OrderRef,
+        cause: Cause,
+        stays: impl Fn(&Order) -> bool,
+    ) {
+        match self.orders.get_mut(&order_ref) {
+            Some(order) if stays(order) => order.passed = true,
+            _ => self.cancel_resting(order_ref, cause),
+        }
+    }
+
+    /// Open orders of a session that its mass cancel has not come to, oldest first.
+    fn not_passed(&self, slot: SessionSlot) -> Vec<OrderRef> {
+        self.refs_where(|order| order.session == slot && !order.passed)
     }
 
     /// True while the session's mass cancel is not done.
@@ -312,16 +341,18 @@ impl Naive {
 
     /// True when the engine has to issue Continue.
     pub fn continue_wanted(&self) -> bool {
-        let waits = !self.closing.is_empty() || !self.sweeps.is_empty();
+        let waits = !self.closing.is_empty() || !self.sweeps.is_empty() || self.has_steps();
         self.day == Day::Ending || (waits && self.mode != Mode::Halt)
     }
 
     pub(super) fn on_continue(&mut self) {
         if self.day == Day::Ending {
-            self.expire_some();
-        } else if !self.closing.is_empty() {
+            return if self.is_any_uncrossing() { self.step_all() } else { self.expire_some() };
+        }
+        self.step_all();
+        if !self.closing.is_empty() {
             self.cancel_some(None);
-        } else if self.mode != Mode::Halt {
+        } else if !self.mass_cancels_wait() {
             self.sweep_on();
         }
     }
@@ -331,16 +362,21 @@ impl Naive {
         // What a disconnected session still had open expires with all the rest.
         self.closing.clear();
         self.sweeps.clear();
-        self.expire_some();
+        self.slots().for_each(|slot| self.start_over(slot));
+        self.phase = Phase::Closed;
+        if !self.is_any_uncrossing() {
+            self.expire_some();
+        }
     }
 
     /// Expires up to [`MASS_CANCEL_MAX`] orders, by session and age; with none left, ends the day.
     fn expire_some(&mut self) {
-        let all: Vec<OrderRef> = self.slots().flat_map(|slot| self.orders_of(slot)).collect();
+        let all: Vec<OrderRef> = self.slots().flat_map(|slot| self.not_passed(slot)).collect();
+        let date = self.genesis.trading.lasting.date;
         for &order in all.iter().take(MASS_CANCEL_MAX) {
             let by = event::CanceledBy::EndOfDay;
             let reason = if self.rules.standard_codes() { b'T' } else { b'E' };
-            self.cancel_resting(order, Cause { reason, by, refused: 0 });
+            self.cancel_or_pass(order, Cause { reason, by, refused: 0 }, |o| o.last_date > date);
         }
         if all.len() > MASS_CANCEL_MAX {
             return;
@@ -361,6 +397,11 @@ impl Naive {
 
     /// Open orders of a session, oldest first.
     pub(super) fn orders_of(&self, slot: SessionSlot) -> Vec<OrderRef> {
-        self.orders.iter().filter(|(_, o)| o.session == slot).map(|(r, _)| *r).collect()
+        self.refs_where(|order| order.session == slot)
+    }
+
+    /// The open orders of which something is true, oldest first.
+    pub(super) fn refs_where(&self, is_true: impl Fn(&Order) -> bool) -> Vec<OrderRef> {
+        self.orders.iter().filter(|(_, order)| is_true(order)).map(|(r, _)| *r).collect()
     }
 }

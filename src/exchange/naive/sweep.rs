@@ -3,7 +3,7 @@
 use super::controls::mark;
 use super::{Cause, Naive};
 use crate::exchange::act::{FirmName, Target};
-use crate::exchange::command::{MassCancel, Mode, SwitchEntry};
+use crate::exchange::command::{MassCancel, SwitchEntry};
 use crate::exchange::event::{CanceledBy, EntrySwitched, MassCanceled, Swept};
 use crate::types::*;
 
@@ -122,7 +122,7 @@ impl Naive {
         }
         let number = self.seq;
         let sweep = Sweep { asker, number, request, targets, side, sessions, behind: 0, count: 0 };
-        let left = if self.mode == Mode::Halt { Some(sweep) } else { self.step(sweep) };
+        let left = if self.mass_cancels_wait() { Some(sweep) } else { self.step(sweep) };
         let Some(sweep) = left else { return };
         self.sweeps.push(sweep);
         self.sweeps.sort_by_key(|sweep| sweep.asker != Asker::Operator);

@@ -41,14 +41,14 @@ impl Naive {
         halts.chain(blocks).chain(unverified).chain(restrictions).collect()
     }
 
-    /// Best price and its shares, bid then offer; none for an unknown symbol.
+    /// Best shown price and its shares, bid then offer; none for an unknown symbol.
     pub fn best(&self, locate: Locate) -> [Option<(Price, u64)>; 2] {
         [Side::Buy, Side::Sell].map(|side| {
             self.levels(locate, side).first().map(|level| (level.price, level.quantity))
         })
     }
 
-    /// Levels of a side, best first; none for an unknown symbol.
+    /// Shown levels of a side, best first; none for an unknown symbol.
     pub fn levels(&self, locate: Locate, side: Side) -> Vec<LevelView> {
         let mut levels: Vec<LevelView> = Vec::new();
         for order in self.orders(locate, side) {
@@ -63,7 +63,7 @@ impl Naive {
         levels
     }
 
-    /// Resting orders of a side in the order in which they would trade; none for an unknown symbol.
+    /// What the feed has of a side, in the order in which it would trade; none for an unknown symbol.
     pub fn orders(&self, locate: Locate, side: Side) -> Vec<OrderView> {
         if locate.0 == 0 || locate.0 as usize > self.books.len() {
             return Vec::new();
@@ -73,7 +73,29 @@ impl Naive {
             Side::Buy => levels.values().rev().flatten().copied().collect(),
             Side::Sell => levels.values().flatten().copied().collect(),
         };
-        refs.into_iter().map(|order_ref| view_of(order_ref, &self.orders[&order_ref])).collect()
+        let shown = refs.iter().map(|order_ref| &self.orders[order_ref]).filter(|o| !o.hidden);
+        shown.map(|o| OrderView { open: Quantity(o.shown), ..view_of(o.rank, o) }).collect()
+    }
+
+    /// Every open order with all its shares, by reference.
+    pub fn open_views(&self) -> Vec<OrderView> {
+        self.orders.iter().map(|(&order_ref, order)| view_of(order_ref, order)).collect()
+    }
+
+    /// The cross of a symbol's call, until its auction is complete.
+    pub fn call(&self, locate: Locate) -> Option<u8> {
+        Some(self.markets.get((locate.0 as usize).wrapping_sub(1))?.call?.cross)
+    }
+
+    /// Symbols in a call.
+    pub fn calls(&self) -> usize {
+        self.markets.iter().filter(|market| market.call.is_some()).count()
+    }
+
+    /// Shares that the accounts of a firm have executed today or have open.
+    pub fn executed_by(&self, firm: u16) -> u64 {
+        let firm = Target::Firm(self.today.firms[usize::from(firm)]);
+        self.locates().map(|locate| self.shares_counted(firm, locate, None)).sum()
     }
 
     /// An account, `None` when unknown; positions without shares are left out.
@@ -124,7 +146,7 @@ impl Naive {
             .orders
             .iter()
             .filter(|(r, o)| o.account == slot && o.side == Side::Buy && Some(**r) != without);
-        let held: u64 = buys.map(|(_, o)| o.price.times(Quantity(o.open)).0).sum();
+        let held: u64 = buys.map(|(_, o)| self.cash_held(o)).sum();
         self.accounts[slot.0 as usize].cash - held
     }
 
@@ -180,7 +202,7 @@ impl Naive {
 
         let queued: usize =
             self.books.iter().flatten().flat_map(|l| l.values()).map(|q| q.len()).sum();
-        assert_eq!(queued, self.orders.len(), "orders outside the books");
+        assert_eq!(queued, self.refs_where(Order::is_in_book).len(), "orders outside the books");
         for (i, book) in self.books.iter().enumerate() {
             let locate = Locate(i as u16 + 1);
             for side in [Side::Buy, Side::Sell] {
@@ -196,18 +218,23 @@ impl Naive {
                         let o = &self.orders[order_ref];
                         assert_eq!((o.locate, o.side, o.price.0), (locate, side, price));
                         assert!(o.open > 0, "an order without shares");
+                        assert!(o.shown <= o.open && (o.shown == 0) == o.hidden, "shown shares");
                     }
                 }
             }
-            if let [Some((bid, _)), Some((offer, _))] = self.best(locate) {
-                assert!(bid < offer, "a crossed book");
-            }
+            assert!(self.call(locate).is_some() || !self.is_crossed(locate), "a crossed book");
         }
         self.check_conserved();
         if self.day == Day::Over {
-            assert!(self.orders.is_empty(), "orders after the end of the day");
+            assert_eq!(self.orders.len(), self.lasting().len(), "orders after the end of the day");
             assert!(self.sessions.iter().all(|s| !s.bound), "a session after the end of the day");
         }
+    }
+
+    /// True when a bid, shown or hidden, is not below an offer.
+    pub(super) fn is_crossed(&self, locate: Locate) -> bool {
+        let best = self.best_price(locate, Side::Buy).zip(self.best_price(locate, Side::Sell));
+        best.is_some_and(|(bid, offer)| bid >= offer)
     }
 
     /// What all accounts together own of a symbol, or of cash.

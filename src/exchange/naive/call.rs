@@ -1,0 +1,260 @@
+//! Calls: when they begin and end. And the steps, in which symbols do what one command is too short for.
+
+use super::{Cause, Day, Naive, SECOND};
+use crate::exchange::command::{FLAG_POST_ONLY, Mode, Phase};
+use crate::exchange::event::{Collars, Imbalance};
+use crate::types::*;
+
+/// Units of a step.
+const STEP: u32 = 256;
+/// Units that it takes to find a price.
+const PRICE_UNITS: u32 = 16;
+
+/// A symbol's call, until its auction is complete.
+#[derive(Clone, Copy)]
+pub(super) struct Call {
+    pub cross: u8,
+    /// When its auction is due, ns.
+    pub end: Option<u64>,
+    pub stage: Stage,
+    /// Of a call that began with a pause.
+    pub collars: Option<Collars>,
+    /// An Imbalance is asked for.
+    pub asked: bool,
+    pub said: Option<Imbalance>,
+}
+
+/// How far a call has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    Collecting,
+    Due,
+    /// With the shares matched so far.
+    Matching {
+        price: Option<u32>,
+        volume: u64,
+    },
+    /// Crossed is said.
+    Clearing {
+        price: Option<u32>,
+    },
+}
+
+/// The next thing that a symbol has to do.
+enum Work {
+    PostOnly(OrderRef),
+    Imbalance,
+    Price,
+    Match { price: Option<u32>, volume: u64 },
+    Clear { price: Option<u32> },
+    Stop(OrderRef),
+}
+
+impl Naive {
+    pub(super) fn call_mut(&mut self, locate: Locate) -> &mut Call {
+        self.market_mut(locate).call.as_mut().expect("it is in a call")
+    }
+
+    /// True while a symbol's auction runs.
+    pub fn is_uncrossing(&self, locate: Locate) -> bool {
+        self.market(locate).call.is_some_and(|call| call.stage != Stage::Collecting)
+    }
+
+    /// True while any auction runs.
+    pub fn is_any_uncrossing(&self) -> bool {
+        self.locates().any(|locate| self.is_uncrossing(locate))
+    }
+
+    pub(super) fn refuses_cancels(&self, locate: Locate) -> bool {
+        self.mode == Mode::Halt || self.is_uncrossing(locate)
+    }
+
+    pub(super) fn mass_cancels_wait(&self) -> bool {
+        self.mode == Mode::Halt || self.is_any_uncrossing()
+    }
+
+    fn soon(&self, locate: Locate) -> u64 {
+        let auctions = self.genesis.trading.auctions.expect("a day with calls");
+        self.now + auctions.delay(self.genesis.hash_seed, self.seq, locate)
+    }
+
+    fn reopening(&self) -> u64 {
+        self.genesis.trading.auctions.map_or(0, |a| u64::from(a.reopening_seconds) * SECOND)
+    }
+
+    pub(super) fn after_reopening(&self, locate: Locate) -> u64 {
+        self.soon(locate) + self.reopening()
+    }
+
+    /// When a closing call ends once the market is closed.
+    fn closing_end(&self, locate: Locate) -> u64 {
+        if self.controls.closed { self.now } else { self.soon(locate) }
+    }
+
+    /// The caller says the symbol's state.
+    pub(super) fn begin_call(&mut self, locate: Locate, cross: u8, end: Option<u64>) {
+        let call =
+            Call { cross, end, stage: Stage::Collecting, collars: None, asked: false, said: None };
+        self.market_mut(locate).call = Some(call);
+    }
+
+    /// Begins the call that the phase gives a symbol without one, if it does.
+    pub(super) fn begin_by_phase(&mut self, locate: Locate) {
+        let on_close = self.refs_where(|order| order.locate == locate && order.cross == b'C');
+        match self.phase {
+            Phase::OpeningCall => self.begin_call(locate, b'O', None),
+            Phase::ClosingCall => self.begin_call(locate, b'C', None),
+            Phase::Closed if !on_close.is_empty() => {
+                self.begin_call(locate, b'C', Some(self.closing_end(locate)));
+            }
+            _ => {}
+        }
+    }
+
+    /// The phase has changed, or an operator has closed the market.
+    pub(super) fn follow_phase(&mut self) {
+        for locate in self.locates() {
+            if self.call(locate).is_none() {
+                self.begin_by_phase(locate);
+                if self.call(locate).is_some() {
+                    self.say_state(locate);
+                }
+            } else if !self.is_uncrossing(locate) {
+                self.change_call(locate);
+            }
+        }
+    }
+
+    /// What the phase makes of a call.
+    pub(super) fn change_call(&mut self, locate: Locate) {
+        let Call { cross, end, .. } = *self.call_mut(locate);
+        let changed = match (self.phase, cross) {
+            (Phase::OpeningCall, b'C') => (b'O', None),
+            (Phase::OpeningCall, _) => (cross, None),
+            (Phase::Open, b'O') => (b'O', Some(self.soon(locate))),
+            (Phase::Open, b'C') => (b'H', Some(self.soon(locate))),
+            (Phase::Open, _) => (cross, end.or(Some(self.soon(locate)))),
+            (Phase::ClosingCall, _) => (b'C', None),
+            (Phase::Closed, _) => (b'C', Some(self.closing_end(locate))),
+            (Phase::PreOpen, _) => (cross, end),
+        };
+        let call = self.call_mut(locate);
+        (call.cross, call.end) = changed;
+    }
+
+    /// A symbol was halted. If it no longer is, a call follows.
+    pub(super) fn reopen(&mut self, locate: Locate) {
+        if self.halt_of(locate).is_some() || self.phase != Phase::Open || self.reopening() == 0 {
+            return;
+        }
+        let later = self.after_reopening(locate);
+        match &mut self.market_mut(locate).call {
+            None => self.begin_call(locate, b'H', Some(later)),
+            Some(call) => call.end = call.end.map(|end| end.max(later)),
+        }
+    }
+
+    pub(super) fn call_by_act(&mut self, locate: Locate) {
+        self.begin_call(locate, b'H', None);
+        self.say_state(locate);
+        self.step_one(locate);
+    }
+
+    pub(super) fn uncross_by_act(&mut self, locate: Locate) {
+        let call = self.call_mut(locate);
+        (call.stage, call.collars) = (Stage::Due, None);
+        self.step_one(locate);
+    }
+
+    /// At a Tick: finds the auctions that are due, and at the first one of a second asks for the imbalances.
+    pub(super) fn watch_calls(&mut self, is_first: bool) {
+        let may_end =
+            self.mode == Mode::Normal && matches!(self.phase, Phase::Open | Phase::Closed);
+        for locate in self.locates() {
+            if self.call(locate).is_none()
+                || self.is_uncrossing(locate)
+                || self.halt_of(locate).is_some()
+            {
+                continue;
+            }
+            let now = self.now;
+            let call = self.call_mut(locate);
+            if may_end && call.end.is_some_and(|end| end <= now) {
+                call.stage = Stage::Due;
+            } else {
+                call.asked |= is_first;
+            }
+        }
+    }
+
+    fn next_work(&self, locate: Locate) -> Option<Work> {
+        let Some(call) = self.market(locate).call else {
+            let all = self.orders.iter().take_while(|_| self.genesis.trading.stops);
+            let triggered = all.filter(|(_, order)| order.locate == locate && order.triggered != 0);
+            let first = *triggered.min_by_key(|(_, order)| order.triggered)?.0;
+            let trades = self.phase == Phase::Open && self.mode == Mode::Normal;
+            return (trades && self.halt_of(locate).is_none()).then_some(Work::Stop(first));
+        };
+        let post_only = self.refs_where(|o| o.locate == locate && o.flags & FLAG_POST_ONLY != 0);
+        match call.stage {
+            _ if !post_only.is_empty() => Some(Work::PostOnly(post_only[0])),
+            _ if call.asked => Some(Work::Imbalance),
+            Stage::Collecting => None,
+            Stage::Due => Some(Work::Price),
+            Stage::Matching { price, volume } => Some(Work::Match { price, volume }),
+            Stage::Clearing { price } => Some(Work::Clear { price }),
+        }
+    }
+
+    /// The order that expires next, if its time is over.
+    fn next_expired(&self) -> Option<OrderRef> {
+        if !self.genesis.trading.good_till || self.is_any_uncrossing() {
+            return None;
+        }
+        let expired = self.refs_where(|order| order.expires != 0 && order.expires <= self.ticked);
+        expired.into_iter().min_by_key(|order_ref| self.orders[order_ref].expires)
+    }
+
+    /// True when a step for all would do something, were the mode not Halt.
+    pub(super) fn has_steps(&self) -> bool {
+        self.locates().any(|locate| self.next_work(locate).is_some())
+            || self.next_expired().is_some()
+    }
+
+    /// Does a symbol's work while there are units. Returns those that are left.
+    fn spend(&mut self, locate: Locate, mut units: u32) -> u32 {
+        while units > 0
+            && let Some(work) = self.next_work(locate)
+        {
+            let finds_price = matches!(work, Work::Imbalance | Work::Price);
+            units = units.saturating_sub(if finds_price { PRICE_UNITS } else { 1 });
+            match work {
+                Work::PostOnly(order_ref) => self.cancel_resting(order_ref, Cause::by_terms(b'G')),
+                Work::Imbalance => self.say_imbalance(locate),
+                Work::Price => self.fix_price(locate),
+                Work::Match { price, volume } => self.match_next(locate, price, volume),
+                Work::Clear { price } => self.clear_next(locate, price),
+                Work::Stop(order_ref) => self.enter_stop(order_ref),
+            }
+        }
+        units
+    }
+
+    /// One step for one symbol.
+    pub(super) fn step_one(&mut self, locate: Locate) {
+        if self.mode != Mode::Halt {
+            self.spend(locate, STEP);
+        }
+    }
+
+    /// One step for all symbols, and for expiry.
+    pub(super) fn step_all(&mut self) {
+        if self.mode == Mode::Halt && self.day != Day::Ending {
+            return;
+        }
+        for _ in 0..self.locates().fold(STEP, |units, locate| self.spend(locate, units)) {
+            let Some(order_ref) = self.next_expired() else { break };
+            self.cancel_resting(order_ref, Cause::by_terms(b'T'));
+        }
+    }
+}

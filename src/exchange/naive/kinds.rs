@@ -1,0 +1,257 @@
+//! Kinds of orders: their checks, new peaks, stops, and orders that last several days.
+
+use super::order::{No, barred};
+use super::{Cause, Naive, Order};
+use crate::exchange::command::*;
+use crate::exchange::event::{Barred, CanceledBy, Conditioned, Restated};
+use crate::exchange::genesis::Carried;
+use crate::types::*;
+
+/// Time in force: day.
+pub(super) const TIF_DAY: u8 = b'0';
+/// Time in force: immediate or cancel.
+pub(super) const TIF_IOC: u8 = b'3';
+/// Stops that wait in one symbol at most.
+const STOPS_MAX: usize = 10_000;
+/// Peaks of an iceberg at most.
+const PEAKS_MAX: u64 = 50;
+
+const NO_CAPACITY: Cause =
+    Cause { reason: b'Z', by: CanceledBy::Capacity, refused: RejectReason::ProcessingError as u16 };
+
+/// How an order comes in. Each way leaves out other checks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Way {
+    New,
+    Replace,
+    Carried,
+}
+
+impl Order {
+    pub(super) fn is_for_auction(&self) -> bool {
+        self.cross != b'N'
+    }
+
+    /// True when continuous trading can meet it.
+    pub(super) fn is_in_book(&self) -> bool {
+        self.stop == 0 && !self.is_for_auction()
+    }
+
+    pub(super) fn rests(&self) -> bool {
+        self.tif != TIF_IOC || self.is_for_auction()
+    }
+
+    /// True when its reports are on the feed too.
+    pub(super) fn is_plain(&self) -> bool {
+        self.is_in_book() && !self.hidden && self.peak == 0 && !self.was_stop
+    }
+}
+
+impl Naive {
+    /// Checks 7, but for ISO, and 7b.
+    pub(super) fn check_kind_offered(&self, order: &Order, until: u32) -> Result<(), No> {
+        let trading = &self.genesis.trading;
+        let is_call = trading.auctions.is_some() && b"OHC".contains(&order.cross);
+        self.check_offered(order.cross == b'N' || is_call, 0x0014)?;
+        let time = match order.tif {
+            TIF_DAY | TIF_IOC => until == 0,
+            GOOD_TILL_TIME => trading.good_till,
+            GOOD_TILL_CANCELED => trading.lasting.orders_max > 0,
+            _ => false,
+        };
+        let (peak, stop) = (order.peak == 0 || trading.icebergs, order.stop == 0 || trading.stops);
+        self.check_offered(time && peak && stop, 0x000F)
+    }
+
+    /// Checks 9b to 9e.
+    pub(super) fn check_kind(&self, order: &Order, fill_or_kill: bool, way: Way) -> Result<(), No> {
+        let (iceberg, stop, hidden) = (order.peak != 0, order.stop != 0, order.hidden);
+        let post_only = order.flags & FLAG_POST_ONLY != 0;
+        let lasts = order.tif != TIF_DAY && order.tif != TIF_IOC;
+        if (order.is_for_auction()
+            && (hidden || post_only || fill_or_kill || iceberg || stop || lasts))
+            || ((iceberg || stop) && (hidden || order.tif == TIF_IOC))
+            || (stop && (iceberg || post_only))
+        {
+            return barred(RejectReason::OrderType, Barred::Combination);
+        }
+        let call = self.call(order.locate);
+        if way != Way::Replace && b"OH".contains(&order.cross) && !matches!(call, Some(b'O' | b'H'))
+        {
+            return Err(No { reason: 0x0014, barred: Some(Barred::NoCall) });
+        }
+        if way != Way::Carried && call.is_some() && (post_only || !order.rests()) {
+            return barred(RejectReason::OrderType, Barred::InCall);
+        }
+        let is_small = u64::from(order.peak) * PEAKS_MAX < u64::from(order.open);
+        if iceberg && (is_small || !order.peak.is_multiple_of(self.spec(order.locate).lot)) {
+            return barred(RejectReason::Quantity, Barred::Peak);
+        }
+        Ok(())
+    }
+
+    /// Check 9f, and those of the stop price.
+    pub(super) fn check_conditions(&self, order: &Order, until: u32, way: Way) -> Result<(), No> {
+        let lasting = &self.genesis.trading.lasting;
+        let in_range = match order.tif {
+            GOOD_TILL_TIME => (1..86_400).contains(&until),
+            GOOD_TILL_CANCELED => {
+                (lasting.date..=lasting.date + lasting.days).contains(&order.last_date)
+            }
+            _ => true,
+        };
+        if !in_range {
+            return barred(RejectReason::Other, Barred::Expiry);
+        }
+        if order.stop != 0 {
+            self.check_limit_price(order.locate, order.stop.into())?;
+        }
+        let is_reached = self.last_price(order.locate).is_some_and(|last| triggers(last.0, order));
+        if is_reached && way != Way::Carried {
+            barred(RejectReason::Price, Barred::StopReached)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The counts of check 14.
+    pub(super) fn has_room(&self, order: &Order) -> bool {
+        let stops = || self.refs_where(|o| o.locate == order.locate && o.stop != 0).len();
+        let lasting = || self.refs_where(|o| o.tif == GOOD_TILL_CANCELED).len() as u32;
+        (!order.rests() || self.open_orders() < self.genesis.capacities.orders_max)
+            && (order.stop == 0 || stops() < STOPS_MAX)
+            && (order.tif != GOOD_TILL_CANCELED
+                || lasting() < self.genesis.trading.lasting.orders_max)
+    }
+
+    /// Says what Accepted or Replaced will not, unless the order is an ordinary one.
+    pub(super) fn say_conditions(&mut self, order: &Order, earlier: OrderRef) {
+        if !order.is_plain() || ![TIF_DAY, TIF_IOC].contains(&order.tif) {
+            self.say(Conditioned {
+                order_ref: order.rank,
+                earlier,
+                expires: Nanos(order.expires),
+                last_date: order.last_date,
+                peak: Quantity(order.peak),
+                stop: Price(order.stop),
+                limit: order.price,
+                urn: order.urn,
+                session: order.session,
+                zero: [0; 2],
+            });
+        }
+    }
+
+    /// Takes an order out of its place, and gives it a new rank for `quantity` shares.
+    fn restate(&mut self, order_ref: OrderRef, quantity: u32, reason: u8) -> Order {
+        let order = Order { rank: self.next_rank(order_ref), ..self.lift(order_ref) };
+        let Order { rank: shown_ref, urn, locate, .. } = order;
+        let quantity = Quantity(quantity);
+        self.report(
+            order.session,
+            Restated { order_ref, shown_ref, urn, quantity, locate, reason, zero: 0 },
+        );
+        order
+    }
+
+    /// Shows the next peak of an iceberg.
+    pub(super) fn next_peak(&mut self, order_ref: OrderRef) {
+        if self.refs_issued == u32::MAX {
+            return self.cancel_resting(order_ref, NO_CAPACITY);
+        }
+        let shown = self.orders[&order_ref].peak.min(self.orders[&order_ref].open);
+        let order = Order { shown, ..self.restate(order_ref, shown, b'R') };
+        self.rest(order_ref, order);
+        self.say_rested(&order);
+    }
+
+    /// Marks the stops that the last match, at `price`, triggers.
+    pub(super) fn trigger(&mut self, locate: Locate, price: u32) {
+        for order in self.orders.values_mut().take_while(|_| self.genesis.trading.stops) {
+            if order.locate == locate && order.triggered == 0 && triggers(price, order) {
+                order.triggered = self.matches;
+            }
+        }
+    }
+
+    /// A triggered stop enters.
+    pub(super) fn enter_stop(&mut self, order_ref: OrderRef) {
+        let Order { locate, price, open, market, .. } = self.orders[&order_ref];
+        if self.refs_issued == u32::MAX || (!market && !self.has_page(locate, price.0)) {
+            return self.cancel_resting(order_ref, NO_CAPACITY);
+        }
+        let order =
+            Order { stop: 0, triggered: 0, was_stop: true, ..self.restate(order_ref, open, b'T') };
+        self.work(order_ref, order, false, false);
+    }
+
+    /// The orders that the day would leave to the next one, by rank.
+    pub fn lasting(&self) -> Vec<Carried> {
+        let mut refs = self.refs_where(|order| order.last_date > self.genesis.trading.lasting.date);
+        refs.sort_by_key(|order_ref| self.orders[order_ref].rank);
+        let carried = |earlier| {
+            let o = self.orders[&earlier];
+            let order = Enter {
+                urn: Urn(0),
+                quantity: Quantity(o.open),
+                price: if o.market { Price::MARKET.0 } else { o.price.0 }.into(),
+                symbol: self.symbol(o.locate),
+                account: self.today.accounts[o.account.0 as usize].name,
+                min_quantity: Quantity(0),
+                cl_ord_id: o.cl_ord_id,
+                side: o.side.letter(),
+                tif: o.tif,
+                display: if o.hidden { b'N' } else { b'Y' },
+                capacity: o.capacity,
+                iso: b'N',
+                cross: o.cross,
+                flags: FLAG_ACCOUNT | o.flags & (FLAG_POST_ONLY | FLAGS_PREVENTION),
+                zero: [0; 3],
+            };
+            let conditions =
+                Conditions { peak: Quantity(o.peak), stop: Price(o.stop), until: o.last_date };
+            Carried { session: o.session, order, conditions, earlier, void: false }
+        };
+        refs.into_iter().map(carried).collect()
+    }
+
+    /// Enters an order of the day before.
+    pub(super) fn carry(&mut self, carried: &Carried) {
+        let Carried { session: slot, conditions: with, earlier, void, .. } = *carried;
+        let m = Enter { urn: Urn(self.state_of(slot).last_urn + 1), ..carried.order };
+        self.consume(slot, m.urn);
+        let checked = self.check_enter(slot, &m, with, Way::Carried);
+        let known =
+            self.order_of(slot, &m, with).ok().filter(|_| self.check_account(slot, &m).is_ok());
+        let Some(unchecked) = known else {
+            let no = checked.expect_err("a name is unknown");
+            return self.reject_enter(slot, &m, no.reason, no.barred);
+        };
+        let checked = match checked {
+            Err(no) => Err(no.reason),
+            Ok(_) if void => Err(0),
+            Ok(order) if self.would_trade(&order) && self.genesis.trading.auctions.is_none() => {
+                Err(RejectReason::Price as u16)
+            }
+            Ok(order) => Ok(order),
+        };
+        if checked.is_ok_and(|order| self.would_trade(&order)) {
+            self.begin_call(unchecked.locate, b'O', None);
+            self.say_state(unchecked.locate);
+        }
+        let order = Order { rank: self.take_ref(), ..checked.unwrap_or(unchecked) };
+        let on_book = checked.is_ok() && order.is_plain() && self.rests_at_once(&order);
+        self.say_conditions(&order, earlier);
+        self.report_accepted(&order, &m, with, on_book);
+        let Err(refused) = checked else { return self.work(order.rank, order, false, on_book) };
+        self.give_back(order.rank);
+        let cause = Cause { reason: b'Z', by: CanceledBy::Carry, refused };
+        self.report_canceled(order.rank, &order, order.open, 0, cause, false);
+    }
+}
+
+/// True when a match at `price` triggers the order.
+fn triggers(price: u32, order: &Order) -> bool {
+    order.stop != 0
+        && if order.side == Side::Buy { order.stop <= price } else { order.stop >= price }
+}

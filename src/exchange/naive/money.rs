@@ -1,0 +1,198 @@
+//! Money: fees, what a match moves between accounts, and the bust that moves it back.
+
+use super::judge::refuse_if;
+use super::{Cause, Naive, Order};
+use crate::exchange::act::{Deed, Refusal, Target};
+use crate::exchange::event::{Broken, CanceledBy, Executed, Lacking};
+use crate::exchange::fees::Schedule;
+use crate::types::*;
+
+/// Open orders of a firm at most, if a bust is to cancel some of them.
+const BUST_ORDERS_MAX: usize = 4_096;
+
+/// What an account gets of a symbol, or of cash; below 0 it gives.
+type Change = (AccountSlot, Option<Locate>, i128);
+
+impl Naive {
+    /// What `quantity` shares at `price` cost an account at the rate that `choose` takes from its schedule.
+    fn fee(
+        &self,
+        account: AccountSlot,
+        price: u32,
+        quantity: u32,
+        choose: impl Fn(&Schedule) -> i32,
+    ) -> i128 {
+        let Some(fees) = &self.genesis.trading.fees else { return 0 };
+        let firm = self.today.accounts[account.0 as usize].firm;
+        let schedule = fees.firms.get(usize::from(firm)).copied().unwrap_or(0);
+        let rate = i128::from(choose(&fees.schedules[usize::from(schedule)]));
+        let each = if fees.of_amount { price } else { 10_000 };
+        -(-rate * i128::from(each) * i128::from(quantity)).div_euclid(1_000_000)
+    }
+
+    /// Cash that a buy holds.
+    pub(super) fn cash_held(&self, order: &Order) -> u64 {
+        let highest =
+            |s: &Schedule| s.remove.max(s.add).max(s.add_large).max(s.hidden).max(s.auction);
+        let fee = self.fee(order.account, order.price.0, 1, highest);
+        (u64::from(order.price.0) + fee as u64) * u64::from(order.open)
+    }
+
+    /// Makes a match: moves shares, cash and fees, and reports it. Each side is a reference, the order as it is
+    /// afterwards, and its liquidity.
+    pub(super) fn settle(&mut self, sides: [(OrderRef, Order, u8); 2], price: u32, quantity: u32) {
+        let amount = i128::from(price) * i128::from(quantity);
+        let [one, other] = sides.map(|(_, order, liquidity)| {
+            let fee = self.fee(order.account, price, quantity, |s| match liquidity {
+                b'R' => s.remove,
+                b'A' if s.large_shares > 0 && order.entered >= s.large_shares => s.add_large,
+                b'A' => s.add,
+                b'J' => s.hidden,
+                _ => s.auction,
+            });
+            if order.side == Side::Sell { fee.min(amount) } else { fee }
+        });
+        let fees = [one.max(-other), other.max(-one)];
+        self.matches += 1;
+        let mut changes = Vec::from_iter(self.of_venue(fees[0] + fees[1]));
+        for ((order_ref, order, liquidity), fee) in sides.into_iter().zip(fees) {
+            let Order { account, locate, .. } = order;
+            let sign = if order.side == Side::Buy { 1 } else { -1 };
+            changes.push((account, Some(locate), sign * i128::from(quantity)));
+            changes.push((account, None, -sign * amount - fee));
+            self.accounts[account.0 as usize].executed[locate.0 as usize - 1] +=
+                u64::from(quantity);
+            let executed = Executed {
+                order_ref,
+                match_number: MatchNumber(self.matches),
+                urn: order.urn,
+                quantity: Quantity(quantity),
+                price: Price(price),
+                leaves: Quantity(order.open),
+                locate,
+                account,
+                side: order.side,
+                liquidity,
+                capacity: if self.rules.long_records() { order.capacity } else { 0 },
+                zero: 0,
+                fee: fee as i64,
+            };
+            self.emit(order.session, executed.into(), liquidity != b'R' && order.is_plain());
+        }
+        self.book_changes(summed(changes));
+    }
+
+    fn of_venue(&self, cash: i128) -> Option<Change> {
+        Some((self.genesis.trading.fees.as_ref()?.account, None, cash))
+    }
+
+    fn book_changes(&mut self, changes: Vec<Change>) {
+        for (account, asset, change) in changes {
+            let account = &mut self.accounts[account.0 as usize];
+            let owned = asset.map_or(&mut account.cash, |l| &mut account.shares[l.0 as usize - 1]);
+            *owned = u64::try_from(i128::from(*owned) + change)
+                .expect("nobody gives more than there is");
+        }
+    }
+
+    /// What a bust changes, in the order in which it is checked.
+    fn reversal(&self, deed: &Deed) -> Vec<Change> {
+        let Deed::Bust { symbol, price, quantity, buyer, seller, .. } = *deed else {
+            unreachable!("only of busts")
+        };
+        let [bought, sold] =
+            [buyer, seller].map(|p| self.account_slot(p.account).expect("it is known"));
+        let (locate, shares) = (self.locate(symbol), i128::from(quantity.0));
+        let amount = i128::from(price.0) * shares;
+        let mut changes = vec![
+            (bought, locate, -shares),
+            (sold, locate, shares),
+            (sold, None, i128::from(seller.fee) - amount),
+            (bought, None, i128::from(buyer.fee) + amount),
+        ];
+        changes.extend(self.of_venue(-i128::from(buyer.fee + seller.fee)));
+        summed(changes)
+    }
+
+    /// The first thing that an account does not own and would have to give for a bust.
+    pub(super) fn lacking(&self, deed: &Deed) -> Option<Lacking> {
+        self.reversal(deed).into_iter().find_map(|(slot, asset, change)| {
+            let account = &self.accounts[slot.0 as usize];
+            let left = i128::from(asset.map_or(account.cash, |l| account.shares[l.0 as usize - 1]))
+                + change;
+            let symbol = asset.map_or(Symbol::BLANK, |locate| self.symbol(locate));
+            let account = self.today.accounts[slot.0 as usize].name;
+            (left < 0).then_some(Lacking { act: self.seq, amount: -left as u64, symbol, account })
+        })
+    }
+
+    /// True when an account cannot make a change from what is free.
+    fn is_held(&self, (account, asset, change): Change) -> bool {
+        let free = match asset {
+            None => self.cash_free(account, None),
+            Some(locate) => self.shares_free(account, locate, None),
+        };
+        i128::from(free) + change < 0
+    }
+
+    pub(super) fn check_bust(&self, deed: &Deed) -> Result<(), Refusal> {
+        let Deed::Bust { number, buyer, seller, .. } = *deed else { unreachable!("only of busts") };
+        refuse_if(number.0 == 0 || number.0 > self.matches, Refusal::NoMatch)?;
+        let mut done = self.records.iter().filter(|record| record.is_done());
+        let is_same =
+            |deed| matches!(deed, Deed::Bust { number: earlier, .. } if earlier == number);
+        refuse_if(done.any(|record| is_same(record.deed)), Refusal::Busted)?;
+        let has_fees = buyer.fee != 0 || seller.fee != 0;
+        refuse_if(has_fees && self.genesis.trading.fees.is_none(), Refusal::BadValue)?;
+        refuse_if(self.lacking(deed).is_some(), Refusal::Lacks)?;
+        for change in self.reversal(deed).into_iter().filter(|&change| self.is_held(change)) {
+            let firm = Target::Firm(self.firm_of_account(change.0));
+            let orders = self.refs_where(|order| self.is_of(order, firm)).len();
+            refuse_if(orders > BUST_ORDERS_MAX || self.mass_cancels_wait(), Refusal::OrdersHold)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn bust(&mut self, deed: &Deed) {
+        let Deed::Bust { number, symbol, price, quantity, buyer, seller } = *deed else {
+            unreachable!("only of busts")
+        };
+        let changes = self.reversal(deed);
+        for &change in &changes {
+            if self.is_held(change) {
+                let mut orders = self.refs_where(|order| order.account == change.0);
+                orders.sort_by_key(|order_ref| self.orders[order_ref].session);
+                let cause = Cause { reason: b'S', by: CanceledBy::Operator, refused: 0 };
+                orders.into_iter().for_each(|order_ref| self.cancel_resting(order_ref, cause));
+            }
+        }
+        self.book_changes(changes);
+        for (party, side) in [(buyer, Side::Buy), (seller, Side::Sell)] {
+            let broken = Broken {
+                match_number: number,
+                fee: party.fee,
+                urn: party.urn,
+                quantity,
+                price,
+                locate: self.locate(symbol).expect("it is known"),
+                account: self.account_slot(party.account).expect("it is known"),
+                side,
+                zero: [0; 3],
+            };
+            let session = self.session_slot(party.user).expect("it is known");
+            self.emit(session, broken.into(), side == Side::Buy);
+        }
+    }
+}
+
+/// One change for each account and asset, in the place of its first.
+fn summed(changes: Vec<Change>) -> Vec<Change> {
+    let mut sums: Vec<Change> = Vec::new();
+    for change in changes {
+        match sums.iter_mut().find(|sum| (sum.0, sum.1) == (change.0, change.1)) {
+            Some(sum) => sum.2 += change.2,
+            None => sums.push(change),
+        }
+    }
+    sums
+}
