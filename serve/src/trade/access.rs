@@ -53,7 +53,7 @@ pub async fn authorise_secret(
 async fn admit(trading: &Trading, caller: Caller, mut request: Request, next: Next) -> Response {
     let allowance = trading.keys.count(&caller, trading.clock.now());
     let active = if request.method().is_safe() { Ok(()) } else { trading.must_be_active() };
-    let mut response = match (allowance.wait, active) {
+    let mut response = match (allowance.wait, trading.must_be_of_firm(&caller).and(active)) {
         (Some(wait), _) => ([(header::RETRY_AFTER, wait)], too_many(wait)).into_response(),
         (None, Err(problem)) => problem.into_response(),
         (None, Ok(())) => {
@@ -63,6 +63,32 @@ async fn admit(trading: &Trading, caller: Caller, mut request: Request, next: Ne
     };
     response.extensions_mut().insert::<Allowance>(allowance);
     response
+}
+
+impl Trading {
+    /// Refuses a key whose `firm` is not that of its account on this day. No file can tell for an account that an operator
+    /// has added. True when the day has the account.
+    pub(super) fn must_be_of_firm(&self, caller: &Caller) -> Result<bool, Problem> {
+        let known = self.live.read(|records| {
+            let roster = records.roster();
+            let account = &roster.accounts[usize::from(roster.account(caller.account)?.0)];
+            Some(roster.firms[usize::from(account.firm)].name)
+        });
+        let Some(firm) = known.flatten() else { return Ok(false) };
+        if firm == caller.firm {
+            return Ok(true);
+        }
+        if self.keys.is_first_fault(caller) {
+            tracing::warn!(
+                "serve.key: a key has firm {}, and its account belongs to {firm}. Its requests are refused: correct the \
+                 file and send SIGHUP",
+                caller.firm
+            );
+        }
+        let detail = "this API key is set up for another firm than that of its account: ask the operator of this service \
+                      to correct `firm` in its [[serve.key]]";
+        Err(Problem::new(StatusCode::FORBIDDEN, "wrong_firm", detail))
+    }
 }
 
 /// 429 for a key that has to wait so many seconds.

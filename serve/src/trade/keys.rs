@@ -85,6 +85,8 @@ struct Key {
     secret: Vec<u8>,
     caller: Caller,
     pace: Pace,
+    /// See [`Keys::is_first_fault`].
+    is_told: bool,
     /// See [`revoked`].
     _valid: watch::Sender<()>,
 }
@@ -105,6 +107,7 @@ impl Key {
                 valid,
             },
             pace: Pace::new(REQUESTS_PER_SECOND, BURST),
+            is_told: false,
             _valid: sender,
         }
     }
@@ -240,6 +243,13 @@ impl Keys {
                           APCA-API-SECRET-KEY";
             unauthorised("bad_secret", detail)
         })
+    }
+
+    /// True once for each key: a fault of its table is told once, however often its client asks.
+    pub fn is_first_fault(&self, caller: &Caller) -> bool {
+        self.all()
+            .get_mut(&*caller.key)
+            .is_some_and(|key| !std::mem::replace(&mut key.is_told, true))
     }
 
     /// Counts a request of `caller`. `wait` of the answer: it is one too many.

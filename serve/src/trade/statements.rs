@@ -1,10 +1,11 @@
 //! Statements: a firm's own executions, positions and cash of a day that has ended.
 //!
 //! Consumes the reports' files, on a thread aside and one piece at a time; produces CSV. Needs neither the exchange nor
-//! the day's records.
+//! the day's records, except for an account that an operator has added: only they say whose it is.
 
 use super::Trading;
 use super::keys::Caller;
+use super::refusals::no_account;
 use crate::config::Config;
 use crate::http::{NoParams, Problem, Strict};
 use crate::report::statement::{self, FILES, Statement};
@@ -15,7 +16,9 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use futures_util::stream;
+use rialto::types::AccountName;
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,6 +32,8 @@ use utoipa_axum::routes;
 pub struct Statements {
     /// `serve.data`.
     data: PathBuf,
+    /// Accounts whose firm the configuration had at the start.
+    listed: BTreeSet<AccountName>,
     /// Held while a file is read: all downloads together take one CPU at most, and take turns.
     turn: Mutex<()>,
 }
@@ -36,16 +41,8 @@ pub struct Statements {
 impl Statements {
     /// Reads no file yet.
     pub fn new(config: &Config) -> Statements {
-        Statements { data: config.data.clone(), turn: Mutex::default() }
-    }
-
-    /// The firm whose statements the caller may have.
-    fn firm_of(&self, caller: &Caller) -> Result<String, Problem> {
-        caller.firm_statements.then(|| caller.firm.text()).ok_or_else(|| {
-            let detail = "a statement has all accounts of a firm, and this API key is for one: ask the operator of \
-                          this service for a key with firm_statements = true";
-            Problem::new(StatusCode::FORBIDDEN, "no_firm_statements", detail)
-        })
+        let listed = config.exchange.accounts.iter().map(|account| account.name).collect();
+        Statements { data: config.data.clone(), listed, turn: Mutex::default() }
     }
 
     async fn aside<T: Send + 'static>(
@@ -55,6 +52,21 @@ impl Statements {
         let _turn = self.turn.lock().await;
         let read = tokio::task::spawn_blocking(read).await?;
         read.inspect_err(|error| tracing::warn!("a firm's statement cannot be read: {error}"))
+    }
+}
+
+impl Trading {
+    /// The firm whose statements the caller may have.
+    fn firm_of(&self, caller: &Caller) -> Result<String, Problem> {
+        if !caller.firm_statements {
+            let detail = "a statement has all accounts of a firm, and this API key is for one: ask the operator of \
+                          this service for a key with firm_statements = true";
+            return Err(Problem::new(StatusCode::FORBIDDEN, "no_firm_statements", detail));
+        }
+        if !self.must_be_of_firm(caller)? && !self.statements.listed.contains(&caller.account) {
+            return Err(self.read(|records| no_account(records, caller.account))?);
+        }
+        Ok(caller.firm.text())
     }
 }
 
@@ -91,7 +103,7 @@ async fn statement_days(
     _: Strict<NoParams>,
 ) -> Result<Json<StatementDays>, Problem> {
     let statements = &trading.statements;
-    let (firm, data) = (statements.firm_of(&caller)?, statements.data.clone());
+    let (firm, data) = (trading.firm_of(&caller)?, statements.data.clone());
     let days = statements.aside(move || statement::days(&data)).await.map_err(unreadable)?;
     Ok(Json(StatementDays { firm, days, files: FILES.into() }))
 }
@@ -115,7 +127,7 @@ async fn statement_file(
     _: Strict<NoParams>,
 ) -> Result<Response, Problem> {
     let statements = &trading.statements;
-    let (firm, data) = (statements.firm_of(&caller)?, statements.data.clone());
+    let (firm, data) = (trading.firm_of(&caller)?, statements.data.clone());
     // A path that is no text names no statement.
     let (day, file) = path.map(|path| path.0).unwrap_or_default();
     let opened = statements.aside(move || Statement::open(&data, &day, &file, &firm)).await;

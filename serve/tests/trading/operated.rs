@@ -120,6 +120,22 @@ fn what_is_added_during_the_day_trades_after_a_reload() {
 }
 
 #[test]
+fn a_key_with_the_wrong_firm_gets_no_statements_of_that_firm() {
+    let host = host();
+    let (account, firm, bounds) = (name("A004"), name("ALFA"), Bounds::default());
+    act(&host, Deed::AddAccount { account, firm, bounds, verified: true });
+    let key = |id, account, firm| key_of(id, account, firm) + "firm_statements = true\n";
+    let keys = [("right", "A004", "ALFA"), ("wrong", "A004", "BRVO"), ("none", "A005", "BRVO")];
+    host.reload(&keys.map(|(id, account, firm)| key(id, account, firm)).concat());
+    let code = |key, path| host.insist(key, &format!("GET {path}"), "").1["code"].clone();
+    assert_eq!(host.insist("right", "GET /v1/statements", "").1["firm"], "ALFA");
+    for path in ["/v1/statements", "/v1/statements/2026-12-23/cash.csv"] {
+        assert_eq!([code("wrong", path), code("none", path)], ["wrong_firm", "no_account"]);
+    }
+    assert_eq!(code("wrong", "/v1/account"), "wrong_firm");
+}
+
+#[test]
 fn halts_limits_and_blocks_are_named_and_end() {
     let host = host();
     let (symbol, firm) = (name("ALPH"), name("ALFA"));
