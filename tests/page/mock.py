@@ -243,6 +243,8 @@ class Mock:
         if part[0] == "limits":
             used = [{"symbol": symbol, "used": self.used_of(symbol)} for symbol in market.books]
             return 200, {"order_shares": 50000, "order_value": None, "day_shares": DAY_SHARES, "symbols": used}
+        if part[0] == "fees":
+            return 200, {"schedule": None}
         if part[0] == "executions":
             return 200, page_of("executions", [self.execution(e) for e in market.executions], "time", r)
         if part[0] == "cancel-after":

@@ -169,6 +169,7 @@ function takeStatistics(rows, states) {
       high: units(row.high), low: units(row.low), volume: row.volume,
       state: row.state ?? states?.get(row.symbol) ?? before?.state ?? "open",
       halt: row.halt, // an operator's: {reason, since}
+      call: row.call && { ...row.call, price: units(row.call.price) }, // {auction, price, volume, surplus, surplus_side}
     });
   }
   set({ statistics });
@@ -179,7 +180,7 @@ export function show(symbol, again = false) {
   const state = get();
   if (!symbol || !state.symbols.has(symbol) || (symbol === state.symbol && !again)) return;
   if (symbol !== state.symbol) {
-    const ticket = { ...state.ticket, price: "", shares: "", changing: null, result: null };
+    const ticket = { ...state.ticket, price: "", shares: "", more: null, changing: null, result: null };
     set({ symbol, book: null, trades: [], ticket, confirm: null });
     history.replaceState(null, "", `#${encodeURIComponent(symbol)}`);
     document.title = `${symbol} · ${state.venue}`;
@@ -227,10 +228,12 @@ const handlers = {
   trades(message) {
     if (message.symbol !== get().symbol) return;
     // Without a connection the page missed trades that are not told again, or a new day, whose matches count from 1.
-    const before = message.day === traded.day && message.prev <= traded.seq ? get().trades : [];
+    const kept = message.day === traded.day && message.prev <= traded.seq ? get().trades : [];
+    const before = kept.map((entry) => (message.busted?.includes(entry.match) ? { ...entry, busted: true } : entry));
     traded = { day: message.day, seq: message.seq };
     const fresh = message.trades.map((entry) => ({
-      match: entry.match, at: entry.time, price: units(entry.price), shares: entry.shares, buy: entry.aggressor === "buy",
+      match: entry.match, at: entry.time, price: units(entry.price), shares: entry.shares,
+      taker: entry.auction ? "auction" : entry.aggressor, busted: entry.busted || message.busted?.includes(entry.match),
     }));
     const known = new Set(before.map((entry) => entry.match));
     const added = fresh.filter((entry) => !known.has(entry.match)).reverse();

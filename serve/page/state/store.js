@@ -29,11 +29,13 @@ let state = {
   positions: new Map(),
   balances: null, // {cash, available, held}
   limits: null,
+  fees: null, // /v1/fees
   cancelAt: null, // time of the automatic cancel, if this page set one
   acts: new Map(), // order id -> {state: "canceling" | "canceled", at}
   answers: [], // {id, at, text}, newest first
   ticket: {
     side: "buy", type: "limit", force: "day", shares: "", price: "",
+    more: null, // see trade/kinds.js
     changing: null, // the order that is being changed
     sending: null, // the request that has no answer yet
     result: null, // {kind: "good" | "bad" | "unknown", title, text, fix: {label, ticket}}

@@ -4,6 +4,7 @@
 import { walk } from "../market/book.js";
 import { decimal, money, shares, step, tickAt, typedPrice, typedShares, units, value } from "../state/numbers.js";
 import { hour, span } from "../state/times.js";
+import { feeOfShare, forceOf, kindWords, shownShares, stopOf, wrongKind } from "./kinds.js";
 import { elsewhere, levelWords, opening } from "./words.js";
 
 const SHARES_MAX = 999_999; // the exchange's largest order
@@ -23,7 +24,7 @@ export function closedBecause(state) {
   if (session && session.role !== "trade") return { button: "This key cannot trade", title: "This key can only read.", text: "" };
   if (status.market === "halted") return no("Market halted", " When trading resumes, nothing is sent until you press the button.");
   if (status.market === "cancels only") return no("Cancels only", " You can cancel open orders.");
-  if (status.market === "closed") return no("Market closed", opening(state) && ` It opens at ${opening(state)}.`);
+  if (status.market === "closed" && !state.statistics.get(symbol)?.call) return no("Market closed", opening(state) && ` It opens at ${opening(state)}.`);
   if (state.statistics.get(symbol)?.state === "halted") {
     return no(`${symbol} is halted`, " You can cancel orders, not place or change them.");
   }
@@ -41,17 +42,21 @@ export function judge(state) {
   const opposite = (buying ? state.book?.asks : state.book?.bids) ?? [];
   const best = opposite[0]?.price ?? null;
   const count = typedShares(ticket.shares);
-  const limit = market ? protectionPrice(spec, state.delay ? null : best, buying) : typedPrice(ticket.price);
+  const figures = state.statistics.get(symbol);
+  const call = figures?.call;
+  const limit = market ? marketLimit(ticket, call, spec, state.delay ? null : best) : typedPrice(ticket.price);
   const priceWrong = market ? "" : wrongPrice(ticket.price, limit, spec);
-  const cost = limit != null && count > 0 ? value(limit, count) : null;
+  const net = limit == null ? null : Math.max(limit + (buying ? 1 : -1) * feeOfShare(state.fees, limit), 0);
+  const cost = limit != null && count > 0 ? value(net, count) : null;
   const judged = {
-    ...facts, spec, count, limit, best, cost, max: most(facts, limit, buying, spec),
-    wrong: { shares: wrongShares(ticket.shares, count, spec, buying, cost, facts), price: priceWrong },
+    ...facts, spec, count, limit, best, cost, call, max: most(facts, limit, net, buying, spec),
+    wrong: { shares: wrongShares(ticket.shares, count, spec, buying, cost, facts), price: priceWrong, kind: wrongKind(ticket, count, spec, figures) },
     complete: count > 0 && (market || limit != null) && !(old && same(old, count, limit)),
   };
   judged.warning = judged.wrong.shares || priceWrong ? "" : warning(state, judged, buying);
-  judged.ready = judged.complete && !judged.wrong.shares && !priceWrong;
+  judged.ready = judged.complete && !judged.wrong.shares && !priceWrong && !judged.wrong.kind;
   judged.sentence = judged.ready && state.book ? sentence(state, judged, opposite, buying) : [];
+  if (judged.wrong.kind) judged.sentence.push(strong(judged.wrong.kind));
   if (state.delay) judged.sentence.unshift({ mark: true, text: `These prices are delayed ${span(state.delay)}.` });
   return judged;
 }
@@ -67,14 +72,17 @@ function resources(state, buying, old) {
   const owned = balances ? (position?.available ?? 0) + held : null;
   const used = limits?.symbols?.find((entry) => entry.symbol === symbol)?.used ?? 0;
   const left = limits?.day_shares ? Math.max(limits.day_shares - used + held, 0) : null;
-  const freed = old && buying ? value(units(old.price), held) : 0n;
+  const freed = old && buying ? value(units(old.price) + feeOfShare(state.fees, units(old.price)), held) : 0n;
   return { limits, left, available: buying ? (cash == null ? null : cash + freed) : owned };
 }
 
-/** Market orders trade up to this price: the best one moved by the symbol's protection. */
-function protectionPrice(spec, best, buying) {
-  if (best == null || spec.protection == null) return null;
-  return Math.max(best + (buying ? spec.protection : -spec.protection), 0);
+/** Market orders trade up to this price: the best or the stop price moved by the symbol's protection; in an auction, the band's end. */
+function marketLimit(ticket, call, spec, best) {
+  const buying = ticket.side === "buy";
+  if (forceOf(ticket, call).startsWith("on_")) return buying ? spec.priceMax : spec.priceMin;
+  const from = ticket.more?.kind === "stop" ? stopOf(ticket) : best;
+  if (from == null || spec.protection == null) return null;
+  return Math.max(from + (buying ? spec.protection : -spec.protection), 0);
 }
 
 function wrongShares(text, count, spec, buying, cost, { available }) {
@@ -101,23 +109,25 @@ function wrongPrice(text, limit, spec) {
 }
 
 /** What may surprise but does not close the button. */
-function warning(state, { count, limit, limits, left, cost }, buying) {
-  for (const order of state.orders.values()) {
+function warning(state, { count, limit, limits, left, call }, buying) {
+  const waits = state.ticket.more?.kind === "stop" || forceOf(state.ticket, call).startsWith("on_");
+  for (const order of waits ? [] : state.orders.values()) {
+    if (!order.hidden && !shownShares(order)) continue;
     if (order.symbol !== state.symbol || !order.open || order.side === state.ticket.side || limit == null) continue;
     const price = units(order.price);
     if (buying ? price <= limit : price >= limit) return `Would trade with your own order at ${decimal(price)}.`;
   }
   if (limits?.order_shares && count > limits.order_shares) return `Your limit is ${shares(limits.order_shares)} shares an order.`;
   const most = money(limits?.order_value);
-  if (most && cost > most) return `Your limit is ${decimal(most)} an order.`;
+  if (most && limit != null && count > 0 && value(limit, count) > most) return `Your limit is ${decimal(most)} an order.`;
   if (left != null && count > left) return `${shares(left)} shares are left of today's limit.`;
   return "";
 }
 
-/** The largest order that cash, shares and limits allow, or null if that is unknown. */
-function most({ available, limits, left }, limit, buying, spec) {
+/** The largest order that cash, shares and limits allow, or null if that is unknown. `net`: the limit with the fee. */
+function most({ available, limits, left }, limit, net, buying, spec) {
   if (available == null || (buying && !limit)) return null;
-  const sums = [SHARES_MAX, buying ? Number(available / BigInt(limit)) : available];
+  const sums = [SHARES_MAX, buying ? Number(available / BigInt(net)) : available];
   if (limits?.order_shares) sums.push(limits.order_shares);
   if (limits?.order_value && limit) sums.push(Number(money(limits.order_value) / BigInt(limit)));
   if (left != null) sums.push(left);
@@ -126,14 +136,17 @@ function most({ available, limits, left }, limit, buying, spec) {
 }
 
 /** What will happen, as parts of text. It says only what the visible levels of the book prove. */
-function sentence(state, { count, limit, spec }, opposite, buying) {
-  const { ticket, hours } = state;
+function sentence(state, { count, limit, spec, call }, opposite, buying) {
+  const { hours } = state;
+  const ticket = state.ticket.more ? { ...state.ticket, force: "day" } : state.ticket;
   const show = (price) => decimal(price, spec.places);
   if (ticket.changing) {
     const keeps = limit === units(ticket.changing.price) && count < ticket.changing.open;
     if (keeps) return [strong("Keeps its place in the queue.")];
   }
-  const until = hours?.closes ? ` until ${hour(hours.closes)}` : "";
+  const special = kindWords(ticket, call, spec);
+  if (special) return [strong(special[0]), { text: special[1] }];
+  const until = hours?.closes && (ticket.changing?.time_in_force ?? "day") === "day" ? ` until ${hour(hours.closes)}` : "";
   const otherwise = {
     day: `What does not trade waits in the book${until}.`,
     ioc: "What does not trade is canceled.",
@@ -179,7 +192,8 @@ function sentence(state, { count, limit, spec }, opposite, buying) {
 export function buttonWords(ticket, symbol, { count, limit, spec }) {
   const price = ticket.type === "market" ? " at market" : limit == null ? "" : ` at ${decimal(limit, spec.places)}`;
   const what = ticket.changing ? "Change to" : ticket.side === "buy" ? "Buy" : "Sell";
-  return `${what}${count ? ` ${shares(count)}` : ""}${ticket.changing ? "" : ` ${symbol}`}${price}`;
+  const kind = ticket.more?.kind ? `, ${ticket.more.kind}` : "";
+  return `${what}${count ? ` ${shares(count)}` : ""}${ticket.changing ? "" : ` ${symbol}`}${price}${kind}`;
 }
 
 /** The price field moved by ticks; an empty one begins at the best price. */

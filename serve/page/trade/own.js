@@ -1,11 +1,14 @@
 // Figures of own orders and positions. Pure functions.
 
 import { money, units, value } from "../state/numbers.js";
+import { shownShares } from "./kinds.js";
 
-/** Open shares of the person's orders in a symbol, by side and price. */
+/** Shares of the person's orders in the book of a symbol, by side and price. */
 export function ownLevels(orders, symbol) {
   const levels = new Map();
-  for (const { symbol: name, side, price, open } of orders.values()) {
+  for (const order of orders.values()) {
+    const { symbol: name, side, price } = order;
+    const open = shownShares(order);
     if (name !== symbol || !open) continue;
     const key = `${side} ${price}`;
     const level = levels.get(key) ?? { side, price: units(price), open: 0 };

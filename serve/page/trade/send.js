@@ -7,6 +7,7 @@ import { get, say, set, setTicket } from "../state/store.js";
 import { decimal, shares, typedMoney, units } from "../state/numbers.js";
 import { serverNow } from "../state/times.js";
 import { buttonWords, closedBecause, judge } from "./check.js";
+import { fieldsOf } from "./kinds.js";
 import { answer, refresh, takeOrders } from "./session.js";
 import { changedWords, orderWords, outcomeWords, refusalWords, sideWord } from "./words.js";
 
@@ -14,7 +15,7 @@ const CONFIRM_MS = 3000;
 const CANCELED_SHOWN_MS = 10_000;
 const ASK_MS = 1000;
 const ABSENT_TIMES = 3; // so often must the server say that there is no such order
-const CONTENT = ["symbol", "side", "type", "shares", "price", "time_in_force"];
+const CONTENT = ["symbol", "side", "type", "shares", "price", "time_in_force", "stop_price", "peak", "hidden", "seconds"];
 
 let unseen = null; // the last order that was not placed after all
 
@@ -48,9 +49,8 @@ export function submit() {
 async function place(judged) {
   const { ticket, symbol, status: { day } } = get();
   const order = {
-    client_order_id: "", symbol, side: ticket.side, type: ticket.type, shares: judged.count,
+    client_order_id: "", symbol, side: ticket.side, shares: judged.count, ...fieldsOf(ticket, judged.call),
     price: ticket.type === "market" ? null : decimal(judged.limit).replaceAll(",", ""),
-    time_in_force: ticket.type === "market" ? "ioc" : ticket.force,
   };
   const again = unseen && CONTENT.every((name) => order[name] === unseen[name]);
   order.client_order_id = again ? unseen.client_order_id : crypto.randomUUID();
@@ -147,7 +147,7 @@ export function openChange(order) {
   const spec = get().symbols.get(order.symbol);
   set({ screen: "trade" });
   setTicket({
-    side: order.side, type: "limit", force: "day", changing: order, sending: null,
+    side: order.side, type: "limit", force: "day", more: null, changing: order, sending: null,
     shares: shares(order.open), price: decimal(units(order.price), spec?.places),
   });
 }
@@ -156,7 +156,7 @@ export function openChange(order) {
 export function placeAgain(order, open) {
   set({ screen: "trade" });
   const price = decimal(units(order.price));
-  setTicket({ side: order.side, type: "limit", force: "day", changing: null, shares: shares(open), price });
+  setTicket({ side: order.side, type: "limit", force: "day", more: null, changing: null, shares: shares(open), price });
 }
 
 function act(id, value) {
@@ -175,7 +175,7 @@ export async function cancel(order) {
     takeOrders([now]);
     if (now.status === "filled") {
       const did = now.side === "buy" ? "bought" : "sold";
-      tell(`Too late to cancel: all ${shares(now.shares)} shares were ${did} at ${decimal(units(now.price))}.`);
+      tell(`Too late to cancel: all ${shares(now.shares)} shares were ${did} at ${decimal(units(now.price ?? now.average_price))}.`);
       return act(order.id, null);
     }
     act(order.id, { state: "canceled", order });

@@ -5,7 +5,7 @@ import { read, request } from "../net/rest.js";
 import { dropKey, useKey } from "../net/sign.js";
 import { setting } from "../state/settings.js";
 import { get, say, set, setTicket } from "../state/store.js";
-import { sortable } from "../state/times.js";
+import { serverNow, sortable } from "../state/times.js";
 import { addRows, loadOlder, restart } from "./lists.js";
 import { executionWords, orderWords, takenWords } from "./words.js";
 
@@ -83,9 +83,9 @@ function forget() {
   dropKey();
   restart("executions");
   restart("done");
-  set({ session: null, orders: new Map(), positions: new Map(), balances: null, limits: null,
+  set({ session: null, orders: new Map(), positions: new Map(), balances: null, limits: null, fees: null,
         answers: [], cancelAt: null, panel: null, acts: new Map() });
-  setTicket({ shares: "", changing: null });
+  setTicket({ shares: "", more: null, changing: null });
 }
 
 /** Adds an answer of the exchange; one with the same id is replaced. */
@@ -131,10 +131,16 @@ function onExecutions(message) {
   const first = message.type === "snapshot";
   if (first) restart("executions"); // it has only the newest ones
   const added = addRows("executions", message.executions);
+  const busted = first ? [] : message.executions.filter((entry) => entry.busted);
   const texts = answerExecutions(added);
   if (first) loadOlder("executions").then(() => answerExecutions(added));
   else texts.forEach((text) => say(text));
-  if (added.length) refresh();
+  for (const entry of busted) {
+    const text = `Busted: ${executionWords(entry, entry.shares)}`;
+    answer(`${entry.id} busted`, new Date(serverNow()).toISOString(), text);
+    say(`${text}. Shares, cash and fee have gone back.`, "assertive");
+  }
+  if (added.length || busted.length) refresh();
   arrived("executions");
 }
 
@@ -148,7 +154,7 @@ function answerExecutions(added) {
     const order = orders.get(orderId) ?? done.rows.find((row) => row.id === orderId);
     return Boolean(next) && !past && !(order && sortable(order.created) > rows.at(-1).order);
   };
-  for (const entry of rows) groups.get(id(entry))?.push(entry);
+  for (const entry of rows) if (!entry.busted) groups.get(id(entry))?.push(entry);
   return [...groups.values()].filter((all) => all.length).map((all) => {
     const text = executionWords(all[0], all.reduce((total, entry) => total + entry.shares, 0), atLeast(all[0].order_id));
     answer(id(all[0]), all[0].time, text);
@@ -162,7 +168,7 @@ setInterval(() => get().link.state === "live" && !document.hidden && refresh(), 
 let asking = false;
 let again = false;
 
-/** Reads balances, positions and limits; calls during a request become one more. */
+/** Reads balances, positions, limits and fees; calls during a request become one more. */
 export async function refresh() {
   again = true;
   if (asking) return;
@@ -170,10 +176,10 @@ export async function refresh() {
   while (again && get().session) {
     again = false;
     try {
-      const [balances, { positions }, limits] = await Promise.all(
-        ["/v1/balances", "/v1/positions", "/v1/limits"].map((target) => read(target)),
+      const [balances, { positions }, limits, fees] = await Promise.all(
+        ["/v1/balances", "/v1/positions", "/v1/limits", "/v1/fees"].map((target) => read(target)),
       );
-      set({ balances, positions: new Map(positions.map((entry) => [entry.symbol, entry])), limits });
+      set({ balances, positions: new Map(positions.map((entry) => [entry.symbol, entry])), limits, fees });
       arrived("account");
     } catch {
       again = true; // the ticket would go on with old balances

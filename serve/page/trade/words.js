@@ -2,6 +2,7 @@
 
 import { average, decimal, shares, units } from "../state/numbers.js";
 import { hour } from "../state/times.js";
+import { conditionWords } from "./kinds.js";
 
 const did = { buy: "Bought", sell: "Sold" };
 
@@ -11,12 +12,16 @@ export const sideWord = (side) => (side === "buy" ? "Buy" : "Sell");
 /** "Buy 300 ALPH at 47.98" */
 export function orderWords(order, count = order.shares) {
   const price = order.type === "market" || order.price == null ? "at market" : `at ${decimal(units(order.price))}`;
-  return `${sideWord(order.side)} ${shares(count)} ${order.symbol} ${price}`;
+  const condition = conditionWords(order);
+  return `${sideWord(order.side)} ${shares(count)} ${order.symbol} ${price}${condition && ` (${condition})`}`;
 }
 
 /** "Sold 500 ALPH at 48.08" */
 export const executionWords = (execution, count, atLeast) =>
   `${did[execution.side]} ${atLeast ? "at least " : ""}${shares(count)} ${execution.symbol} at ${decimal(units(execution.price))}`;
+
+/** "Opening call": the name of a symbol's call. */
+export const callWords = (call) => `${{ opening: "Opening", closing: "Closing" }[call.auction] ?? "Re-opening"} call`;
 
 /** "48.02" when everything traded at one price, else "48.0245 on average". */
 function paid(order) {

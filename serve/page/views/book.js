@@ -15,6 +15,7 @@ const COLUMN = 820;
 const PHONE = matchMedia("(max-width: 699px)");
 const KEYBOARD_OPEN = 600; // a phone lower than this has its keyboard open: best prices and ticket stay in view
 const LOW = 680; // below this height the trades are at their shortest and the book loses levels
+const TAKERS = { buy: ["Buy", "up"], sell: ["Sell", "down"], auction: ["Auction"] }; // word and class
 
 /** Levels a side that fit into a column of this height. */
 function levelsIn(height) {
@@ -54,6 +55,7 @@ function note(book, pointed, spec) {
     return `To ${to}: ${shares(sum)} shares at ${rounded(average, spec.places)}`;
   }
   const [ask, bid] = [book.asks[0], book.bids[0]];
+  if (ask && bid && bid.price >= ask.price) return "Crossed until the auction";
   return ask && bid ? `Spread ${decimal(ask.price - bid.price, spec.places)}` : "";
 }
 
@@ -91,7 +93,7 @@ export const Book = memo(({ book, trades, spec, orders, delay, depth }) => {
 
 const Trades = memo(({ trades, spec, delay }) => html`<table class="trades" aria-label="Last trades">
   <thead><tr><th>${delay ? html`<${Delay} delay=${delay} />` : "Trades"}</th><th>Price</th><th>Shares</th><th>Taker</th></tr></thead>
-  <tbody>${spec && trades.slice(0, 40).map((trade) => html`<tr key=${trade.match}>
-    <td>${tenths(trade.at)}</td><td class=${trade.buy ? "up" : "down"}>${decimal(trade.price, spec.places)}</td>
-    <td>${shares(trade.shares)}</td><td>${trade.buy ? "Buy" : "Sell"}</td></tr>`)}</tbody>
+  <tbody>${spec && trades.slice(0, 40).map((trade) => html`<tr key=${trade.match} class=${trade.busted ? "busted" : ""}>
+    <td>${tenths(trade.at)}</td><td class=${TAKERS[trade.taker]?.[1]}>${decimal(trade.price, spec.places)}</td>
+    <td>${shares(trade.shares)}</td><td>${trade.busted ? "Busted" : TAKERS[trade.taker]?.[0]}</td></tr>`)}</tbody>
 </table>`);

@@ -2,6 +2,7 @@
 
 import { decimal, shares, signed } from "../state/numbers.js";
 import { get, set } from "../state/store.js";
+import { callWords } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 import { Delay, direction, memo, percent } from "./parts.js";
 
@@ -10,7 +11,7 @@ const Figure = ({ name, text }) => html`<div class="figure"><dt>${name}</dt><dd>
 export const Head = memo(({ spec, statistics: s = {}, old, market, delay }) => {
   if (!spec) return html`<section class="head" aria-label="Last price"></section>`;
   const show = (price) => decimal(price, spec.places);
-  const mark = old ? "Old price" : market === "halted" || s.state === "halted" ? "Halted" : "";
+  const mark = old ? "Old price" : market === "halted" || s.state === "halted" ? "Halted" : s.call ? callWords(s.call) : "";
   const arrow = { up: "▲", down: "▼" }[direction(s.percent)] ?? "";
   return html`<section class="head" aria-label="Last price of ${spec.symbol}">
     <h1><button class="plain" onClick=${() => set({ panel: get().panel === "symbols" ? null : "symbols" })}>${spec.symbol}<span class="more"> ▾</span></button></h1>
@@ -19,6 +20,9 @@ export const Head = memo(({ spec, statistics: s = {}, old, market, delay }) => {
       : s.last == null ? html`<span class="moved before">${s.previous != null && "Previous close"}</span>`
       : html`<span class="moved ${direction(s.percent)}"><span class="arrow">${arrow}</span> <span class="by">${signed(s.change, spec.places)}</span> <span>${percent(s.percent)}</span></span>`}
     <dl>
+      ${s.call && html`<${Figure} name="Indicative price" text=${show(s.call.price) || "None"} />
+        <${Figure} name="Indicative volume" text=${shares(s.call.volume)} />
+        <${Figure} name="Surplus" text=${s.call.surplus ? `${shares(s.call.surplus)} to ${s.call.surplus_side}` : "None"} />`}
       <${Figure} name="High" text=${show(s.high)} />
       <${Figure} name="Low" text=${show(s.low)} />
       <${Figure} name="Volume" text=${shares(s.volume)} />

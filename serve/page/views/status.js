@@ -2,8 +2,9 @@
 
 import { setting } from "../state/settings.js";
 import { set } from "../state/store.js";
+import { decimal, shares } from "../state/numbers.js";
 import { city, clock, day, hour, span } from "../state/times.js";
-import { elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
+import { callWords, elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 
 const BACK_SHOWN_MS = 5000;
@@ -44,6 +45,9 @@ function trouble({ link, status, symbol, statistics, orders, session, cancelAt, 
 function marketWords(state) {
   const { status, hours } = state;
   if (!status) return ["Connecting", ""];
+  const call = state.statistics.get(state.symbol)?.call;
+  if (call) return [callWords(call), call.price ? `: ${shares(call.volume)} at ${decimal(call.price)}${state.delay ? ", delayed" : ""}` : ": no price yet"];
+  if (status.market === "call") return ["Market in a call", ""];
   if (status.market === "open") return ["Market open", hours?.closes ? ` until ${hour(hours.closes)}` : ""];
   return [`Market ${status.market}`, opening(state) && `, opens ${opening(state)}`];
 }

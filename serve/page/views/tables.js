@@ -4,6 +4,7 @@ import { show } from "../market/feed.js";
 import { average, decimal, money, shares, units, value } from "../state/numbers.js";
 import { set } from "../state/store.js";
 import { clock, dated, sortable } from "../state/times.js";
+import { conditionWords } from "../trade/kinds.js";
 import { loadOlder } from "../trade/lists.js";
 import { openProfit } from "../trade/own.js";
 import { cancel, cancelAll, openChange, placeAgain } from "../trade/send.js";
@@ -19,37 +20,46 @@ const symbolColumn = { id: "symbol", name: "Symbol", sort: (row) => row.symbol, 
 const sideColumn = { id: "side", name: "Side", sort: (row) => row.side, view: side };
 
 const lastName = (delay) => (delay ? html`<${Delay} delay=${delay} />` : "Last");
+const FORCES = { day: "Day", on_open: "On open", on_close: "On close" };
+const LIQUIDITIES = { added: "Was in the book", removed: "Traded at once", auction: "In an auction" };
+
+/** "Day", "Until 14:30:00, hidden" */
+function validity(order) {
+  const until = order.expires ? clock(order.expires) : order.last_date;
+  return [until ? `Until ${until}` : FORCES[order.time_in_force] ?? order.time_in_force?.toUpperCase(), conditionWords(order)].filter(Boolean).join(", ");
+}
 
 function OpenOrders({ state }) {
   const { orders, acts, statistics, symbols, chosen, link, status } = state;
   const rows = [...orders.values()].filter((order) => order.open || acts.has(order.id));
   const last = (row) => statistics.get(row.symbol)?.price;
-  const away = (row) => (last(row) == null ? null : Math.abs(last(row) - units(row.price)));
+  const away = (row) => (last(row) == null || row.price == null ? null : Math.abs(last(row) - units(row.price)));
   const priced = (row, price) => decimal(price, symbols.get(row.symbol)?.places);
   const noCancel = link.state !== "live" || status?.exchange !== "running" || refusesCancels(status);
-  const noChange = noCancel || status?.market !== "open";
+  const noChange = (row) => noCancel || row.price == null || !(status?.market === "open" || statistics.get(row.symbol)?.call);
   const columns = [
     { id: "time", name: "Time", sort: (row) => sortable(row.created), view: (row) => clock(row.created) },
     symbolColumn, sideColumn,
     number("open", "Open", (row) => row.open, (row) => shares(row.open || acts.get(row.id)?.order.open)),
     number("done", "Done", (row) => row.executed, (row) => shares(row.executed)),
-    number("price", "Price", (row) => units(row.price), (row) => html`<b>${priced(row, units(row.price))}</b>`),
+    number("price", "Price", (row) => units(row.price), (row) => html`<b>${priced(row, units(row.price)) || "Market"}</b>`),
     number("last", lastName(state.delay), last, (row) => priced(row, last(row))),
     number("away", "Away", away, (row) => priced(row, away(row))),
-    { id: "valid", name: "Valid", sort: (row) => row.time_in_force, view: (row) => (row.time_in_force === "day" ? "Day" : row.time_in_force?.toUpperCase()) },
+    { id: "valid", name: "Valid", sort: (row) => row.time_in_force, view: validity },
   ];
   const end = (row) => {
     const act = acts.get(row.id);
     if (act?.state === "canceling") return "Canceling…";
+    if (act && (row.time_in_force !== "day" || conditionWords(row))) return "Canceled"; // the ticket would make a plain order of it
     if (act) return html`Canceled <button class="small" onClick=${() => { show(row.symbol); placeAgain(row, act.order.open); }}>Place again</button>`;
     const words = orderWords(row, row.open);
-    return html`<button class="small" tabindex="-1" disabled=${noChange || statistics.get(row.symbol)?.state === "halted"} aria-label="Change ${words}" onClick=${() => change(row)}>Change</button>
+    return html`<button class="small" tabindex="-1" disabled=${noChange(row) || statistics.get(row.symbol)?.state === "halted"} aria-label="Change ${words}" onClick=${() => change(row)}>Change</button>
       <button class="small" tabindex="-1" disabled=${noCancel} aria-label="Cancel ${words}" onClick=${() => cancel(row)}>Cancel</button>`;
   };
   const onKey = (event, row) => {
     if (event.target !== event.currentTarget || !row.open) return;
     if (event.key === "Delete" && !noCancel) cancel(row);
-    if (event.key === "Enter" && !noChange) change(row);
+    if (event.key === "Enter" && !noChange(row)) change(row);
   };
   return html`<${Table} label="Open orders" columns=${columns} rows=${rows} first="time" end=${end} onKey=${onKey} onHold=${(row) => noCancel || cancel(row)}
     chosen=${(row) => chosen && row.symbol === state.symbol && row.side === chosen.side && units(row.price) === chosen.price}
@@ -100,9 +110,10 @@ const Executions = memo(({ list, symbols }) => {
   const columns = [
     timeColumn("time"), symbolColumn, sideColumn,
     number("open", "Shares", (row) => row.shares, (row) => shares(row.shares)),
-    number("price", "Price", (row) => units(row.price), (row) => html`<b>${decimal(units(row.price), symbols.get(row.symbol)?.places)}</b>`),
+    number("price", "Price", (row) => units(row.price), (row) => html`<b class=${row.busted ? "busted" : ""}>${decimal(units(row.price), symbols.get(row.symbol)?.places)}</b>`),
     number("done", "Value", total, (row) => decimal(total(row))),
-    { id: "valid", name: "My order", sort: (row) => row.liquidity, view: (row) => (row.liquidity === "added" ? "Was in the book" : "Traded at once") },
+    ...(list.rows.some((row) => money(row.fee)) ? [number("fee", "Fee", (row) => money(row.fee), (row) => decimal(money(row.fee)))] : []),
+    { id: "valid", name: "My order", sort: (row) => row.liquidity, view: (row) => (row.busted ? html`<b class="mark">Busted</b>` : LIQUIDITIES[row.liquidity]) },
   ];
   return html`<${Table} label="Executions" columns=${columns} rows=${placed(list)} first="when" more=${older("executions", list)}
     empty=${none(list, "Nothing has traded")} />`;
@@ -130,7 +141,8 @@ function Positions({ state }) {
 function Balances({ state: { balances } }) {
   if (!balances) return html`<p class="none"></p>`;
   const row = (name, text, strong) => html`<div class=${strong ? "strong" : ""}><dt>${name}</dt><dd>${decimal(money(text))}</dd></div>`;
-  return html`<dl class="balances">${row("Cash", balances.cash)}${row("In open orders", balances.held)}${row("Available", balances.available, true)}</dl>`;
+  return html`<dl class="balances">${row("Cash", balances.cash)}${row("In open orders", balances.held)}${row("Available", balances.available, true)}
+    ${Boolean(money(balances.fees)) && row("Fees today, less rebates", balances.fees)}</dl>`;
 }
 
 export function Tables({ state }) {

@@ -3,17 +3,20 @@
 import { decimal, shares, typedShares } from "../state/numbers.js";
 import { get, setTicket } from "../state/store.js";
 import { buttonWords, closedBecause, judge, movedPrice, movedShares } from "../trade/check.js";
+import { choices, NOTHING_MORE } from "../trade/kinds.js";
 import { submit } from "../trade/send.js";
 import { orderWords } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 import { AccountActs } from "./account.js";
 import { Answers, Holdings } from "./answers.js";
+import { More } from "./more.js";
 import { Choice } from "./parts.js";
 
 const SIDES = [["buy", "Buy"], ["sell", "Sell"]];
 const TYPES = [["limit", "Limit"], ["market", "Market"]];
 const FORCES = [["day", "Day"], ["ioc", "IOC"], ["fok", "FOK"]];
 const KINDS = [["limit day", "Limit, Day"], ["limit ioc", "Limit, IOC"], ["limit fok", "Limit, FOK"], ["market ioc", "Market"]];
+const MORE_KINDS = [["limit more", "Limit, more…"], ["market more", "Market, more…"]];
 
 /** A number with − and +. `move(count)` gives the text some steps away; Enter goes on to `next`. */
 function Field({ id, label, link, text, wrong, warning, move, onText, next, closed, tidy }) {
@@ -58,13 +61,13 @@ function grouped({ target: input, data, inputType }, before) {
   return text;
 }
 
-function Costs({ judged, ticket, symbol }) {
+function Costs({ judged, ticket, symbol, fees }) {
   const { cost, available, count, complete } = judged;
   const buying = ticket.side === "buy";
   const rows = buying
-    ? [["Cost, at most", decimal(cost), true], ["Cash available", decimal(available)],
+    ? [[fees?.schedule ? "Cost with fees, at most" : "Cost, at most", decimal(cost), true], ["Cash available", decimal(available)],
        ["Available afterwards", cost != null && available >= cost ? decimal(available - cost) : ""]]
-    : [["You receive, at least", decimal(cost), true], [`${symbol} available`, shares(available)],
+    : [[fees?.schedule ? "After fees, at least" : "You receive, at least", decimal(cost), true], [`${symbol} available`, shares(available)],
        ["Available afterwards", complete && available >= count ? shares(available - count) : ""]];
   return html`<dl class="costs">${rows.map(([name, text, strong]) => html`<div class=${strong ? "strong" : ""}><dt>${name}</dt><dd>${text}</dd></div>`)}</dl>`;
 }
@@ -107,24 +110,32 @@ export function Ticket({ state }) {
     event.preventDefault();
     submit();
   };
-  const { changing } = ticket;
-  return html`<section class="ticket" aria-label="New order">
+  const { changing, more } = ticket;
+  const offered = choices(state.limits);
+  const toggleMore = () => setTicket({ more: more ? null : NOTHING_MORE });
+  const onKind = ({ target }) => {
+    const [type, force] = target.value.split(" ");
+    setTicket(force === "more" ? { type, more: more ?? NOTHING_MORE } : { type, more: null, ...(type === "limit" && { force }) });
+  };
+  return html`<section class="ticket ${more ? "has-more" : ""}" aria-label="New order">
     <form onSubmit=${onSubmit} autocomplete="off">
       ${changing
         ? html`<div class="changing"><span><b>Change</b> ${orderWords(changing, changing.open)}</span>
             <button type="button" class="small" onClick=${() => setTicket({ changing: null, shares: "" })}>Keep it</button></div>`
         : html`<${Choice} label="Side" kind="sides" value=${ticket.side} options=${SIDES} onChoose=${(side) => setTicket({ side })} />
           <div class="kinds"><${Choice} label="Type" value=${ticket.type} options=${TYPES} onChoose=${(type) => setTicket({ type })} />
-            <${Choice} label="Valid" value=${market ? "ioc" : ticket.force} options=${market ? [["ioc", "At once"]] : FORCES} onChoose=${(force) => setTicket({ force })} /></div>
-          <select class="narrow" aria-label="Type and validity" value="${ticket.type} ${market ? "ioc" : ticket.force}"
-            onChange=${(event) => { const [type, force] = event.target.value.split(" "); setTicket({ type, ...(type === "limit" && { force }) }); }}>
-            ${KINDS.map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select>`}
+            ${!more && html`<${Choice} label="Valid" value=${market ? "ioc" : ticket.force} options=${market ? [["ioc", judged.call ? "In the auction" : "At once"]] : FORCES}
+              onChoose=${(force) => setTicket({ force })} />`}
+            ${(offered || more) && html`<button type="button" class="link" aria-expanded=${String(Boolean(more))} onClick=${toggleMore}>${more ? "Less" : "More"}</button>`}</div>
+          <select class="narrow" aria-label="Type and validity" value="${ticket.type} ${more ? "more" : market ? "ioc" : ticket.force}" onChange=${onKind}>
+            ${[...KINDS, ...(offered ? MORE_KINDS : [])].map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select>
+          ${more && html`<${More} more=${more} offered=${offered ?? { kinds: [], valids: [] }} />`}`}
       <${Field} id="shares" label="Shares" text=${ticket.shares} link=${maxLink} wrong=${judged.wrong.shares} warning=${judged.warning}
         move=${(count) => movedShares(judged, get().ticket.shares, count)} tidy=${(event) => grouped(event, get().ticket.shares)}
         onText=${(text) => setTicket({ shares: text })} next=${market ? "send" : "price"} />
       <${Field} id="price" label=${market ? "Price: the market's" : "Limit price"} text=${market ? "" : ticket.price} link=${bestLink} wrong=${judged.wrong.price} closed=${market}
         move=${(count) => movedPrice(judged, get().ticket.price, count)} onText=${(price) => setTicket({ price })} next="send" />
-      <${Costs} judged=${judged} ticket=${ticket} symbol=${symbol} />
+      <${Costs} judged=${judged} ticket=${ticket} symbol=${symbol} fees=${state.fees} />
       <${Message} state=${state} judged=${judged} closed=${closed} />
       <${Submit} state=${state} judged=${judged} closed=${closed} />
     </form>
