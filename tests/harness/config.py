@@ -1,11 +1,13 @@
 """Configurations as dictionaries, with the tables and keys of docs/configuration.md. A test changes them in place.
 
-All use the ports of rialto.toml, because each suite has a network of its own.
+All but `with_every_kind` use the ports of rialto.toml, because each suite has a network of its own.
 """
 
 import base64
+import socket
 import time
 import tomllib
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -82,6 +84,32 @@ def trading(config: Config, keys: dict[str, str]) -> None:
         "firm": [{"user": session["user"]} for session in config["session"]],
         "key": [{"id": key, "secret": SECRET, "account": account, "role": "trade"} for key, account in keys.items()],
     }
+
+
+def free_ports(count: int) -> list[int]:
+    with ExitStack() as held:
+        sockets = [held.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(count)]
+        for one in sockets:
+            one.bind((LOOPBACK.address, 0))
+        return [one.getsockname()[1] for one in sockets]
+
+
+def with_every_kind(symbols: list[str]) -> Config:
+    """A venue with all kinds of orders, fees and operators, and the API keys `alfa` and `brvo`. It takes free ports, so it
+    can run beside another one."""
+    config = market(symbols) | {table: keys for table, keys in example().items() if table in ("orders", "auctions")}
+    for firm, account in (("ALFA", "A001"), ("BRVO", "B001")):
+        add_firm(config, firm, account, f"{firm}01", cash="100000.00", shares=1000)
+    config["account"].append({"name": "FEES", "firm": "BRVO"})
+    rates = {"name": "BASE", "remove": "0.003", "add": "-0.00205", "auction": "0.001"}
+    config["fees"] = {"account": "FEES", "schedule": [rates]}
+    operated(config)
+    trading(config, {"alfa": "A001", "brvo": "B001"})
+    gateway, repair, a, b = free_ports(4)
+    config["gateway"]["listen"] = f"{LOOPBACK.address}:{gateway}"
+    config["feed"] |= {"repair": f"{LOOPBACK.address}:{repair}", "a": f"239.192.8.1:{a}", "b": f"239.192.8.2:{b}"}
+    config["serve"] |= {"public": f"{LOOPBACK.address}:0", "trade": f"{LOOPBACK.address}:0"}
+    return config
 
 
 def place(config: Config, exchange: Host, clients: Host) -> None:

@@ -1,8 +1,6 @@
 """Two operators on a real exchange: what the routes refuse, and the page from signing in to an approval."""
 
 import re
-import socket
-from contextlib import ExitStack
 
 from browser import page
 from checks import fits, shot
@@ -18,7 +16,7 @@ def configuration() -> config.Config:
     settings = config.market(["ALPH", "BETA"])
     config.add_firm(settings, "ALFA", "A001", "ALFA01", cash="100000.00", shares=1000)
     config.add_firm(settings, "BRVO", "B001", "BRVO01", cash="100000.00", shares=1000)
-    gateway, repair, a, b = free_ports(4)
+    gateway, repair, a, b = config.free_ports(4)
     settings["gateway"]["listen"] = f"127.0.0.1:{gateway}"
     settings["feed"] |= {"repair": f"127.0.0.1:{repair}", "a": f"239.192.7.1:{a}", "b": f"239.192.7.2:{b}"}
     settings["admin"] = {"listen": "127.0.0.1:0"}
@@ -26,14 +24,6 @@ def configuration() -> config.Config:
     settings["operator"][-1]["firm"] = "ALFA"
     settings["serve"] = {"public": "127.0.0.1:0", "operate": "127.0.0.1:0"}
     return settings
-
-
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as held:
-        sockets = [held.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(count)]
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
 
 
 def routes_refuse(url: str, public: str) -> None:

@@ -524,6 +524,8 @@ def main() -> None:
             run("market_is_live", lambda: market(browser, exchange and exchange.public))
         if exchange and wanted.only in "an_order_lives_on_a_real_exchange":
             run("an_order_lives_on_a_real_exchange", lambda: trader_day.an_order_lives(browser, exchange))
+        if wanted.real and wanted.only in "a_call_ends_in_an_auction":
+            run("a_call_ends_in_an_auction", lambda: trader_day.a_call_ends_in_an_auction(browser))
         if wanted.real and wanted.only in "two_operators_run_the_market":
             run("two_operators_run_the_market", lambda: operator_day.two_operators_run_the_market(browser))
         browser.close()

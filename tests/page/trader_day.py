@@ -5,6 +5,8 @@ import re
 import urllib.request
 
 from browser import log_in, order, page
+from checks import fits, shot
+from harness import Api, Venue, config
 from market import units
 from playwright.sync_api import Browser, Page, expect
 from real import SECRET, STILL, Exchange
@@ -70,6 +72,62 @@ def an_order_lives(browser: Browser, exchange: Exchange) -> None:
         expect(shown.locator(".rows td.result")).to_have_text(["Canceled", "Filled"])
         shown.get_by_role("button", name="Show earlier days").click()
         expect(shown.locator(".below")).to_have_count(0)
+
+
+def a_call_ends_in_an_auction(browser: Browser) -> None:
+    """A stop and an iceberg from the ticket, a crossed book with its indicative price, fees, and a bust."""
+    with Venue(config.with_every_kind(["ALPH"])) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        url = node.services.url("trading")
+        sell = {"client_order_id": "1", "symbol": "ALPH", "side": "sell", "shares": 300, "price": "10.00"}
+        assert Api(url, "alfa").insist("DELETE", "/v1/orders")[0] == 200
+        assert Api(url, "brvo").insist("POST", "/v1/orders", sell)[0] in (200, 201)
+        with page(browser, url + "/") as shown:
+            log_in(shown, SECRET, "alfa")
+            message = shown.locator(".message")
+            shown.get_by_role("button", name="More", exact=True).click()
+            shown.get_by_label("Kind").select_option("Stop")
+            expect(message).to_have_text("Enter the stop price.")
+            shown.get_by_label("Stop price").fill("11")
+            shown.get_by_label("Valid", exact=True).select_option("Till canceled")
+            order(shown, "b", 50, "11.50")
+            expect(message).to_have_text("Buy 50 ALPH at 11.50 (stop 11.00) accepted.")
+            expect(shown.locator(".rows td.valid")).to_have_text(re.compile(r"Until \d{4}-\d\d-\d\d, stop 11.00"))
+
+            node.rialto("admin", "call", "ALPH", "--why", "test", "--operator", "OP-1")
+            expect(shown.locator(".head .mark")).to_have_text("Re-opening call")
+            shown.get_by_label("Kind").select_option("Iceberg")
+            shown.get_by_label("Shares to show").fill("40")
+            shown.get_by_label("Valid", exact=True).select_option("Day")
+            order(shown, "b", 200, "10.10")
+            expect(shown.get_by_role("button", name="Buyer, 10.10, 40 shares, 40 are mine")).to_be_visible()
+            expect(shown.locator(".book .note")).to_have_text("Crossed until the auction")
+            expect(shown.locator(".head .figure dd").nth(1)).to_have_text("200")
+            expect(shown.locator(".head .figure dd").first).to_have_text("10.00")
+            shown.locator("#shares").fill("100")
+            expect(shown.locator(".costs .strong")).to_have_text("Cost with fees, at most1,010.30")
+            fits(shown)
+            shot(shown, "call")
+            size = shown.viewport_size
+            shown.set_viewport_size({"width": 390, "height": 844})
+            expect(shown.locator("#send")).to_be_in_viewport(ratio=1)
+            shot(shown, "call-phone")
+            shown.set_viewport_size(size)
+            shown.get_by_role("button", name="Less", exact=True).click()
+            shown.get_by_role("radio", name="Market").click()
+            shown.get_by_role("radio", name="Sell").click()
+            expect(message).to_contain_text("Waits unseen for the auction.")
+
+            node.rialto("admin", "uncross", "ALPH", "--why", "test", "--operator", "OP-1")
+            expect(shown.locator(".trades tbody tr")).to_contain_text("10.00200Auction")
+            shown.get_by_role("tab", name="Executions 1").click()
+            expect(shown.locator(".rows td.fee")).to_have_text("0.20")
+            node.rialto("admin", "bust", "1", "--why", "test", "--operator", "OP-1")
+            for part in (".rows td.valid", ".trades tbody tr", ".answers"):
+                expect(shown.locator(part)).to_contain_text("Busted")
+            shot(shown, "bust")
 
 
 def expect_candle(shown: Page, exchange: Exchange, volume: str, close: str) -> None:
