@@ -106,6 +106,8 @@ pub struct KeyConfig {
     pub capacity: Capacity,
     /// It may fetch the statements of its firm, with all accounts.
     pub firm_statements: bool,
+    /// `gtc` of its stock clients makes an order that lasts several days. Else it means "for the day".
+    pub gtc_lasts: bool,
 }
 
 /// Reads the name under `key`, and its firm. `listed`: the firm's index for a name that this file has. A name that an
@@ -197,6 +199,7 @@ pub(super) fn read_keys(
         if firm_statements && role == Some(Role::Market) {
             s.fault("firm_statements", Some("true".into()), "needs the role \"read\" or \"trade\"");
         }
+        let gtc_lasts = s.flag("gtc_lasts", false);
         let entitled = entitlement::read(&mut s, "level", "delayed", everybody);
         serve.end_inner(s);
         if let (Some(id), Some(secret), Some((account, firm)), Some(role)) =
@@ -211,6 +214,7 @@ pub(super) fn read_keys(
                 entitled,
                 capacity,
                 firm_statements,
+                gtc_lasts,
             });
         }
     }

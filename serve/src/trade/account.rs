@@ -4,6 +4,7 @@ use super::Trading;
 use super::access::Input;
 use super::answers::*;
 use super::keys::Caller;
+use super::kinds::Offers;
 use super::refusals::no_account;
 use super::requests::whole;
 use crate::config::Role;
@@ -34,6 +35,7 @@ pub fn account_routes() -> OpenApiRouter<Arc<Trading>> {
         .routes(routes!(positions))
         .routes(routes!(balances))
         .routes(routes!(limits))
+        .routes(routes!(super::fees::fees))
         .routes(routes!(cancel_after))
 }
 
@@ -144,6 +146,7 @@ async fn balances(
             held: held.into(),
             deposited,
             withdrawn,
+            fees: Fee(account.ledger.fees),
         }
     })?;
     Ok(Json(answer))
@@ -170,6 +173,7 @@ async fn limits(
                     used: p.counted(),
                 })
                 .collect(),
+            order_kinds: Offers::of(records).words(),
         }
     })?;
     Ok(Json(answer))

@@ -1,17 +1,21 @@
 //! The answers about orders and accounts, as JSON.
 
 use super::client_ids::ClientIds;
+use super::lasting::Lasting;
 use super::reasons;
+use super::requests::LIVES;
 use crate::config::Capacity;
 use crate::history::accounts::Cursor;
 use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::*;
 use crate::values::{Day, Money, Time};
+use rialto::broker::Decimal;
+use rialto::config::date_text;
 use rialto::exchange::act::Prevention;
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use std::sync::Arc;
 use utoipa::ToSchema;
 
@@ -19,6 +23,7 @@ use utoipa::ToSchema;
 #[derive(Clone)]
 pub struct Names<'a> {
     ids: &'a ClientIds,
+    lasting: &'a Lasting,
     /// Has the users of the services' sessions.
     watch: Arc<Watch>,
     /// Name of the day.
@@ -32,9 +37,21 @@ pub struct Names<'a> {
 
 impl<'a> Names<'a> {
     /// Of the records' day.
-    pub fn new(records: &Records, ids: &'a ClientIds, watch: Arc<Watch>) -> Names<'a> {
+    pub fn new(
+        records: &Records,
+        (ids, lasting): (&'a ClientIds, &'a Lasting),
+        watch: Arc<Watch>,
+    ) -> Names<'a> {
         let (day, roster) = (records.day().clone(), Some(records.roster().clone()));
-        Names { ids, watch, day, today: records.today(), code: records.accounts.day(), roster }
+        Names {
+            ids,
+            lasting,
+            watch,
+            day,
+            today: records.today(),
+            code: records.accounts.day(),
+            roster,
+        }
     }
 
     /// Those of `day`, which may be a past one.
@@ -68,22 +85,44 @@ impl<'a> Names<'a> {
         format!("{date:08}-{incarnation:04x}-8003-8000-{:012x}", execution.seq.0)
     }
 
-    /// What the client calls an order.
+    /// What the client calls an order. If it lasts several days, its id and this text are noted for the next ones.
     pub fn client_text(&self, order: &Order) -> Option<String> {
-        self.text_of(order.key.session, order.cl_ord_id, &order.client_id)
+        let text = || self.text_of(order.key, order.cl_ord_id, &order.client_id);
+        if order.last_date.is_some() && self.is_service(order.key.session) {
+            self.lasting.note(self.code, order, text().as_deref().unwrap_or_default());
+        }
+        text()
+    }
+
+    /// False on a past day.
+    fn is_service(&self, session: SessionSlot) -> bool {
+        let session = self.roster.as_ref().and_then(|day| day.sessions.get(usize::from(session.0)));
+        session.is_some_and(|session| self.watch.services.contains(&session.spec.user))
     }
 
     /// Other programs' ids are shown as they stand in the log. Where a service's order has only a digest there, this
     /// host may know the text until the day ends.
-    fn text_of(&self, session: SessionSlot, id: ClOrdId, whole: &LongText) -> Option<String> {
+    fn text_of(&self, key: OrderKey, id: ClOrdId, whole: &LongText) -> Option<String> {
         if !whole.is_empty() {
             return Some(whole.as_str().into());
         }
-        let session = self.roster.as_ref().and_then(|day| day.sessions.get(usize::from(session.0)));
-        if session.is_some_and(|session| self.watch.services.contains(&session.spec.user)) {
-            return self.ids.text(&self.day, id).map(|text| text.to_string());
+        if self.is_service(key.session) {
+            let text = self.ids.text(&self.day, id).map(|text| text.to_string());
+            return text.or_else(|| self.lasting.text(OrderId { day: self.code, key }));
         }
         (!id.is_blank()).then(|| id.text())
+    }
+}
+
+/// A fee in 1/10,000 of the currency; in JSON a text. Below 0 is a rebate.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ToSchema)]
+#[schema(value_type = String, example = "-0.0143")]
+pub struct Fee(pub i64);
+
+impl Serialize for Fee {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let sign = if self.0 < 0 { "-" } else { "" };
+        serializer.collect_str(&format_args!("{sign}{}", Decimal(self.0.unsigned_abs())))
     }
 }
 
@@ -99,7 +138,7 @@ pub struct OrderAnswer {
     pub symbol: String,
     /// `buy` or `sell`.
     pub side: Option<&'static str>,
-    /// `limit` or `market`.
+    /// `limit`, `market`, `stop` or `stop_limit`.
     #[serde(rename = "type")]
     pub kind: &'static str,
     /// Limit; null for a market order.
@@ -112,9 +151,9 @@ pub struct OrderAnswer {
     pub open: u32,
     /// Of the executions, rounded to 1/10,000.
     pub average_price: Option<Money>,
-    /// `day`, `ioc` or `fok`; null when it is not known.
+    /// `day`, `ioc`, `fok`, `gtt`, `gtc`, `on_open` or `on_close`; null when it is not known.
     pub time_in_force: Option<&'static str>,
-    /// `open`, `filled`, `canceled`, `rejected` or `replaced`.
+    /// `open`, `filled`, `canceled`, `rejected` or `replaced`. On a past day also `carried`: it went on to the next day.
     pub status: &'static str,
     /// Why it ended, or lost shares.
     pub reason: Option<String>,
@@ -134,6 +173,23 @@ pub struct OrderAnswer {
     pub self_match: Option<&'static str>,
     /// A stable word for `reason`, such as `requested`, `self_match`, `post_only` or `operator`.
     pub reason_code: Option<&'static str>,
+    /// Of a stop order.
+    pub stop_price: Option<Money>,
+    /// A trade has reached its stop price, and it has entered the market.
+    pub triggered: bool,
+    /// Of an iceberg: the shares that others see at a time.
+    pub peak: Option<u32>,
+    /// Nobody else sees it.
+    pub hidden: bool,
+    /// Of `gtt`: when it is canceled.
+    pub expires: Option<Time>,
+    /// Of `gtc`: its last trading date.
+    #[schema(example = "2026-12-23")]
+    pub last_date: Option<String>,
+    /// It came from the day before, with the shares that were open then.
+    pub carried: bool,
+    /// Of its executions, in all orders of the chain.
+    pub fees: Fee,
 }
 
 /// A status in one word.
@@ -143,34 +199,33 @@ pub fn status_text(status: Status) -> &'static str {
         Status::Filled => "filled",
         Status::Canceled => "canceled",
         Status::Rejected => "rejected",
-        Status::Replaced | Status::Carried => "replaced",
+        Status::Replaced => "replaced",
+        Status::Carried => "carried",
     }
 }
 
 /// A time in force in one word.
 pub fn lives_text(lives: Lives) -> &'static str {
-    match lives {
-        Lives::Day => "day",
-        Lives::Immediate => "ioc",
-        Lives::FillOrKill => "fok",
-        Lives::TillTime => "gtt",
-        Lives::TillCanceled => "gtc",
-        Lives::OnOpen => "opg",
-        Lives::OnClose => "cls",
-    }
+    LIVES.iter().find(|known| known.0 == lives).map_or("day", |known| known.1)
 }
 
 impl OrderAnswer {
     /// An order in words.
     pub fn new(names: &Names<'_>, order: &Order) -> OrderAnswer {
         let id = |urn| names.id(OrderKey { urn, ..order.key });
-        let is_market = order.terms.price == Price::MARKET;
+        let (is_market, Kind { peak, stop, hidden }) =
+            (order.terms.price == Price::MARKET, order.terms.kind);
         OrderAnswer {
             id: id(order.key.urn),
             client_order_id: names.client_text(order),
             symbol: order.terms.symbol.text(),
             side: order.terms.side.map(side_text),
-            kind: if is_market { "market" } else { "limit" },
+            kind: match (is_market, stop.0 != 0) {
+                (false, false) => "limit",
+                (true, false) => "market",
+                (false, true) => "stop_limit",
+                (true, true) => "stop",
+            },
             price: (!is_market).then(|| order.terms.price.into()),
             shares: order.shares.0,
             executed: order.executed.0,
@@ -187,6 +242,14 @@ impl OrderAnswer {
             post_only: order.post_only(),
             self_match: order.prevention().map(Prevention::text),
             reason_code: reasons::code_of_order(order),
+            stop_price: (stop.0 != 0).then(|| stop.into()),
+            triggered: order.triggered,
+            peak: Some(peak.0).filter(|peak| *peak > 0),
+            hidden,
+            expires: order.expires.map(Time),
+            last_date: order.last_date.map(|days| date_text(days.into())),
+            carried: order.earlier.is_some(),
+            fees: Fee(order.fees),
         }
     }
 }
@@ -222,13 +285,17 @@ pub struct ExecutionAnswer {
     pub price: Money,
     /// Shares.
     pub shares: u32,
-    /// `added` when the order was in the book, `removed` when it came and traded.
+    /// `added` when the order was in the book, `removed` when it came and traded, or `auction`.
     pub liquidity: &'static str,
     /// Trading day.
     pub day: Day,
     /// Unique across days.
     #[schema(example = "2026-12-23.1042")]
     pub id: String,
+    /// What the account has paid for it, besides price x shares.
+    pub fee: Fee,
+    /// The venue has undone it: shares, cash and fee have gone back. Its order stays as it is.
+    pub busted: bool,
 }
 
 impl ExecutionAnswer {
@@ -238,7 +305,7 @@ impl ExecutionAnswer {
             match_number: execution.match_number.0,
             order_id: names.id(execution.order),
             client_order_id: names.text_of(
-                execution.order.session,
+                execution.order,
                 execution.cl_ord_id,
                 &execution.client_id,
             ),
@@ -247,9 +314,15 @@ impl ExecutionAnswer {
             side: side_text(execution.side),
             price: execution.price.into(),
             shares: execution.shares.0,
-            liquidity: if execution.added { "added" } else { "removed" },
+            liquidity: match execution.liquidity {
+                b'O' | b'K' | b'C' => "auction",
+                _ if execution.added => "added",
+                _ => "removed",
+            },
             day: names.today,
             id: names.execution_id(execution),
+            fee: Fee(execution.fee),
+            busted: execution.busted,
         }
     }
 }
@@ -305,12 +378,14 @@ pub struct Balances {
     pub cash: Money,
     /// What no open order holds.
     pub available: Money,
-    /// What open buy orders may cost.
+    /// What open buy orders may cost, with their fees.
     pub held: Money,
     /// Cash that operators have added today; it is part of `cash`.
     pub deposited: Money,
     /// Cash that operators have taken today.
     pub withdrawn: Money,
+    /// Fees less rebates of today; `cash` is what is left after them.
+    pub fees: Fee,
 }
 
 /// What the exchange allows the account.
@@ -323,6 +398,9 @@ pub struct LimitsAnswer {
     pub firm: Limits,
     /// What counts against the account's `day_shares` by now.
     pub symbols: Vec<DayShares>,
+    /// What the venue offers today besides limit and market orders: `iceberg`, `hidden`, `stop`, `gtt`, `gtc`, `on_open`,
+    /// `on_close`.
+    pub order_kinds: Vec<&'static str>,
 }
 
 /// The limits that apply now; null = no limit.

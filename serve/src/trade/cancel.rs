@@ -7,6 +7,7 @@ use super::place::PATIENCE;
 use super::refusals::{ORDER_DONE, OUTCOME_UNKNOWN, Refusal};
 use crate::config::Role;
 use crate::http::Problem;
+use crate::records::Records;
 use crate::records::accounts::*;
 use axum::http::StatusCode;
 use rialto::broker::OrderFilter;
@@ -59,9 +60,18 @@ impl Trading {
         if order.is_open() && order.shares > total {
             let detail = "the exchange refuses cancels now, because the market is halted. The order keeps its place: try \
                           again when trading resumes";
-            return Err(Problem::new(StatusCode::CONFLICT, "halted", detail).into());
+            return Err(self.not_canceled(detail));
         }
         Ok(order)
+    }
+
+    /// The exchange has refused a cancel: in a halt, for which `halted` is the text, or for the moment of an auction.
+    fn not_canceled(&self, halted: &str) -> Refusal {
+        if !self.offers().auction || self.live.read(Records::takes_cancels) != Some(true) {
+            return Problem::new(StatusCode::CONFLICT, "halted", halted).into();
+        }
+        let detail = "the symbol's auction was making its matches, and took no cancel. Send the same request again";
+        Refusal(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "auction_runs", detail), Some(1))
     }
 
     /// Cancels what is open of an order, or of the one that took its place. That order as it stands then: it may have
@@ -90,9 +100,8 @@ impl Trading {
     pub(super) fn done(&self, order: &Order) -> Problem {
         let detail = match order.status {
             Status::Filled => format!("Too late: all {} shares have traded", order.executed.0),
-            Status::Replaced | Status::Carried => {
-                "a later order took its place: see replaced_by".into()
-            }
+            Status::Replaced => "a later order took its place: see replaced_by".into(),
+            Status::Carried => "it went on to the next day".into(),
             Status::Rejected => "the exchange had rejected the order".into(),
             Status::Canceled | Status::Open => "the order is canceled already".into(),
         };
@@ -144,7 +153,7 @@ impl Trading {
                 "the exchange refuses cancels now, because the market is halted. {open} of your orders keep their places: \
                  try again when trading resumes"
             );
-            return Err(Problem::new(StatusCode::CONFLICT, "halted", detail).into());
+            return Err(self.not_canceled(&detail));
         }
         let id = |key| names.id(key);
         Ok(Canceled {

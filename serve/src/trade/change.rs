@@ -1,9 +1,10 @@
 //! Changes orders.
 
 use super::Trading;
-use super::client_ids::{change_id, inner_id, is_client_id};
+use super::client_ids::{change_id, is_client_id};
 use super::desk::{Ask, Outcome};
 use super::keys::Caller;
+use super::kinds::instruct;
 use super::place::PATIENCE;
 use super::reasons::{self, Wish};
 use super::refusals::{Refusal, conflict, never, unknown};
@@ -14,6 +15,7 @@ use crate::records::accounts::*;
 use axum::http::StatusCode;
 use rialto::broker::ReplaceOrder;
 use rialto::types::*;
+use rialto::wire::ouch::Instructions;
 use tokio::time::Instant;
 
 impl Trading {
@@ -27,10 +29,14 @@ impl Trading {
         caller.needs(Role::Trade)?;
         let account = caller.account;
         let price = request.price.as_deref().map_or(Ok(old.terms.price), limit_price)?;
+        if old.is_open() && old.terms.price == Price::MARKET && request.price.is_some() {
+            let detail = "price: a market order has none. Cancel it, and place a limit order";
+            return Err(Problem::bad_request(detail).into());
+        }
         let total = request.shares.map_or(old.shares, Quantity);
-        let terms = Terms { price, shares: total, lives: Some(Lives::Day), ..old.terms };
+        let terms = Terms { price, shares: total, ..old.terms };
         let id = match &request.client_order_id {
-            Some(client) if is_client_id(client) => inner_id(account, client),
+            Some(client) if is_client_id(client) => self.inner_id(account, client),
             Some(_) => {
                 let detail = "client_order_id must have 1 to 64 characters";
                 return Err(Problem::bad_request(detail).into());
@@ -62,7 +68,8 @@ impl Trading {
         let client_id =
             request.client_order_id.clone().or(self.order_answer(&old)?.client_order_id);
         let origin = self.origin(caller, client_id.as_deref().unwrap_or_default());
-        let known = desk.begin(account, id, terms, Ask::Replace(replace, origin))?;
+        let instructions = instruct(Instructions::default(), &terms, 0);
+        let known = desk.begin(account, id, terms, Ask::Replace(replace, instructions, origin))?;
         if let Some(client) = &client_id {
             self.note_id(id, client, origin);
         }
@@ -115,8 +122,10 @@ impl Trading {
     ) -> Result<ClOrdId, Problem> {
         self.read(|records| {
             let urn = old.key.urn.0;
+            // An order that lasts takes this id into days on which its reference is another order's.
+            let day = old.last_date.map_or("", |_| &**records.day());
             let id = |attempt: u32| {
-                change_id(account, &format!("{urn} {} {} {attempt}", price.0, total.0))
+                change_id(account, &format!("{day}{urn} {} {} {attempt}", price.0, total.0))
             };
             let was_rejected = |id: &ClOrdId| {
                 let order = records.accounts.order_of_client(account, *id);
@@ -140,7 +149,7 @@ impl Trading {
             let plain = reasons::of_change(&records.accounts, account, old, price, total)
                 .map(|reason| (reason, None));
             let barred = || {
-                reasons::barred_change(records, &wish)
+                reasons::barred_change(records, &wish, old)
                     .map(|(reason, barred)| (reason, Some(barred)))
             };
             let (reason, barred) = plain.or_else(barred)?;

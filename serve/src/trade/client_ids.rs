@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub const CLIENT_ID_MAX: usize = 64;
 
 /// The file has the ids of all firms.
-const MODE: u32 = 0o600;
+pub const MODE: u32 = 0o600;
 
 /// What the exchange calls the order that `account` calls `id`.
 pub fn inner_id(account: AccountName, id: &str) -> ClOrdId {

@@ -25,7 +25,7 @@ pub enum Ask {
     /// A new order, with its origin if the day's log can keep one.
     Enter(NewOrder, Instructions, Option<Origin>),
     /// A replace, in the same way.
-    Replace(ReplaceOrder, Option<Origin>),
+    Replace(ReplaceOrder, Instructions, Option<Origin>),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),
     /// Cancels all orders of an account that this session entered, of the filter's symbol and side; tells which it tried.
@@ -213,7 +213,12 @@ impl Desk {
     ) -> Result<Option<Order>, NotSent> {
         let mut state = self.state();
         match state.under_way.get(&id) {
-            Some(UnderWay { way: Way::Lost, .. }) => return Err(NotSent::Lost),
+            // One that lasts several days may have come into this day.
+            Some(UnderWay { way: Way::Lost, .. }) => {
+                let known =
+                    |records: &Records| records.accounts.order_of_client(account, id).copied();
+                return self.live.read(known).flatten().map(Some).ok_or(NotSent::Lost);
+            }
             // The records may have it before it leaves the table.
             Some(found) if found.terms == terms => {
                 let known =

@@ -35,6 +35,8 @@ pub struct Caller {
     pub capacity: Capacity,
     /// It may fetch the statements of its firm.
     pub firm_statements: bool,
+    /// `gtc` of its stock clients makes an order that lasts several days, where the day offers that.
+    pub gtc_lasts: bool,
     /// Nothing is sent: it is closed when the key is dropped.
     valid: watch::Receiver<()>,
 }
@@ -76,6 +78,7 @@ impl Caller {
             role,
             capacity,
             firm_statements: false,
+            gtc_lasts: false,
             valid,
         }
     }
@@ -94,7 +97,7 @@ struct Key {
 impl Key {
     fn new(key: &KeyConfig) -> Key {
         let (sender, valid) = watch::channel(());
-        let KeyConfig { account, firm, role, capacity, firm_statements, .. } = *key;
+        let KeyConfig { account, firm, role, capacity, firm_statements, gtc_lasts, .. } = *key;
         Key {
             secret: key.secret.clone(),
             caller: Caller {
@@ -104,6 +107,7 @@ impl Key {
                 role,
                 capacity,
                 firm_statements,
+                gtc_lasts,
                 valid,
             },
             pace: Pace::new(REQUESTS_PER_SECOND, BURST),
@@ -191,6 +195,7 @@ impl Keys {
             let kept = old.remove(&key.id).filter(|old| old.is(key));
             let mut new = kept.unwrap_or_else(|| Key::new(key));
             (new.caller.capacity, new.caller.firm_statements) = (key.capacity, key.firm_statements);
+            new.caller.gtc_lasts = key.gtc_lasts;
             all.insert(key.id.clone(), new);
         }
     }
@@ -287,6 +292,7 @@ mod tests {
             entitled: Default::default(),
             capacity: Default::default(),
             firm_statements: false,
+            gtc_lasts: false,
         }
     }
 

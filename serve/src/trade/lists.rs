@@ -3,7 +3,7 @@
 use super::Trading;
 use super::answers::Names;
 use super::keys::Caller;
-use super::refusals::PAST_DAY;
+use super::refusals::{PAST_DAY, past_day};
 use crate::history::accounts::{Cursor, Gathered, More, Owner, Query, Row, too_many_rows};
 use crate::history::not_ready;
 use crate::http::Problem;
@@ -192,8 +192,8 @@ impl Trading {
     ) -> Result<(Names<'_>, Order), Problem> {
         let found = self.find(caller, text);
         let names = self.read(|records| self.names(records));
-        let past = match found {
-            Err(problem) if problem.code == PAST_DAY => problem,
+        match found {
+            Err(problem) if problem.code == PAST_DAY => self.on_its_day(caller, text).await,
             Err(problem) if problem.status == 404 => {
                 let id = text.strip_prefix("client:").and_then(LongText::new);
                 let Some(id) = id.filter(|id| !id.is_empty()) else { return Err(problem) };
@@ -204,20 +204,28 @@ impl Trading {
                     let days = &days[days.len().saturating_sub(CLIENT_ID_DAYS)..];
                     history.accounts.order_of_client(days, &owner, &id)
                 });
-                return match found.await {
+                match found.await {
                     Ok(Some((day, order))) => Ok((names.on(day), order)),
                     Err(later) if later.status == 503 => Err(later),
                     // It says only that today has none.
                     Ok(None) | Err(_) => Err(problem),
-                };
+                }
             }
-            found => return found.and_then(|order| Ok((names?, order))),
-        };
+            found => found.and_then(|order| Ok((names?, order))),
+        }
+    }
+
+    /// The order with this id of a past day, as that day has left it.
+    pub(super) async fn on_its_day(
+        &self,
+        caller: &Caller,
+        text: &str,
+    ) -> Result<(Names<'_>, Order), Problem> {
         let id = text.parse::<OrderId>().ok();
         let Some((id, day)) = id.and_then(|id| Some((id, Day::of(&id.day.name())?))) else {
-            return Err(past);
+            return Err(past_day());
         };
-        let (names, owner) = (names?, self.owner(caller)?);
+        let (names, owner) = (self.read(|records| self.names(records))?, self.owner(caller)?);
         let today = names.today;
         let order = self.history.aside(move |history| {
             match history.past(today)?.into_iter().find(|(known, _)| *known == day) {
@@ -228,7 +236,7 @@ impl Trading {
                     )
                 }),
                 Some((_, false)) => Err(not_ready(day)),
-                None => Err(past.clone()),
+                None => Err(past_day()),
             }
         });
         let order = order.await?;

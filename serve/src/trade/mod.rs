@@ -17,9 +17,12 @@ mod deadlines;
 mod desk;
 mod document;
 mod entry;
+mod fees;
 mod firms;
 mod follows;
 mod keys;
+mod kinds;
+mod lasting;
 mod lists;
 mod order_lists;
 mod orders;
@@ -60,6 +63,8 @@ use deadlines::Deadlines;
 use desk::Desk;
 use firms::Firms;
 use keys::{Caller, Keys};
+use kinds::Offers;
+use lasting::Lasting;
 use orders::order_routes;
 use reasons::halt_reason;
 use refusals::no_account;
@@ -83,6 +88,7 @@ pub struct Trading {
     keys: Keys,
     firms: Firms,
     ids: ClientIds,
+    lasting: Lasting,
     chains: Chains,
     deadlines: Arc<Deadlines>,
     statements: Statements,
@@ -122,6 +128,7 @@ pub fn start(
         keys: Keys::new(&config.keys),
         firms,
         ids: ClientIds::new(data),
+        lasting: Lasting::new(data),
         chains: Chains::default(),
         deadlines,
         statements: Statements::new(config),
@@ -171,6 +178,7 @@ impl Trading {
             keys: Keys::new(keys),
             firms: Firms::default(),
             ids: ClientIds::new(dir),
+            lasting: Lasting::new(dir),
             chains: Chains::default(),
             deadlines: Arc::new(Deadlines::open(dir).unwrap()),
             statements: Statements::default(),
@@ -229,9 +237,20 @@ impl Trading {
         })
     }
 
+    /// The kinds of orders that the day offers.
+    fn offers(&self) -> Offers {
+        self.live.read(Offers::of).unwrap_or(Offers::ALL)
+    }
+
+    /// The same for a stock client, to whom `gtc` means "for the day" unless its key says otherwise.
+    fn offers_to_stock(&self, caller: &Caller) -> Offers {
+        let offers = self.offers();
+        Offers { gtc: offers.gtc && caller.gtc_lasts, ..offers }
+    }
+
     /// What turns records into answers.
     fn names(&self, records: &Records) -> Names<'_> {
-        Names::new(records, &self.ids, self.live.watch())
+        Names::new(records, (&self.ids, &self.lasting), self.live.watch())
     }
 }
 

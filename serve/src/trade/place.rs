@@ -6,6 +6,8 @@ use super::client_ids::inner_id;
 use super::desk::{Ask, Outcome};
 use super::entry::has_controls;
 use super::keys::Caller;
+use super::kinds::{instruct, lives_in_call};
+use super::lasting::Marks;
 use super::reasons::{self, Wish};
 use super::refusals::{Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown};
 use super::requests::NewOrderRequest;
@@ -60,21 +62,33 @@ impl Trading {
         caller.needs(Role::Trade)?;
         let (terms, capacity) = (request.terms()?, request.capacity()?);
         let instructions = request.instructions(&terms)?;
+        let until = request.until(&terms)?;
+        self.offers().admit(&terms)?;
         let desk = self.desk(caller)?;
         if instructions != Instructions::default() && self.live.read(has_controls) == Some(false) {
             return Err(not_today("post_only and self-match prevention").into());
         }
         let (account, client_id) = (caller.account, &request.client_order_id);
-        let id = inner_id(account, client_id);
-        let order = new_order(caller, id, &terms, capacity.unwrap_or(caller.capacity));
+        let id = self.inner_id(account, client_id);
+        // Only what is sent depends on the call: a copy of the request that comes after its end is the same request.
+        let in_call = |records: &Records| lives_in_call(records, &terms);
+        let joins = request.may_join_auction().then(|| self.live.read(in_call)?).flatten();
+        let sent = Terms { lives: joins.or(terms.lives), ..terms };
+        let order = new_order(caller, id, &sent, capacity.unwrap_or(caller.capacity));
+        let instructions = instruct(instructions, &sent, until);
         let origin = self.origin(caller, client_id);
         let known = desk.begin(account, id, terms, Ask::Enter(order, instructions, origin))?;
         // Also of a known order, which another host may have placed.
         self.note_id(id, client_id, origin);
+        if known.is_none() && terms.lives == Some(Lives::TillCanceled) {
+            self.tidy_lasting();
+        }
         let is_same = |order: &Order| {
+            let is_for_auction = matches!(order.terms.lives, Some(Lives::OnOpen | Lives::OnClose));
+            let has_joined = is_for_auction && request.may_join_auction();
             let both = capacity.zip(Capacity::of_letter(order.capacity));
-            order.may_be_placed_with(&terms)
-                && request.may_have_instructed(order)
+            order.may_be_placed_with(&Terms { lives: terms.lives.filter(|_| !has_joined), ..terms })
+                && request.may_have_instructed(order, until)
                 && both.is_none_or(|(asked, known)| asked == known)
         };
         let outcome = match known {
@@ -93,6 +107,31 @@ impl Trading {
             503 if request.is_id_made => do_not_repeat(client_id).into(),
             _ => problem.into(),
         })
+    }
+
+    /// What the exchange calls the order that its client calls `text`. One that was changed on an earlier day has the id of
+    /// that change.
+    pub(super) fn inner_id(&self, account: AccountName, text: &str) -> ClOrdId {
+        self.carried(account, &self.lasting.of_text(text))
+            .map_or_else(|| inner_id(account, text), |order| order.cl_ord_id)
+    }
+
+    fn carried(&self, account: AccountName, marks: &Marks) -> Option<Order> {
+        self.live.read(|records| marks.order(&records.accounts, account))?
+    }
+
+    /// Forgets the ids of orders that have not come into this day. The records are read up to the session's login.
+    fn tidy_lasting(&self) {
+        let Some(today) = self.live.read(|records| records.accounts.day()) else { return };
+        let watch = self.live.watch();
+        self.lasting.tidy(today, |marks| {
+            let has_ended = |records: &Records| {
+                let mut found =
+                    watch.accounts.iter().map(|name| marks.order(&records.accounts, *name));
+                records.seq().0 > 0 && found.all(|order| order.is_none())
+            };
+            self.live.read(has_ended) != Some(true)
+        });
     }
 
     fn placed(&self, account: AccountName, order: Order, is_new: bool) -> Result<Placed, Problem> {
@@ -134,7 +173,7 @@ impl Trading {
     }
 
     /// An order of the caller by its id, or as `client:` and its client order id. That names the newest order that
-    /// changes have made of it.
+    /// changes have made of it. The id of an earlier day names today's order that has come of it.
     pub(super) fn find(&self, caller: &Caller, text: &str) -> Result<Order, Problem> {
         caller.needs(Role::Read)?;
         let account = caller.account;
@@ -145,7 +184,7 @@ impl Trading {
         // Before the look at the records: what was not read by then may be missing there.
         let knows_all = self.must_know_all(account);
         if let Some(client) = text.strip_prefix("client:") {
-            let id = inner_id(account, client);
+            let id = self.inner_id(account, client);
             let found = match self.firms.desk(account) {
                 Some(desk) => desk.look_up(account, id).ok_or_else(Problem::no_day)?,
                 None => {
@@ -170,7 +209,8 @@ impl Trading {
             (records.accounts.day(), records.accounts.order(account, id.key).copied())
         })?;
         if (id.day.date, id.day.incarnation) < (today.date, today.incarnation) {
-            return Err(past_day());
+            let carried = self.carried(account, &self.lasting.of_id(id));
+            return self.newest_of(account, carried.ok_or_else(past_day)?);
         }
         order.filter(|_| id.day == today).ok_or_else(|| knows_all.err().unwrap_or_else(not_found))
     }

@@ -3,21 +3,25 @@
 //! Consumes an order and the records of its account; produces a stable word for programs and sentences for people. Also
 //! looks at a change before it is sent: a replace that the exchange refuses cancels the old order too.
 
+use super::kinds::instruct;
 use crate::http::Problem;
 use crate::records::Records;
-use crate::records::accounts::{Accounts, Order, Reason, Terms};
+use crate::records::accounts::{Account, Accounts, Lives, Order, Reason, Terms};
 use crate::records::market::SymbolRecords;
 use axum::http::StatusCode;
-use rialto::broker::{Decimal, RejectWords, cancel_text, reject_text};
+use rialto::broker::{Decimal, RejectWords, cancel_cause, reject_text};
 use rialto::exchange::act::{Limit, WHOLE};
 use rialto::exchange::event::{Barred, CanceledBy};
 use rialto::exchange::genesis::{SymbolSpec, ladders};
 use rialto::exchange::roster::Place;
 use rialto::exchange::ticks::Ladder;
 use rialto::types::*;
+use rialto::wire::ouch::Instructions;
 
 /// Shares of one order at most (ouch.md).
 pub const SHARES_MAX: u32 = 999_999;
+/// An iceberg has at most so many times its peak (trading.md).
+const PEAKS_MAX: u64 = 50;
 
 /// A stable word for a rejection: the standard's name of it.
 pub fn code(reason: u16) -> &'static str {
@@ -52,7 +56,13 @@ fn code_of_cause(reason: u16, barred: Option<Barred>) -> &'static str {
         Some(Barred::Collar) => "collar",
         Some(Barred::OpenOrders) => "open_orders",
         Some(Barred::FirmLimit) => "firm_limit",
-        Some(_) => code(reason),
+        Some(Barred::Uncrossing) => "auction_runs",
+        Some(Barred::Combination) => "combination",
+        Some(Barred::NoCall) => "no_call",
+        Some(Barred::InCall) => "in_call",
+        Some(Barred::Peak) => "peak",
+        Some(Barred::Expiry) => "expiry",
+        Some(Barred::StopReached) => "stop_reached",
     }
 }
 
@@ -61,8 +71,16 @@ pub fn code_of_order(order: &Order) -> Option<&'static str> {
     let is_by = |by: CanceledBy| order.canceled_by == by as u8;
     Some(match order.reason? {
         Reason::Rejected(reason) => code_of_cause(reason, order.barred()),
+        _ if is_by(CanceledBy::Carry) => "not_carried",
+        _ if is_by(CanceledBy::Capacity) => "exchange",
         Reason::ReplaceRefused(_) => "change_refused",
         Reason::Canceled(b'U') => "requested",
+        Reason::Canceled(b'I')
+            if matches!(order.terms.lives, Some(Lives::OnOpen | Lives::OnClose)) =>
+        {
+            "auction_over"
+        }
+        Reason::Canceled(b'T') if is_by(CanceledBy::Terms) => "expired",
         Reason::Canceled(b'I') => "immediate",
         Reason::Canceled(b'K') => "protection",
         Reason::Canceled(b'T' | b'E') => "day_ended",
@@ -116,12 +134,27 @@ pub fn problem(records: &Records, wish: &Wish, reason: u16, barred: Option<Barre
         .any(|known| *known as u16 == reason);
     let halt = records.market.symbol(wish.locate).filter(|_| is_halted).and_then(halt_reason);
     let why = match (barred, halt) {
-        (Some(barred @ (Barred::Disabled | Barred::NotVerified)), _) => barred.text().into(),
-        (Some(barred), _) => format!("{}; GET /v1/limits shows the limits", barred.text()),
+        (
+            Some(
+                barred @ (Barred::Restricted
+                | Barred::Collar
+                | Barred::OpenOrders
+                | Barred::FirmLimit),
+            ),
+            _,
+        ) => {
+            format!("{}; GET /v1/limits shows the limits", barred.text())
+        }
+        (Some(barred), _) => barred.text().into(),
         (None, Some(halt)) => format!("{}: {halt}", reject_text(reason)),
         (None, None) => rejection(&records.accounts, wish, reason),
     };
     Problem::new(StatusCode::UNPROCESSABLE_ENTITY, code_of_cause(reason, barred), why)
+}
+
+/// The cash that a buy at `limit` holds for each share.
+fn held(accounts: &Accounts, account: &Account, limit: Price) -> Price {
+    accounts.genesis().trading.fees.as_ref().map_or(limit, |fees| fees.held(account.firm, limit))
 }
 
 fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String> {
@@ -168,7 +201,7 @@ fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String>
             }
             _ => format!(
                 "not enough cash: the order needs {}, {} are available",
-                money(wish.price.times(wish.open)),
+                money(held(accounts, account, wish.price).times(wish.open)),
                 money(ledger.free)
             ),
         });
@@ -178,8 +211,18 @@ fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String>
 
 /// Why an order ended or lost shares; `None` while nothing of the kind happened.
 pub fn of_order(order: &Order) -> Option<String> {
+    let is_by = |by: CanceledBy| order.canceled_by == by as u8;
     Some(match order.reason? {
-        Reason::Canceled(letter) => cancel_text(letter).into(),
+        Reason::ReplaceRefused(reason) if is_by(CanceledBy::Carry) => {
+            format!(
+                "it came from the day before, and does not fit this one: {}",
+                RejectWords(reason)
+            )
+        }
+        Reason::ReplaceRefused(reason) if is_by(CanceledBy::Capacity) => reject_text(reason).into(),
+        Reason::Canceled(letter) => {
+            cancel_cause(letter, &instruct(Instructions::default(), &order.terms, 0)).into()
+        }
         Reason::Rejected(reason) => order.barred().map_or(reject_text(reason), Barred::text).into(),
         Reason::ReplaceRefused(reason) => {
             format!("its change was refused, which cancels the order: {}", RejectWords(reason))
@@ -200,12 +243,18 @@ pub fn of_change(
     if open.0 == 0 || total.0 > SHARES_MAX || !open.0.is_multiple_of(spec.lot.max(1)) {
         return Some(RejectReason::Quantity);
     }
-    if !is_admitted(accounts, old.locate, price) {
+    if price != Price::MARKET && !is_admitted(accounts, old.locate, price) {
         return Some(RejectReason::Price);
     }
-    if !in_band(spec, price) {
+    if price != Price::MARKET && !in_band(spec, price) {
         return Some(RejectReason::FatFinger);
     }
+    // A market order keeps its protection price, of which the records have only what it holds.
+    let was_held = old.held.unwrap_or(old.terms.price);
+    let (price, is_held) = match price {
+        Price::MARKET => (was_held, was_held),
+        _ => (price, held(accounts, account, price)),
+    };
     let (limits, ledger) = (&account.limits, &account.ledger);
     let cost = price.times(open);
     if limits.order_quantity_max != 0 && open.0 > limits.order_quantity_max {
@@ -222,14 +271,18 @@ pub fn of_change(
     }
     let enough = match old.terms.side {
         Some(Side::Sell) => position.free + freed >= u64::from(open.0),
-        _ => ledger.free.0 + old.terms.price.times(old.open).0 >= cost.0,
+        _ => ledger.free.0 + was_held.times(old.open).0 >= is_held.times(open).0,
     };
     (!enough).then_some(RejectReason::AggregateExposure)
 }
 
-/// The control of an operator or of the member for which the exchange would refuse a change to `wish`. The firm's open orders
+/// The control of an operator or of the member for which the exchange would refuse a change of `old` to `wish`, or its peak. The firm's open orders
 /// and shares of the day are not checked: the records do not have all of its accounts.
-pub fn barred_change(records: &Records, wish: &Wish) -> Option<(RejectReason, Barred)> {
+pub fn barred_change(
+    records: &Records,
+    wish: &Wish,
+    old: &Order,
+) -> Option<(RejectReason, Barred)> {
     let (roster, account) = (records.roster(), records.accounts.account(wish.account)?);
     let places = [Place::Account(account.slot), Place::Firm(account.firm)];
     let [own, firm] = places
@@ -237,7 +290,10 @@ pub fn barred_change(records: &Records, wish: &Wish) -> Option<(RejectReason, Ba
     let last = records.market.symbol(wish.locate)?.statistics.last;
     let middle = u64::from(last.unwrap_or(roster.listing(wish.locate).reference).0);
     let collar = own.lower(firm).of(Limit::Collar);
+    let (peak, is_market) = (u64::from(old.terms.kind.peak.0), wish.price == Price::MARKET);
+    let amount = old.held.filter(|_| is_market).unwrap_or(wish.price).times(wish.open);
     let is_far = collar > 0
+        && !is_market
         && middle > 0
         && middle.abs_diff(wish.price.0.into()) > middle * collar / u64::from(WHOLE);
     let is_above = |limit, value: u64| (1..value).contains(&firm.of(limit));
@@ -252,6 +308,7 @@ pub fn barred_change(records: &Records, wish: &Wish) -> Option<(RejectReason, Ba
             Barred::NotVerified,
         ),
         (is_restricted, RejectReason::CancelsOnly, Barred::Restricted),
+        (peak > 0 && peak * PEAKS_MAX < wish.open.0.into(), RejectReason::Quantity, Barred::Peak),
         (is_far, RejectReason::FatFinger, Barred::Collar),
         (is_crowded, RejectReason::AggregateExposure, Barred::OpenOrders),
         (
@@ -259,11 +316,7 @@ pub fn barred_change(records: &Records, wish: &Wish) -> Option<(RejectReason, Ba
             RejectReason::SharesThreshold,
             Barred::FirmLimit,
         ),
-        (
-            is_above(Limit::OrderNotional, wish.price.times(wish.open).0),
-            RejectReason::MaxNotional,
-            Barred::FirmLimit,
-        ),
+        (is_above(Limit::OrderNotional, amount.0), RejectReason::MaxNotional, Barred::FirmLimit),
     ];
     checks.into_iter().find(|(fails, ..)| *fails).map(|(_, reason, barred)| (reason, barred))
 }

@@ -35,7 +35,7 @@ impl From<NotSent> for Refusal {
             NotSent::Conflict => return conflict().into(),
             NotSent::Lost => {
                 let detail = "the trading day ended before the exchange's answer came. The order is not in the market \
-                              any more, and the records of that day say whether it traded. Give a new order another \
+                              today, and the records of that day say whether it traded. Give a new order another \
                               client_order_id";
                 return Problem::new(StatusCode::CONFLICT, "day_ended", detail).into();
             }
@@ -93,8 +93,8 @@ pub const PAST_DAY: &str = "order_of_past_day";
 
 /// The id is not one of today's.
 pub fn past_day() -> Problem {
-    let detail = "this id is of an earlier trading day. Every order ends with its day, and the records of that day say \
-                  whether it traded";
+    let detail = "this id is of an earlier trading day. The records of that day say whether the order traded. One that \
+                  lasts several days is among today's open orders";
     Problem::not_found(PAST_DAY, detail)
 }
 

@@ -1,9 +1,11 @@
 //! What clients may ask about orders, and how their words are read. What the exchange checks is left to it.
 
 use super::client_ids::is_client_id;
+use super::kinds::refuse_by_name;
 use crate::config::Capacity;
 use crate::http::Problem;
-use crate::records::accounts::{Lives, Order, Status, Terms};
+use crate::records::accounts::{Kind, Lives, Order, Status, Terms};
+use rialto::config::date_days;
 use rialto::exchange::act::Prevention;
 use rialto::types::*;
 use rialto::wire::ouch::{Instructions, SelfMatch};
@@ -13,7 +15,7 @@ use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 /// A new order.
-#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewOrderRequest {
     /// Your own name for the order, 1 to 64 characters, never used before today. The same request again finds the same
@@ -31,11 +33,12 @@ pub struct NewOrderRequest {
     /// `buy` or `sell`.
     #[schema(example = "buy", pattern = "^(buy|sell)$")]
     pub side: String,
-    /// `limit` (default) or `market`.
+    /// `limit` (default), `market`, `stop` or `stop_limit`. A stop waits, unseen, for a trade at `stop_price` or beyond, and
+    /// then is a market or a limit order. `GET /v1/limits` says which kinds the venue offers.
     #[serde(rename = "type", default)]
-    #[schema(example = "limit", pattern = "^(limit|market)$")]
+    #[schema(example = "limit", pattern = "^(limit|market|stop|stop_limit)$")]
     pub kind: Option<String>,
-    /// Limit as text; left out for a market order.
+    /// Limit as text; left out for a market order and for `stop`.
     #[serde(default)]
     #[schema(example = "10.05", pattern = "^[0-9]+([.][0-9]+)?$")]
     pub price: Option<String>,
@@ -44,15 +47,17 @@ pub struct NewOrderRequest {
     #[schema(example = 100, minimum = 1)]
     pub shares: u32,
     /// `day` (default of a limit order), `ioc` (default of a market order): what does not trade at once is canceled, or
-    /// `fok`: all at once or nothing.
+    /// `fok`: all at once or nothing. `gtt`: for `seconds`. `gtc`: also on later days. `on_open`: only for the auction of the
+    /// opening or re-opening call that runs. `on_close`: only for the closing auction. A market order in a call is by default
+    /// one for its auction.
     #[serde(default)]
-    #[schema(example = "day", pattern = "^(day|ioc|fok)$")]
+    #[schema(example = "day", pattern = "^(day|ioc|fok|gtt|gtc|on_open|on_close)$")]
     pub time_in_force: Option<String>,
     /// For whom your firm trades: `agency`, `principal` or `riskless`. The default is that of the API key.
     #[serde(default)]
     #[schema(example = "agency", pattern = "^(agency|principal|riskless)$")]
     pub capacity: Option<String>,
-    /// True = the order must rest: the exchange cancels it if it would trade at once. For `day` orders only.
+    /// True = the order must rest: the exchange cancels it if it would trade at once. For `day`, `gtt` and `gtc` only.
     #[serde(default)]
     #[schema(example = false)]
     pub post_only: Option<bool>,
@@ -62,10 +67,42 @@ pub struct NewOrderRequest {
     #[serde(default)]
     #[schema(example = "newest", pattern = "^(none|newest|oldest|both|decrement)$")]
     pub self_match: Option<String>,
+    /// Of `stop` and `stop_limit`, as text.
+    #[serde(default)]
+    #[schema(pattern = "^[0-9]+([.][0-9]+)?$")]
+    pub stop_price: Option<String>,
+    /// Makes it an iceberg: others see so many shares at a time. At least 1/50 of `shares`.
+    #[serde(default, deserialize_with = "whole_or_none")]
+    #[schema(minimum = 1)]
+    pub peak: Option<u32>,
+    /// True = nobody else sees the order. It trades after the shown orders of its price.
+    #[serde(default)]
+    pub hidden: Option<bool>,
+    /// Of `gtt`: it is canceled so many seconds after its entry, or when the day ends.
+    #[serde(default, deserialize_with = "whole_or_none")]
+    #[schema(minimum = 1, maximum = 86399)]
+    pub seconds: Option<u32>,
+    /// Of `gtc`: its last trading date, such as `2026-12-23`. The default is the latest that the venue allows.
+    #[serde(default)]
+    #[schema(format = Date)]
+    pub last_date: Option<String>,
     /// The client gave no id, and the service made one.
     #[serde(skip)]
     pub is_id_made: bool,
 }
+
+/// Each time in force with its word.
+pub const LIVES: [(Lives, &str); 7] = [
+    (Lives::Day, "day"),
+    (Lives::Immediate, "ioc"),
+    (Lives::FillOrKill, "fok"),
+    (Lives::TillTime, "gtt"),
+    (Lives::TillCanceled, "gtc"),
+    (Lives::OnOpen, "on_open"),
+    (Lives::OnClose, "on_close"),
+];
+/// Seconds to live at most.
+pub const SECONDS_MAX: u32 = 86_399;
 
 /// Self-match prevention as the log has it, and as an order asks for it.
 const PREVENTIONS: [(Prevention, SelfMatch); 5] = [
@@ -80,7 +117,9 @@ impl NewOrderRequest {
     /// Post-only and self-match prevention of an order with these terms.
     pub fn instructions(&self, terms: &Terms) -> Result<Instructions, Problem> {
         let post_only = self.post_only == Some(true);
-        if post_only && terms.lives != Some(Lives::Day) {
+        if post_only
+            && !matches!(terms.lives, Some(Lives::Day | Lives::TillTime | Lives::TillCanceled))
+        {
             return Err(Problem::bad_request(
                 "post_only needs an order that can rest: a limit order for the day",
             ));
@@ -94,17 +133,59 @@ impl NewOrderRequest {
         Ok(Instructions::new(post_only, self.self_match.as_deref().map(mode).transpose()?))
     }
 
-    /// True when `order` may have been placed with this post-only and prevention. The log of a rejection has neither.
-    pub fn may_have_instructed(&self, order: &Order) -> bool {
+    /// The seconds to live or the last date of an order with these terms; 0 = none.
+    pub fn until(&self, terms: &Terms) -> Result<u32, Problem> {
+        let found = match (terms.lives, self.seconds, self.last_date.as_deref()) {
+            (Some(Lives::TillTime), Some(seconds @ 1..=SECONDS_MAX), None) => Ok(seconds),
+            (Some(Lives::TillTime), _, None) => Err("time_in_force gtt needs seconds, 1 to 86399"),
+            (Some(Lives::TillCanceled), None, Some(date)) => {
+                let days = date_days(date).and_then(|days| u32::try_from(days).ok());
+                days.filter(|days| *days > 0).ok_or("last_date must look like 2026-03-09")
+            }
+            (_, None, None) => Ok(0),
+            _ => Err("seconds belongs to time_in_force gtt, and last_date to gtc"),
+        };
+        found.map_err(Problem::bad_request)
+    }
+
+    /// True when `order` may have been placed with this post-only, prevention and [`until`](Self::until). The log of a
+    /// rejection has none of them.
+    pub fn may_have_instructed(&self, order: &Order, until: u32) -> bool {
         let asked = (self.post_only == Some(true), self.self_match.as_deref());
+        let seconds = order.expires.map(|at| at.since(order.created) / 1_000_000_000);
+        let is_as_long =
+            until == 0 || seconds.or(order.last_date.map(u64::from)) == Some(until.into());
         order.status == Status::Rejected
-            || asked == (order.post_only(), order.prevention().map(Prevention::text))
+            || is_as_long && asked == (order.post_only(), order.prevention().map(Prevention::text))
+    }
+
+    /// True for a market order that names no time in force: in a call it is one for the auction.
+    pub fn may_join_auction(&self) -> bool {
+        self.kind.as_deref() == Some("market") && self.time_in_force.is_none()
     }
 
     /// The capacity, if the order names one.
     pub fn capacity(&self) -> Result<Option<Capacity>, Problem> {
         let fault = || Problem::bad_request(format!("capacity {}", Capacity::ALLOWED));
         self.capacity.as_deref().map(|text| Capacity::of(text).ok_or_else(fault)).transpose()
+    }
+
+    /// Peak, stop price and display.
+    fn conditions(&self, is_stop: bool) -> Result<Kind, Problem> {
+        let stop = match (is_stop, &self.stop_price) {
+            (true, Some(price)) => named_price("stop_price", price)?,
+            (true, None) => return Err(Problem::bad_request("a stop order needs a stop_price")),
+            (false, Some(_)) => {
+                return Err(Problem::bad_request(
+                    "stop_price needs the type \"stop\" or \"stop_limit\"",
+                ));
+            }
+            (false, None) => Price(0),
+        };
+        if self.peak == Some(0) {
+            return Err(Problem::bad_request("peak must be above 0; to show nothing, use hidden"));
+        }
+        Ok(Kind { peak: Quantity(self.peak.unwrap_or(0)), stop, hidden: self.hidden == Some(true) })
     }
 
     /// Reads the words; what the exchange checks is left to it.
@@ -116,41 +197,43 @@ impl NewOrderRequest {
         }
         let symbol = symbol(&self.symbol)?;
         let side = side(&self.side)?;
-        let price = match (self.kind.as_deref().unwrap_or("limit"), &self.price) {
-            ("limit", Some(price)) => limit_price(price)?,
-            ("limit", None) => return Err(Problem::bad_request("a limit order needs a price")),
-            ("market", None) => Price::MARKET,
-            ("market", Some(_)) => {
+        let kind = self.kind.as_deref().unwrap_or("limit");
+        let price = match (kind, &self.price) {
+            ("limit" | "stop_limit", Some(price)) => limit_price(price)?,
+            ("limit" | "stop_limit", None) => {
+                return Err(Problem::bad_request("a limit order needs a price"));
+            }
+            ("market" | "stop", None) => Price::MARKET,
+            ("market" | "stop", Some(_)) => {
                 return Err(Problem::bad_request("a market order has no price: leave it out"));
             }
-            _ => return Err(Problem::bad_request("type must be \"limit\" or \"market\"")),
+            _ => {
+                return Err(Problem::bad_request(
+                    "type must be \"limit\" or \"market\", or where offered \"stop\" or \"stop_limit\"",
+                ));
+            }
         };
-        let is_market = price == Price::MARKET;
+        let is_stop = kind.starts_with("stop");
+        let is_market = price == Price::MARKET && !is_stop;
         let lives = match self.time_in_force.as_deref() {
             None if is_market => Lives::Immediate,
             None => Lives::Day,
-            Some("day") if is_market => {
+            Some("day" | "gtt" | "gtc") if is_market => {
                 let detail =
                     "a market order trades at once: time_in_force must be \"ioc\" or \"fok\"";
                 return Err(Problem::bad_request(detail));
             }
-            Some("day") => Lives::Day,
-            Some("ioc") => Lives::Immediate,
-            Some("fok") => Lives::FillOrKill,
-            Some(_) => {
-                let detail = "time_in_force must be \"day\", \"ioc\" or \"fok\"";
-                return Err(Problem::bad_request(detail));
+            Some("ioc" | "fok") if is_stop => {
+                return Err(Problem::bad_request("a stop order waits: its time_in_force cannot be ioc or fok"));
             }
+            Some(word) => LIVES.iter().find(|known| known.1 == word).map(|known| known.0).ok_or_else(|| {
+                let detail = "time_in_force must be \"day\", \"ioc\" or \"fok\", or where offered \"gtt\", \"gtc\", \
+                              \"on_open\" or \"on_close\"";
+                Problem::bad_request(detail)
+            })?,
         };
-        let shares = Quantity(self.shares);
-        Ok(Terms {
-            symbol,
-            side: Some(side),
-            price,
-            shares,
-            lives: Some(lives),
-            kind: Default::default(),
-        })
+        let (shares, kind) = (Quantity(self.shares), self.conditions(is_stop)?);
+        Ok(Terms { symbol, side: Some(side), price, shares, lives: Some(lives), kind })
     }
 }
 
@@ -162,14 +245,13 @@ impl OtherFields {
     /// Refuses all of them by name, except those that are null, or ask for what `holds` without them.
     pub fn refuse(&self, holds: impl Fn(&str, &Value) -> bool) -> Result<(), Problem> {
         let asked = self.0.iter().filter(|(name, value)| !value.is_null() && !holds(name, value));
-        let names: Vec<&str> = asked.map(|(name, _)| name.as_str()).collect();
-        if names.is_empty() {
-            return Ok(());
-        }
-        let names = names.join(", ");
-        Err(Problem::bad_request(format!(
-            "{names}: not offered here. Nothing was sent to the exchange"
-        )))
+        refuse_by_name(&asked.map(|(name, _)| name.as_str()).collect::<Vec<&str>>())
+    }
+
+    /// The text or number of a field that the route reads only if `is_offered`. Otherwise it stays, and is refused.
+    pub fn take(&mut self, name: &str, is_offered: bool) -> Option<String> {
+        let value = is_offered.then(|| self.0.remove(name))?.filter(|value| !value.is_null())?;
+        Some(value.as_str().map_or_else(|| value.to_string(), String::from))
     }
 }
 
@@ -212,9 +294,14 @@ pub fn side(text: &str) -> Result<Side, Problem> {
 }
 
 pub fn limit_price(text: &str) -> Result<Price, Problem> {
+    named_price("price", text)
+}
+
+pub fn named_price(name: &str, text: &str) -> Result<Price, Problem> {
     parse_price(text).filter(|price| price.0 > 0).ok_or_else(|| {
-        let detail = "price must be a text such as \"10.05\": above 0, with 4 decimals at most, at most 199999.99";
-        Problem::bad_request(detail)
+        Problem::bad_request(format!(
+            "{name} must be a text such as \"10.05\": above 0, with 4 decimals at most, at most 199999.99"
+        ))
     })
 }
 

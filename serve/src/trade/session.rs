@@ -263,8 +263,9 @@ impl<P: Port> Session<P> {
             Ask::Enter(order, instructions, origin) => {
                 self.broker.enter_with(&order, instructions, origin.as_ref())
             }
-            Ask::Replace(replace, None) => self.broker.replace(&replace),
-            Ask::Replace(replace, Some(origin)) => self.broker.replace_from(&replace, &origin),
+            Ask::Replace(replace, instructions, origin) => {
+                self.broker.replace_with(&replace, instructions, origin.as_ref())
+            }
             Ask::Cancel(urn, total, done) => {
                 return self.begin_sweep(vec![(urn, total)], Done::One(done));
             }

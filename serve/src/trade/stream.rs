@@ -1,7 +1,7 @@
 //! Own orders and executions as they happen, on the stream that also has market data.
 //!
 //! After a login, `orders` tells first what is open and then each order that changed, whole; `executions` the newest
-//! 50 and then each new one. Nothing is dropped: the outbox closes a client that does not read.
+//! 50, then each new one, and again each that is busted. Nothing is dropped: the outbox closes a client that does not read.
 
 use super::Trading;
 use super::access::too_many;
@@ -195,7 +195,14 @@ impl Teller {
             limit: FIRST_EXECUTIONS,
         };
         let news = self.read(|account, known| {
-            match known.and_then(|seq| account.executed_after(seq).ok()) {
+            let since = |seq| {
+                let mut new = account.executed_after(seq).ok()?;
+                for bust in account.busted_after(seq) {
+                    new.extend(Some(account.execution_of(bust)?).filter(|old| old.seq <= seq));
+                }
+                Some(new)
+            };
+            match known.and_then(since) {
                 Some(new) => (None, new),
                 None => {
                     let page = account.executions(&newest);
@@ -264,6 +271,7 @@ mod tests {
             entitled: Default::default(),
             capacity: Default::default(),
             firm_statements: false,
+            gtc_lasts: false,
         };
         let dir = tempfile::tempdir().unwrap();
         let streams = Streams(Arc::new(Trading::without_day(dir.path(), &[key])));

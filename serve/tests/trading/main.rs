@@ -7,6 +7,7 @@ mod fields;
 mod operated;
 mod host;
 mod isolation;
+mod kinds;
 mod late;
 mod levels;
 mod restart;

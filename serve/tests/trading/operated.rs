@@ -8,22 +8,27 @@ use rialto::testing::MustReplace;
 use rialto::types::*;
 use serde_json::json;
 
-fn name<const N: usize>(text: &str) -> Alpha<N> {
+pub fn name<const N: usize>(text: &str) -> Alpha<N> {
     Alpha::new(text).unwrap()
 }
 
 /// With an operator, and an account that has no API key.
 fn host() -> Host {
+    host_with("")
+}
+
+/// The same with more tables.
+pub fn host_with(more: &str) -> Host {
     let free = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     Host::with(&format!(
         "[admin]\nlisten = \"{free}\"\ntwo_people = false\n[[operator]]\nname = \"OP\"\nallow = [\"127.0.0.1\"]\n\
-         key = \"{}\"\n[[account]]\nname = \"A003\"\nfirm = \"ALFA\"\ncash = \"5.00\"\n",
+         key = \"{}\"\n[[account]]\nname = \"A003\"\nfirm = \"ALFA\"\ncash = \"5.00\"\n{more}",
         "07".repeat(32)
     ))
 }
 
 /// Returns when the services have read of it; with the key that it has made, in hexadecimal digits.
-fn act(host: &Host, deed: Deed) -> String {
+pub fn act(host: &Host, deed: Deed) -> String {
     let mut client = Client::of(&host.config.exchange, name("OP"), [7; 32]).unwrap();
     let answer = client.act(new_id().unwrap(), deed, Why::new("a <test>").unwrap()).unwrap();
     assert!(answer.record.is_done(), "{deed}: {:?}", answer.record.acted.outcome());

@@ -1,6 +1,7 @@
 //! The account: cash, positions, own trades.
 
 use super::super::Trading;
+use super::super::answers::Fee;
 use super::super::entry::OrderEntry;
 use super::super::keys::Caller;
 use super::super::lists::Executed;
@@ -12,12 +13,12 @@ use crate::history::accounts::{Cursor, Query};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
 use crate::records::Records;
-use crate::records::accounts::{Account, Position};
+use crate::records::accounts::{Account, Execution, Position};
 use crate::records::market::SymbolRecords;
 use crate::values::{Day, Money, Time, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use rialto::config::date_days;
+use rialto::config::{date_days, date_text};
 use rialto::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -25,6 +26,8 @@ use std::sync::Arc;
 
 /// Own trades of an answer at most, when all of a date are asked for.
 const TRADES_OF_DATE_MAX: usize = 10_000;
+/// Behind the id of a trade, for that of its fee.
+const OF_FEE: &str = "-fee";
 
 /// Cash and shares with which the day began, at the last prices of the day before, or else at today's first ones.
 fn equity_before(records: &Records, name: AccountName) -> u64 {
@@ -170,16 +173,20 @@ pub async fn activities_of_kind(
         .await
 }
 
-/// Own trades. An account has no other activities here.
+/// Own trades that are not busted, each followed by its fee if it has one. An account has no other activities here.
 pub async fn activities(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Strict(wanted): Strict<ActivityParams>,
 ) -> Result<Json<Value>, Problem> {
     let newest_first = is_newest_first(wanted.direction.as_deref(), true)?;
-    let kinds = wanted.activity_types.as_deref().unwrap_or("FILL");
-    let fills = kinds.split(',').any(|kind| kind == "FILL")
-        && wanted.category.as_deref() != Some("non_trade_activity");
+    let kinds = wanted.activity_types.as_deref().unwrap_or("FILL,FEE");
+    let is_wanted = |wanted_kind, other_category| {
+        kinds.split(',').any(|kind| kind == wanted_kind)
+            && wanted.category.as_deref() != Some(other_category)
+    };
+    let (fills, fees) =
+        (is_wanted("FILL", "non_trade_activity"), is_wanted("FEE", "trade_activity"));
     let mut span = between(wanted.after, wanted.until);
     if let Some(date) = &wanted.date {
         // Also from a time: its first ten characters are the date.
@@ -197,9 +204,15 @@ pub async fn activities(
         Some(_) => return Err(Problem::bad_request("page_size must be 1 to 1000")),
     };
     let no_token = || Problem::bad_request("page_token must be the id of an activity");
-    let behind = wanted.page_token.map(|token| Cursor::of(&token).ok_or_else(no_token));
-    let query = Query { span, behind: behind.transpose()?, newest_first, ..Query::newest(limit) };
-    if !fills {
+    let behind = wanted
+        .page_token
+        .map(|token| Cursor::of(token.trim_end_matches(OF_FEE)).ok_or_else(no_token));
+    let mut query =
+        Query { span, behind: behind.transpose()?, newest_first, ..Query::newest(limit) };
+    query.wanted = Arc::new(move |_, execution: &Execution| {
+        !execution.busted && (fills || execution.fee != 0)
+    });
+    if !(fills || fees && trading.read(|records| records.genesis().trading.fees.is_some())?) {
         return trading.read_account(&caller, |_, _| Json(json!([])));
     }
     let listed = trading.list(&caller, Executed, query).await?.whole()?;
@@ -210,7 +223,7 @@ pub async fn activities(
     let account = uuid(Named::Account, &caller.account.text());
     let rows = listed.answers(|names, execution| {
         let is_last = execution.leaves.0 == 0;
-        json!({
+        let fill = json!({
             "id": names.execution_id(execution),
             "account_id": account,
             "activity_type": "FILL",
@@ -224,7 +237,23 @@ pub async fn activities(
             "order_id": names.id(execution.order),
             "cum_qty": execution.executed.0.to_string(),
             "order_status": if is_last { "filled" } else { "partially_filled" },
-        })
+        });
+        let fee = (fees && execution.fee != 0).then(|| {
+            json!({
+                "id": names.execution_id(execution) + OF_FEE,
+                "account_id": account,
+                "activity_type": "FEE",
+                "date": date_text(names.today.date()),
+                "net_amount": Fee(-execution.fee),
+                "description": if execution.fee < 0 { "Rebate" } else { "Fee" },
+                "status": "executed",
+                "symbol": fill["symbol"],
+                "qty": fill["qty"],
+                "price": fill["price"],
+                "order_id": fill["order_id"],
+            })
+        });
+        fills.then_some(fill).into_iter().chain(fee)
     });
-    Ok(Json(rows.into()))
+    Ok(Json(rows.into_iter().flatten().collect()))
 }

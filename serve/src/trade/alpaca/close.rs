@@ -46,21 +46,17 @@ impl Trading {
         })
     }
 
-    /// Sells at the market. What finds no buyer at once stays with the account.
+    /// Sells at the market. What finds no buyer at once, or in a call in its auction, stays with the account.
     async fn sell(&self, caller: &Caller, symbol: &str, shares: u64) -> Result<Value, Refusal> {
         let request = NewOrderRequest {
             client_order_id: random_id()?,
             symbol: symbol.into(),
             side: "sell".into(),
             kind: Some("market".into()),
-            price: None,
             // The exchange refuses what is above its limit, and names it.
             shares: u32::try_from(shares).unwrap_or(u32::MAX),
-            time_in_force: None,
-            capacity: None,
-            post_only: None,
-            self_match: None,
             is_id_made: true,
+            ..NewOrderRequest::default()
         };
         let placed = self.place(caller, &request).await?;
         Ok(order_json(&placed.order, placed.answer))

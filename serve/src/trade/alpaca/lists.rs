@@ -9,7 +9,7 @@ use super::words::{Named, uuid};
 use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem, Strict};
-use crate::records::accounts::{Order, Status, Which};
+use crate::records::accounts::{Lives, Order, Status, Which};
 use crate::values::{Time, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
@@ -53,9 +53,11 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "order_type": answer.kind,
         "type": answer.kind,
         "side": answer.side,
-        "time_in_force": answer.time_in_force.unwrap_or("day"),
+        "time_in_force": lives_text(order),
         "limit_price": answer.price,
-        "stop_price": null,
+        "stop_price": answer.stop_price,
+        "expires_at": answer.expires,
+        "commission": answer.fees,
         "status": status_text(order),
         "extended_hours": false,
         "legs": null,
@@ -65,7 +67,19 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
     })
 }
 
-/// The word of these clients' closed list.
+/// The time in force in the word of these clients' closed list.
+pub fn lives_text(order: &Order) -> &'static str {
+    match order.terms.lives {
+        Some(Lives::Day | Lives::TillTime) | None => "day",
+        Some(Lives::Immediate) => "ioc",
+        Some(Lives::FillOrKill) => "fok",
+        Some(Lives::TillCanceled) => "gtc",
+        Some(Lives::OnOpen) => "opg",
+        Some(Lives::OnClose) => "cls",
+    }
+}
+
+/// The same for the status.
 pub fn status_text(order: &Order) -> &'static str {
     match order.status {
         Status::Open if order.executed.0 == 0 => "new",
@@ -73,8 +87,9 @@ pub fn status_text(order: &Order) -> &'static str {
         Status::Filled => "filled",
         Status::Canceled if order.is_expired() => "expired",
         Status::Canceled => "canceled",
-        Status::Replaced | Status::Carried => "replaced",
+        Status::Replaced => "replaced",
         Status::Rejected => "rejected",
+        Status::Carried => "done_for_day",
     }
 }
 

@@ -4,9 +4,10 @@ use super::super::Trading;
 use super::super::access::{Input, Nothing, OptionalBody};
 use super::super::client_ids::random_id;
 use super::super::keys::Caller;
+use super::super::kinds::Offers;
 use super::super::refusals::Refusal;
-use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields, side};
-use super::lists::order_json;
+use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields, named_price, side};
+use super::lists::{lives_text, order_json};
 use super::words::{Digits, locate};
 use crate::http::{Params, Problem};
 use crate::records::accounts::Status;
@@ -18,7 +19,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// What is not in it is not offered: stops, brackets, amounts of money, parts of shares.
+/// What is not in it is not offered: trailing stops, brackets, amounts of money, parts of shares.
 #[derive(Debug, Deserialize)]
 pub struct NewOrder {
     symbol: String,
@@ -44,7 +45,9 @@ fn shares(qty: &Digits) -> Result<u32, Problem> {
 }
 
 impl NewOrder {
-    fn request(self) -> Result<NewOrderRequest, Problem> {
+    /// `offers.gtc`: gtc means several days.
+    fn request(mut self, offers: Offers) -> Result<NewOrderRequest, Problem> {
+        let stop_price = self.others.take("stop_price", offers.stop);
         self.others.refuse(|_, _| false)?;
         let qty = self.qty.ok_or_else(|| Problem::bad_request("qty is missing"))?;
         if !matches!(self.order_class.as_deref(), None | Some("" | "simple")) {
@@ -62,11 +65,14 @@ impl NewOrder {
             let detail = "position_intent must be buy_to_open to buy and sell_to_close to sell: nobody sells short here";
             return Err(Problem::bad_request(detail));
         }
-        // A market order never rests, whatever these clients say.
+        // A market order waits only for an auction, whatever these clients say.
         let time_in_force = match (self.time_in_force.as_str(), self.kind.as_str()) {
-            ("day" | "gtc", "market") | ("ioc", _) => "ioc",
-            ("day" | "gtc", _) => "day",
-            ("fok", _) => "fok",
+            ("day" | "gtc", "market") => None,
+            ("gtc", _) if offers.gtc => Some("gtc"),
+            ("day" | "gtc", _) => Some("day"),
+            (word @ ("ioc" | "fok"), _) => Some(word),
+            ("opg", _) if offers.auction => Some("on_open"),
+            ("cls", _) if offers.auction => Some("on_close"),
             _ => return Err(Problem::bad_request("time_in_force must be day, gtc, ioc or fok")),
         };
         Ok(NewOrderRequest {
@@ -77,10 +83,12 @@ impl NewOrder {
             kind: Some(self.kind),
             price: self.limit_price.map(|price| price.0),
             shares: shares(&qty)?,
-            time_in_force: Some(time_in_force.into()),
+            time_in_force: time_in_force.map(String::from),
             capacity: self.capacity,
             post_only: self.post_only,
             self_match: self.self_match,
+            stop_price,
+            ..NewOrderRequest::default()
         })
     }
 }
@@ -95,7 +103,7 @@ pub async fn place(
         Some(records.market.symbol(locate(records, &new.symbol)?)?.spec.symbol.text())
     });
     new.symbol = symbol.flatten().unwrap_or(new.symbol);
-    let placed = trading.place(&caller, &new.request()?).await?;
+    let placed = trading.place(&caller, &new.request(trading.offers_to_stock(&caller))?).await?;
     Ok(Json(order_json(&placed.order, placed.answer)))
 }
 
@@ -113,18 +121,34 @@ pub async fn change(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<String>,
-    Input(change): Input<Change>,
+    Input(mut change): Input<Change>,
 ) -> Result<Json<Value>, Refusal> {
+    let offers = trading.offers_to_stock(&caller);
+    let stop = change.others.take("stop_price", offers.stop);
     change.others.refuse(|_, _| false)?;
-    if !matches!(change.time_in_force.as_deref(), None | Some("day" | "gtc")) {
-        return Err(Problem::bad_request("time_in_force of an open order stays \"day\"").into());
-    }
     let request = ChangeRequest {
         price: change.limit_price.map(|price| price.0),
         shares: change.qty.as_ref().map(shares).transpose()?,
         client_order_id: change.client_order_id,
     };
     let old = trading.find(&caller, &id)?;
+    let own = if old.is_open() { lives_text(&old) } else { "day" };
+    let is_own = |word: &str| {
+        word == own || word == "gtc" && (!old.is_open() || own == "day" && !offers.gtc)
+    };
+    if !change.time_in_force.as_deref().is_none_or(is_own) {
+        return Err(
+            Problem::bad_request(format!("time_in_force of an open order stays {own:?}")).into()
+        );
+    }
+    if stop
+        .map(|stop| named_price("stop_price", &stop))
+        .transpose()?
+        .is_some_and(|stop| stop != old.terms.kind.stop)
+    {
+        let detail = "stop_price cannot be changed: cancel the order, and place a new one";
+        return Err(Problem::bad_request(detail).into());
+    }
     let order = trading.change_order(&caller, old, &request).await?;
     Ok(Json(order_json(&order, trading.order_answer(&order)?)))
 }

@@ -9,7 +9,7 @@ use super::lists::order_json;
 use crate::config::Role;
 use crate::http::{Peer, Problem};
 use crate::market::stream::accept;
-use crate::records::accounts::{Execution, Order, OrderKey, Status, TooLate};
+use crate::records::accounts::{Bust, Execution, Order, OrderKey, Status, TooLate};
 use crate::values::{Money, Time};
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
@@ -123,14 +123,19 @@ impl Follows for Client {
             if orders.len().max(executions.len()) > CHANGES_MAX {
                 return Err(TooLate);
             }
-            if orders.is_empty() {
+            let order =
+                |bust: &Bust| Some((*bust, *records.accounts.order(caller.account, bust.order)?));
+            let busts = account.busted_after(after).iter().map(order).collect::<Option<Vec<_>>>();
+            let busts = busts.ok_or(TooLate)?;
+            if orders.is_empty() && busts.is_empty() {
                 return Ok(None);
             }
-            Ok(Some((after, orders, executions, trading.names(records))))
+            Ok(Some((after, orders, executions, busts, trading.names(records))))
         });
         match found {
-            Some(Ok(Some((after, orders, executions, names)))) => {
-                let updates = updates(after, &orders, &executions, &names).into_iter();
+            Some(Ok(Some((after, orders, executions, busts, names)))) => {
+                let busts = busts.iter().map(|(bust, order)| busted(bust, order, &names));
+                let updates = updates(after, &orders, &executions, &names).into_iter().chain(busts);
                 let text = |data| json!({ "stream": UPDATES, "data": data }).to_string();
                 Some(updates.map(text).collect())
             }
@@ -209,9 +214,9 @@ fn updates(
         let event = match order.status {
             Status::Canceled if order.is_expired() => "expired",
             Status::Canceled => "canceled",
-            Status::Replaced | Status::Carried => "replaced",
+            Status::Replaced => "replaced",
             Status::Rejected => "rejected",
-            Status::Filled => continue,
+            Status::Filled | Status::Carried => continue,
             // It is new, or it traded, or it lost shares.
             Status::Open => {
                 let traded = executions.binary_search_by_key(&order.changed_seq, |e| e.seq);
@@ -226,6 +231,14 @@ fn updates(
     // Stable: an order is new before it is canceled by the same event.
     all.sort_by_key(|(seq, _)| *seq);
     all.into_iter().map(|(_, update)| update).collect()
+}
+
+fn busted(bust: &Bust, order: &Order, names: &Names<'_>) -> Value {
+    let mut update =
+        update("trade_bust", bust.time, order_json(order, OrderAnswer::new(names, order)));
+    update["price"] = json!(Money::from(bust.price));
+    update["qty"] = bust.shares.0.to_string().into();
+    update
 }
 
 fn update(event: &str, time: Nanos, order: Value) -> Value {

@@ -2,14 +2,15 @@
 
 use super::super::Trading;
 use super::super::answers::OrderAnswer;
+use super::super::fees::FeeSchedule;
 use super::super::keys::Caller;
 use super::super::lists::{Executed, Listed, Source};
 use super::super::ticks::Ticks;
-use super::words::{CURRENCY, STP, asset, locate, number, product};
+use super::words::{CURRENCY, STP, asset, fee, locate, number, product};
 use crate::history::accounts::{Cursor, Query, Row};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
-use crate::records::accounts::{Execution, Order, Status, Which};
+use crate::records::accounts::{Execution, Order, OrderId, Status, Which};
 use crate::values::{Day, Time};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderValue};
@@ -33,14 +34,18 @@ type Answer = Result<Json<Value>, Problem>;
 /// An order as these clients know it.
 pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
     let (status, reason) = match order.status {
+        Status::Open if answer.stop_price.is_some() && !order.triggered => ("active", None),
         Status::Open => ("open", None),
         Status::Filled => ("done", Some("filled")),
-        Status::Canceled | Status::Replaced | Status::Carried => ("done", Some("canceled")),
+        Status::Canceled | Status::Replaced => ("done", Some("canceled")),
         Status::Rejected => ("rejected", None),
+        // As `done`, these clients would take it for filled or canceled.
+        Status::Carried => ("carried", None),
     };
     let time_in_force = match answer.time_in_force {
         Some("ioc") => "IOC",
         Some("fok") => "FOK",
+        Some("gtt") => "GTT",
         _ => "GTC",
     };
     json!({
@@ -48,7 +53,11 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         "client_oid": answer.client_order_id,
         "product_id": product(order.terms.symbol),
         "side": answer.side,
-        "type": answer.kind,
+        "type": if answer.price.is_some() { "limit" } else { "market" },
+        "stop": answer.stop_price.map(|_| if order.terms.side == Some(Side::Buy) { "entry" } else { "loss" }),
+        "stop_price": answer.stop_price.map(|price| number(price.0)),
+        "max_floor": answer.peak.map(|peak| peak.to_string()),
+        "expire_time": answer.expires,
         "price": answer.price.map(|price| number(price.0)),
         "size": order.shares.0.to_string(),
         "time_in_force": time_in_force,
@@ -60,7 +69,7 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         "done_at": (!order.is_open()).then_some(answer.changed),
         "filled_size": order.executed.0.to_string(),
         "executed_value": number(order.notional.0),
-        "fill_fees": "0",
+        "fill_fees": fee(order.fees),
         "status": status,
         "done_reason": reason,
         "settled": order.status == Status::Filled,
@@ -205,7 +214,11 @@ pub async fn fills(
         })
     })?;
     if let Some(id) = &params.order_id {
-        let (names, order) = trading.look_up(&caller, id).await?;
+        let (mut names, mut order) = trading.look_up(&caller, id).await?;
+        // An order that lasts several days has an id for each, and each id has the fills of its day.
+        if id.parse::<OrderId>().is_ok_and(|id| id.day.name() != *names.day) {
+            (names, order) = trading.on_its_day(&caller, id).await?;
+        }
         // Only what traded while the order was open is looked through.
         let times = &mut query.span.times;
         *times = times.start.max(order.created.0)..times.end.min(order.changed.0 + 1);
@@ -215,7 +228,9 @@ pub async fn fills(
     }
     query.wanted = Arc::new(move |day, execution: &Execution| {
         let own = (day, execution.match_number);
-        key.is_none_or(|key| key == execution.order)
+        // These clients know no bust, and add up what they get.
+        !execution.busted
+            && key.is_none_or(|key| key == execution.order)
             && trade.is_none_or(|trade| if is_older { own < trade } else { own > trade })
     });
     let (headers, listed) = params.page((&trading, &caller), Executed, query).await?;
@@ -229,7 +244,7 @@ pub async fn fills(
             "size": execution.shares.0.to_string(),
             "created_at": Time(execution.time),
             "liquidity": if execution.added { "M" } else { "T" },
-            "fee": "0",
+            "fee": fee(execution.fee),
             "settled": true,
         })
     });
@@ -257,6 +272,20 @@ pub async fn accounts(
     Ok(Json(rows.into()))
 }
 
-pub async fn fees() -> Json<Value> {
-    Json(json!({ "maker_fee_rate": "0", "taker_fee_rate": "0", "usd_volume": null }))
+/// These clients know only rates that are a part of the amount. Others are null, and stand in `schedule`.
+pub async fn fees(
+    State(trading): State<Arc<Trading>>,
+    Extension(caller): Extension<Caller>,
+) -> Answer {
+    if trading.live.read(|records| records.genesis().trading.fees.is_some()) != Some(true) {
+        return Ok(Json(
+            json!({ "maker_fee_rate": "0", "taker_fee_rate": "0", "usd_volume": null }),
+        ));
+    }
+    let schedule = trading.read_account(&caller, FeeSchedule::of)?;
+    let [maker, taker] =
+        [&schedule.add, &schedule.remove].map(|rate| (schedule.basis == "amount").then_some(rate));
+    Ok(Json(
+        json!({ "maker_fee_rate": maker, "taker_fee_rate": taker, "usd_volume": null, "schedule": schedule }),
+    ))
 }

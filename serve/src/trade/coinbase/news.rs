@@ -1,8 +1,9 @@
 //! The messages of `/feed`: copied from the records, made into texts after their lock is released.
 
 use super::super::answers::Names;
+use super::super::fees::ratio;
 use super::super::reasons::code_of_order;
-use super::words::{number, product};
+use super::words::{maker_side, number, product};
 use crate::http::Problem;
 use crate::market::answers::side_text;
 use crate::records::Records;
@@ -171,7 +172,7 @@ fn trade_json(day: Day, trade: &Trade) -> Value {
         "maker_order_id": SOMEBODY,
         "taker_order_id": SOMEBODY,
         "sequence": trade.seq.0,
-        "side": side_text(trade.aggressor.map_or(Side::Buy, Side::opposite)),
+        "side": maker_side(trade),
         "price": text(trade.price),
         "size": trade.quantity.0.to_string(),
         "time": Time(trade.time),
@@ -231,11 +232,14 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
             true => (&*id, SOMEBODY, "maker_fee_rate", execution.side),
             false => (SOMEBODY, &*id, "taker_fee_rate", execution.side.opposite()),
         };
+        // These clients multiply it by the amount.
+        let amount = execution.price.times(execution.shares).0.max(1);
+        let rate = if execution.fee == 0 { "0".into() } else { ratio(execution.fee, amount, 18) };
         let message = json!({
             "type": "match", "trade_id": names.today.trade_id(execution.match_number),
             "side": side_text(side),
             "price": text(execution.price), "size": execution.shares.0.to_string(),
-            "maker_order_id": maker, "taker_order_id": taker, fee: "0",
+            "maker_order_id": maker, "taker_order_id": taker, fee: rate,
         });
         tell(execution.seq, 1, execution.time, message);
     }

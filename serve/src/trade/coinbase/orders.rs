@@ -4,9 +4,10 @@ use super::super::Trading;
 use super::super::access::{Input, OptionalBody};
 use super::super::client_ids::random_id;
 use super::super::keys::Caller;
+use super::super::kinds::Offers;
 use super::super::reasons::SHARES_MAX;
 use super::super::refusals::Refusal;
-use super::super::requests::{NewOrderRequest, OtherFields, side};
+use super::super::requests::{NewOrderRequest, OtherFields, SECONDS_MAX, side};
 use super::lists::order_json;
 use super::words::STP;
 use crate::http::{Params, Problem};
@@ -55,23 +56,63 @@ fn holds(name: &str, value: &Value, size: Option<u64>) -> bool {
 }
 
 impl NewOrder {
-    fn request(self, symbol: Symbol) -> Result<NewOrderRequest, Problem> {
+    /// `offers.gtc`: GTC means several days.
+    fn request(mut self, symbol: Symbol, offers: Offers) -> Result<NewOrderRequest, Problem> {
         if self.funds.is_some() {
             let detail =
                 "funds is not offered: give a market order its size in shares, and no price";
             return Err(Problem::bad_request(detail));
         }
         let size = self.size.as_deref().and_then(|size| parse_decimal(size, 0));
+        let stop_price = self.others.take("stop_price", offers.stop);
+        let stop = self.others.take("stop", offers.stop);
+        let cancel_after = self.others.take("cancel_after", offers.gtt);
+        let [floor, display] =
+            ["max_floor", "display_amount"].map(|name| self.others.take(name, offers.iceberg));
         self.others.refuse(|name, value| holds(name, value, size))?;
         let size = size.ok_or_else(|| {
             Problem::bad_request("size must be whole shares as text, such as \"100\"")
         })?;
+        // Coinbase's `loss` waits for a fall and `entry` for a rise. Here the side says which; ccxt sends neither.
+        let direction = if self.side == "buy" { "entry" } else { "loss" };
+        if stop.is_some_and(|stop| stop != direction || stop_price.is_none()) {
+            let detail = "stop must be entry to buy and loss to sell, and needs a stop_price";
+            return Err(Problem::bad_request(detail));
+        }
+        let kind = match (self.kind.as_deref(), &stop_price) {
+            (None | Some("limit"), Some(_)) => Some("stop_limit".into()),
+            (Some("market"), Some(_)) => Some("stop".into()),
+            (None | Some("limit" | "market"), None) => self.kind,
+            _ => return Err(Problem::bad_request("type must be \"limit\" or \"market\"")),
+        };
+        let rests = kind.as_deref() != Some("market");
+        let seconds = match (
+            self.time_in_force.as_deref() == Some("GTT") && offers.gtt,
+            cancel_after.as_deref(),
+        ) {
+            (false, None) => None,
+            (true, Some("min")) => Some(60),
+            (true, Some("hour")) => Some(3_600),
+            (true, Some("day")) => Some(SECONDS_MAX),
+            _ => {
+                return Err(Problem::bad_request(
+                    "time_in_force GTT and cancel_after, min, hour or day, need each other",
+                ));
+            }
+        };
         let time_in_force = match self.time_in_force.as_deref() {
-            None | Some("GTC") => None,
+            None | Some("GTC") => (offers.gtc && rests).then(|| "gtc".into()),
+            Some("GTT") if offers.gtt => Some("gtt".into()),
             Some("IOC") => Some("ioc".into()),
             Some("FOK") => Some("fok".into()),
             Some(_) => return Err(Problem::bad_request("time_in_force must be GTC, IOC or FOK")),
         };
+        let peak = |shown: String| {
+            let detail = "max_floor and display_amount must be whole shares";
+            parse_decimal(&shown, 0).ok_or_else(|| Problem::bad_request(detail))
+        };
+        let peaks = floor.into_iter().chain(display).map(peak).collect::<Result<Vec<u64>, _>>()?;
+        let peak = peaks.into_iter().min().filter(|peak| *peak < size);
         let self_match = |stp: String| {
             let found =
                 STP.iter().find(|(known, _)| *known == stp).map(|(_, word)| word.to_string());
@@ -82,7 +123,7 @@ impl NewOrder {
             client_order_id: self.client_oid.map_or_else(random_id, Ok)?,
             symbol: symbol.text(),
             side: self.side,
-            kind: self.kind,
+            kind,
             price: self.price,
             // The exchange refuses what is above its limit, and names it.
             shares: u32::try_from(size).unwrap_or(u32::MAX),
@@ -90,6 +131,10 @@ impl NewOrder {
             capacity: self.capacity,
             post_only: self.post_only,
             self_match: self.stp.map(self_match).transpose()?,
+            stop_price,
+            peak: peak.map(|peak| u32::try_from(peak).unwrap_or(u32::MAX)),
+            seconds,
+            ..NewOrderRequest::default()
         })
     }
 }
@@ -113,7 +158,7 @@ pub async fn place(
     Input(new): Input<NewOrder>,
 ) -> Answer {
     let spec = trading.product(&new.product_id, |_, symbol| symbol.spec)?;
-    let request = new.request(spec.symbol)?;
+    let request = new.request(spec.symbol, trading.offers_to_stock(&caller))?;
     match trading.place(&caller, &request).await {
         Ok(placed) => Ok(Json(order_json(&placed.order, &placed.answer))),
         Err(Refusal(mut problem, after)) => {

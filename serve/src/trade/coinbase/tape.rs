@@ -1,10 +1,9 @@
 //! A product's candles and trades, in pages that reach into past days.
 
 use super::super::Trading;
-use super::words::number;
+use super::words::{maker_side, number};
 use crate::history::{CandleQuery, Found, Key, Length, Place, Span, TradeQuery};
 use crate::http::{Problem, Strict};
-use crate::market::answers::side_text;
 use crate::values::{Day, Time, When};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -94,8 +93,7 @@ pub async fn trades(
             "price": number(trade.price.0.into()),
             "size": trade.quantity.0.to_string(),
             "time": Time(trade.time),
-            // Here it is the resting order's.
-            "side": side_text(trade.aggressor.unwrap_or(rialto::types::Side::Sell).opposite()),
+            "side": maker_side(trade),
         })
     }))
 }
