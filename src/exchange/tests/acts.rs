@@ -17,13 +17,13 @@ pub(super) fn genesis() -> Genesis {
 }
 
 impl Case {
-    fn next_act(&self, by: &str, deed: Deed) -> Act {
+    pub(super) fn next_act(&self, by: &str, deed: Deed) -> Act {
         let member = name(by.strip_suffix("-RISK").unwrap_or(""));
         let why = Why::NONE;
         Act { id: self.seq, by: name(by), member, lapse_seconds: 0, deed: deed.pack(), why }
     }
 
-    fn send(&mut self, act: &Act) -> Vec<Event> {
+    pub(super) fn send(&mut self, act: &Act) -> Vec<Event> {
         let events = self.apply(&Command::Act(&act.bytes()));
         self.restart();
         events
@@ -61,14 +61,15 @@ impl Case {
     /// Reason and cause of an order's rejection; `None` = it is accepted.
     pub(super) fn verdict(&mut self, line: &str) -> Option<(u16, u8)> {
         let command = text::parse(line, &mut self.clients);
-        match self.apply(&command)[0].body {
+        let mut bodies = self.apply(&command).into_iter().map(|event| event.body);
+        match bodies.find(|body| !matches!(body, EventBody::Conditioned(_))).unwrap() {
             EventBody::Rejected(rejected) => Some((rejected.reason, rejected.barred)),
             EventBody::Accepted(_) | EventBody::Replaced(_) => None,
             other => panic!("{line}: {other:?}"),
         }
     }
 
-    fn cash(&self, slot: u16) -> u64 {
+    pub(super) fn cash(&self, slot: u16) -> u64 {
         self.exchange.account(AccountSlot(slot)).unwrap().cash_free.0
     }
 }

@@ -4,14 +4,11 @@ use super::super::act::{Deed, Limit, Outcome::Done, Prevention, Target};
 use super::acts::{genesis, name};
 use super::*;
 
-/// Scenarios A, B and G of Binance's FAQ on self-trade prevention, with ten times the shares, and the other two modes.
+/// What `published.csv` does not have.
 /// Orders of one firm, oldest first; the trades; the open shares that stay, bids first and by price.
 #[test]
 fn each_prevention_has_its_result() {
     let cases = [
-        ("B10@1.00 S10@1.00/self=none", "1/2:10@1.00", ""),
-        ("B12@1.20 B13@1.10 B81@1.00 S30@1.00/self=oldest", "", "4:30"),
-        ("B60@2.00 S20@2.00/self=decrement", "", "1:40"),
         ("B20@2.00 B5@1.00 S60@2.00/self=decrement", "", "2:5 3:40"),
         ("B12@1.20 B13@1.10 S30@1.00/self=newest", "", "2:13 1:12"),
         ("B12@1.20 B13@1.10 S30@1.00/self=both", "", "2:13"),

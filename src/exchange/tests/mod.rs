@@ -1,6 +1,7 @@
 //! The exchange's rules as rows: one command, the whole list of its events.
 
 mod acts;
+mod cases;
 mod day;
 mod members;
 mod orders;
@@ -9,11 +10,12 @@ mod refusals;
 mod sessions;
 mod text;
 mod ticks;
+mod trading;
 mod versions;
 
 use super::Exchange;
 use super::command::Command;
-use super::event::{Event, EventBody};
+use super::event::{Event, EventBody, Executed};
 use super::fixture;
 use super::genesis::Genesis;
 use crate::types::*;
@@ -22,6 +24,8 @@ use crate::types::*;
 pub(super) struct Case {
     pub(super) exchange: Exchange,
     seq: u64,
+    /// Time beyond 1 ns for each command.
+    passed: u64,
     /// Next client sequence and generation by session.
     clients: Vec<(u64, u32)>,
 }
@@ -31,7 +35,7 @@ impl Case {
     pub(super) fn start(genesis: &Genesis) -> Case {
         let exchange = Exchange::new(genesis).unwrap();
         let clients = vec![(1, 0); genesis.sessions.len()];
-        let mut case = Case { exchange, seq: 0, clients };
+        let mut case = Case { exchange, seq: 0, passed: 0, clients };
         case.apply(&Command::Genesis(&genesis.encode()));
         case
     }
@@ -50,7 +54,12 @@ impl Case {
     pub(super) fn apply(&mut self, command: &Command<'_>) -> Vec<Event> {
         self.seq += 1;
         let mut events: Vec<Event> = Vec::new();
-        self.exchange.apply(Seq(self.seq), Nanos(1_000 + self.seq), command, &mut events);
+        self.exchange.apply(
+            Seq(self.seq),
+            Nanos(1_000 + self.seq + self.passed),
+            command,
+            &mut events,
+        );
         self.exchange.check();
         for (index, event) in (0u32..).zip(&events) {
             assert_eq!((event.head.command, event.head.index), (Seq(self.seq), index));

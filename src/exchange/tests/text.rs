@@ -56,6 +56,8 @@ pub(super) fn parse(line: &str, clients: &mut [(u64, u32)]) -> Command<'static> 
         "phase" => Command::Phase(match words.at(1) {
             "open" => Phase::Open,
             "closed" => Phase::Closed,
+            "opening" => Phase::OpeningCall,
+            "closing" => Phase::ClosingCall,
             _ => Phase::PreOpen,
         }),
         "mode" => Command::Mode(match words.at(1) {
@@ -104,7 +106,15 @@ pub(super) fn parse(line: &str, clients: &mut [(u64, u32)]) -> Command<'static> 
             if let Some(client) = clients.get_mut(head.session.0 as usize) {
                 client.0 = client.0.max(head.client_seq.saturating_add(1));
             }
-            Command::Message(head, parse_body(&words))
+            let [peak, stop, until] =
+                ["peak", "stop", "until"].map(|key| words.value(key, 0) as u32);
+            let conditions = Conditions { peak: Quantity(peak), stop: Price(stop), until };
+            match parse_body(&words) {
+                MessageBody::Enter(m) if conditions != Conditions::NONE => {
+                    Command::Message(head, MessageBody::EnterWith(m, conditions))
+                }
+                body => Command::Message(head, body),
+            }
         }
     }
 }

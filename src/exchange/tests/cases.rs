@@ -1,0 +1,186 @@
+//! Worked cases as short text: examples that other venues have published, and those of `docs/rules.md`.
+//!
+//! `published.csv` names the source of each example. An empty cell there means that the source does not say.
+
+use super::super::act::{Deed, Outcome::Done};
+use super::super::fees::{Fees, Schedule};
+use super::super::genesis::Reference;
+use super::acts::name;
+use super::trading::genesis;
+use super::*;
+use std::collections::BTreeMap;
+
+fn price(text: &str) -> Price {
+    parse_price(text).unwrap_or_else(|| panic!("{text:?} is no price"))
+}
+
+/// An open venue whose first symbol has this tick and reference price, and room for prices up to 20,000.
+fn venue(tick: &str, reference: &str, phase: &str, fees: Option<Fees>) -> Case {
+    let (mut genesis, tick) = (genesis(), price(tick));
+    let spec = &mut genesis.symbols[0];
+    (spec.tick, spec.price_min, spec.price_max) = (tick.0, tick, price("20000"));
+    spec.protection = price("10").0;
+    if !reference.is_empty() {
+        let price = price(reference);
+        genesis.references = vec![Reference { locate: Locate(1), price, configured: price }];
+    }
+    genesis.trading.fees = fees;
+    let mut case = Case::open(&genesis);
+    match phase {
+        "call" | "auction" => drop(case.act("OP", Deed::Call { symbol: name("AAPL") }, Done)),
+        "halted" => drop(case.run("state 1 H")),
+        "closing" | "closed" => drop(case.run(&format!("phase {phase}"))),
+        _ => assert_eq!(phase, "continuous"),
+    }
+    case
+}
+
+/// `B300@10.00/peak=10` as a line of [`text`].
+fn line(urn: usize, order: &str, in_auction: bool) -> String {
+    let mut parts = order.split('/');
+    let first = parts.next().unwrap();
+    let (shares, limit) = first[1..].split_once('@').unwrap();
+    let options = parts.map(|option| match option.split_once('=') {
+        Some(("stop", stop)) => format!("stop={}", price(stop).0),
+        Some(_) => option.into(),
+        None => {
+            let all = [("hidden", "display=N"), ("ioc", "tif=3"), ("post", "post=1")];
+            let mut all = all.into_iter().chain([("open", "cross=O"), ("close", "cross=C")]);
+            all.find(|(word, _)| *word == option).unwrap().1.into()
+        }
+    });
+    let mut options: Vec<String> = options.collect();
+    if limit == "M" && options.is_empty() {
+        options.push(if in_auction { "cross=H" } else { "tif=3" }.into());
+    }
+    let limit = if limit == "M" { "market".into() } else { price(limit).0.to_string() };
+    format!("0 O {urn} {} {shares} AAPL {limit} {}", &first[..1], options.join(" "))
+}
+
+/// Enters the orders and ends a call. Every command continues from a snapshot.
+fn play(case: &mut Case, orders: &str) -> Vec<EventBody> {
+    let in_auction = case.exchange.call(Locate(1)).is_some();
+    let mut events = Vec::new();
+    for (order, urn) in orders.split(' ').zip(1..) {
+        let command = text::parse(&line(urn, order, in_auction), &mut case.clients);
+        events.extend(case.apply(&command));
+        case.restart();
+    }
+    if in_auction {
+        events.extend(case.send(&case.next_act("OP", Deed::Uncross { symbol: name("AAPL") })));
+    }
+    let bodies: Vec<_> = events.into_iter().map(|event| event.body).collect();
+    assert!(!bodies.iter().any(|body| matches!(body, EventBody::Rejected(_))), "{bodies:?}");
+    bodies
+}
+
+/// Buy and sell of each match.
+fn matches(events: &[EventBody]) -> Vec<[Executed; 2]> {
+    let all =
+        events.iter().filter_map(|e| if let EventBody::Executed(e) = e { Some(*e) } else { None });
+    let by_side = |pair: &[Executed]| [0, 1].map(|at| pair[pair[0].side.index() ^ at]);
+    all.collect::<Vec<_>>().chunks(2).map(by_side).collect()
+}
+
+/// Runs one case whose cells are named as the columns of `published.csv`.
+fn run(cells: &BTreeMap<&str, &str>) {
+    let cell = |column| cells.get(column).copied().unwrap_or("");
+    let kind = if cell("price").is_empty() { "continuous" } else { "auction" };
+    assert!(["", kind].contains(&cell("kind")));
+    let tick = Some(cell("tick")).filter(|tick| !tick.is_empty()).unwrap_or("0.01");
+    let mut case = venue(tick, cell("reference"), kind, None);
+    let events = play(&mut case, cell("orders"));
+    let expect = |column, mut found: Vec<String>| {
+        found.extend(found.is_empty().then(|| "none".into()));
+        let exact = |word: &str| match word.split_once('@') {
+            Some((shares, at)) => format!("{shares}@{}", price(at).0),
+            None => word.into(),
+        };
+        let wanted: Vec<String> = cell(column).split(' ').map(exact).collect();
+        assert!(cell(column).is_empty() || found == wanted, "{}: {column} {found:?}", cell("case"));
+    };
+    let trade = |[buy, sell]: &[Executed; 2]| {
+        let at = if buy.in_auction() { String::new() } else { format!("@{}", buy.price.0) };
+        format!("{}/{}:{}{at}", buy.urn.0, sell.urn.0, buy.quantity.0)
+    };
+    expect("trades", matches(&events).iter().map(trade).collect());
+    let shown = case.exchange.books().resting();
+    let left = case.exchange.open_views().into_iter().map(|order| {
+        let shown =
+            shown.iter().find(|other| other.urn == order.urn).map_or(0, |other| other.open.0);
+        let brackets = if shown == order.open.0 { String::new() } else { format!("({shown})") };
+        format!("{}:{}{brackets}", order.urn.0, order.open.0)
+    });
+    expect("left", left.collect());
+    for body in &events {
+        if let EventBody::Crossed(crossed) = body {
+            assert_eq!(crossed.price, price(cell("price")), "{}", cell("case"));
+            expect("volume", vec![crossed.volume.to_string()]);
+        }
+    }
+    assert_eq!(case.exchange.calls(), 0);
+}
+
+#[test]
+fn published_examples_have_their_results() {
+    let mut lines = include_str!("published.csv").lines();
+    let columns: Vec<&str> = lines.next().unwrap().split(',').collect();
+    let cases: Vec<_> =
+        lines.map(|line| columns.iter().copied().zip(line.split(',')).collect()).collect();
+    assert_eq!(cases.len(), 23);
+    cases.iter().for_each(run);
+}
+
+/// The rows of the table in the rule book that has this head.
+fn table(head: &str) -> Vec<BTreeMap<&str, &str>> {
+    fn cells(line: &str) -> impl Iterator<Item = &str> {
+        line.trim_matches('|').split('|').map(|cell| cell.trim().trim_matches('`'))
+    }
+    let lines =
+        include_str!("../../../docs/rules.md").lines().skip_while(|line| *line != head).skip(2);
+    let rows = lines.take_while(|line| line.starts_with('|'));
+    let rows: Vec<_> = rows.map(|line| cells(head).zip(cells(line)).collect()).collect();
+    assert!(rows.len() >= 4, "{head}");
+    rows
+}
+
+#[test]
+fn the_rule_book_is_right_about_priority_and_auctions() {
+    table("| case | orders | trades | left |").iter().for_each(run);
+    table("| case | reference | orders | price | volume | trades | left |").iter().for_each(run);
+}
+
+#[test]
+fn the_rule_book_is_right_about_phases() {
+    for row in table("| phase | order | answer |") {
+        let mut case = venue("0.01", "", row["phase"], None);
+        let verdict = case.verdict(&line(1, row["order"], false));
+        let answer = verdict.map_or("accepted".into(), |(code, _)| format!("{code:#06x}"));
+        assert_eq!(answer, row["answer"], "{row:?}");
+    }
+}
+
+#[test]
+fn the_rule_book_is_right_about_fees() {
+    let (remove, add, add_large, large_shares, hidden, auction) =
+        (3_000, -2_050, -2_500, 1_000, 0, 1_000);
+    let schedules = vec![Schedule {
+        name: name("BOOK"),
+        remove,
+        add,
+        add_large,
+        large_shares,
+        hidden,
+        auction,
+    }];
+    let fees = Fees { account: AccountSlot(2), of_amount: false, schedules, firms: Vec::new() };
+    for row in table("| case | phase | orders | buyer pays | seller pays |") {
+        let mut case = venue("0.01", "", row["phase"], Some(fees.clone()));
+        let before = case.cash(2);
+        let paid = matches(&play(&mut case, row["orders"]))[0].map(|executed| executed.fee);
+        let wanted: [i64; 2] = ["buyer pays", "seller pays"]
+            .map(|column| row[column].replace('.', "").parse().unwrap());
+        assert_eq!(paid, wanted, "{row:?}");
+        assert_eq!(case.cash(2) - before, (paid[0] + paid[1]) as u64);
+    }
+}
