@@ -6,11 +6,13 @@
 
 mod cluster;
 mod crashes;
+mod day;
 mod days;
 mod desks;
 mod exchange;
 mod expect;
 mod failovers;
+mod floor;
 mod history;
 mod interrupt;
 mod judge;
@@ -54,6 +56,7 @@ use viewer::Viewer;
   rialto demo --data hour_commands.csv.gz --bbo hour_bbo.csv.gz --loss 0.05
   rialto demo --crash 3                      kill -9 the exchange three times while orders flow
   rialto demo --cluster 3 --crash 5          three nodes; kill -9 the leader five times
+  rialto demo --day                          a whole day in a minute: auctions, icebergs, stops, a pause, fees
   rialto demo --days 2                       two trading days: cash and shares are carried over
   rialto demo --serve                        a market that continues, and a page that shows it")]
 pub struct Arguments {
@@ -73,9 +76,12 @@ pub struct Arguments {
     /// Orders per second; with --serve 300 unless given
     #[arg(long, default_value = "10000", default_value_if("serve", "true", "300"), value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     rate: u64,
-    /// How long to send orders, in seconds
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    /// How long to send orders, in seconds; with --day the length of the day, 50 unless given
+    #[arg(long, default_value = "10", default_value_if("day", "true", "50"), value_parser = clap::value_parser!(u64).range(1..=86_400))]
     seconds: u64,
+    /// Play one trading day with a few orders, and explain its auctions, order types and fees
+    #[arg(long, conflicts_with_all = ["data", "symbols", "rate", "days", "seed", "loss", "cluster", "crash", "serve", "path"])]
+    day: bool,
     /// Number of trading days; the orders are sent on each of them
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["data", "crash"],
           value_parser = clap::value_parser!(u64).range(1..=30))]
@@ -143,7 +149,12 @@ const PATIENCE_NS: u64 = 60_000_000_000;
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     cluster::check(&a)?;
+    if a.day && a.seconds < day::SECONDS_MIN {
+        bail!("--day needs at least --seconds {}", day::SECONDS_MIN);
+    }
     let symbols = match &a.data {
+        // It lists its own.
+        None if a.day => Vec::new(),
         Some(_) => vec!["AAPL".to_string()],
         None if a.serve => serve::names(a.symbols),
         None => (0..a.symbols).map(symbol_name).collect(),
@@ -159,13 +170,16 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     };
     let market = a.data.as_deref().map(Market::of).transpose()?.unwrap_or_default();
     let interrupt = Interrupt::watch()?;
-    let day_seconds = if a.days > 1 { a.seconds + DAY_SLACK } else { 0 };
+    let day_seconds = if a.days > 1 { a.seconds + DAY_SLACK } else { a.seconds * u64::from(a.day) };
     // A browser is on no side of a wire of ours.
-    let path = if a.serve { PathWish::Udp } else { a.path };
+    let path = if a.serve || a.day { PathWish::Udp } else { a.path };
     let cluster = a.cluster.map(|nodes| (nodes, a.failover));
     let plan = Plan::make((symbols, market), &a.durability, day_seconds, path, cluster)?;
     let done = match a.days {
         _ if a.serve => serve::run(&plan, a.rate, a.seed, &interrupt).map(|()| ExitCode::SUCCESS),
+        _ if a.day => {
+            day::run(&plan, &interrupt).and_then(|(json, faults)| conclude(&a, &json, &faults))
+        }
         1 => run_in(&a, rows, oracle, &plan, &interrupt),
         _ => run_days(&a, &plan, &interrupt),
     };

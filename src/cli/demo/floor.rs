@@ -1,0 +1,232 @@
+//! The brokers and subscribers of `demo --day`: they enter the orders of a scene, and say what they hear.
+
+use super::interrupt::Interrupt;
+use super::plan::{BROKERS, Plan, key, user};
+use crate::cli::text::{money, say};
+use anyhow::{Context, bail};
+use rialto::broker::*;
+use rialto::clock::{Clock, SystemClock};
+use rialto::net::{AnyPort, LossyPort, UdpPort};
+use rialto::subscriber::*;
+use rialto::types::*;
+use rialto::wire::itch::{AnyMessage, Message, Notice};
+use rialto::wire::ouch::{self, Instructions, Outbound};
+use std::net::SocketAddrV4;
+
+/// The only symbol.
+pub const LOCATE: Locate = Locate(1);
+/// What the second subscriber loses of each line, in millionths.
+pub const LOSS_PPM: u32 = 100_000;
+
+/// A subscriber's view.
+#[derive(Default)]
+pub struct Screen {
+    pub mirror: BookMirror,
+    pub tape: Tape,
+    /// Number of its last message.
+    pub sequence: u64,
+    /// Each state that the symbol has had.
+    pub states: Vec<u8>,
+    pub ended: bool,
+    /// Bids and offers after each command, by the number of its last message.
+    pub books: Vec<(u64, [Vec<Top>; 2])>,
+    error: Option<String>,
+    speaks: bool,
+}
+
+/// The trades that a subscriber has heard of.
+#[derive(Default)]
+pub struct Tape(pub Vec<Trade>);
+
+impl MirrorListener for Tape {
+    fn on_trade(&mut self, trade: &Trade) {
+        self.0.push(*trade);
+    }
+}
+
+impl FeedListener for Screen {
+    fn on_message(&mut self, sequence: u64, payload: &[u8], end_of_packet: bool) {
+        // The next day's feed follows at once.
+        if self.ended {
+            return;
+        }
+        if let Err(error) = self.mirror.apply(payload, end_of_packet, &mut self.tape) {
+            self.error.get_or_insert(format!("message {sequence}: {error}"));
+        }
+        let sides = [Side::Buy, Side::Sell].map(|side| self.mirror.levels(LOCATE, side).collect());
+        self.sequence = sequence;
+        self.books.push((sequence, sides));
+        let Ok(message) = AnyMessage::decode(payload) else { return };
+        if let AnyMessage::Message(Message::TradingAction(action)) = message {
+            self.states.push(action.state);
+        }
+        if let Some(line) = words(&message).filter(|_| self.speaks) {
+            say!("    feed: {line}");
+        }
+    }
+
+    fn on_lost(&mut self, from: u64, count: u64) {
+        self.error.get_or_insert(format!("{count} messages from {from} on are lost"));
+    }
+
+    fn on_end(&mut self, _next: u64) {
+        self.ended = true;
+    }
+}
+
+fn price(price: Price) -> String {
+    money(price.0.into())
+}
+
+/// The messages that the story is about.
+fn words(message: &AnyMessage) -> Option<String> {
+    Some(match message {
+        AnyMessage::Message(Message::Add(m)) => {
+            let side = if m.side == Side::Buy { "bid" } else { "offer" };
+            format!("{side} of {} at {}", m.quantity.0, price(m.price))
+        }
+        AnyMessage::Message(Message::TradingAction(m)) => match m.state {
+            b'Q' => "a call begins".into(),
+            b'P' => "trading pauses".into(),
+            _ => return None,
+        },
+        AnyMessage::Notice(Notice::Imbalance(m)) if m.paired > 0 => {
+            format!("the auction would now trade {} at {}", m.paired, price(m.near_price))
+        }
+        AnyMessage::Notice(Notice::CrossTrade(m)) => {
+            format!("the auction has traded {} at {}", m.shares, price(m.price))
+        }
+        AnyMessage::Notice(Notice::HiddenTrade(m)) => {
+            format!("{} hidden shares have traded at {}", m.quantity.0, price(m.price))
+        }
+        AnyMessage::Notice(Notice::Collars(m)) => {
+            format!(
+                "the call is extended unless the price is {} to {}",
+                price(m.lower),
+                price(m.upper)
+            )
+        }
+        _ => return None,
+    })
+}
+
+/// See the module's head.
+pub struct Floor<'a> {
+    brokers: Vec<Broker<UdpPort>>,
+    /// By broker.
+    pub own: Vec<OwnOrders>,
+    feeds: Vec<FeedHandler<AnyPort>>,
+    /// The second one loses [`LOSS_PPM`].
+    pub screens: [Screen; 2],
+    /// The reasons of Restated that brokers have got.
+    pub restated: Vec<u8>,
+    clock: SystemClock,
+    /// Nothing is waited for beyond this time.
+    deadline: Nanos,
+    interrupt: &'a Interrupt,
+}
+
+impl<'a> Floor<'a> {
+    /// Joins the feed and binds the brokers' sockets; nothing is sent yet.
+    pub fn new(plan: &Plan, interrupt: &'a Interrupt) -> anyhow::Result<Floor<'a>> {
+        let socket = || UdpPort::bind(SocketAddrV4::new(plan.own, 0));
+        let broker = |index| {
+            let name = User::new(&user(index)).context("user name")?;
+            Ok(Broker::new(BrokerConfig::new(name, key(index), plan.gateways()), socket()?)?)
+        };
+        let feed = |loss_ppm| {
+            let [a, b] = [0, 1].map(|line| {
+                let port = UdpPort::join(plan.groups[line], plan.own);
+                port.map(|port| AnyPort::Lossy(LossyPort::new(port, line as u64, loss_ppm)))
+            });
+            let (repair, servers) = (AnyPort::Udp(socket()?), vec![plan.nodes[0].repair]);
+            anyhow::Ok(FeedHandler::new(a?, b?, repair, servers, FeedOptions::default()))
+        };
+        let clock = SystemClock::new();
+        Ok(Floor {
+            brokers: (0..BROKERS).map(broker).collect::<anyhow::Result<_>>()?,
+            own: vec![OwnOrders::new(); BROKERS],
+            feeds: vec![feed(0)?, feed(LOSS_PPM)?],
+            screens: [Screen { speaks: true, ..Screen::default() }, Screen::default()],
+            restated: Vec::new(),
+            deadline: clock.now().plus(plan.day_seconds * 1_000_000_000 + super::PATIENCE_NS),
+            clock,
+            interrupt,
+        })
+    }
+
+    /// Waits until every broker is logged in.
+    pub fn log_in(&mut self) -> anyhow::Result<()> {
+        self.until("the logins", |floor| floor.brokers.iter().all(Broker::is_caught_up))
+    }
+
+    /// Enters an order, and waits for its reports.
+    pub fn enter(
+        &mut self,
+        broker: usize,
+        order: NewOrder,
+        with: Instructions,
+    ) -> anyhow::Result<()> {
+        let side = if order.side == Side::Buy { "buys" } else { "sells" };
+        let limit =
+            if order.price == Price::MARKET { "any price".into() } else { price(order.price) };
+        say!("  {} {side} {} at {limit}{}", user(broker), order.quantity.0, KindWords(&with));
+        self.brokers[broker].enter_with(&order, with, None)?;
+        self.until("the answer to an order", |floor| floor.brokers[broker].unsettled() == 0)?;
+        // The story is easier to follow, and what the order has caused is told before the next one.
+        let then = self.clock.now().plus(100_000_000);
+        self.until("a pause", |floor| floor.clock.now() >= then)
+    }
+
+    /// Lets brokers and subscribers work until `done`. Errors: an order is rejected, the feed is broken, the day is long over.
+    pub fn until(&mut self, what: &str, done: impl Fn(&Floor<'_>) -> bool) -> anyhow::Result<()> {
+        while !done(self) {
+            let (now, mut refused) = (self.clock.now(), None);
+            for (feed, screen) in self.feeds.iter_mut().zip(&mut self.screens) {
+                feed.poll(now, screen);
+                if let Some(error) = &screen.error {
+                    bail!("a subscriber's books are wrong: {error}");
+                }
+            }
+            for (index, (broker, own)) in self.brokers.iter_mut().zip(&mut self.own).enumerate() {
+                broker.flush(now);
+                broker.poll_with_bytes(now, |event, block| {
+                    if !matches!(
+                        event,
+                        BrokerEvent::Report { .. } | BrokerEvent::UnknownReport { .. }
+                    ) {
+                        return;
+                    }
+                    own.apply_block(block);
+                    if let BrokerEvent::Report { report: report @ Outbound::Rejected(_), .. } =
+                        event
+                    {
+                        refused = Some(Words(&report).to_string());
+                    } else if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event
+                    {
+                        say!(
+                            "    {}: {} executed at {}",
+                            user(index),
+                            m.quantity.0,
+                            money(m.price)
+                        );
+                    } else if let Ok(notice @ ouch::Notice::Restated(m)) =
+                        ouch::Notice::decode(block)
+                    {
+                        self.restated.push(m.reason);
+                        say!("    {}: {}", user(index), NoticeWords(&notice));
+                    }
+                });
+            }
+            if let Some(refused) = refused {
+                bail!("{refused}; on a busy host give the day more --seconds");
+            }
+            if now > self.deadline {
+                bail!("the day is over, and {what} did not come");
+            }
+            self.interrupt.check()?;
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        }
+        Ok(())
+    }
+}
