@@ -3,6 +3,7 @@
 //! Feeds a deterministic stream to a layer of the exchange, compares what it came to with a plain
 //! reference book, and says how long it took, under which conditions.
 
+mod auction;
 mod compare;
 mod flood;
 mod frames;
@@ -86,6 +87,8 @@ enum Command {
     /// Measures other firms' orders while a million orders are canceled, and an order with many
     /// matches
     Bounded(wire::bounded::BoundedArgs),
+    /// Measures the closing auction of 100 symbols with a million orders, and its longest command
+    Auction(auction::AuctionArgs),
     /// Measures how long a subscriber who joins late takes to have the exact books
     Join(join::JoinArgs),
     /// One attacker of `flood`
@@ -171,6 +174,7 @@ fn main() -> ExitCode {
         Command::Fairness(args) => wire::fairness::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),
         Command::Cluster(args) => wire::cluster::run(&args),
+        Command::Auction(args) => auction::run(&args),
         Command::Bounded(args) => wire::bounded::run(&args),
         Command::Join(args) => join::run(&args),
         Command::Attacker(args) => flood::attack(&args),

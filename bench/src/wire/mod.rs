@@ -243,7 +243,7 @@ fn write_percentiles(dir: &Path, results: &Results) -> Result<(), String> {
 }
 
 /// JSON to a file, or to standard output for `-`.
-fn write_json(file: Option<&Path>, value: &Value) -> Result<(), String> {
+pub fn write_json(file: Option<&Path>, value: &Value) -> Result<(), String> {
     let text = format!("{value:#}\n");
     match file {
         None => Ok(()),

@@ -1,0 +1,260 @@
+//! `auction`: the closing auction of many symbols in the exchange alone, with the time of each command.
+//!
+//! The orders are the hard case: every one accepts the auction's price or nearly so, they have all kinds and sizes, they
+//! enter in random order so that their memory is far apart, and the venue charges fees. See the README beside this crate.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rialto::clock::{Clock, SystemClock};
+use rialto::exchange::Exchange;
+use rialto::exchange::command::{self, Conditions, Enter, Login, MessageBody, MessageHead, Phase};
+use rialto::exchange::event::{EVENT_BYTES_MAX, Event, EventBody, EventSink};
+use rialto::exchange::fees::{Fees, Schedule};
+use rialto::exchange::genesis::*;
+use rialto::random::SplitMix64;
+use rialto::types::*;
+use serde_json::json;
+
+use crate::wire::write_json;
+
+const SESSIONS: u16 = 1_000;
+/// Limits lie this many ticks around 100.00.
+const TICKS: u64 = 200;
+const MIDDLE: u64 = 1_000_000;
+const TICK_NS: u64 = 100_000_000;
+
+#[derive(Args)]
+pub struct AuctionArgs {
+    /// Orders of all symbols together
+    #[arg(long, default_value_t = 1_000_000, value_name = "N", value_parser = clap::value_parser!(u32).range(100..=10_000_000))]
+    orders: u32,
+    /// Symbols
+    #[arg(long, default_value_t = 100, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1_000))]
+    symbols: u16,
+    /// How often the same auction is run
+    #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
+    reps: u8,
+    /// File for the results as JSON; - is standard output
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+/// Encodes each event as the log would, and counts.
+#[derive(Default, Clone, Copy, PartialEq)]
+struct Tally {
+    events: u64,
+    matches: u64,
+    matched: u64,
+    crossed: u64,
+    rejected: u64,
+}
+
+impl EventSink for Tally {
+    #[inline(always)]
+    fn emit(&mut self, _time: Nanos, event: &Event) {
+        let mut bytes = [0; EVENT_BYTES_MAX];
+        event.encode(&mut bytes);
+        std::hint::black_box(&bytes);
+        self.events += 1;
+        match &event.body {
+            EventBody::Executed(executed) if executed.is_first() => {
+                self.matches += 1;
+                self.matched += u64::from(executed.quantity.0);
+            }
+            EventBody::Crossed(crossed) => self.crossed += crossed.volume,
+            EventBody::Rejected(_) => self.rejected += 1,
+            _ => {}
+        }
+    }
+}
+
+fn name<const N: usize>(number: u16) -> Alpha<N> {
+    Alpha::new(&format!("{number:04}")).expect("a short name")
+}
+
+fn genesis(args: &AuctionArgs) -> Genesis {
+    const FUNDS: u64 = 1 << 50;
+    let (price_min, price_max) = (Price(500_000), Price(1_500_000));
+    let symbol =
+        |n| SymbolSpec { symbol: name(n), tick: 100, lot: 1, price_min, price_max, protection: 0 };
+    let account = |n| AccountSpec {
+        name: name(n),
+        firm: 0,
+        cash: Notional(FUNDS),
+        limits: Limits::default(),
+        positions: (1..=args.symbols).map(|locate| (Locate(locate), FUNDS)).collect(),
+    };
+    let session = |n| SessionSpec { user: name(n), firm: 0, default_account: AccountSlot(n) };
+    let (remove, add, add_large, large_shares, hidden, auction) = (3_000, -2_000, 0, 0, 0, 1_000);
+    let schedules =
+        vec![Schedule { name: name(0), remove, add, add_large, large_shares, hidden, auction }];
+    Genesis {
+        core_version: CORE_VERSION,
+        midnight: Nanos(0),
+        day_of_year: 1,
+        incarnation: b'A',
+        feed_name: name(0),
+        hash_seed: 0x1234_5678_9ABC_DEF1,
+        capacities: Capacities { orders_max: args.orders, price_pages_max: 16 },
+        symbols: (0..args.symbols).map(symbol).collect(),
+        firms: vec![name(0)],
+        accounts: (0..SESSIONS).map(account).collect(),
+        sessions: (0..SESSIONS).map(session).collect(),
+        tick_ranges: Vec::new(),
+        references: Vec::new(),
+        openings: Vec::new(),
+        admin: Default::default(),
+        trading: Trading {
+            icebergs: true,
+            hidden: true,
+            auctions: Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 }),
+            fees: Some(Fees {
+                account: AccountSlot(0),
+                of_amount: false,
+                schedules,
+                firms: Vec::new(),
+            }),
+            ..Trading::default()
+        },
+    }
+}
+
+/// Of ten orders five are ordinary, two limit on close, and one each market on close, hidden and an iceberg.
+fn order(random: &mut SplitMix64, symbols: u16, urn: Urn) -> MessageBody {
+    let mut below = |end: u64| random.draw() % end;
+    let (is_buy, kind, through) = (below(2) == 0, below(10), 100 * below(TICKS));
+    // Nine in ten accept 100.00.
+    let limit = if is_buy { MIDDLE + through - 10 * TICKS } else { MIDDLE - through + 10 * TICKS };
+    let order = Enter {
+        urn,
+        quantity: Quantity(1 + below(1_000) as u32),
+        price: if kind == 7 { Price::MARKET.0.into() } else { limit },
+        symbol: name(below(symbols.into()) as u16),
+        account: AccountName::BLANK,
+        min_quantity: Quantity(0),
+        cl_ord_id: ClOrdId::BLANK,
+        side: if is_buy { b'B' } else { b'S' },
+        tif: b'0',
+        display: if kind == 8 { b'N' } else { b'Y' },
+        capacity: b'A',
+        iso: b'N',
+        cross: if (5..=7).contains(&kind) { b'C' } else { b'N' },
+        flags: 0,
+        zero: [0; 3],
+    };
+    match kind {
+        9 => MessageBody::EnterWith(order, Conditions { peak: Quantity(20), ..Conditions::NONE }),
+        _ => MessageBody::Enter(order),
+    }
+}
+
+struct Day {
+    exchange: Exchange,
+    seq: u64,
+    time: Nanos,
+    tally: Tally,
+    clock: SystemClock,
+}
+
+impl Day {
+    /// Returns the time that it took, ns.
+    fn apply(&mut self, command: &command::Command<'_>) -> u64 {
+        self.seq += 1;
+        let begun = self.clock.now();
+        self.exchange.apply(Seq(self.seq), self.time, command, &mut self.tally);
+        self.clock.now().since(begun)
+    }
+
+    /// A Tick so much later, and the Continue commands that it needs. Returns the time of each.
+    fn tick(&mut self, later_ns: u64) -> Vec<u64> {
+        self.time = self.time.plus(later_ns);
+        let mut times = vec![self.apply(&command::Command::Tick)];
+        while self.exchange.continue_wanted() {
+            times.push(self.apply(&command::Command::Continue));
+        }
+        times
+    }
+}
+
+/// The times of the commands of one round of imbalances and of the auctions, and what the auctions did.
+fn once(args: &AuctionArgs) -> Result<([Vec<u64>; 2], Tally), String> {
+    use command::Command;
+    let genesis = genesis(args);
+    let exchange = Exchange::new(&genesis).map_err(|error| error.to_string())?;
+    let (tally, clock) = (Tally::default(), SystemClock::new());
+    let mut day = Day { exchange, seq: 0, time: Nanos(TICK_NS), tally, clock };
+    day.apply(&Command::Genesis(&genesis.encode()));
+    for slot in (0..SESSIONS).map(SessionSlot) {
+        day.apply(&Command::Login(Login::plain(slot, 1, Nanos(1))));
+    }
+    day.apply(&Command::Phase(Phase::ClosingCall));
+    let (mut random, mut sent) = (SplitMix64::new(1), [0; SESSIONS as usize]);
+    for _ in 0..args.orders {
+        let slot = (random.draw() % u64::from(SESSIONS)) as usize;
+        sent[slot] += 1;
+        let (session, client_seq, received) = (SessionSlot(slot as u16), sent[slot], day.time);
+        let head =
+            MessageHead { session, verdict: 0, body: 0, generation: 1, client_seq, received };
+        day.apply(&Command::Message(
+            head,
+            order(&mut random, args.symbols, Urn(client_seq as u32)),
+        ));
+    }
+    let imbalances = day.tick(10 * TICK_NS);
+    let rejected = std::mem::take(&mut day.tally).rejected;
+    let mut auctions = vec![day.apply(&Command::Phase(Phase::Closed))];
+    auctions.extend(day.tick(TICK_NS));
+    let is_crossed = |locate| match day.exchange.best(Locate(locate)) {
+        [Some((bid, _)), Some((offer, _))] => bid >= offer,
+        _ => false,
+    };
+    if rejected > 0 || day.exchange.calls() > 0 || (1..=args.symbols).any(is_crossed) {
+        return Err(format!("{rejected} orders were rejected, or an auction is not complete"));
+    }
+    if day.tally.matched != day.tally.crossed {
+        return Err("the matches do not have the volume of the auctions".into());
+    }
+    Ok(([imbalances, auctions], day.tally))
+}
+
+/// Err: an order was rejected, an auction was not right, or two runs differ.
+pub fn run(args: &AuctionArgs) -> Result<(), String> {
+    let runs = (0..args.reps).map(|_| once(args)).collect::<Result<Vec<_>, _>>()?;
+    let tally = runs[0].1;
+    if runs.iter().any(|run| run.1 != tally) {
+        return Err("the same orders gave different auctions".into());
+    }
+    let Tally { events, matches, matched, .. } = tally;
+    eprintln!(
+        "{} orders in {} symbols: {matches} matches of {matched} shares, {events} events",
+        args.orders, args.symbols
+    );
+    eprintln!(
+        "{:<24} {:>9} {:>10} {:>9} {:>9} {:>12}",
+        "", "commands", "all, ms", "p50, us", "p99, us", "longest, us"
+    );
+    let row = |name: String, times: &[u64]| {
+        let mut sorted = times.to_vec();
+        sorted.sort_unstable();
+        let [p50, p99, max] =
+            [50, 99, 100].map(|percent| sorted[(sorted.len() - 1) * percent / 100]);
+        let (commands, all) = (times.len(), times.iter().sum::<u64>());
+        let [ms, a, b, c] = [all / 1_000, p50, p99, max].map(|value| value as f64 / 1e3);
+        eprintln!("{name:<24} {commands:>9} {ms:>10.1} {a:>9.1} {b:>9.1} {c:>12.1}");
+        json!({ "commands": commands, "took_ns": all, "p50_ns": p50, "p99_ns": p99, "max_ns": max })
+    };
+    let each: Vec<_> =
+        (1..).zip(&runs).map(|(n, run)| row(format!("auctions, run {n}"), &run.0[1])).collect();
+    // Every run has the same commands, so a pause of the host shows in one of them only.
+    let [imbalances, auctions] = [(0, "imbalances"), (1, "auctions")].map(|(part, name)| {
+        let fastest = |at| runs.iter().map(|run| run.0[part][at]).min().unwrap_or(0);
+        let times: Vec<u64> = (0..runs[0].0[part].len()).map(fastest).collect();
+        row(format!("{name}, best of {}", args.reps), &times)
+    });
+    let counts = json!({ "orders": args.orders, "symbols": args.symbols, "matches": matches, "events": events });
+    write_json(
+        args.json.as_deref(),
+        &json!({ "day": counts, "runs": each, "auctions": auctions, "imbalances": imbalances }),
+    )
+}
