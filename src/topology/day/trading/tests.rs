@@ -4,7 +4,7 @@ use super::*;
 use crate::exchange::Exchange;
 use crate::exchange::act::{Act, Deed, Limit, Target, Why};
 use crate::exchange::command::*;
-use crate::exchange::event::Event;
+use crate::exchange::event::{Event, EventBody};
 use crate::testing::MustReplace;
 use crate::topology::day::{carry::carry, changes};
 use std::path::Path;
@@ -195,6 +195,20 @@ fn the_next_configuration_ends_orders() {
             assert!(note.contains("of ALFA02, B 60 ALPH") && note.contains(cause), "{note}");
         }
     }
+}
+
+#[test]
+fn a_day_that_offers_nothing_still_reports_the_end_of_each_order() {
+    let text = include_str!("../../../../rialto.toml")
+        .must_replace("orders_max = 200000", "orders_max = 99");
+    let (from, to) = (text.find("[orders]").unwrap(), text.find("[admin]").unwrap());
+    let (genesis, _) =
+        next(&Day::traded().end(), &(text[..from].to_string() + &text[to..]), DATE + 1);
+    let (mut exchange, mut events) = (Exchange::new(&genesis).unwrap(), Vec::<Event>::new());
+    exchange.apply(Seq(1), Nanos(1), &Command::Genesis(&genesis.encode()), &mut events);
+    let canceled = events.iter().filter(|event| matches!(event.body, EventBody::Canceled(_)));
+    assert_eq!((canceled.count(), exchange.open_orders()), (3, 0));
+    assert_eq!((genesis.trading.volumes.len(), genesis.references.len()), (0, 0));
 }
 
 #[test]
