@@ -124,11 +124,7 @@ impl EngineStatus {
 
     /// Phase that the last Phase command or an act set; PreOpen before the first.
     pub fn phase(&self) -> Phase {
-        match self.phase.load(Ordering::Acquire) {
-            1 => Phase::Open,
-            2 => Phase::Closed,
-            _ => Phase::PreOpen,
-        }
+        Phase::from_byte(self.phase.load(Ordering::Acquire)).unwrap_or(Phase::PreOpen)
     }
 
     /// True if a symbol was in a call or an auction after the last Tick, Phase command or act.
