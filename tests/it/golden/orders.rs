@@ -433,8 +433,12 @@ fn ouch_page_lists_every_tag() {
         let row = format!("| {} | {} | {} | ", tag.tag, tag.name, tag.value_bytes);
         let at = OUCH_PAGE.find(&row).unwrap_or_else(|| panic!("page lacks {row:?}"));
         let rest = &OUCH_PAGE[at + row.len()..];
-        // PostOnly is no field of `Appendage`.
-        assert_eq!(rest.starts_with("unsupported"), !tag.offered && tag.tag != 12, "{row}");
+        // Those of `Instructions` are no fields of `Appendage`.
+        assert_eq!(
+            rest.starts_with("unsupported"),
+            !tag.offered && ![5, 12, 15].contains(&tag.tag),
+            "{row}"
+        );
     }
 }
 
