@@ -31,9 +31,7 @@ fn day() -> Day {
 }
 
 fn trades(log: &[(Seq, Nanos, Event)]) -> Vec<(Locate, Trade)> {
-    log.iter()
-        .filter_map(|(seq, time, event)| crate::records::market::Trade::of(*seq, *time, event))
-        .collect()
+    log.iter().filter_map(|(seq, time, event)| Trade::of(*seq, *time, event)).collect()
 }
 
 fn mark(seq: Seq) -> Bookmark {
@@ -205,7 +203,7 @@ fn files_have_what_the_events_add_up_to() {
     let mut tape = Tape::create(dir.path(), NAME, genesis).unwrap();
     let mut orders = Orders::create(dir.path(), NAME, genesis).unwrap();
     for (seq, time, event) in &day.log {
-        if let Some((locate, trade)) = crate::records::market::Trade::of(*seq, *time, event) {
+        if let Some((locate, trade)) = Trade::of(*seq, *time, event) {
             tape.take(locate, &trade).unwrap();
         }
         orders.take(*seq, *time, event).unwrap();

@@ -290,6 +290,33 @@ mod tests {
     use rialto::types::*;
 
     #[test]
+    fn a_bust_is_told_on_each_channel_that_it_changes() {
+        let day = crate::records::tests::Day::of_all_kinds(1, Vec::new());
+        let symbol = &day.records.market.symbols()[0];
+        let (name, (seq, number)) = (symbol.spec.symbol, *symbol.busts.last().unwrap());
+        let hours = crate::follow::Live::default().hours();
+        let first = |channel, seq| {
+            let known = Known { day: day.records.day().to_string(), seq };
+            let news = news((&day.records, &hours), channel, Some(&known), true).unwrap();
+            serde_json::from_str::<serde_json::Value>(&news.texts(channel, "", 0)[0]).unwrap()
+        };
+        assert_eq!(
+            first(Channel::Trades(name), seq.0 - 1)["busted"],
+            serde_json::json!([number.0])
+        );
+        assert!(first(Channel::Trades(name), seq.0).get("busted").is_none());
+        assert_eq!(first(Channel::Candles(name, Resolution::DAY), seq.0 - 1)["skipped"], true);
+
+        let all = first(Channel::Trades(name), 0);
+        let all = all["trades"].as_array().unwrap();
+        assert_eq!(all.iter().filter(|trade| trade["busted"] == true).count(), symbol.busts.len());
+        assert!(all[0]["auction"] == "opening" && all[0]["aggressor"] == "none");
+        let figures = &first(Channel::Statistics, 0)["statistics"][0];
+        assert_eq!(figures["opening_price"], all[0]["price"]);
+        assert_eq!(figures["closing_price"], all[all.len() - 1]["price"]);
+    }
+
+    #[test]
     fn what_is_left_out_has_a_sign() {
         let mut symbol = SymbolRecords {
             spec: crate::records::tests::Day::new(1).exchange.genesis().symbols[0],

@@ -25,6 +25,7 @@ fn offer_all(genesis: &mut Genesis, of_amount: bool, carried: Vec<Carried>) {
         auction: 900,
     };
     genesis.accounts.push(AccountSpec { name: name("FEES"), ..genesis.accounts[0].clone() });
+    genesis.openings.clear();
     genesis.admin.room = Room { acts: 1_000, ..Room::default() };
     genesis.trading = Trading {
         icebergs: true,
@@ -45,6 +46,7 @@ fn offer_all(genesis: &mut Genesis, of_amount: bool, carried: Vec<Carried>) {
             ..Default::default()
         }),
         lasting: LastingOrders { orders_max: 500, days: 30, date: 20_518, carried },
+        ..Trading::default()
     };
 }
 
@@ -71,7 +73,7 @@ impl Day {
     pub(crate) fn of_all_kinds(seed: u64, carried: Vec<Carried>) -> Day {
         let mut day = Day::offering_all(seed, carried);
         for (phase, steps, state) in [
-            (Phase::OpeningCall, 100, Some(MarketState::Call)),
+            (Phase::OpeningCall, 250, Some(MarketState::Call)),
             (Phase::Open, 1_200, None),
             (Phase::ClosingCall, 100, Some(MarketState::Call)),
             (Phase::Closed, 0, Some(MarketState::Closed)),

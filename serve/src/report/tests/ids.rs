@@ -104,7 +104,7 @@ fn each_row_has_its_ids_wherever_the_process_was_killed() {
         let traded: Vec<_> = (1..ORDERS).filter(|urn| urn % 4 >= 2).collect();
         assert_eq!(lines.len(), traded.len());
         for (line, urn) in lines.iter().zip(traded) {
-            let ids: Vec<_> = line.iter().skip(21).collect();
+            let ids: Vec<_> = line.iter().skip(21).take(3).collect();
             assert_eq!(ids, [&client_id(urn), &order_id(urn), "key"]);
         }
     }
