@@ -57,7 +57,8 @@ pub struct Arguments {
     /// Wait for new records, and continue with the next day when this one is over
     #[arg(long)]
     follow: bool,
-    /// Print one line for each match: time, symbol, shares, price, buyer and seller
+    /// Print one line for each match: time, symbol, shares, price, buyer, seller and fees. A bust
+    /// is a line with shares and fees below 0
     #[arg(long, conflicts_with_all = ["log", "no_ticks"])]
     trades: bool,
     /// Print CSV with a header line; times are UTC

@@ -9,8 +9,18 @@ use rialto::layout::{Fields, Value};
 use rialto::types::{Price, Side};
 
 /// Bytes that are letters of OUCH or ITCH.
-const LETTERS: [&str; 9] =
-    ["code", "side", "tif", "display", "capacity", "iso", "cross", "state", "liquidity"];
+const LETTERS: [&str; 10] = [
+    "code",
+    "side",
+    "tif",
+    "display",
+    "capacity",
+    "iso",
+    "cross",
+    "state",
+    "liquidity",
+    "direction",
+];
 
 /// The name of the record, then each field with its value: `Cancel urn 7 quantity 0`.
 pub fn plain(Fields { name, values }: Fields) -> String {
@@ -72,7 +82,9 @@ fn number(record: &str, field: &str, n: i128) -> String {
     let letter = u8::try_from(n).ok().filter(u8::is_ascii_graphic);
     match (field, u64::try_from(n), letter) {
         ("price", ..) if n == Price::MARKET.0.into() => "market".into(),
-        ("price", Ok(price), _) => money(price),
+        ("price" | "stop" | "limit" | "reference" | "upper" | "lower", Ok(price), _) => {
+            money(price)
+        }
         ("barred", Ok(byte), _) => match Barred::from_byte(byte as u8) {
             Some(barred) => format!("{:?}", barred.text()),
             None => n.to_string(),

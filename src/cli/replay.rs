@@ -9,6 +9,7 @@ use rialto::exchange::event::{Event, EventBody};
 use rialto::replay::{Replayed, Until, genesis, replay};
 use rialto::store::DayView;
 use rialto::types::*;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -33,7 +34,7 @@ pub struct Arguments {
     /// date
     #[arg(long, value_name = "SEQ|TIME")]
     at: Option<String>,
-    /// Show this symbol's book
+    /// Show this symbol's book, as the feed has it
     #[arg(long, value_name = "SYMBOL", conflicts_with_all = ["order", "account"])]
     book: Option<String>,
     /// Show the history and the state of the order with this reference
@@ -63,10 +64,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             format!("--at {text}: must be a command number or a time HH:MM:SS")
         })?)),
     };
-    let mut history: Vec<(Nanos, Event)> = Vec::new();
+    let mut history = a.order.map(|reference| History::new(OrderRef(reference)));
     let on_event = |time: Nanos, event: &Event| {
-        if a.order.is_some_and(|wanted| concerns(event, OrderRef(wanted))) {
-            history.push((time, *event));
+        if let Some(history) = &mut history {
+            history.take(time, event);
         }
     };
     let done = replay(&view, until, a.verify, on_event, |seq| {
@@ -80,8 +81,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         if let Some(symbol) = &a.book {
             print_book(x, symbol)?;
         }
-        if let Some(reference) = a.order {
-            print_order(x, OrderRef(reference), &history)?;
+        if let Some((reference, history)) = a.order.zip(history.as_ref()) {
+            print_order(x, reference, history)?;
         }
         if let Some(account) = &a.account {
             print_account(x, account)?;
@@ -140,6 +141,9 @@ fn locate_of(x: &Exchange, symbol: &str) -> anyhow::Result<Locate> {
 
 fn print_book(x: &Exchange, symbol: &str) -> anyhow::Result<()> {
     let locate = locate_of(x, symbol)?;
+    if x.call(locate).is_some() {
+        say!("  {symbol} is in a call: its book may be crossed");
+    }
     for (side, name) in [(Side::Sell, "offers"), (Side::Buy, "bids")] {
         say!("  {symbol} {name}, best first:");
         for level in x.levels(locate, side) {
@@ -154,41 +158,54 @@ fn print_book(x: &Exchange, symbol: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// True when the event is about this order.
-fn concerns(event: &Event, reference: OrderRef) -> bool {
-    match event.body {
-        EventBody::Accepted(b) => b.order_ref == reference,
-        EventBody::Executed(b) => b.order_ref == reference,
-        EventBody::Rested(b) => b.order_ref == reference,
-        EventBody::Canceled(b) => b.order_ref == reference,
-        EventBody::Replaced(b) => b.order_ref == reference || b.old_ref == reference,
-        _ => false,
+/// The events of one order. The feed has a new reference for each peak of an iceberg and for a triggered stop.
+struct History {
+    /// The wanted one, and those that the order has besides.
+    references: BTreeSet<OrderRef>,
+    matches: BTreeSet<(MatchNumber, usize)>,
+    events: Vec<(Nanos, Event)>,
+}
+
+impl History {
+    fn new(reference: OrderRef) -> History {
+        History { references: [reference].into(), matches: BTreeSet::new(), events: Vec::new() }
+    }
+
+    /// Keeps the event if it is about this order.
+    fn take(&mut self, time: Nanos, event: &Event) {
+        let is_own = |reference| self.references.contains(&reference);
+        match event.body {
+            EventBody::Conditioned(b) if is_own(b.order_ref) => {}
+            EventBody::Accepted(b) if is_own(b.order_ref) => {}
+            EventBody::Rested(b) if is_own(b.order_ref) => {}
+            EventBody::Canceled(b) if is_own(b.order_ref) => {}
+            EventBody::Replaced(b) if is_own(b.order_ref) || is_own(b.old_ref) => {}
+            EventBody::Executed(b) if is_own(b.order_ref) => {
+                self.matches.insert((b.match_number, b.side.index()));
+            }
+            EventBody::Restated(b) if is_own(b.order_ref) || is_own(b.shown_ref) => {
+                self.references.extend([b.order_ref, b.shown_ref]);
+            }
+            EventBody::Broken(b) if self.matches.contains(&(b.match_number, b.side.index())) => {}
+            _ => return,
+        }
+        self.events.push((time, *event));
     }
 }
 
-fn print_order(
-    x: &Exchange,
-    reference: OrderRef,
-    history: &[(Nanos, Event)],
-) -> anyhow::Result<()> {
-    if history.is_empty() {
+fn print_order(x: &Exchange, reference: u64, history: &History) -> anyhow::Result<()> {
+    if history.events.is_empty() {
         bail!(
-            "no order has reference {} up to this command; `rialto log` lists the orders",
-            reference.0
+            "no order has reference {reference} up to this command; `rialto log` lists the orders"
         );
     }
     let midnight = x.genesis().midnight;
-    for (time, event) in history {
+    for (time, event) in &history.events {
         let at = time_of_day(time.since(midnight));
         let what = plain(event.body.fields());
         say!("  {at}  command {:>9}  {what}", event.head.command.0);
     }
-    let symbols = x.roster().symbols.len() as u16;
-    let resting = (1..=symbols)
-        .flat_map(|l| [Side::Buy, Side::Sell].map(|side| (Locate(l), side)))
-        .flat_map(|(l, side)| x.orders(l, side).collect::<Vec<_>>())
-        .find(|o| o.order_ref == reference);
-    match resting {
+    match x.open_views().iter().find(|o| history.references.contains(&o.order_ref)) {
         Some(o) => say!("  rests: {} open at {}", o.open.0, money(o.price.0 as u64)),
         None => say!("  does not rest"),
     }
@@ -209,19 +226,21 @@ fn print_account(x: &Exchange, name: &str) -> anyhow::Result<()> {
         let symbol = roster.listing(p.locate).spec.symbol;
         say!("    {symbol:<8}  {:>12} free {:>12} held", grouped(p.free), grouped(p.held));
     }
-    for l in 1..=roster.symbols.len() as u16 {
-        for side in [Side::Buy, Side::Sell] {
-            for o in x.orders(Locate(l), side).filter(|o| o.account.0 as usize == slot) {
-                say!(
-                    "    order {} {} {} {} at {}",
-                    o.order_ref.0,
-                    if side == Side::Buy { "buy" } else { "sell" },
-                    o.open.0,
-                    roster.listing(Locate(l)).spec.symbol.text(),
-                    money(o.price.0 as u64)
-                );
-            }
-        }
+    // Also those that the book does not show. By symbol, buys first, the best price first.
+    let mut orders = x.open_views();
+    orders.retain(|o| o.account.0 as usize == slot);
+    orders.sort_by_key(|o| {
+        (o.locate, o.side.index(), if o.side == Side::Buy { !o.price.0 } else { o.price.0 })
+    });
+    for o in orders {
+        say!(
+            "    order {} {} {} {} at {}",
+            o.order_ref.0,
+            if o.side == Side::Buy { "buy" } else { "sell" },
+            o.open.0,
+            roster.listing(o.locate).spec.symbol.text(),
+            money(o.price.0 as u64)
+        );
     }
     Ok(())
 }

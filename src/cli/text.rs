@@ -60,6 +60,11 @@ pub fn money(value: u64) -> String {
     Decimal(value).to_string()
 }
 
+/// As [`money`], with a minus sign below 0.
+pub fn signed_money(value: i64) -> String {
+    format!("{}{}", if value < 0 { "-" } else { "" }, money(value.unsigned_abs()))
+}
+
 /// Nanoseconds after midnight -> "09:30:00.000000000".
 pub fn time_of_day(ns: u64) -> String {
     let s = ns / 1_000_000_000;

@@ -194,9 +194,14 @@ impl BrokerFile {
         }
         self.next_report = number + 1;
         self.reports += 1;
-        let Ok(report) = Outbound::decode(bytes) else {
-            faults.add(|| format!("{name}: report {number} cannot be read"));
-            return;
+        let report = match Outbound::decode(bytes) {
+            Ok(report) => report,
+            // Such as a bust. It is compared with the log like every report.
+            Err(ouch::OutboundError::UnknownType(_)) => return,
+            Err(_) => {
+                faults.add(|| format!("{name}: report {number} cannot be read"));
+                return;
+            }
         };
         let (urn, refused) = match report {
             Outbound::Accepted(m) => (m.urn, false),

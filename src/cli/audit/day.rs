@@ -17,7 +17,6 @@ use rialto::replay::{Until, genesis, replay};
 use rialto::store::{DayView, LogIndex, Reader};
 use rialto::subscriber::{BookDigest, BookMirror, MirrorListener};
 use rialto::types::*;
-use rialto::wire::itch;
 use rialto::wire::ouch::REPORT_BYTES_MAX;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -173,6 +172,12 @@ impl Auditor {
         if let Some(session) = self.sessions.get_mut(event.head.session.0 as usize) {
             session.binding.follow(&event.body);
         }
+        if let EventBody::Executed(side) = &event.body
+            && side.in_auction()
+            && side.is_first()
+        {
+            self.matches.in_auction(side);
+        }
         let done =
             self.reports(time, event, faults).and_then(|()| self.feed(time, event, told, faults));
         if let (Err(error), None) = (done, &self.broken) {
@@ -214,9 +219,7 @@ impl Auditor {
         let mut bytes = [0; 64];
         let len = message.encode(&mut bytes);
         told.feed_messages += 1;
-        if let itch::Message::Executed(m) = &message {
-            self.matches.on_feed(m.match_number.0, m.quantity.0);
-        }
+        self.matches.on_feed(&message, faults);
         // The book is made of what the first subscriber holds.
         if let Some(first) = self.subscribers.first()
             && first.number == event.head.feed

@@ -1,10 +1,14 @@
 //! Matches by number: the feed and both brokers have to tell the same.
 //!
 //! Consumes the executions of the feed and of the brokers' evidence; produces a fault for each match that was not told
-//! once on the feed and to two brokers. Must not know the log.
+//! once on the feed and to two brokers. The feed tells the matches of an auction only as their sum, so their shares come
+//! from their events. Must not know how the log is read.
 
 use super::Faults;
 use super::broker_file::BrokerFile;
+use rialto::exchange::event::Executed;
+use rialto::types::*;
+use rialto::wire::itch::{AnyMessage, Message, Notice};
 use std::collections::BTreeMap;
 
 /// Who heard of a match, with how many shares.
@@ -15,13 +19,39 @@ struct Match {
     brokers: u8,
 }
 
-/// By match number.
 #[derive(Default)]
-pub(super) struct Matches(Vec<Match>);
+pub(super) struct Matches {
+    by_number: Vec<Match>,
+    /// Shares of each auction that runs.
+    auctions: BTreeMap<Locate, u64>,
+}
 
 impl Matches {
-    /// Notes an execution on the feed.
-    pub(super) fn on_feed(&mut self, number: u64, shares: u32) {
+    /// Takes the next message of the feed.
+    pub(super) fn on_feed(&mut self, message: &AnyMessage, faults: &mut Faults) {
+        match message {
+            AnyMessage::Message(Message::Executed(m)) => self.told(m.match_number, m.quantity),
+            AnyMessage::Notice(Notice::HiddenTrade(m)) => self.told(m.match_number, m.quantity),
+            AnyMessage::Notice(Notice::CrossTrade(m)) => {
+                let matched = self.auctions.remove(&m.prefix.locate).unwrap_or(0);
+                if matched != m.shares {
+                    let (symbol, told) = (m.symbol, m.shares);
+                    faults.add(|| {
+                        format!("an auction of {symbol} matched {matched} shares, but the feed says {told}")
+                    });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Takes one side of a match of an auction, which has not ended yet.
+    pub(super) fn in_auction(&mut self, side: &Executed) {
+        *self.auctions.entry(side.locate).or_default() += u64::from(side.quantity.0);
+        self.told(side.match_number, side.quantity);
+    }
+
+    fn told(&mut self, MatchNumber(number): MatchNumber, Quantity(shares): Quantity) {
         let entry = self.entry(number);
         entry.feed = entry.feed.saturating_add(1);
         entry.shares = shares;
@@ -29,7 +59,7 @@ impl Matches {
 
     /// Matches that are on the feed.
     pub(super) fn count(&self) -> u64 {
-        self.0.iter().filter(|m| m.feed > 0).count() as u64
+        self.by_number.iter().filter(|m| m.feed > 0).count() as u64
     }
 
     /// Each match: told to both sides and once on the feed, with the same shares.
@@ -48,7 +78,7 @@ impl Matches {
                 }
             }
         }
-        for (number, entry) in self.0.iter().enumerate() {
+        for (number, entry) in self.by_number.iter().enumerate() {
             let heard = (entry.feed, entry.brokers);
             if heard != (0, 0) && heard != (1, 2) {
                 faults.add(|| {
@@ -63,9 +93,9 @@ impl Matches {
 
     fn entry(&mut self, number: u64) -> &mut Match {
         let index = number as usize;
-        if index >= self.0.len() {
-            self.0.resize(index + 1, Match::default());
+        if index >= self.by_number.len() {
+            self.by_number.resize(index + 1, Match::default());
         }
-        &mut self.0[index]
+        &mut self.by_number[index]
     }
 }

@@ -77,7 +77,7 @@ pub(super) fn applied(
 /// The fields that say what is wanted.
 fn same(sent: &Inbound, logged: &MessageBody) -> bool {
     match (sent, logged) {
-        (Inbound::Enter(s), MessageBody::Enter(l)) => {
+        (Inbound::Enter(s), MessageBody::Enter(l) | MessageBody::EnterWith(l, _)) => {
             (s.urn, s.side, s.quantity, s.symbol, s.price, s.tif)
                 == (l.urn, l.side, l.quantity, l.symbol, l.price, l.tif)
         }

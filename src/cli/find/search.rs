@@ -5,7 +5,7 @@ use super::{Day, Found, Logged, SHOWN_MAX};
 use crate::cli::record::act_text;
 use rialto::exchange::act::{Deed, Record, Recorder};
 use rialto::exchange::command::{Command, MessageBody};
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::event::{Accepted, Event, EventBody, Rejected};
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,9 +39,11 @@ pub(super) fn search(day: &Day, wanted: &Wanted) -> anyhow::Result<Hits> {
         roster: Roster::of(&day.genesis),
         recorder: Recorder::default(),
         firsts: BTreeMap::new(),
+        genesis: Seq(0),
         hits: Hits::default(),
     };
     day.read(|logged| match logged {
+        Logged::Command(seq, _, Command::Genesis(_)) => search.genesis = seq,
         Logged::Command(_, _, command) => search.command(command),
         Logged::Event(seq, _, event) => search.event(seq, event),
     })?;
@@ -57,6 +59,8 @@ struct Search<'a> {
     recorder: Recorder,
     /// The first URN of each open order that has replaced another.
     firsts: BTreeMap<(SessionSlot, Urn), Urn>,
+    /// The last command of Genesis.
+    genesis: Seq,
     hits: Hits,
 }
 
@@ -64,27 +68,33 @@ impl Search<'_> {
     fn command(&mut self, command: &Command<'_>) {
         let Some((head, body)) = command.message() else { return };
         let (known, urn, cl_ord_id) = match *body {
-            MessageBody::Enter(m) => (m.urn, m.urn, m.cl_ord_id),
+            MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => (m.urn, m.urn, m.cl_ord_id),
             MessageBody::Replace(m) => (m.old_urn, m.urn, m.cl_ord_id),
             MessageBody::Unparsed(m) if m.has_urn == 1 => (m.urn, m.urn, m.cl_ord_id),
             MessageBody::MassCancel(m) => (m.urn, m.urn, ClOrdId::BLANK),
             MessageBody::SwitchEntry(m) => (m.urn, m.urn, ClOrdId::BLANK),
             _ => return,
         };
-        let Wanted { text, of_user, .. } = self.wanted;
+        let text = &self.wanted.text;
         let long =
             matches!(command, Command::MessageFrom(.., from) if from.client_id.as_str() == text);
-        let is_user = |user| self.roster.session(user) == Some(head.session);
+        self.order(head.session, (known, urn), cl_ord_id, long);
+    }
+
+    /// A message, or an order of the day before. `long`: its whole client order id is the wanted one.
+    fn order(&mut self, session: SessionSlot, urns: (Urn, Urn), cl_ord_id: ClOrdId, long: bool) {
+        let (of_user, urn) = (self.wanted.of_user, urns.1);
+        let is_user = |user| self.roster.session(user) == Some(session);
         let found_by = if long || self.client_ids.contains(&cl_ord_id) {
             "client order id"
         } else if of_user.is_some_and(|(user, wanted)| wanted == urn && is_user(user)) {
             "user and URN"
-        } else if self.of_day == Some(ApiId::Order(head.session, urn)) {
+        } else if self.of_day == Some(ApiId::Order(session, urn)) {
             "order id"
         } else {
             return;
         };
-        self.hit(head.session, (known, urn), found_by);
+        self.hit(session, urns, found_by);
     }
 
     fn event(&mut self, seq: Seq, event: &Event) {
@@ -92,6 +102,16 @@ impl Search<'_> {
         match event.body {
             EventBody::Accepted(m) if number == Some(m.order_ref.0) => {
                 self.hit(session, (m.urn, m.urn), "order reference");
+            }
+            // Genesis enters the orders of the day before.
+            EventBody::Accepted(Accepted { urn, cl_ord_id, .. })
+            | EventBody::Rejected(Rejected { urn, cl_ord_id, .. })
+                if event.head.command == self.genesis =>
+            {
+                self.order(session, (urn, urn), cl_ord_id, false);
+            }
+            EventBody::Restated(m) if number == Some(m.shown_ref.0) => {
+                self.hit(session, (m.urn, m.urn), "reference on the feed");
             }
             EventBody::Replaced(m) => {
                 let first = self.firsts.remove(&(session, m.old_urn)).unwrap_or(m.old_urn);
@@ -142,6 +162,9 @@ impl Search<'_> {
                 if id.text() == self.wanted.text =>
             {
                 "transfer id"
+            }
+            (Deed::Bust { number: busted, .. }, Some(number)) if number == busted.0 => {
+                "match number"
             }
             (_, Some(number)) if number == acted.number.0 => "number",
             (_, Some(number @ 1..)) if number == acted.request.0 => "request",

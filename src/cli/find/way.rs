@@ -3,15 +3,16 @@
 use super::search::Hit;
 use super::{Day, Found, Logged};
 use crate::cli::record::act_text;
-use crate::cli::text::money;
+use crate::cli::text::{money, signed_money, time_of_day};
 use rialto::broker::{cancel_text, reject_text};
+use rialto::config::date_text;
 use rialto::exchange::act::{Prevention, Record, Recorder};
 use rialto::exchange::command::{Command, FLAG_POST_ONLY, MessageBody};
 use rialto::exchange::event::*;
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Steps of one order that are shown at most. A program can replace one quote all day.
 const STEPS_MAX: usize = 300;
@@ -43,8 +44,14 @@ struct Way {
     /// URN and reference of the newest order of the chain.
     urn: Urn,
     reference: Option<OrderRef>,
+    /// Its reference on the feed since its last new peak or its trigger.
+    shown: Option<OrderRef>,
+    /// Its matches.
+    matches: BTreeSet<(MatchNumber, usize)>,
     /// The last command that named it.
     command: Seq,
+    /// The last command of Genesis, which enters the orders of the day before.
+    genesis: Seq,
     /// A mass cancel of an act has canceled it: the command, and whether a risk officer asked.
     swept: Option<(Seq, bool)>,
     steps: Vec<Step>,
@@ -58,7 +65,10 @@ pub(super) fn follow(day: &Day, hits: &[Hit]) -> anyhow::Result<Vec<Found>> {
         hit,
         urn: hit.first,
         reference: None,
+        shown: None,
+        matches: BTreeSet::new(),
         command: Seq(0),
+        genesis: Seq(0),
         swept: None,
         steps: Vec::new(),
     };
@@ -66,6 +76,9 @@ pub(super) fn follow(day: &Day, hits: &[Hit]) -> anyhow::Result<Vec<Found>> {
     let (mut roster, mut recorder) = (Roster::of(&day.genesis), Recorder::default());
     let mut acts: BTreeMap<Seq, Record> = BTreeMap::new();
     day.read(|logged| match logged {
+        Logged::Command(seq, _, Command::Genesis(_)) => {
+            ways.iter_mut().for_each(|way| way.genesis = seq);
+        }
         Logged::Command(seq, time, command) => {
             ways.iter_mut().for_each(|way| way.command(day, seq, time, command));
         }
@@ -82,7 +95,7 @@ pub(super) fn follow(day: &Day, hits: &[Hit]) -> anyhow::Result<Vec<Found>> {
                     way.swept = None;
                     way.push(day.step(time, swept.act, "act", act_text(act)));
                 }
-                if let Some((stage, text)) = way.event(&roster, event) {
+                if let Some((stage, text)) = way.event(day, &roster, event) {
                     let [report, feed] =
                         [event.head.report, event.head.feed].map(|n| (n > 0).then_some(n));
                     let step = day.step(time, event.head.command, stage, text);
@@ -107,10 +120,18 @@ impl Way {
             return;
         }
         let (mut text, cl_ord_id) = match *body {
-            MessageBody::Enter(m) if m.urn == self.urn => {
+            MessageBody::Enter(m) | MessageBody::EnterWith(m, _) if m.urn == self.urn => {
                 let (urn, shares, price) = (m.urn.0, m.quantity.0, price_text(m.price));
                 let mut text =
                     format!("order {urn}: {} {shares} {} at {price}", verb(m.side), m.symbol);
+                if m.display == b'N' {
+                    text += ", hidden";
+                }
+                text += match m.cross {
+                    b'O' | b'H' => ", on open",
+                    b'C' => ", on close",
+                    _ => "",
+                };
                 if m.flags & FLAG_POST_ONLY != 0 {
                     text += ", post-only";
                 }
@@ -158,11 +179,36 @@ impl Way {
     }
 
     /// Stage and words, if the event is about this order.
-    fn event(&mut self, roster: &Roster, event: &Event) -> Option<(&'static str, String)> {
+    fn event(
+        &mut self,
+        day: &Day,
+        roster: &Roster,
+        event: &Event,
+    ) -> Option<(&'static str, String)> {
         let answers = event.head.command == self.command;
-        let is_own = |reference| self.reference == Some(reference);
+        let is_own = |reference| [self.reference, self.shown].contains(&Some(reference));
+        let is_carried = |urn| {
+            (event.head.command, event.head.session, urn)
+                == (self.genesis, self.hit.session, self.urn)
+        };
         Some(match event.body {
-            EventBody::Accepted(m) if answers => {
+            EventBody::Conditioned(m)
+                if answers || (m.session, m.urn) == (self.hit.session, self.urn) =>
+            {
+                ("terms", conditions_text(&m, day.genesis.midnight))
+            }
+            EventBody::Restated(m) if is_own(m.order_ref) => {
+                self.shown = Some(m.shown_ref);
+                let stage = if m.reason == b'T' { "triggered" } else { "new peak" };
+                (stage, format!("{} shares, reference {} on the feed", m.quantity.0, m.shown_ref.0))
+            }
+            EventBody::Broken(m) if self.matches.contains(&(m.match_number, m.side.index())) => {
+                let (shares, price, number) =
+                    (m.quantity.0, money(m.price.0.into()), m.match_number.0);
+                let fee = fee_text(m.fee);
+                ("busted", format!("match {number} is reversed: {shares} at {price}{fee}"))
+            }
+            EventBody::Accepted(m) if answers || is_carried(m.urn) => {
                 self.reference = Some(m.order_ref);
                 let account = roster.accounts.get(usize::from(m.account.0));
                 let account = account.map_or("?".into(), |account| account.name.text());
@@ -187,13 +233,19 @@ impl Way {
             EventBody::Executed(m) if is_own(m.order_ref) => {
                 let (shares, price, number) =
                     (m.quantity.0, money(m.price.0.into()), m.match_number.0);
-                let role = if m.liquidity == b'A' { "resting" } else { "incoming" };
-                let open = m.leaves.0;
+                let role = match m.liquidity {
+                    b'A' => "as the resting order",
+                    b'J' => "as the hidden resting order",
+                    b'O' => "in the opening auction",
+                    b'K' => "in the re-opening auction",
+                    b'C' => "in the closing auction",
+                    _ => "as the incoming order",
+                };
+                self.matches.insert((m.match_number, m.side.index()));
+                let (open, fee) = (m.leaves.0, fee_text(m.fee));
                 (
                     "executed",
-                    format!(
-                        "{shares} at {price}, match {number}, as the {role} order; {open} open"
-                    ),
+                    format!("{shares} at {price}, match {number}, {role}{fee}; {open} open"),
                 )
             }
             EventBody::Canceled(m) if is_own(m.order_ref) => {
@@ -202,11 +254,13 @@ impl Way {
                 self.swept = by_act.then_some((event.head.command, officer));
                 ("canceled", format!("{} shares {}; {} open", m.decrement.0, cause(&m), m.leaves.0))
             }
-            EventBody::Rejected(m) if answers => {
+            EventBody::Rejected(m) if answers || is_carried(m.urn) => {
                 let why = Barred::from_byte(m.barred).map_or(reject_text(m.reason), Barred::text);
                 ("rejected", format!("{:#06X}: {why}", m.reason))
             }
-            EventBody::CancelRefused(_) if answers => ("rejected", "the venue is halted".into()),
+            EventBody::CancelRefused(_) if answers => {
+                ("rejected", "the venue is halted, or the symbol's auction runs".into())
+            }
             EventBody::MassCanceled(m)
                 if (event.head.session, m.urn) == (self.hit.session, self.urn) =>
             {
@@ -253,14 +307,39 @@ fn cause(canceled: &Canceled) -> String {
         (Officer, "by the firm's risk officer"),
         (Prevention, "by self-match prevention"),
         (MatchLimit, "because the order reached matches_max"),
+        (Carry, "because an operator has changed the symbol's reference price"),
+        (Capacity, "because the venue had no reference or price level left"),
     ];
     match known.iter().find(|(by, _)| *by as u8 == canceled.by) {
+        Some((Carry, _)) if canceled.refused != 0 => {
+            format!("because the order does not fit this day: {}", reject_text(canceled.refused))
+        }
+        Some((Capacity, text)) => text.to_string(),
         _ if canceled.refused != 0 => {
             format!("because its replace was refused: {}", reject_text(canceled.refused))
         }
         Some((_, text)) => text.to_string(),
         None => format!("({})", cancel_text(canceled.reason)),
     }
+}
+
+fn conditions_text(m: &Conditioned, midnight: Nanos) -> String {
+    let price = |price: Price| money(price.0.into());
+    let parts = [
+        (m.earlier.0 != 0)
+            .then(|| format!("carried over, with reference {} on the day before", m.earlier.0)),
+        Some(format!("limit {}", price(m.limit))),
+        (m.peak.0 != 0).then(|| format!("peak {}", m.peak.0)),
+        (m.stop.0 != 0).then(|| format!("stop {}", price(m.stop))),
+        (m.expires.0 != 0)
+            .then(|| format!("expires at {}", time_of_day(m.expires.since(midnight)))),
+        (m.last_date != 0).then(|| format!("last date {}", date_text(m.last_date.into()))),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+fn fee_text(fee: i64) -> String {
+    if fee == 0 { String::new() } else { format!(", fee {}", signed_money(fee)) }
 }
 
 fn verb(side: u8) -> String {

@@ -1,18 +1,20 @@
-//! `rialto log --trades`: each match of a day as one line, with the names of symbol and accounts.
+//! `rialto log --trades`: each match of a day as one line, with the names of symbol and accounts. A bust is a line
+//! with the shares and fees below 0, so that sums are right.
 //!
 //! Consumes records of the event log in order; produces lines for people, or a CSV file. Must not know
 //! how records are read.
 
-use crate::cli::text::{grouped, money, time_of_day};
+use crate::cli::text::{grouped, money, signed_money, time_of_day};
 use rialto::config::date_text;
-use rialto::exchange::event::{Event, EventBody, Executed};
+use rialto::exchange::event::{Broken, Event, EventBody, Executed};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
 use rialto::store::Record;
-use rialto::types::{Nanos, Side};
+use rialto::types::*;
 use std::io::{self, Write};
 
-const HEAD: &str = "time,match,symbol,price,shares,aggressor,buyer,buy_order,seller,sell_order";
+const HEAD: &str = "time,match,symbol,price,shares,aggressor,buyer,buy_order,seller,sell_order,\
+                    buy_fee,sell_fee,kind";
 const NANOS_PER_DAY: u64 = 86_400_000_000_000;
 
 /// Prints trades.
@@ -20,8 +22,44 @@ pub struct Trades {
     midnight: Nanos,
     roster: Roster,
     csv: bool,
-    /// Of a match the side that was resting: its event comes first.
-    resting: Option<Executed>,
+    /// The side whose event came first: the resting order, in an auction and a bust the buy.
+    first: Option<Half>,
+}
+
+/// In place of a liquidity letter.
+const BUST: u8 = 0;
+
+/// One side of a match or of a bust.
+struct Half {
+    number: MatchNumber,
+    locate: Locate,
+    price: Price,
+    shares: i64,
+    side: Side,
+    account: AccountSlot,
+    /// A bust does not name it.
+    order_ref: Option<OrderRef>,
+    fee: i64,
+    liquidity: u8,
+}
+
+impl Half {
+    fn of_match(e: &Executed) -> Half {
+        let Executed { match_number: number, locate, price, side, account, fee, liquidity, .. } =
+            *e;
+        let (shares, order_ref) = (e.quantity.0.into(), Some(e.order_ref));
+        Half { number, locate, price, shares, side, account, order_ref, fee, liquidity }
+    }
+
+    fn of_bust(e: &Broken) -> Half {
+        let Broken { match_number: number, locate, price, side, account, .. } = *e;
+        let (shares, fee) = (-i64::from(e.quantity.0), e.fee.saturating_neg());
+        Half { number, locate, price, shares, side, account, order_ref: None, fee, liquidity: BUST }
+    }
+
+    fn is_bust(&self) -> bool {
+        self.liquidity == BUST
+    }
 }
 
 impl Trades {
@@ -30,12 +68,12 @@ impl Trades {
         if csv {
             writeln!(out, "{HEAD}")?;
         }
-        Ok(Trades { midnight: day.midnight, roster: Roster::of(day), csv, resting: None })
+        Ok(Trades { midnight: day.midnight, roster: Roster::of(day), csv, first: None })
     }
 
     /// The same for another day.
     pub fn next_day(self, day: &Genesis) -> Trades {
-        Trades { midnight: day.midnight, roster: Roster::of(day), resting: None, ..self }
+        Trades { midnight: day.midnight, roster: Roster::of(day), first: None, ..self }
     }
 
     /// Takes a record before the first one that is printed: an act may add a name.
@@ -59,14 +97,18 @@ impl Trades {
             return Err(io::Error::other(format!("event {seq} of kind {kind} cannot be read")));
         };
         self.follow(&event);
-        let EventBody::Executed(side) = event.body else { return Ok(false) };
-        match self.resting.take() {
-            Some(resting) if resting.match_number == side.match_number => {
-                self.print(record.time, &resting, &side, out)?;
+        let half = match event.body {
+            EventBody::Executed(e) => Half::of_match(&e),
+            EventBody::Broken(e) => Half::of_bust(&e),
+            _ => return Ok(false),
+        };
+        match self.first.take() {
+            Some(first) if (first.number, first.is_bust()) == (half.number, half.is_bust()) => {
+                self.print(record.time, &first, &half, out)?;
                 Ok(true)
             }
             _ => {
-                self.resting = Some(side);
+                self.first = Some(half);
                 Ok(false)
             }
         }
@@ -75,40 +117,62 @@ impl Trades {
     fn print(
         &self,
         time: Nanos,
-        resting: &Executed,
-        incoming: &Executed,
+        first: &Half,
+        second: &Half,
         out: &mut impl Write,
     ) -> io::Result<()> {
-        let (buy, sell) = match incoming.side {
-            Side::Buy => (incoming, resting),
-            Side::Sell => (resting, incoming),
+        let (buy, sell) = match second.side {
+            Side::Buy => (second, first),
+            Side::Sell => (first, second),
         };
-        let symbol = self.roster.symbols.get((incoming.locate.0 as usize).wrapping_sub(1));
+        let symbol = self.roster.symbols.get((first.locate.0 as usize).wrapping_sub(1));
         let symbol = symbol.map_or("?".into(), |listing| listing.spec.symbol.text());
-        let name = |side: &Executed| {
+        let name = |side: &Half| {
             let account = self.roster.accounts.get(side.account.0 as usize);
             account.map_or("?".into(), |account| account.name.text())
         };
-        let price = money(incoming.price.0.into());
-        let number = incoming.match_number.0;
+        let price = money(first.price.0.into());
+        let number = first.number.0;
+        let aggressor = (second.liquidity == b'R').then_some(second.side);
+        let kind = match first.liquidity {
+            b'J' => "hidden",
+            b'O' => "opening auction",
+            b'K' => "re-opening auction",
+            b'C' => "closing auction",
+            BUST => "bust",
+            _ => "",
+        };
+        let fees = [buy.fee, sell.fee].map(signed_money);
         if self.csv {
             let (date, clock) = (time.0 / NANOS_PER_DAY, time.0 % NANOS_PER_DAY);
             let time = format!("{}T{}Z", date_text(date), time_of_day(clock));
-            let aggressor = if incoming.side == Side::Buy { "buyer" } else { "seller" };
-            let trade = (time, number, symbol, price, incoming.quantity.0, aggressor);
-            let parties = [buy, sell].map(|side| (name(side), side.order_ref.0));
-            return out.write_all(&csv_line((trade, parties))?);
+            let aggressor = match aggressor {
+                Some(Side::Buy) => "buyer",
+                Some(Side::Sell) => "seller",
+                None => "none",
+            };
+            let trade = (time, number, symbol, price, first.shares, aggressor);
+            let parties = [buy, sell].map(|side| (name(side), side.order_ref.map(|r| r.0)));
+            return out.write_all(&csv_line((trade, parties, fees, kind))?);
         }
-        writeln!(
+        write!(
             out,
             "{}  match {number}  {symbol:8} {:>9} at {price:>10}  {} buys{} from {}{}",
             time_of_day(time.since(self.midnight)),
-            grouped(incoming.quantity.0.into()),
+            if first.is_bust() { "-" } else { "" }.to_string()
+                + &grouped(first.shares.unsigned_abs()),
             name(buy),
-            if incoming.side == Side::Buy { " (aggressor)" } else { "" },
+            if aggressor == Some(Side::Buy) { " (aggressor)" } else { "" },
             name(sell),
-            if incoming.side == Side::Sell { " (aggressor)" } else { "" },
-        )
+            if aggressor == Some(Side::Sell) { " (aggressor)" } else { "" },
+        )?;
+        if !kind.is_empty() {
+            write!(out, ", {kind}")?;
+        }
+        if (buy.fee, sell.fee) != (0, 0) {
+            write!(out, ", fees {} and {}", fees[0], fees[1])?;
+        }
+        writeln!(out)
     }
 }
 

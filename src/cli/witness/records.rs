@@ -5,6 +5,7 @@
 
 use super::evidence::EvidenceWriter;
 use rialto::broker::*;
+use rialto::exchange::command::GOOD_TILL_CANCELED;
 use rialto::net::Port;
 use rialto::types::*;
 use rialto::wire::ouch::{self, Outbound, REPORT_BYTES_MAX};
@@ -43,9 +44,13 @@ pub fn message(
 /// The bytes of a report as the library read it from `block`.
 pub fn report<'a>(
     report: &Outbound,
-    block: &[u8],
+    block: &'a [u8],
     bytes: &'a mut [u8; REPORT_BYTES_MAX],
 ) -> &'a [u8] {
+    // An order of an earlier day has tags that `Outbound` does not hold.
+    if matches!(report, Outbound::Accepted(m) if m.tif == GOOD_TILL_CANCELED) {
+        return block;
+    }
     let mut len = report.encode(bytes);
     if let Some(reason) = ouch::refused_replace(block) {
         len = ouch::put_refused_replace(bytes, len, reason);
@@ -76,8 +81,8 @@ pub fn event(
             let mut bytes = [0; REPORT_BYTES_MAX];
             file.append(b'R', now, &[&number.to_le_bytes(), report(read, block, &mut bytes)])
         }
-        BrokerEvent::UnknownReport { number, letter } => {
-            file.append(b'R', now, &[&number.to_le_bytes(), &[*letter]])
+        BrokerEvent::UnknownReport { number, .. } => {
+            file.append(b'R', now, &[&number.to_le_bytes(), block])
         }
         BrokerEvent::Settled(s) => {
             let how = match s.by {
