@@ -10,12 +10,12 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::Exchange;
 use rialto::exchange::command::{self, Conditions, Enter, Login, MessageBody, MessageHead, Phase};
 use rialto::exchange::event::{EVENT_BYTES_MAX, Event, EventBody, EventSink};
-use rialto::exchange::fees::{Fees, Schedule};
 use rialto::exchange::genesis::*;
 use rialto::random::SplitMix64;
 use rialto::types::*;
 use serde_json::json;
 
+use crate::scope::core::every_kind;
 use crate::wire::write_json;
 
 const SESSIONS: u16 = 1_000;
@@ -86,9 +86,6 @@ fn genesis(args: &AuctionArgs) -> Genesis {
         positions: (1..=args.symbols).map(|locate| (Locate(locate), FUNDS)).collect(),
     };
     let session = |n| SessionSpec { user: name(n), firm: 0, default_account: AccountSlot(n) };
-    let (remove, add, add_large, large_shares, hidden, auction) = (3_000, -2_000, 0, 0, 0, 1_000);
-    let schedules =
-        vec![Schedule { name: name(0), remove, add, add_large, large_shares, hidden, auction }];
     Genesis {
         core_version: CORE_VERSION,
         midnight: Nanos(0),
@@ -105,18 +102,7 @@ fn genesis(args: &AuctionArgs) -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
-        trading: Trading {
-            icebergs: true,
-            hidden: true,
-            auctions: Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 }),
-            fees: Some(Fees {
-                account: AccountSlot(0),
-                of_amount: false,
-                schedules,
-                firms: Vec::new(),
-            }),
-            ..Trading::default()
-        },
+        trading: every_kind(true),
     }
 }
 

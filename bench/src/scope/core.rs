@@ -6,6 +6,7 @@ use rialto::exchange::Exchange;
 use rialto::exchange::ahead::{Ahead, RESTING_MIN};
 use rialto::exchange::command::{self, *};
 use rialto::exchange::event::{Event, EventBody, EventSink};
+use rialto::exchange::fees::{Fees, Schedule};
 use rialto::exchange::genesis::*;
 use rialto::types::*;
 
@@ -147,6 +148,47 @@ fn id_of(ids: &[u32], order_ref: OrderRef) -> u32 {
     ids.get((order_ref.0 >> 32) as usize).copied().unwrap_or(0)
 }
 
+/// A venue that offers every kind of order, and calls by operators. With `fees` account 0 is the venue's.
+pub fn every_kind(fees: bool) -> Trading {
+    let (name, remove, add, hidden, auction) = (Alpha::BLANK, 3_000, -2_000, 0, 1_000);
+    let schedule = Schedule { name, remove, add, add_large: add, large_shares: 0, hidden, auction };
+    let (account, schedules) = (AccountSlot(0), vec![schedule]);
+    Trading {
+        icebergs: true,
+        hidden: true,
+        stops: true,
+        good_till: true,
+        auctions: Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 }),
+        fees: fees.then(|| Fees { account, of_amount: false, schedules, firms: Vec::new() }),
+        ..Trading::default()
+    }
+}
+
+impl Core {
+    /// As [`Engine::fresh`], in a day with these rules.
+    pub fn with(plan: &Plan, trading: Trading) -> Core {
+        let (genesis, mut opening) = opening(plan, CORE_VERSION);
+        let genesis = Genesis { trading, ..genesis };
+        opening[0] = Command::Genesis(genesis.encode().leak());
+        let exchange = Exchange::new(&genesis).expect("the bench's genesis is consistent");
+        // Written to, so that no page is touched for the first time while the clock runs.
+        let blank = RefFill {
+            taker: OrderRef(1),
+            maker: OrderRef(1),
+            price: Price(1),
+            quantity: Quantity(1),
+        };
+        let mut fills = vec![blank; plan.expected.fills.fills as usize + 1];
+        fills.clear();
+        let tape = Tape { fills, maker: OrderRef(0), fold: 0 };
+        let mut core = Core { exchange, tape, ahead: Ahead::default(), seq: 0 };
+        for command in &opening {
+            core.apply(command);
+        }
+        core
+    }
+}
+
 impl Engine for Core {
     const SCOPE: &'static str = "core";
     type Command = command::Command<'static>;
@@ -224,23 +266,7 @@ impl Engine for Core {
     }
 
     fn fresh(plan: &Plan) -> Core {
-        let (genesis, opening) = opening(plan, CORE_VERSION);
-        let exchange = Exchange::new(&genesis).expect("the bench's genesis is consistent");
-        // Written to, so that no page is touched for the first time while the clock runs.
-        let blank = RefFill {
-            taker: OrderRef(1),
-            maker: OrderRef(1),
-            price: Price(1),
-            quantity: Quantity(1),
-        };
-        let mut fills = vec![blank; plan.expected.fills.fills as usize + 1];
-        fills.clear();
-        let tape = Tape { fills, maker: OrderRef(0), fold: 0 };
-        let mut core = Core { exchange, tape, ahead: Ahead::default(), seq: 0 };
-        for command in &opening {
-            core.apply(command);
-        }
-        core
+        Core::with(plan, Trading::default())
     }
 
     #[inline(always)]

@@ -15,7 +15,7 @@ use rialto::types::Nanos;
 use super::rig::{Load, Rig, Stage};
 use super::{BATCH, IDLE, SINGLE};
 use crate::measure::Engine;
-use crate::scope::core::Core;
+use crate::scope::core::{Core, every_kind};
 use crate::scope::matching::Matching;
 use crate::stream::generate::{Recipe, generate};
 use crate::stream::preset::Preset;
@@ -79,8 +79,10 @@ impl Agent for Counted {
 /// All passes: what the child does. Err: an engine or the venue gave a wrong result.
 pub fn passes() -> Result<(), String> {
     let plan = Plan::of(generate(&Recipe { timed: COMMANDS, ..Preset::Single.recipe() }));
-    scope::<Matching>(&plan)?;
-    scope::<Core>(&plan)?;
+    scope(Matching::SCOPE, Matching::fresh(&plan), &plan)?;
+    scope(Core::SCOPE, Core::fresh(&plan), &plan)?;
+    scope("core/offers", Core::with(&plan, every_kind(false)), &plan)?;
+    scope("core/fees", Core::with(&plan, every_kind(true)), &plan)?;
     let mut agents = Vec::new();
     let mut rig = Rig::new(SEGMENT_BYTES, |stage| {
         agents.push(stage.name());
@@ -116,20 +118,19 @@ fn loads(
 }
 
 /// A throughput pass of the benchmark `core`.
-fn scope<E: Engine>(plan: &Plan) -> Result<(), String> {
+fn scope<E: Engine>(name: &str, mut engine: E, plan: &Plan) -> Result<(), String> {
     let commands = E::translate(plan);
     let (prefill, timed) = commands.split_at(plan.stream.prefill);
-    let mut engine = E::fresh(plan);
     engine.apply_all(prefill);
     engine.start_timed();
     rialto_counted(&mut || {
         engine.apply_all(timed);
         0
     });
-    rialto_pass_ends(E::SCOPE, timed.len());
+    rialto_pass_ends(name, timed.len());
     match engine.outcome(plan) == plan.expected {
         true => Ok(()),
-        false => Err(format!("{}: fills or book are not those of the reference book", E::SCOPE)),
+        false => Err(format!("{name}: fills or book are not those of the reference book")),
     }
 }
 
