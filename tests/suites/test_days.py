@@ -12,6 +12,16 @@ from harness import Venue, config, faketime, rialto, until
 EQUAL = ("opening_equal", "closing_equal", "limits_equal", "numbers_anew", "reports_equal", "feed_equal")
 
 
+def test_a_whole_day_of_the_demo(tmp_path):
+    file = tmp_path / "figures.json"
+    output = rialto("demo", "--day", "--seconds", 40, "--json", file)
+    figures = json.loads(file.read_text())
+    checks = ("happened", "books_equal", "volume_equal", "cash_equal", "cash_conserved", "verified")
+    assert all(figures[name] is True for name in checks), output
+    # By hand: 550 at the open, 1,200 with the iceberg, 200 after the pause, 150 at the close.
+    assert (figures["shares_traded"], figures["closing_price"]) == (2100, "102.80"), output
+
+
 @pytest.mark.parametrize(("count", "loss"), [(3, 0.02), (2, 0)])
 def test_days_of_the_demo(count, loss, tmp_path):
     file = tmp_path / "figures.json"
