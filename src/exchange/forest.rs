@@ -178,18 +178,22 @@ impl Forest {
 
 #[cfg(test)]
 mod tests {
+    use super::super::state_hash::fold;
     use super::*;
-    use crate::random::SplitMix64;
     use std::collections::BTreeMap;
 
     #[test]
     fn order_and_sums_are_those_of_a_map() {
         let (mut forest, mut tree) = (Forest::new(64, 7), Tree::EMPTY);
-        let (mut map, mut random) = (BTreeMap::<Key, u64>::new(), SplitMix64::new(1));
+        let (mut map, mut count) = (BTreeMap::<Key, u64>::new(), 0u64);
+        let mut draw = || {
+            count += 1;
+            fold(&count.to_le_bytes())
+        };
         for _ in 0..5_000 {
-            let slot = (random.draw() % 64) as u32;
+            let slot = (draw() % 64) as u32;
             match map.iter_mut().find(|(key, _)| key.1 == slot) {
-                Some((_, shares)) if *shares > 5 && random.draw() % 2 == 1 => {
+                Some((_, shares)) if *shares > 5 && draw() % 2 == 1 => {
                     *shares -= 5;
                     forest.reduce(slot, 5);
                 }
@@ -198,13 +202,13 @@ mod tests {
                     forest.remove(&mut tree, slot);
                 }
                 None => {
-                    let (key, shares) = ((random.draw() % 9, slot), random.draw() % 20);
+                    let (key, shares) = ((draw() % 9, slot), draw() % 20);
                     map.insert(key, shares);
                     forest.insert(&mut tree, slot, key, shares);
                 }
             }
             assert!(forest.slots(tree).eq(map.keys().map(|key| key.1)));
-            let key = random.draw() % 10;
+            let key = draw() % 10;
             let sum: u64 = map.range(..(key + 1, 0)).map(|(_, shares)| shares).sum();
             assert_eq!(forest.shares_to(tree, key), sum);
         }
