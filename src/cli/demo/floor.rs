@@ -208,7 +208,7 @@ impl<'a> Floor<'a> {
                             "    {}: {} executed at {}",
                             user(index),
                             m.quantity.0,
-                            money(m.price)
+                            price(m.price)
                         );
                     } else if let Ok(notice @ ouch::Notice::Restated(m)) =
                         ouch::Notice::decode(block)
