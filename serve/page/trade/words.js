@@ -21,7 +21,7 @@ export const executionWords = (execution, count, atLeast) =>
   `${did[execution.side]} ${atLeast ? "at least " : ""}${shares(count)} ${execution.symbol} at ${decimal(units(execution.price))}`;
 
 /** "Opening call": the name of a symbol's call. */
-export const callWords = (call) => `${{ opening: "Opening", closing: "Closing" }[call.auction] ?? "Re-opening"} call`;
+export const callWords = (call) => ({ opening: "Opening call", reopening: "Re-opening call", closing: "Closing call" })[call.auction] ?? "Call";
 
 /** "48.02" when everything traded at one price, else "48.0245 on average". */
 function paid(order) {

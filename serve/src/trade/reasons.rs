@@ -213,13 +213,10 @@ fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String>
 pub fn of_order(order: &Order) -> Option<String> {
     let is_by = |by: CanceledBy| order.canceled_by == by as u8;
     Some(match order.reason? {
-        Reason::ReplaceRefused(reason) if is_by(CanceledBy::Carry) => {
-            format!(
-                "it came from the day before, and does not fit this one: {}",
-                RejectWords(reason)
-            )
+        _ if is_by(CanceledBy::Carry) => {
+            "it came from the day before, and fails a check of today, or its symbol's reference price was changed".into()
         }
-        Reason::ReplaceRefused(reason) if is_by(CanceledBy::Capacity) => reject_text(reason).into(),
+        _ if is_by(CanceledBy::Capacity) => "the exchange had no room for its next peak, or for the triggered stop".into(),
         Reason::Canceled(letter) => {
             cancel_cause(letter, &instruct(Instructions::default(), &order.terms, 0)).into()
         }

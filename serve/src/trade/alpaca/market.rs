@@ -173,6 +173,9 @@ pub struct TradeRow {
     c: [&'static str; 0],
     i: u64,
     z: &'static str,
+    /// `canceled` for one that is busted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    u: Option<&'static str>,
 }
 
 impl TradeRow {
@@ -185,6 +188,7 @@ impl TradeRow {
             c: [],
             i: day.trade_id(trade.match_number),
             z: "",
+            u: trade.busted.then_some("canceled"),
         }
     }
 }
@@ -278,7 +282,12 @@ pub async fn latest_trades(
 }
 
 fn last_trade(records: &Records, symbol: &SymbolRecords) -> Option<TradeRow> {
-    symbol.trades.last().map(|trade| TradeRow::new(records.today(), trade))
+    symbol
+        .trades
+        .iter()
+        .rev()
+        .find(|trade| !trade.busted)
+        .map(|trade| TradeRow::new(records.today(), trade))
 }
 
 fn last_bar(symbol: &SymbolRecords, resolution: &str) -> Option<Bar> {

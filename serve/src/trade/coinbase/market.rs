@@ -106,7 +106,7 @@ pub async fn ticker(
     let answer = trading.product(&id, |records, symbol| {
         let price = |price: Option<Price>| price.map(|price| number(price.0.into()));
         let best = |side| price(symbol.book.best(side).map(|(price, _)| price));
-        let last = symbol.trades.last();
+        let last = symbol.trades.iter().rev().find(|trade| !trade.busted);
         json!({
             "trade_id": last.map(|trade| records.today().trade_id(trade.match_number)),
             "price": price(symbol.statistics.last),

@@ -92,7 +92,11 @@ impl News {
             Channel::Ticker if !is_new(symbol.changed()) => None,
             Channel::Ticker => {
                 let best = [Side::Buy, Side::Sell].map(|side| symbol.book.best(side));
-                Some(News::Ticker(symbol.statistics, best, symbol.trades.last().copied()))
+                Some(News::Ticker(
+                    symbol.statistics,
+                    best,
+                    symbol.trades.iter().rev().find(|trade| !trade.busted).copied(),
+                ))
             }
             Channel::User => {
                 let account = account.and_then(|name| records.accounts.account(name));

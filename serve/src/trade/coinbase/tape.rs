@@ -94,6 +94,7 @@ pub async fn trades(
             "size": trade.quantity.0.to_string(),
             "time": Time(trade.time),
             "side": maker_side(trade),
+            "busted": trade.busted,
         })
     }))
 }
