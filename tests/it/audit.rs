@@ -52,7 +52,8 @@ fn configuration() -> String {
          [capacity]\norders_max = 10000\nsegment_mib = 1\nhot_segments_max = 16\n\
          [gateway]\nlisten = \"127.0.0.1:{gateway}\"\n\
          [feed]\na = \"239.192.251.1:{repair}\"\nb = \"239.192.251.2:{repair}\"\n\
-         repair = \"127.0.0.1:{repair}\"\n[[symbol]]\nname = \"ALPH\"\n[[symbol]]\nname = \"BETA\"\n"
+         repair = \"127.0.0.1:{repair}\"\n[auctions]\nopening_seconds = 1\nrandom_ms = 1\n\
+         [[symbol]]\nname = \"ALPH\"\n[[symbol]]\nname = \"BETA\"\n"
     );
     for (i, name) in ["ALFA", "BRVO"].iter().enumerate() {
         text += &format!(
@@ -66,7 +67,7 @@ fn configuration() -> String {
     text
 }
 
-/// A short day with evidence: its directory, and the paths of the evidence.
+/// A short day with opening auctions and evidence: its directory, and the paths of the evidence.
 fn day(dir: &Path) -> (PathBuf, Vec<PathBuf>) {
     std::fs::write(dir.join("rialto.toml"), configuration()).unwrap();
     let (mut exchange, _) = Program::serve(dir);
@@ -84,7 +85,11 @@ fn day(dir: &Path) -> (PathBuf, Vec<PathBuf>) {
         let status: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
         status["commands_applied"].as_u64().unwrap_or(0)
     };
-    while applied() < 3_000 {
+    let auctions = || {
+        let log = rialto(dir, &["log", "--log", "event"]).arg(&day).output().unwrap();
+        String::from_utf8_lossy(&log.stdout).matches(" Crossed ").count()
+    };
+    while applied() < 3_000 || auctions() < 2 {
         assert!(exchange.child.try_wait().unwrap().is_none(), "the exchange has ended");
         std::thread::sleep(Duration::from_millis(10));
     }

@@ -10,6 +10,7 @@ use rialto::exchange::roster::Roster;
 use rialto::store::{CommitPolicy, Day, DaySpec, LogIndex};
 use rialto::testing::MustReplace;
 use rialto::types::*;
+use rialto::wire::ouch::{GoodTill, Instructions};
 use serde_json::Value;
 
 const TODAY: &str = "2025-01-02";
@@ -129,6 +130,73 @@ fn busy_day() -> World {
     world.run(SECOND);
     act(&mut world, &[Deed::Cancel { target: Target::Symbol(name("AAPL")) }]);
     world
+}
+
+#[test]
+fn commands_show_fees_hidden_shares_auctions_busts_and_carried_orders() {
+    let text = with_room(TEXT)
+        + "[orders]\nicebergs = true\nhidden = true\nlasting_max = 10\n[auctions]\n\
+           [[firm]]\nname = \"FEES\"\n[[account]]\nname = \"FEES\"\nfirm = \"FEES\"\n\
+           [fees]\naccount = \"FEES\"\n[[fees.schedule]]\nname = \"ALL\"\nremove = \"0.003\"\n\
+           add = \"-0.002\"\nhidden = \"0\"\nauction = \"0.001\"\n";
+    let mut world = World::open(&text);
+    std::fs::write(world.home.path().join("rialto.toml"), text).unwrap();
+    let [plain, mut hidden, mut iceberg] = [Instructions::default(); 3];
+    hidden.hidden = true;
+    (iceberg.peak, iceberg.good_till) = (Some(Quantity(100)), Some(GoodTill::Canceled));
+    let enter = |world: &mut World, side: Side, shares, price, how| {
+        let order = order(side, "AAPL", shares, price);
+        world.firms[usize::from(side == Side::Buy)].broker.enter_with(&order, how, None).unwrap();
+        world.run(SECOND);
+    };
+    enter(&mut world, Side::Sell, 100, 50_0000, hidden);
+    enter(&mut world, Side::Sell, 300, 50_1000, iceberg);
+    enter(&mut world, Side::Buy, 250, 50_1000, plain);
+    let symbol = symbol("AAPL");
+    let party =
+        |fee, account, user| Party { fee, urn: Urn(1), account: name(account), user: name(user) };
+    let bust = Deed::Bust {
+        number: MatchNumber(1),
+        symbol,
+        price: Price(50_0000),
+        quantity: Quantity(100),
+        buyer: party(3_000, "A01", "FIRM01"),
+        seller: party(0, "A00", "FIRM00"),
+    };
+    act(&mut world, &[bust, Deed::Call { symbol }]);
+    enter(&mut world, Side::Buy, 20, 50_1000, plain);
+    assert_has(&run(&world, "replay data/2025-01-02 --book AAPL", 0), &["AAPL is in a call"]);
+    act(&mut world, &[Deed::Uncross { symbol }]);
+
+    let csv = run(&world, "log data/2025-01-02 --trades --csv", 0);
+    let columns = |line: &str| {
+        let fields: Vec<_> = line.split(',').collect();
+        [1, 4, 5, 10, 11, 12].map(|at| fields[at]).join(",")
+    };
+    let rows = [
+        "match,shares,aggressor,buy_fee,sell_fee,kind",
+        "1,100,buyer,0.30,0.00,hidden",
+        "2,100,buyer,0.30,-0.20,",
+        "3,50,buyer,0.15,-0.10,",
+        "1,-100,none,-0.30,0.00,bust",
+        "4,20,none,0.02,0.02,re-opening auction",
+    ];
+    assert_eq!(csv.lines().map(columns).collect::<Vec<_>>(), rows);
+    let trades = run(&world, "log data/2025-01-02 --trades", 0);
+    assert_has(&trades, &["A01 buys from A00, re-opening auction, fees 0.02 and 0.02", "-100 at"]);
+    let found = run(&world, "admin find FIRM00:1", 0);
+    assert_has(&found, &[", hidden", "as the hidden resting order", "match 1 is reversed"]);
+    let found = run(&world, "admin find FIRM00:2", 0);
+    assert_has(&found, &["peak 100", "new peak", "fee -0.20", "in the re-opening auction"]);
+    let reference = found.split("accepted   reference ").nth(1).unwrap().split(',').next().unwrap();
+    let history = run(&world, &format!("replay data/2025-01-02 --verify --order {reference}"), 0);
+    assert_has(&history, &["Conditioned", "Restated", "rests: 130 open at 50.10"]);
+    assert_has(&run(&world, "replay data/2025-01-02 --account A00", 0), &["sell 130 AAPL"]);
+
+    next_morning(&mut world);
+    world.run(SECOND);
+    let carried = format!("carried over, with reference {reference} on the day before");
+    assert_has(&run(&world, "admin find FIRM00:1", 0), &[&carried, "account A00", "100 at 50.10"]);
 }
 
 #[test]
