@@ -96,7 +96,7 @@ def test_alpaca_places_stops_and_shows_fees(url):
         alfa.replace_order_by_id(far.id, ReplaceOrderRequest(stop_price=9.5))
     alfa.submit_order(MarketOrderRequest(**sell, qty=3))
     stop = alfa.get(f"/orders/{stop.id}")
-    assert (stop["status"], stop["filled_qty"], stop["commission"]) == ("filled", "7", "0.021")
+    assert (stop["status"], stop["filled_qty"], stop["commission"]) == ("filled", "7", "0.0210")
 
     def fees(client):
         rows = (NonTradeActivity(**row) for row in client.get("/account/activities/FEE"))
