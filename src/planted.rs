@@ -67,6 +67,11 @@ bugs! {
         SweepSkipsOne: "exchange: a mass cancel loses the order at which its step ended",
         SnapshotForgetsRequest: "snapshot: a request that waits for its second person is forgotten",
         PreventionKeepsHold: "wallet: shares that self-match prevention takes off an incoming order still count for the day",
+        SnapshotForgetsAuction: "snapshot: an auction that runs forgets the shares that it has matched",
+        SnapshotForgetsReserve: "snapshot: the reserve of an iceberg is forgotten",
+        FeeNotHeld: "wallet: a buy holds its limit without the fee",
+        StopChainEnds: "matching: the matches of a stop trigger no further stop",
+        CarriedShowsAll: "closing: an iceberg goes to the next day without its peak",
         SessionDownEarly: "timer: a session is dead after half its dead time",
     }
     /// Those that the world of a cluster must find.
@@ -79,6 +84,7 @@ bugs! {
         EntryTwice: "cluster: an entry that is already in the command log is appended again",
         ConfirmBeforeSync: "cluster: at level disk a voter confirms an entry before the Raft file is synced",
         SameIncarnation: "cluster: after `force --accept-loss` the day continues under the same names",
+        HiddenOnFeed: "exchange: a hidden order that rests is added on the feed",
         OlderGeneration: "cluster: a node that hears of an older generation joins it",
     }
 }

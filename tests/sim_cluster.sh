@@ -7,7 +7,12 @@ seeds=300
 [ -z "$RIALTO_LONG" ] || seeds=3000
 sim() { nice -n 19 "$rialto" sim --cluster "$@"; }
 
-sim --seeds "$seeds" --jobs "$(nproc)"
+summary=$(mktemp)
+trap 'rm -f "$summary"' EXIT
+sim --seeds "$seeds" --jobs "$(nproc)" | tee "$summary"
+if ! grep -Eq '^auctions interrupted +[1-9]' "$summary"; then
+    echo "no failover came in the middle of an auction" && exit 1
+fi
 
 echo "the same trace in two runs, whichever thread has a seed"
 first=$(sim --seeds 20 --jobs 1)

@@ -17,6 +17,7 @@ use super::order_index::OrderIndex;
 use super::steps::{self, Agenda};
 use super::sweep::Sweeps;
 use super::wallet::Wallet;
+use crate::planted::{self, Bug};
 use crate::types::*;
 
 /// The state behind every order.
@@ -98,6 +99,7 @@ impl State {
     /// Cash that a buy of an account of ours holds for each share at this limit.
     #[inline]
     pub(super) fn held(&self, account: AccountSlot, limit: Price) -> Price {
-        self.trading.fees.as_ref().map_or(limit, |fees| fees.held(self.wallet.firm(account), limit))
+        let fees = self.trading.fees.as_ref().filter(|_| !planted::is(Bug::FeeNotHeld));
+        fees.map_or(limit, |fees| fees.held(self.wallet.firm(account), limit))
     }
 }

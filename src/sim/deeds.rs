@@ -9,6 +9,7 @@ use crate::exchange::act::*;
 use crate::exchange::command::{FLAG_POST_ONLY, MassCancel, MessageBody, SwitchEntry};
 use crate::exchange::genesis::{Genesis, SymbolSpec, TOTAL_MAX};
 use crate::types::*;
+use std::collections::VecDeque;
 
 /// The price around which simulated brokers trade: 10.00.
 pub(super) const CENTRE: u32 = 100_000;
@@ -164,6 +165,23 @@ impl Names {
             58 if on => Deed::Approve { request: Seq(dice.below(100)) },
             58 => Deed::Decline { request: Seq(dice.below(100)) },
             _ => Deed::Show { target: self.target(dice, b"MSFFAAU") },
+        }
+    }
+
+    /// A deed of `exchange/trading.md`. `busts`: those that would bust the last matches.
+    pub fn trading_deed(&self, dice: &mut Dice, busts: &VecDeque<Deed>) -> Deed {
+        let symbol = self.symbol(dice);
+        match (dice.below(20), busts.get(dice.below(busts.len().max(1) as u64) as usize)) {
+            (0, _) => Deed::Breaker { level: dice.below(5) as u8 },
+            (1..4, _) => Deed::Uncross { symbol },
+            (4..14, Some(&Deed::Bust { number, symbol, price, quantity, buyer, seller })) => {
+                // More than the buyer has left, or than an order can have.
+                let quantity = mostly(dice, quantity, &[0, 999_999, 1_000_000].map(Quantity));
+                let number = mostly(dice, number, &[0, u64::MAX].map(MatchNumber));
+                let buyer = Party { fee: mostly(dice, buyer.fee, &[-1, i64::MAX]), ..buyer };
+                Deed::Bust { number, symbol, price, quantity, buyer, seller }
+            }
+            _ => Deed::Call { symbol },
         }
     }
 

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `dice` | choices from a seed |
 //! | `deeds` | random acts, and requests of sessions |
+//! | `traded` | counts of auctions, stops and the like |
 //! | `plan` | what a seed draws: features, faults, incidents, configuration |
 //! | `world` | processes, threads, time, crashes: runs a plan |
 //! | `shrink` | a failing plan -> a smaller one |
@@ -24,6 +25,7 @@ mod outcome;
 mod panics;
 pub mod plan;
 mod shrink;
+mod traded;
 mod world;
 
 pub use dice::Dice;
@@ -31,6 +33,7 @@ pub use outcome::{Counts, Outcome, Summary};
 pub use panics::capture_panics;
 pub use plan::{CRASHES_MIN, Feature, ORDERS_MIN, Plan, Reduction};
 pub use shrink::shrink;
+pub use traded::Traded;
 pub use world::run;
 
 use crate::config::Config;
@@ -142,6 +145,8 @@ pub struct Tally {
     pub acts: u64,
     /// One bit for each kind of deed that was not refused, by its number.
     pub deeds: u64,
+    /// What the logs have of auctions, stops and the like. The observer counts it.
+    pub traded: Traded,
 }
 
 /// What the world does to the exchange, told to the observer when it happens.
@@ -265,6 +270,9 @@ pub trait Observer {
 
     /// What does not hold.
     fn check(&mut self, when: When, evidence: &Evidence<'_>, now: Nanos) -> Vec<Violation>;
+
+    /// What the logs have, as far as they were read.
+    fn traded(&self) -> Traded;
 }
 
 /// What actors are made from.

@@ -95,6 +95,7 @@ impl Tally {
         add_fields!(self, other,
             orders changes reports executions rejects logins feed_messages repaired hostile acts);
         self.deeds |= other.deeds;
+        self.traded.merge(&other.traded);
     }
 }
 
@@ -190,6 +191,7 @@ impl fmt::Display for Summary {
         )?;
         writeln!(f, "  logins             {:>12}", t.logins)?;
         writeln!(f, "acts                 {:>12}   {} kinds", t.acts, t.deeds.count_ones())?;
+        t.traded.list().try_for_each(|(name, count)| writeln!(f, "{name:<20} {count:>12}"))?;
         writeln!(f, "feed messages        {:>12}   repaired {}", t.feed_messages, t.repaired)?;
         writeln!(
             f,

@@ -8,11 +8,13 @@
 mod features;
 mod incidents;
 mod settings;
+mod trading;
 
 pub use features::{Feature, Features};
 pub use incidents::{Incident, What};
 pub use settings::config_text;
 pub(super) use settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
+pub(super) use trading::{REFERENCE, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
 use crate::config::Durability;

@@ -123,6 +123,8 @@ struct World<'p> {
     fail_when_over: Option<Incident>,
     /// What stands still when a day is about to end.
     freeze_over_end: Option<Incident>,
+    /// What happens the next times that an auction is half done.
+    fail_halfway: Vec<Incident>,
     /// A member's message kills the exchange as soon as one is about to be applied.
     poison: Option<Poison>,
     /// What one that did has led to.
@@ -213,6 +215,7 @@ impl<'p> World<'p> {
             damage_looks: 0,
             fail_when_over: None,
             freeze_over_end: None,
+            fail_halfway: Vec::new(),
             over_looks: 0,
             poison: None,
             drill: None,
@@ -258,6 +261,7 @@ impl<'p> World<'p> {
             self.happen();
             let arrives = self.network.advance(self.now);
             let work = self.round();
+            self.fail_halfway();
             self.step_followers();
             self.check_ladder();
             self.check_reading();
@@ -275,7 +279,7 @@ impl<'p> World<'p> {
     }
 
     fn outcome(mut self) -> Outcome {
-        let tally = self.tally();
+        let tally = Tally { traded: self.observer.traded(), ..self.tally() };
         self.counts.simulated_ns = self.now - self.plan.start;
         self.counts.cancel_only = u64::from(self.modes[0]);
         self.counts.halted = u64::from(self.modes[1]);

@@ -31,10 +31,11 @@ pub(in crate::exchange) fn carried(state: &State, slot: u32) -> Carried {
         cl_ord_id: extra.cl_ord_id,
         zero_tail: [0; 2],
     };
+    let peak = if planted::is(Bug::CarriedShowsAll) { Quantity(0) } else { extra.peak };
     Carried {
         session: order.session,
         order: as_new(state, order, &again),
-        conditions: Conditions { peak: extra.peak, stop: extra.stop, until: extra.last_date },
+        conditions: Conditions { peak, stop: extra.stop, until: extra.last_date },
         earlier: order.order_ref(slot),
         void: false,
     }

@@ -147,7 +147,9 @@ pub(super) fn against<S: EventSink>(
     }
     state.market.note_price(locate, price);
     bands::count(state, locate, price);
-    if state.aside.of(locate).stops > 0 {
+    // Of incoming orders only a stop is in the index.
+    let is_stop = || state.index.get(&state.books.arena, incoming.session, incoming.urn).is_some();
+    if state.aside.of(locate).stops > 0 && !(planted::is(Bug::StopChainEnds) && is_stop()) {
         state.aside.trigger(&state.books.arena, locate, price, head.match_number);
     }
     leaves

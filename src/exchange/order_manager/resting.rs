@@ -56,7 +56,8 @@ pub(super) fn finish<S: EventSink>(
         state.aside.add(slot, &order, shape.extra);
         steps::refresh(state, order.locate);
     }
-    if !place.said && !order.is(kind::UNSHOWN) {
+    let leaks = planted::is(Bug::HiddenOnFeed) && order.is(kind::HIDDEN);
+    if !place.said && !order.is(kind::UNSHOWN) || leaks {
         show(state, out, slot);
     }
 }

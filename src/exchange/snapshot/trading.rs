@@ -16,6 +16,7 @@ use super::super::state::State;
 use super::super::{Exchange, steps};
 use super::RestoreError::{self, Inconsistent, Length};
 use crate::layout::Field;
+use crate::planted::{self, Bug};
 use crate::types::*;
 
 layout! {
@@ -54,7 +55,8 @@ pub(super) fn write(exchange: &Exchange, orders: &[u32], out: &mut Vec<u8>) {
     put(out, exchange.sessions.passed);
     put(out, state.market.breaker);
     for (call, window) in state.calls.iter().zip(&state.windows) {
-        put(out, *call);
+        let volume = if planted::is(Bug::SnapshotForgetsAuction) { 0 } else { call.volume };
+        put(out, Call { volume, ..*call });
         put(out, window.middle);
         window.parts.as_flattened().iter().filter(|_| window.on).for_each(|&sum| put(out, sum));
     }
@@ -63,6 +65,7 @@ pub(super) fn write(exchange: &Exchange, orders: &[u32], out: &mut Vec<u8>) {
     let all = orders.iter().map(|&slot| (slot, state.books.arena.order(slot)));
     for (slot, order) in all.filter(|(_, order)| order.kind != 0).take(count as usize) {
         let Order { reserve, rank, kind, .. } = *order;
+        let reserve = if planted::is(Bug::SnapshotForgetsReserve) { Quantity(0) } else { reserve };
         put(out, Kept { slot, reserve, rank, kind, extra: state.aside.extra(slot, order) });
     }
 }

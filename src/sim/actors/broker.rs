@@ -6,6 +6,7 @@
 
 use super::SharedOffice;
 use super::flow::{Flow, Wish, instructions};
+use super::kinds::{RUSH_BURST, Rush, vary};
 use crate::broker::*;
 use crate::net::{MemoryNetwork, MemoryPort};
 use crate::sim::observe::Shared;
@@ -14,7 +15,8 @@ use crate::sim::plan::{Feature, Plan};
 use crate::sim::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
 use crate::types::*;
 use crate::wire::ouch::{
-    Instructions, OUTBOUND_BYTES_MAX, Outbound, Response, put_refused_replace, refused_replace,
+    Instructions, Notice, Outbound, REPORT_BYTES_MAX, Response, put_refused_replace,
+    refused_replace,
 };
 use std::net::SocketAddrV4;
 
@@ -58,6 +60,7 @@ pub struct BrokerActor {
     cancel_on_disconnect: bool,
     packet_mac: bool,
     hoards: bool,
+    rush: Rush,
     journal: Journal,
     desk: Option<Box<Desk>>,
     rival: Option<(Box<Desk>, Nanos)>,
@@ -91,6 +94,11 @@ impl BrokerActor {
             // All or none: without it damaged datagrams must not get through to brokers.
             packet_mac: plan.has(Feature::PacketMac),
             hoards: dice.percent(50) && cancel_on_disconnect && !plan.has(Feature::SmallTables),
+            rush: if slot == 0 && plan.has(Feature::Trading) {
+                Rush::waiting()
+            } else {
+                Rush::default()
+            },
             dice,
             journal: Journal { next_report: 1, ..Journal::default() },
             desk: None,
@@ -165,8 +173,11 @@ impl BrokerActor {
                 desk.journal = Journal { name: Some(*new), next_report: 1, own: OwnOrders::new() };
             }
             BrokerEvent::Report { number, report } => {
-                desk.journal.own.apply(report);
-                let mut bytes = vec![0; OUTBOUND_BYTES_MAX];
+                desk.journal.own.apply_block(block);
+                if desk.broker.is_caught_up() {
+                    self.rush.on_report(&mut self.dice, report);
+                }
+                let mut bytes = vec![0; REPORT_BYTES_MAX];
                 let mut len = report.encode(&mut bytes);
                 if let Some(reason) = refused_replace(block) {
                     len = put_refused_replace(&mut bytes, len, reason);
@@ -178,7 +189,10 @@ impl BrokerActor {
                     self.count(name, *number, report);
                 }
             }
-            BrokerEvent::UnknownReport { number, .. } if Response::decode(block).is_ok() => {
+            BrokerEvent::UnknownReport { number, .. }
+                if Response::decode(block).is_ok() || Notice::decode(block).is_ok() =>
+            {
+                desk.journal.own.apply_block(block);
                 self.deliver(desk, *number, block, now);
             }
             BrokerEvent::UnknownReport { number, letter } => {
@@ -238,6 +252,20 @@ impl BrokerActor {
         if !desk.broker.is_bound() {
             return;
         }
+        if self.rush.is_on() {
+            for _ in 0..RUSH_BURST {
+                let Some((order, how)) = self.rush.order(&mut self.dice, &self.flow.symbols) else {
+                    break;
+                };
+                if desk.broker.enter_with(&order, how, None).is_err() {
+                    break;
+                }
+                self.rush.sent();
+            }
+            desk.broker.flush(now);
+            self.next_trade = now.plus(MS);
+            return;
+        }
         let own: Vec<OwnOrder> = desk.journal.own.live().copied().collect();
         let hoarding = self.hoards && own.len() < HOARD;
         let burst = self.plan.has(Feature::Burst) && self.dice.percent(3);
@@ -247,6 +275,7 @@ impl BrokerActor {
             _ => self.dice.between(1, 6),
         };
         let (controls, listed) = (self.plan.has(Feature::Controls), self.office.borrow().listed);
+        let trading = self.plan.has(Feature::Trading);
         for index in 0..messages {
             let far = hoarding && index % 2 == 0;
             let wish = match far {
@@ -258,10 +287,18 @@ impl BrokerActor {
             let sent = match wish {
                 Wish::Enter(mut order) => {
                     order.symbol = listed.filter(|_| self.dice.percent(10)).unwrap_or(order.symbol);
+                    let mut how = if controls {
+                        instructions(&mut self.dice)
+                    } else {
+                        Instructions::default()
+                    };
+                    if trading && !far {
+                        let spec = self.flow.spec(order.symbol);
+                        vary(&mut self.dice, &spec, now, (&mut order, &mut how));
+                    }
                     match &origin {
-                        _ if controls => {
-                            let instructions = instructions(&mut self.dice);
-                            desk.broker.enter_with(&order, instructions, origin.as_ref())
+                        _ if controls || trading => {
+                            desk.broker.enter_with(&order, how, origin.as_ref())
                         }
                         Some(origin) => desk.broker.enter_from(&order, origin),
                         None => desk.broker.enter(&order),
@@ -272,6 +309,11 @@ impl BrokerActor {
                 Wish::Switch(account, true) => desk.broker.enable_entry(account).map(|_| (0, 0)),
                 Wish::Switch(account, false) => desk.broker.disable_entry(account).map(|_| (0, 0)),
                 Wish::Replace(replace) => match &origin {
+                    // Else its letters are those of a plain order.
+                    _ if trading && self.dice.percent(90) => {
+                        let how = desk.journal.own.instructions(replace.old);
+                        desk.broker.replace_with(&replace, how, origin.as_ref())
+                    }
                     Some(origin) => desk.broker.replace_from(&replace, origin),
                     None => desk.broker.replace(&replace),
                 }

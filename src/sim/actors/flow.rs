@@ -39,7 +39,8 @@ pub(in crate::sim) fn instructions(dice: &mut Dice) -> Instructions {
 
 /// A broker's taste.
 pub struct Flow {
-    symbols: Vec<SymbolSpec>,
+    /// Of the configuration.
+    pub symbols: Vec<SymbolSpec>,
     /// Of its firm.
     own_accounts: Vec<AccountName>,
     /// Of another firm, or nobody's.
@@ -58,6 +59,11 @@ impl Flow {
             foreign_account: foreign.first().map_or(Alpha(*b"ZZZZ"), |account| account.name),
             plan: plan.clone(),
         }
+    }
+
+    /// The symbol of this name, or else the first.
+    pub fn spec(&self, symbol: Symbol) -> SymbolSpec {
+        *self.symbols.iter().find(|spec| spec.symbol == symbol).unwrap_or(&self.symbols[0])
     }
 
     fn has(&self, feature: Feature) -> bool {
@@ -171,8 +177,7 @@ impl Flow {
     }
 
     fn replace(&self, dice: &mut Dice, order: &OwnOrder) -> Wish {
-        let spec = self.symbols.iter().find(|s| s.symbol == order.symbol).copied();
-        let spec = spec.unwrap_or(self.symbols[0]);
+        let spec = self.spec(order.symbol);
         let open = match dice.below(6) {
             0 => order.open.0,
             1 if self.has(Feature::BadOrders) => 0,

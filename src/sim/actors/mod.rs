@@ -7,6 +7,7 @@ mod asker;
 mod broker;
 mod flow;
 mod hostile;
+pub(super) mod kinds;
 mod operators;
 mod questions;
 mod raw;
@@ -50,6 +51,6 @@ pub fn cast(stage: &Stage<'_>) -> Cast {
         actors.push(Box::new(Operators::new(plan.seed, config, port, office.clone())));
         actors.push(Box::new(broker(plan.brokers)));
     }
-    let observer = Box::new(Observers::new(plan, config, seen));
+    let observer = Box::new(Observers::new(plan, config, seen, office));
     Cast { actors, observer }
 }

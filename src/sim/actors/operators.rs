@@ -16,7 +16,7 @@ use crate::sim::{Actor, Dice, Tally, user};
 use crate::types::*;
 use crate::wire::session::RefusedCode;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddrV4;
 use std::rc::Rc;
 
@@ -40,6 +40,8 @@ pub struct Office {
     without_session: BTreeSet<User>,
     /// The last symbol that was added.
     pub listed: Option<Symbol>,
+    /// The deeds that would bust the last matches of the log.
+    pub busts: VecDeque<Deed>,
 }
 
 impl Office {
@@ -80,6 +82,8 @@ pub struct Operators {
     guest: User,
     /// The market opens again on another day.
     may_close: bool,
+    /// The venue has calls, breakers and busts.
+    has_trading: bool,
     day: Option<u64>,
     /// The act that is under way, and those that follow.
     current: Option<Errand>,
@@ -101,6 +105,8 @@ pub struct Operators {
 fn remedy(deed: Deed) -> Option<Deed> {
     Some(match deed {
         Deed::Halt { target, .. } => Deed::Resume { target },
+        Deed::Breaker { .. } => Deed::Resume { target: Target::Market },
+        Deed::Call { symbol } => Deed::Uncross { symbol },
         Deed::Block { firm, own, .. } => Deed::Unblock { firm, own },
         Deed::Verify { account, verified: false } => Deed::Verify { account, verified: true },
         Deed::Restrict { target, symbol, on: true, own } => {
@@ -133,6 +139,7 @@ impl Operators {
             firms: sessions.map(|spec| (spec.user, firm(spec.firm))).collect(),
             guest: user(config.sessions.len()),
             may_close: matches!(config.day.end, crate::config::DayEnd::After(_)),
+            has_trading: config.trading.rules.any(),
             day: None,
             current: None,
             agenda: Vec::new(),
@@ -173,7 +180,10 @@ impl Operators {
     /// A random act.
     fn draw(&mut self) {
         self.drawn += 1;
-        let mut deed = self.names.deed(&mut self.dice);
+        let mut deed = match self.has_trading && self.dice.percent(12) {
+            true => self.names.trading_deed(&mut self.dice, &self.office.borrow().busts),
+            false => self.names.deed(&mut self.dice),
+        };
         let mut operator = self.dice.pick(&[0, 0, 0, 1, 1, 1, OFFICER]);
         match &mut deed {
             Deed::Close {} if !self.may_close => return,

@@ -7,13 +7,16 @@ use super::plan::{BROKERS, Plan, SYMBOL};
 use super::{Checked, MS, SECOND, ensure};
 use crate::broker::*;
 use crate::config::Config;
+use crate::exchange::genesis::SymbolSpec;
 use crate::exchange::mass::STEP_ORDERS;
 use crate::net::{MemoryNetwork, MemoryPort};
+use crate::sim::actors::kinds::{RUSH_BURST, Rush, vary};
 use crate::sim::actors::{SharedOffice, instructions};
+use crate::sim::observe::public::Public;
 use crate::sim::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
-use crate::subscriber::{FeedHandler, FeedListener, FeedOptions};
+use crate::subscriber::{BookMirror, FeedHandler, FeedListener, FeedOptions};
 use crate::types::*;
-use crate::wire::ouch::{Outbound, Response};
+use crate::wire::ouch::{Instructions, Notice, Outbound, Response};
 use crate::wire::session::RefusedCode;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
@@ -29,6 +32,9 @@ pub(super) struct Trader {
     key: [u8; 32],
     /// It uses mass cancels, post-only and self-match prevention.
     has_controls: bool,
+    /// The symbol, if it uses the further kinds of orders.
+    varies: Option<SymbolSpec>,
+    rush: Rush,
     name: SessionName,
     next_report: u64,
     own: OwnOrders,
@@ -69,6 +75,8 @@ impl Trader {
             office,
             key: key(slot),
             has_controls: plan.acts,
+            varies: (plan.trading && slot > 0).then_some(venue.symbols[0]),
+            rush: if plan.trading && slot == 1 { Rush::waiting() } else { Rush::default() },
             name: SessionName::BLANK,
             next_report: 1,
             own: OwnOrders::new(),
@@ -128,11 +136,16 @@ impl Trader {
             BrokerEvent::Report { number, report } => {
                 self.on_report(number, block, ledger)?;
                 self.own.apply(&report);
+                self.rush.on_report(&mut self.dice, &report);
                 if let Outbound::Accepted(order) = report {
-                    self.accepted = order.cl_ord_id.text()[2..].parse().unwrap_or(0);
+                    // An order of the day before is accepted again.
+                    let count = order.cl_ord_id.text()[2..].parse().unwrap_or(0);
+                    self.accepted = self.accepted.max(count);
                 }
             }
-            BrokerEvent::UnknownReport { number, .. } if Response::decode(block).is_ok() => {
+            BrokerEvent::UnknownReport { number, .. }
+                if Response::decode(block).is_ok() || Notice::decode(block).is_ok() =>
+            {
                 self.on_report(number, block, ledger)?;
             }
             BrokerEvent::Refused { why, .. } => {
@@ -184,11 +197,22 @@ impl Trader {
             }
         } else if let Some(last) = self.winding_down_from {
             if self.accepted <= last && self.broker.unsettled() == 0 {
-                self.enter();
+                self.enter(now);
             }
+        } else if self.rush.is_on() {
+            for _ in 0..RUSH_BURST {
+                let Some((order, how)) = self.rush.order(&mut self.dice, self.varies.as_slice())
+                else {
+                    break;
+                };
+                if self.send(order, how, "R") {
+                    self.rush.sent();
+                }
+            }
+            self.act_at = now.plus(MS);
         } else if self.broker.unsettled() < 100 {
             (0..self.dice.between(1, if self.slot == 0 { 12 } else { 3 }))
-                .for_each(|_| self.enter());
+                .for_each(|_| self.enter(now));
             let oldest = self.own.live().map(|order| order.urn).min();
             if let Some(urn) = oldest.filter(|_| self.slot > 0 && resting > 20) {
                 // Not taken when the window is full: the order rests longer.
@@ -197,19 +221,29 @@ impl Trader {
         }
     }
 
-    fn enter(&mut self) {
+    fn enter(&mut self, now: Nanos) {
         let (side, cents) = match self.slot {
             0 => (Side::Buy, self.dice.between(900, 910)),
             _ => (self.dice.pick(&[Side::Buy, Side::Sell]), self.dice.between(995, 1_005)),
         };
         let symbol = Symbol::new(SYMBOL).expect("a short name");
         let quantity = Quantity(self.dice.between(1, 100) as u32);
-        let id = ClOrdId::new(&format!("{}-{}", self.slot, self.entered + 1)).expect("a short id");
-        let order = NewOrder::limit(side, symbol, quantity, Price(cents as u32 * 100));
+        let mut order = NewOrder::limit(side, symbol, quantity, Price(cents as u32 * 100));
+        let mut how =
+            if self.has_controls { instructions(&mut self.dice) } else { Instructions::default() };
+        if let Some(spec) = &self.varies {
+            vary(&mut self.dice, spec, now, (&mut order, &mut how));
+        }
+        self.send(order, how, &self.slot.to_string());
+    }
+
+    /// Sends an order under a new id, which begins with the letter `mark`. False when the window is full.
+    fn send(&mut self, order: NewOrder, how: Instructions, mark: &str) -> bool {
+        let id = ClOrdId::new(&format!("{mark}-{}", self.entered + 1)).expect("a short id");
         let order = NewOrder { cl_ord_id: id, ..order };
         let sent = match origin_of(&id) {
-            origin if self.has_controls => {
-                self.broker.enter_with(&order, instructions(&mut self.dice), origin.as_ref())
+            origin if how != Instructions::default() => {
+                self.broker.enter_with(&order, how, origin.as_ref())
             }
             Some(origin) => self.broker.enter_from(&order, &origin),
             None => self.broker.enter(&order),
@@ -218,6 +252,7 @@ impl Trader {
             self.entered += 1;
             self.unsettled.insert(sent.sequence, id);
         }
+        sent.is_ok()
     }
 
     /// What it still waits for, when it winds down.
@@ -243,6 +278,7 @@ impl Trader {
 pub(super) struct Subscriber {
     handler: FeedHandler<MemoryPort>,
     heard: Heard,
+    mirror: BookMirror,
 }
 
 #[derive(Default)]
@@ -255,6 +291,7 @@ struct Heard {
 
 struct Listener<'a> {
     heard: &'a mut Heard,
+    mirror: &'a mut BookMirror,
     ledger: &'a Ledger,
     result: Checked,
 }
@@ -269,17 +306,20 @@ impl Listener<'_> {
 }
 
 impl FeedListener for Listener<'_> {
-    fn on_message(&mut self, number: u64, payload: &[u8], _: bool) {
+    fn on_message(&mut self, number: u64, payload: &[u8], end_of_packet: bool) {
         self.check(number == self.heard.last + 1 || self.heard.lost, "numbers leave a gap", number);
         self.heard.last = number;
         if self.result.is_ok() {
             self.result = self.ledger.check_content(self.heard.session, number, payload);
         }
+        let follows = self.heard.lost || self.mirror.apply(payload, end_of_packet, &mut ()).is_ok();
+        self.check(follows, "a mirror cannot follow", number);
     }
 
     fn on_session(&mut self, session: SessionName) {
         self.check(session != self.heard.session, "a node is taken for another venue", 0);
         *self.heard = Heard { session, ..Heard::default() };
+        self.mirror.clear();
     }
 
     fn on_lost(&mut self, from: u64, _: u64) {
@@ -302,14 +342,23 @@ impl Subscriber {
         let options =
             FeedOptions { window_messages: 1 << 14, give_up_ns, ..FeedOptions::default() };
         let handler = FeedHandler::new(a, b, request, venue.repair_servers(), options);
-        Subscriber { handler, heard: Heard::default() }
+        Subscriber { handler, heard: Heard::default(), mirror: BookMirror::new(0) }
     }
 
     /// Returns how much it did.
     pub(super) fn step(&mut self, now: Nanos, ledger: &Ledger) -> Checked<usize> {
-        let mut listener = Listener { heard: &mut self.heard, ledger, result: Ok(()) };
+        let (heard, mirror) = (&mut self.heard, &mut self.mirror);
+        let mut listener = Listener { heard, mirror, ledger, result: Ok(()) };
         let done = self.handler.poll(now, &mut listener);
         listener.result.map(|()| done)
+    }
+
+    /// It has heard everything: its books are those of the ledger.
+    pub(super) fn check_books(&self, ledger: &Ledger) -> Checked {
+        let (own, logged) = (self.mirror.digest(), ledger.public().map(Public::digest));
+        let rule = "a mirror is not the exchange's book";
+        ensure!(self.heard.lost || Some(own) == logged, rule, "{own:x}, expected {logged:x?}");
+        Ok(())
     }
 
     /// What it still waits for.

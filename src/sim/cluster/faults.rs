@@ -109,6 +109,15 @@ impl Episodes {
         }
     }
 
+    /// A node crashes, or is cut off from the others, before its next cycle.
+    pub(super) fn sudden_outage(&mut self, node: u8) -> Fault {
+        let (loss, time) = (self.loss(), self.time());
+        self.dice.pick(&[
+            Fault::Crash { node, moment: Moment::BetweenCycles, loss, down: time },
+            Fault::Cut { node, from: Others::Nodes, sends: true, receives: true, time },
+        ])
+    }
+
     /// The leader commits with one follower, which then crashes. The leader is lost before that follower is back, and
     /// the operator promotes one of the two that may lack the last entries.
     fn smallest_majority(&mut self, leader: u8, voters: &[u8]) -> Vec<(u64, Fault)> {

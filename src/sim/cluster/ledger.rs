@@ -13,7 +13,8 @@ use crate::exchange::genesis::{GenesisReader, StoredGenesis};
 use crate::sim::actors::{FORGED, outcome_of};
 use crate::sim::observe::bytes;
 use crate::sim::observe::grants::derived_key;
-use crate::sim::{key, user};
+use crate::sim::observe::public::Public;
+use crate::sim::{Traded, key, user};
 use crate::store::{DayView, LogIndex, Reader, Record};
 use crate::types::*;
 use crate::wire::session::verify_accepted;
@@ -47,6 +48,7 @@ struct DayRecords {
     /// The numbers of the keys that acts have given out, of earlier days too.
     key_numbers: BTreeMap<User, u64>,
     recorder: Recorder,
+    public: Public,
     /// State hashes that engines published, by command.
     hashes: BTreeMap<Seq, u64>,
     /// Its closing balances, as a file.
@@ -158,6 +160,7 @@ impl Ledger {
                     let before = self.acts.insert((day.into(), act.acted.by, act.acted.id), act);
                     ensure!(before.is_none(), "an act is applied twice", "{act:?}");
                 }
+                records.public.on_event(&event, genesis.genesis())?;
                 self.on_event(&event, time, &genesis)
             }
         }
@@ -166,7 +169,9 @@ impl Ledger {
     fn on_command(&mut self, record: &Record) -> Checked {
         self.continues += u64::from(record.kind == kind::CONTINUE);
         let command = Command::decode(record.kind, record.payload);
-        if let Some((_, MessageBody::Enter(order))) = command.as_ref().and_then(Command::message) {
+        if let Some((_, MessageBody::Enter(order) | MessageBody::EnterWith(order, _))) =
+            command.as_ref().and_then(Command::message)
+        {
             let logged = match command {
                 Some(Command::MessageFrom(.., origin)) => Some(*origin),
                 _ => None,
@@ -210,8 +215,12 @@ impl Ledger {
             *applied = head.applied.max(*applied);
         }
         let order = match event.body {
+            // The orders of the day before keep their ids, and no gateway has received them.
+            EventBody::Accepted(accepted) if accepted.received.0 == 0 => return Ok(()),
             EventBody::Accepted(accepted) => accepted.cl_ord_id,
-            EventBody::Rejected(rejected) if rejected.is_order() => rejected.cl_ord_id,
+            EventBody::Rejected(rejected) if rejected.is_order() && rejected.received.0 != 0 => {
+                rejected.cl_ord_id
+            }
             _ => return Ok(()),
         };
         ensure!(self.answered.insert(order), "an order is applied twice", "{event:?}");
@@ -326,6 +335,24 @@ impl Ledger {
     /// Session of the newest day's feed.
     pub(super) fn feed(&self) -> Option<SessionName> {
         Some(self.days.values().next_back()?.genesis.as_ref()?.genesis().feed_session())
+    }
+
+    /// What the newest day's feed shows.
+    pub(super) fn public(&self) -> Option<&Public> {
+        self.days.values().next_back().map(|records| &records.public)
+    }
+
+    /// What all days have of auctions, stops and the like. A new term interrupts an auction.
+    pub(super) fn traded(&self) -> Traded {
+        let mut sum = Traded::default();
+        for DayRecords { public, logs: [commands, _], .. } in self.days.values() {
+            let pairs = (1..).zip(commands.windows(2));
+            let last_of_terms = pairs.filter(|(_, pair)| pair[0].term != pair[1].term);
+            let interrupted = last_of_terms.filter(|(last, _)| public.was_halfway(*last));
+            sum.add(Traded::INTERRUPTED, interrupted.count() as u64);
+            sum.merge(&public.traded);
+        }
+        sum
     }
 
     /// Names of the days that were not lost, the oldest first.

@@ -4,7 +4,7 @@ use super::{MS, SECOND};
 use crate::cluster::Tuning;
 use crate::config::{AgentName, Config, Durability, Failover};
 use crate::net::{LinkFaults, Way};
-use crate::sim::plan::{ROOM_FOR_ACTS, admin_text, hex, threads};
+use crate::sim::plan::{REFERENCE, ROOM_FOR_ACTS, admin_text, hex, threads, trading_text};
 use crate::sim::{Dice, GATEWAY_KEY, GROUP_A, GROUP_B, key, user};
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -54,6 +54,8 @@ pub(super) struct Plan {
     pub reckless: bool,
     /// Operators act at the admin ports, and brokers use their controls.
     pub acts: bool,
+    /// The venue has the rules of `exchange/trading.md`, and brokers use all order types.
+    pub trading: bool,
 }
 
 impl Plan {
@@ -61,6 +63,8 @@ impl Plan {
         let mut dice = Dice::new(seed, "cluster");
         let reckless = dice.percent(25);
         let voters = dice.pick(&[1, 2, 2, 3, 3, 3, 3, 3, 3, 3]);
+        let mut own = Dice::new(seed, "trading");
+        let trading = own.percent(25);
         Plan {
             seed,
             voters,
@@ -78,7 +82,8 @@ impl Plan {
             skew_ns: dice.pick(&[0, 0, MS, 100 * MS]),
             changes_voters: dice.percent(20) || reckless,
             reckless,
-            acts: dice.percent(25),
+            acts: dice.percent(25) || trading && own.percent(50),
+            trading,
         }
     }
 
@@ -99,6 +104,7 @@ impl Plan {
         let (ip, voters) = (host(id), Vec::from_iter(1..=self.voters));
         let (gateway_key, cluster_key) = (hex(&GATEWAY_KEY), hex(&[0xC1; 32]));
         let room = if self.acts { ROOM_FOR_ACTS } else { "" };
+        let reference = if self.trading { REFERENCE } else { "" };
         let admin = |id| self.acts.then(|| SocketAddrV4::new(host(id), 9_003));
         let mut text = format!(
             r#"
@@ -127,6 +133,7 @@ impl Plan {
             name = "{SYMBOL}"
             tick = "0.01"
             price_max = "200.00"
+            {reference}
             [cluster]
             node = {id}
             key = "{cluster_key}"
@@ -155,6 +162,9 @@ impl Plan {
                  allow = [\"10.1.0.0/16\"]\nkey = \"{key}\"\nrate = 20000\nburst = 20000",
                 user.text()
             );
+        }
+        if self.trading {
+            text += &trading_text(self.seed, *trial_day_seconds > 2, SYMBOL, "F1");
         }
         let mut dice = Dice::new(self.seed, &format!("threads {id}"));
         let spread = dice.percent(60);

@@ -14,6 +14,7 @@ use super::{Checked, Counts, MS, Outcome, SECOND};
 use crate::cluster::{Group, Report, Stop, day_name};
 use crate::net::{MemoryNetwork, Taps};
 use crate::sim::actors::{Operators, SharedOffice};
+use crate::sim::observe::public::Public;
 use crate::sim::panics::panic_text;
 use crate::sim::{Actor, Dice, Tally, Violation};
 use crate::types::Nanos;
@@ -51,6 +52,9 @@ struct World {
     operator: Operator,
     /// At the admin ports, if the plan has acts.
     acting: Option<Operators>,
+    office: SharedOffice,
+    /// The ledger ends in the middle of an auction.
+    auction_runs: bool,
     ledger: Ledger,
     episodes: Episodes,
     episode_at: u64,
@@ -126,6 +130,8 @@ impl World {
             answered: None,
             counts: Counts::default(),
             history: vec![format!("{plan:?}")],
+            auction_runs: false,
+            office,
             dice,
             network,
             plan,
@@ -152,6 +158,7 @@ impl World {
             rounds += 1;
             self.counts.by_name.insert("rounds", rounds);
         }
+        self.subscriber.check_books(&self.ledger)?;
         let nodes = self.machines.iter().map(|machine| &machine.node);
         nodes
             .into_iter()
@@ -221,6 +228,13 @@ impl World {
             self.leader = id;
             self.note(format!("node {id} serves in term {term}"));
         }
+        let auction_runs = self.ledger.public().is_some_and(Public::auction_runs);
+        if !std::mem::replace(&mut self.auction_runs, auction_runs)
+            && auction_runs
+            && self.healed.is_none()
+        {
+            self.agenda.push((self.now, self.episodes.sudden_outage(self.leader)));
+        }
         let mut result = Ok(());
         self.taps.each(|sent, from, to, datagram| {
             let is_for_clients = to.ip().octets()[..3] != host(id).octets()[..3];
@@ -254,6 +268,9 @@ impl World {
                 self.note(format!("{role} at {}", place.seq.0));
             }
         }
+        if let Some(public) = self.ledger.public() {
+            self.office.borrow_mut().busts.clone_from(&public.busts);
+        }
         self.fence();
         self.cuts.retain(|&(from, to), until| {
             self.network.set_pair_cut(from, to, self.now < *until);
@@ -279,6 +296,7 @@ impl World {
         let mut tally = Tally::default();
         self.acting.iter().for_each(|acting| acting.tally(&mut tally));
         counts.add("acts", tally.acts);
+        self.ledger.traded().list().for_each(|(name, count)| counts.add(name, count));
         counts.add("days", self.ledger.days().count() as u64);
         counts.add("continued mass cancels", self.ledger.continues);
         counts.add("datagrams", network.sent);

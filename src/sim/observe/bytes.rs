@@ -90,15 +90,27 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             if m.flags & 1 != 0 {
                 tags = tags.u8(5).u8(2).text(m.account_name);
             }
-            if m.flags & 2 != 0 {
+            // The two highest bits say which condition stands in the place of the minimum.
+            let (echo, value) = (m.flags >> 6, m.min_quantity.0);
+            if m.flags & 2 != 0 && echo == 0 {
                 tags = tags.u8(5).u8(3).u32(m.min_quantity.0);
             }
             if m.flags & 4 != 0 {
                 tags = tags.u8(2).u8(12).u8(b'P');
             }
-            if let Some(at) = usize::from(m.flags >> 3).checked_sub(1) {
+            if let Some(at) = usize::from(m.flags >> 3 & 7).checked_sub(1) {
                 tags = tags.u8(2).u8(29).u8(PREVENTIONS[at]);
             }
+            tags = match (echo, m.tif) {
+                (1, _) => tags.u8(5).u8(5).u32(value),
+                (2, _) => tags.u8(9).u8(202).u64(value.into()),
+                (3, b'6') => tags.u8(5).u8(15).u32(value),
+                (3, _) => {
+                    let (year, month, day) = gregorian::date_of(value.into());
+                    tags.u8(5).u8(203).u32((year * 10_000 + month * 100 + day) as u32)
+                }
+                _ => tags,
+            };
             let mut out = start(b'A')
                 .u32(m.urn.0)
                 .u8(m.side as u8)
@@ -158,6 +170,13 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         EventBody::EntrySwitched(m) => {
             start(if m.enable == 0 { b'G' } else { b'K' }).u32(m.urn.0).text(m.firm).u16(0)
         }
+        EventBody::Restated(m) => {
+            let out = start(b'R').u32(m.urn.0).u8(m.reason).u16(16);
+            out.u8(9).u8(1).u64(m.shown_ref.0).u8(5).u8(22).u32(m.quantity.0)
+        }
+        EventBody::Broken(m) => {
+            start(b'B').u32(m.urn.0).u64(m.match_number.0).u8(b'S').text(ClOrdId::BLANK)
+        }
         EventBody::System(_)
         | EventBody::Directory(_)
         | EventBody::TradingAction(_)
@@ -175,7 +194,6 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         | EventBody::Shown(_)
         | EventBody::Looked(_)
         | EventBody::Conditioned(_)
-        | EventBody::Restated(_)
         | EventBody::Withdrawn(_)
         | EventBody::Traded(_)
         | EventBody::Crossed(_)
@@ -183,7 +201,6 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         | EventBody::Collars(_)
         | EventBody::BreakerLevels(_)
         | EventBody::BreakerReached(_)
-        | EventBody::Broken(_)
         | EventBody::Lacking(_)
         | EventBody::Swept(_) => return None,
     };
@@ -195,6 +212,18 @@ pub fn message(event: &Event, since: u64) -> Option<Vec<u8>> {
     let tracking = (event.head.command.0 & 0xFFFF) as u16;
     let start = |letter, locate: Locate| {
         Bytes::letter(letter).u16(locate.0).u16(tracking).u48(since & 0xFFFF_FFFF_FFFF)
+    };
+    let executed = |locate,
+                    order: OrderRef,
+                    shares: Quantity,
+                    number: MatchNumber,
+                    (liquidity, price): (u8, Price)| {
+        let body = |letter| start(letter, locate).u64(order.0).u32(shares.0).u64(number.0);
+        match liquidity {
+            b'A' => Some(body(b'E')),
+            b'O' | b'K' | b'C' => Some(body(b'C').u8(b'N').u32(price.0)),
+            _ => None,
+        }
     };
     let bytes = match &event.body {
         EventBody::System(m) => start(b'S', Locate(0)).u8(m.code),
@@ -218,9 +247,47 @@ pub fn message(event: &Event, since: u64) -> Option<Vec<u8>> {
             .u32(m.quantity.0)
             .text(m.symbol)
             .u32(m.price.0),
-        EventBody::Executed(m) if m.liquidity == b'A' => {
-            start(b'E', m.locate).u64(m.order_ref.0).u32(m.quantity.0).u64(m.match_number.0)
+        // Whether the order is plain on the feed is not in these events. `public` knows it.
+        EventBody::Executed(_) | EventBody::Replaced(_) if event.head.feed == 0 => return None,
+        EventBody::Executed(m) => {
+            executed(m.locate, m.order_ref, m.quantity, m.match_number, (m.liquidity, m.price))?
         }
+        EventBody::Traded(m) if m.liquidity == b'J' => start(b'P', m.locate)
+            .u64(m.order_ref.0)
+            .u8(m.side as u8)
+            .u32(m.quantity.0)
+            .text(m.symbol)
+            .u32(m.price.0)
+            .u64(m.match_number.0),
+        EventBody::Traded(m) => {
+            executed(m.locate, m.order_ref, m.quantity, m.match_number, (m.liquidity, m.price))?
+        }
+        EventBody::Withdrawn(m) if m.leaves.0 > 0 => {
+            start(b'X', m.locate).u64(m.order_ref.0).u32(m.decrement.0)
+        }
+        EventBody::Withdrawn(m) => start(b'D', m.locate).u64(m.order_ref.0),
+        EventBody::Crossed(m) => start(b'Q', m.locate)
+            .u64(m.volume)
+            .text(m.symbol)
+            .u32(m.price.0)
+            .u64(m.match_number.0)
+            .u8(m.cross),
+        EventBody::Imbalance(m) => {
+            let out = start(b'I', m.locate).u64(m.paired).u64(m.surplus).u8(m.direction);
+            let out = out.text(m.symbol).u32(m.price.0).u32(m.price.0).u32(m.price.0);
+            out.u8(m.cross).u8(if m.price.0 == 0 { b' ' } else { b'L' })
+        }
+        EventBody::Collars(m) => start(b'J', m.locate)
+            .text(m.symbol)
+            .u32(m.reference.0)
+            .u32(m.upper.0)
+            .u32(m.lower.0)
+            .u32(m.extension.into()),
+        EventBody::BreakerLevels(m) => {
+            start(b'V', Locate(0)).u64(m.first).u64(m.second).u64(m.third)
+        }
+        EventBody::BreakerReached(m) => start(b'W', Locate(0)).u8(b'0' + m.level),
+        EventBody::Broken(m) if m.side == Side::Buy => start(b'B', m.locate).u64(m.match_number.0),
         EventBody::Canceled(m) if m.was_resting == 1 && m.leaves.0 > 0 => {
             start(b'X', m.locate).u64(m.order_ref.0).u32(m.decrement.0)
         }

@@ -23,10 +23,11 @@ use super::session::SessionWatch;
 use super::upstream::{Challenges, Taken, Upstream};
 use super::window::Window;
 use super::{Faults, Sent};
+use crate::exchange::Naive;
 use crate::exchange::command::{Logoff, MessageHead};
 use crate::exchange::event::NO_SESSION;
 use crate::exchange::genesis::Genesis;
-use crate::sim::{ADMIN, GATEWAY, GROUP_A, GROUP_B, REPAIR, user};
+use crate::sim::{ADMIN, GATEWAY, GROUP_A, GROUP_B, REPAIR, Traded, user};
 use crate::store::DayView;
 use crate::types::*;
 use std::collections::VecDeque;
@@ -95,6 +96,8 @@ pub struct DayWatch {
     /// The day was closed then, having been served for so long.
     closed: Option<(Nanos, u64)>,
     polls: Polls,
+    /// The commands that each start found.
+    starts: Vec<u64>,
 }
 
 /// A datagram of 20 bytes that asks for something again, perhaps with a MAC.
@@ -161,6 +164,7 @@ impl DayWatch {
             power_lost: false,
             closed: None,
             polls: Polls::default(),
+            starts: Vec::new(),
         }
     }
 
@@ -172,6 +176,16 @@ impl DayWatch {
     /// The exchange comes up with so many commands, by a start that began then.
     pub fn starts(&mut self, commands: u64, begun: Nanos) {
         self.hours.starts(commands, begun);
+        self.starts.push(commands);
+    }
+
+    /// What its log has of auctions, stops and the like.
+    pub fn traded(&self) -> Traded {
+        let public = &self.ledger.public;
+        let (mut traded, starts) = (public.traded, self.starts.iter());
+        traded
+            .add(Traded::INTERRUPTED, starts.filter(|&&at| public.was_halfway(at)).count() as u64);
+        traded
     }
 
     /// The exchange does not run any more; perhaps its machine has no power.
@@ -307,15 +321,18 @@ impl DayWatch {
 
     fn read_commands(&mut self, view: &DayView, challenges: &Challenges, faults: &mut Faults) {
         let mut ledger = std::mem::take(&mut self.ledger);
-        ledger.read_commands(view, faults, |seq, kept, command, (made, wanted), faults| {
+        ledger.read_commands(view, faults, |seq, kept, command, (made, naive), faults| {
+            let wanted = naive.is_some_and(Naive::continue_wanted);
             self.hours.judge_wanted(seq, command, wanted, faults);
             self.on_command(seq, kept.time, command, made, challenges, faults);
+            self.hours.follow_calls(kept.time, command, naive.map_or(0, Naive::calls));
         });
         self.ledger = ledger;
     }
 
     fn begin(&mut self, genesis: &Genesis) {
         self.grants.begin(genesis);
+        self.upstream.has_trading = genesis.trading.any();
         for slot in 0..self.grants.slots() {
             let name = genesis.downstream_name_of(user(slot));
             self.sessions.push(SessionWatch::new(
@@ -469,7 +486,7 @@ impl DayWatch {
     /// What the ended day leaves to `next`; `None` when it has not ended.
     pub fn closing(&self, next: &Genesis) -> Option<Estate> {
         let naive = self.ledger.naive().filter(|_| self.hours.over().is_some());
-        naive.map(|naive| estate::closing(naive, next))
+        naive.map(|naive| estate::closing((naive, true), next))
     }
 
     /// Everybody has heard the feed to its end. `heard`: session and last message of each subscriber.

@@ -1,8 +1,8 @@
-//! Estates: what one day leaves to the next one. Cash and shares after splits and dividends, and what acts have set.
+//! Estates: what one day leaves to the next one. Cash and shares after splits and dividends, what acts have set, and orders.
 
 use crate::exchange::Naive;
 use crate::exchange::act::{Deed, Limit, Target};
-use crate::exchange::genesis::{Genesis, TOTAL_MAX};
+use crate::exchange::genesis::{Carried, Genesis, TOTAL_MAX};
 use crate::types::*;
 use std::collections::BTreeMap;
 
@@ -18,8 +18,9 @@ fn deeds(naive: &Naive) -> impl DoubleEndedIterator<Item = Deed> {
     all.filter(|record| record.is_done()).map(|record| record.deed)
 }
 
-/// What a day leaves to `next` whose exchange stands so: what orders hold is free then.
-pub fn closing(naive: &Naive, next: &Genesis) -> Estate {
+/// What a day leaves to `next` whose exchange stands so: what orders hold is free then. Only a day that had its
+/// EndOfDay leaves orders.
+pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
     let today = naive.today();
     let mut holdings = Holdings::new();
     for account in (0..today.accounts.len() as u16).filter_map(|at| naive.account(AccountSlot(at)))
@@ -49,12 +50,22 @@ pub fn closing(naive: &Naive, next: &Genesis) -> Estate {
         _ => None,
     });
     lines.push(format!("keys {:?}", BTreeMap::from_iter(keys)));
+    if has_ended && !naive.continue_wanted() {
+        lines.extend(naive.lasting().iter().map(order_line));
+    }
     lines
 }
 
 /// What a day begins with.
 pub fn opening(genesis: &Genesis) -> Option<Estate> {
-    Some(closing(&Naive::new(genesis).ok()?, genesis))
+    let mut lines = closing((&Naive::new(genesis).ok()?, false), genesis);
+    lines.extend(genesis.trading.lasting.carried.iter().map(order_line));
+    Some(lines)
+}
+
+/// All but whether it is void.
+fn order_line(order: &Carried) -> String {
+    format!("{:?}", Carried { void: false, ..*order })
 }
 
 /// The split and the dividend of one symbol (docs/days.md).

@@ -13,7 +13,7 @@ use crate::types::*;
 /// What the formula makes of `sample`, by core version from 1 on. A released one never changes: snapshots
 /// and event logs of its days would be none of this program's.
 const SAMPLES: [u64; CORE_VERSION as usize] =
-    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x68cb_558f_0362_e8e0];
+    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x40fe_753e_3d23_e2a3];
 
 /// The first kind of event that only days with acts have.
 const FIRST_OF_ACTS: u16 = 20;
@@ -78,7 +78,7 @@ mod tests {
         };
         assert_eq!(kinds(1), (1..=16).collect::<Vec<u16>>());
         assert_eq!(kinds(2), (1..=17).collect::<Vec<u16>>());
-        assert_eq!(kinds(3), (1..=28).collect::<Vec<u16>>());
+        assert_eq!(kinds(3), (1..=39).collect::<Vec<u16>>());
     }
 
     #[test]

@@ -36,14 +36,18 @@ impl GivenUp {
             let what = format!("{}: {why}", self.dir.display());
             faults.add("a day that was given up cannot be read", what);
         }
-        left.ok().map(|naive| estate::closing(&naive, next))
+        left.ok().map(|(naive, has_ended)| estate::closing((&naive, has_ended), next))
     }
 
-    fn read(&self, open: &dyn Fn(&Path) -> Result<DayView, StoreError>) -> Result<Naive, String> {
+    /// The exchange after its last command, and whether there was an EndOfDay.
+    fn read(
+        &self,
+        open: &dyn Fn(&Path) -> Result<DayView, StoreError>,
+    ) -> Result<(Naive, bool), String> {
         let view = open(&self.dir).map_err(|error| error.to_string())?;
         let reader = view.log(LogIndex::Command).reader();
         let mut reader = reader.map_err(|error| error.to_string())?;
-        let mut naive: Option<Naive> = None;
+        let (mut naive, mut has_ended): (Option<Naive>, _) = (None, false);
         while let Some(record) = reader.next().map_err(|error| error.to_string())? {
             if self.before.is_some_and(|before| record.seq >= before) {
                 break;
@@ -54,6 +58,7 @@ impl GivenUp {
                 naive = Some(Naive::new(&genesis).map_err(|error| error.to_string())?);
             }
             let naive = naive.as_mut().ok_or("no Genesis")?;
+            has_ended |= matches!(command, Command::EndOfDay);
             let events = &mut Vec::new();
             if self.voids.contains(&record.seq.0) {
                 naive.apply_void(record.seq, record.time, &command, events);
@@ -61,6 +66,6 @@ impl GivenUp {
                 naive.apply(record.seq, record.time, &command, events);
             }
         }
-        Ok(naive.ok_or("it is empty")?)
+        Ok((naive.ok_or("it is empty")?, has_ended))
     }
 }

@@ -5,7 +5,7 @@
 //! Must not know sessions.
 
 use super::Faults;
-use super::scene::Scene;
+use super::scene::{Calls, Scene};
 use crate::exchange::command::{Command, Mode, Phase};
 use crate::types::*;
 
@@ -35,6 +35,13 @@ pub struct Hours {
     close_at: Nanos,
     /// How long the day lasts by configuration, ns.
     length_ns: Option<u64>,
+    calls: Option<Calls>,
+    /// A symbol is in a call, or was at the last Tick, which is when the timer hears of it.
+    had_calls: bool,
+    /// A symbol is in a call.
+    is_in_call: bool,
+    /// Time of the last command before which the end of the day had to wait.
+    waited: Nanos,
     /// When it began by itself.
     begun: Nanos,
     up_since: Nanos,
@@ -60,6 +67,10 @@ impl Hours {
             open_at: scene.open_at,
             close_at: scene.close_at,
             length_ns: scene.length_ns,
+            calls: scene.calls,
+            had_calls: false,
+            is_in_call: false,
+            waited: Nanos(0),
             begun: Nanos(0),
             up_since: Nanos(0),
             healing: false,
@@ -119,6 +130,14 @@ impl Hours {
     ) {
         if seq == 1 {
             self.begun = time;
+            // A market that opens at once has its opening call first.
+            let opening_ns = self.calls.map_or(0, |calls| calls.opening_ns);
+            if self.open_at.0 == 0 && opening_ns > 0 {
+                self.open_at = time.plus(opening_ns);
+            }
+        }
+        if let Command::Phase(phase) = command {
+            self.judge_call(seq, time, *phase, faults);
         }
         self.judge_overdue(seq, command, faults);
         match command {
@@ -154,12 +173,60 @@ impl Hours {
                 }
             }
             Command::EndOfDay => {
-                self.over.get_or_insert(time);
                 self.judge_end(seq, time, faults);
+                self.over.get_or_insert(time);
             }
             _ => {}
         }
         self.judge_again(seq, command, faults);
+    }
+
+    /// After the command that `on_command` had last, so many symbols are in a call.
+    pub fn follow_calls(&mut self, time: Nanos, command: &Command<'_>, calls: usize) {
+        if self.end_waits() || matches!(command, Command::Phase(_)) {
+            self.waited = time;
+        }
+        self.is_in_call = calls > 0;
+        self.had_calls = calls > 0 || self.had_calls && !matches!(command, Command::Tick);
+    }
+
+    /// The last phase that was said.
+    fn phase(&self) -> Phase {
+        match self.said[PHASE] {
+            Some((_, Command::Phase(phase))) => phase,
+            _ => Phase::PreOpen,
+        }
+    }
+
+    /// True while closing auctions may still come.
+    fn end_waits(&self) -> bool {
+        let is_trading = !self.closed && self.phase() != Phase::PreOpen;
+        self.calls.is_some() && (self.had_calls || is_trading)
+    }
+
+    /// A timed call begins no earlier than it should, and the market does not open or close without it.
+    fn judge_call(&self, seq: u64, time: Nanos, phase: Phase, faults: &mut Faults) {
+        let calls = self.calls.unwrap_or_default();
+        let ends = self.length_ns.map_or(self.close_at, |length_ns| self.begun.plus(length_ns));
+        let (call, length_ns, until) = match phase {
+            Phase::PreOpen => return,
+            Phase::OpeningCall | Phase::Open => {
+                (Phase::OpeningCall, calls.opening_ns, self.open_at)
+            }
+            Phase::ClosingCall | Phase::Closed => (Phase::ClosingCall, calls.closing_ns, ends),
+        };
+        let due = Nanos(until.0.saturating_sub(length_ns));
+        let is_early = phase == call && (time < due || length_ns == 0);
+        let is_left_out = length_ns > 0
+            && ![call, phase].contains(&self.phase())
+            && phase != call
+            && !self.healing
+            && !faults.excused(due, time);
+        if self.clocks_agree && (is_early || is_left_out) {
+            let what =
+                format!("command {seq}: {phase:?} at {}, {call:?} is due at {}", time.0, due.0);
+            faults.add("a call is not at its time", what);
+        }
     }
 
     /// What a halt held up is canceled before anything trades again. `wanted`: after this command a
@@ -190,11 +257,12 @@ impl Hours {
     /// The end of a day that is overdue at a start comes before anything of clients.
     fn judge_overdue(&self, seq: u64, command: &Command<'_>, faults: &mut Faults) {
         let (found, begun) = self.found;
+        let wait_ns = self.calls.filter(|_| self.had_calls).map_or(0, |calls| calls.wait_ns);
         if let Some(length_ns) = self.length_ns.filter(|_| self.clocks_agree && !self.healing)
             && seq == found + 1
             && found > 0
             && self.over.is_none()
-            && begun > self.begun.plus(length_ns)
+            && begun > self.begun.plus(length_ns + wait_ns)
             && !matches!(command, Command::EndOfDay)
         {
             let what = format!("command {seq}: {command:?}, the start began at {}", begun.0);
@@ -226,7 +294,12 @@ impl Hours {
     fn judge_end(&self, seq: u64, time: Nanos, faults: &mut Faults) {
         let Some(length_ns) = self.length_ns.filter(|_| self.clocks_agree) else { return };
         let due = self.begun.plus(length_ns);
-        let late = due.max(self.up_since).plus(ENDED_NS);
+        let latest = due.plus(self.calls.map_or(0, |calls| calls.wait_ns));
+        let waited = if self.end_waits() { latest } else { self.waited.min(latest) };
+        let late = due.max(self.up_since).max(waited).plus(ENDED_NS);
+        if self.is_in_call && time < latest && self.over.is_none() && !faults.excused(due, time) {
+            faults.add("the day ended before its closing auctions", format!("command {seq}"));
+        }
         let too_late = time > late && !self.healing && !faults.excused(due, time);
         if time < due || too_late {
             let what = format!("command {seq} at {}, due at {}", time.0, due.0);
@@ -260,6 +333,7 @@ mod tests {
             open_at: Nanos(2 * S),
             close_at: Nanos(9 * S),
             length_ns: length_s.map(|s| s * S),
+            calls: None,
             repair_rate: 1,
             reports_kept: 1,
         };

@@ -6,6 +6,7 @@
 
 use super::Faults;
 use super::probe::probe;
+use super::public::Public;
 use crate::exchange::command::{Command, MessageBody};
 use crate::exchange::event::{Event, EventHead};
 use crate::exchange::genesis::Genesis;
@@ -40,6 +41,8 @@ pub struct Ledger {
     pub events: Vec<Kept>,
     /// The day's first record.
     pub genesis: Option<Genesis>,
+    /// The feed against the reports.
+    pub public: Public,
     models: Option<Models>,
     /// Events that the commands make and the event log does not show yet.
     expected: VecDeque<(Nanos, Event)>,
@@ -80,12 +83,12 @@ impl Models {
 
 impl Ledger {
     /// Reads what is new in the command log and hands each command with the events that the naive
-    /// model makes of it, and whether it wants Continue then, to `on_command`.
+    /// model makes of it, and that model after it, to `on_command`.
     pub fn read_commands(
         &mut self,
         view: &DayView,
         faults: &mut Faults,
-        mut on_command: impl FnMut(u64, &Kept, &Command<'_>, (&[Event], bool), &mut Faults),
+        mut on_command: impl FnMut(u64, &Kept, &Command<'_>, (&[Event], Option<&Naive>), &mut Faults),
     ) {
         let fresh = self.read(view, LogIndex::Command, faults);
         for seq in fresh {
@@ -98,8 +101,7 @@ impl Ledger {
                 continue;
             };
             let made = self.apply(seq, kept.time, &command, faults);
-            let wanted = self.naive().is_some_and(Naive::continue_wanted);
-            on_command(seq, &kept, &command, (&made, wanted), faults);
+            on_command(seq, &kept, &command, (&made, self.naive()), faults);
             self.expected.extend(made.into_iter().map(|event| (kept.time, event)));
         }
     }
@@ -293,6 +295,12 @@ impl Ledger {
             );
             return made;
         }
+        let (public, genesis) = (&mut self.public, models.naive.genesis());
+        let shown = made.iter().try_for_each(|event| public.on_event(event, genesis));
+        if let Err((rule, what)) = shown.and_then(|()| public.end_command()) {
+            self.broken = true;
+            faults.add(rule, what);
+        }
         let told = self.told_hashes.get(&seq).copied();
         if told.is_some() || seq.is_multiple_of(64) {
             models.naive.check();
@@ -310,11 +318,14 @@ impl Ledger {
             self.recent.truncate(RECENT - 1);
             self.recent.push_front(*body);
         }
-        if seq.is_multiple_of(128) {
+        let was_step_of_auction = self.public.auction_runs() && made.len() > 64;
+        if seq.is_multiple_of(128) || was_step_of_auction {
             match models.go_through_a_snapshot() {
                 Ok(copy) if self.recent.len() == RECENT => {
                     let recent = self.recent.make_contiguous();
-                    if let Err(what) = probe(models.naive.clone(), copy, recent, (seq, time)) {
+                    if let Err(what) =
+                        probe(models.naive.clone(), copy, (recent, &self.public.busts), (seq, time))
+                    {
                         self.broken = true;
                         faults.add("the exchange breaks a rule", what);
                     }

@@ -8,6 +8,7 @@
 //! | module | what it sees |
 //! |---|---|
 //! | `ledger` | records that change, vanish or leave gaps; events, holds and hashes against the naive model |
+//! | `public` | something hidden on the feed, a shown order that is not there, a wrong volume on the tape |
 //! | `upstream` | commands that no client sent |
 //! | `session` | reports, K, A: other bytes, other numbers, to strangers, before the commit; used references |
 //! | `feed` | the same for the feed; messages that never left |
@@ -37,6 +38,7 @@ mod notes;
 mod pace;
 mod polls;
 mod probe;
+pub(super) mod public;
 mod rate;
 mod refusals;
 mod repairs;
@@ -51,15 +53,16 @@ mod window;
 
 pub use seen::{DIGEST_EVERY, LOST, Shared};
 
+use super::actors::SharedOffice;
 use super::{
-    ADMIN, EXCHANGE, Evidence, Feature, GATEWAY, Happening, Observer, Plan, REPAIR, Tap, Violation,
-    When,
+    ADMIN, EXCHANGE, Evidence, Feature, GATEWAY, Happening, Observer, Plan, REPAIR, Tap, Traded,
+    Violation, When,
 };
 use crate::config::{Config, DayEnd, Durability, Schedule};
 use crate::types::*;
 use day::DayWatch;
 use given_up::GivenUp;
-use scene::Scene;
+use scene::{Calls, Scene};
 use std::net::SocketAddrV4;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use upstream::Challenges;
@@ -174,6 +177,8 @@ pub struct Observers {
     /// A day that was given up, until the next one begins.
     given_up: Option<GivenUp>,
     seen: Shared,
+    /// Gets the last matches of the log, as an operator reads them before a bust.
+    office: SharedOffice,
     faults: Faults,
     /// Datagrams that came before the first day was named.
     early: Vec<(Option<SocketAddrV4>, Sent)>,
@@ -200,8 +205,8 @@ const AFTER_FREEZE_NS: u64 = 250_000_000;
 const LOST_AFTER_NS: u64 = 5_000_000_000;
 
 impl Observers {
-    /// For a plan; `seen` is shared with the actors.
-    pub fn new(plan: &Plan, config: &Config, seen: Shared) -> Observers {
+    /// For a plan; `seen` and `office` are shared with the actors.
+    pub fn new(plan: &Plan, config: &Config, seen: Shared, office: SharedOffice) -> Observers {
         let [open_at, close_at] = match config.schedule {
             Schedule::Immediate => [0; 2],
             Schedule::Daily { open, close } => [open, close].map(u64::from),
@@ -219,6 +224,11 @@ impl Observers {
                 DayEnd::After(seconds) => Some(seconds * 1_000_000_000),
                 _ => None,
             },
+            calls: config.trading.rules.auctions.map(|auctions| Calls {
+                opening_ns: u64::from(config.trading.opening_seconds) * 1_000_000_000,
+                closing_ns: u64::from(config.trading.closing_seconds) * 1_000_000_000,
+                wait_ns: (u64::from(auctions.random_ms) + 10_000) * 1_000_000,
+            }),
             repair_rate: config.feed.repair_bytes_per_second,
             reports_kept: plan.reports_in_memory(),
         };
@@ -228,6 +238,7 @@ impl Observers {
             current: None,
             given_up: None,
             seen,
+            office,
             faults: Faults::default(),
             early: Vec::new(),
             challenges: Challenges::default(),
@@ -443,7 +454,7 @@ impl Observer for Observers {
                 if let (Some(closing), Some(opening)) = (closing, estate::opening(next))
                     && closing != opening
                 {
-                    let at = closing.iter().zip(&opening).position(|(a, b)| a != b).unwrap_or(0);
+                    let at = closing.iter().zip(&opening).take_while(|(a, b)| a == b).count();
                     let (left, found) = (closing.get(at), opening.get(at));
                     let what = format!("{}: {left:?}, then {found:?}", day.dir.display());
                     faults.add("a day does not begin with what was left", what);
@@ -459,6 +470,13 @@ impl Observer for Observers {
         } else {
             self.days[at].judge_silence(now, faults);
         }
+        self.office.borrow_mut().busts.clone_from(&self.days[at].ledger.public.busts);
         std::mem::take(&mut self.faults.found)
+    }
+
+    fn traded(&self) -> Traded {
+        let mut sum = Traded::default();
+        self.days.iter().for_each(|day| sum.merge(&day.traded()));
+        sum
     }
 }

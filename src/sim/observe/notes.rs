@@ -8,6 +8,7 @@ use super::ledger::Ledger;
 use super::seen::{Believed, Concluded, Delivered, Mirrored};
 use super::session::SessionWatch;
 use crate::broker::SettledBy;
+use crate::exchange::view::OrderView;
 use crate::sim::user;
 use crate::types::*;
 
@@ -89,14 +90,9 @@ impl Notes {
             if name_of(b.slot) != Some(b.name) || session != b.next_report {
                 continue;
             }
-            let mut real = Vec::new();
-            for i in 0..naive.today().symbols.len() as u16 {
-                for side in [Side::Buy, Side::Sell] {
-                    let orders = naive.orders(Locate(i + 1), side);
-                    let own = orders.into_iter().filter(|o| o.session == b.slot);
-                    real.extend(own.map(|o| (o.urn, o.order_ref, o.open, o.price)));
-                }
-            }
+            let own = naive.open_views().into_iter().filter(|o| o.session == b.slot);
+            let price = |o: &OrderView| ledger.public.price(o.order_ref).unwrap_or(o.price);
+            let mut real = Vec::from_iter(own.map(|o| (o.urn, o.order_ref, o.open, price(&o))));
             real.sort();
             if real != b.orders {
                 let at = real.iter().zip(&b.orders).position(|(a, b)| a != b);

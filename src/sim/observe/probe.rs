@@ -9,12 +9,14 @@
 mod commands;
 mod crowd;
 
-use crate::exchange::command::{Command, MessageBody};
+use crate::exchange::act::{Act, Deed};
+use crate::exchange::command::{Command, MessageBody, Phase};
 use crate::exchange::event::Event;
 use crate::exchange::{Exchange, Naive};
 use crate::sim::{Dice, deeds};
 use crate::types::*;
 use commands::command;
+use std::collections::VecDeque;
 
 /// Commands of one probe.
 const COMMANDS: u64 = 24;
@@ -22,11 +24,12 @@ const COMMANDS: u64 = 24;
 const CONTINUES: usize = 6;
 
 /// Applies commands of its own choice, the same from the same state, to both; they must agree after
-/// each. `recent`: bodies that clients sent lately, not empty. Panics as the models' own checks do.
+/// each. `recent`: bodies that clients sent lately, not empty. `busts`: those of the last matches.
+/// Panics as the models' own checks do.
 pub fn probe(
     naive: Naive,
     fast: Exchange,
-    recent: &[MessageBody],
+    (recent, busts): (&[MessageBody], &VecDeque<Deed>),
     (seq, time): (u64, Nanos),
 ) -> Result<(), String> {
     let mut dice = Dice::new(naive.state_hash(), "probe");
@@ -54,21 +57,23 @@ pub fn probe(
     if pair.has_acts() && dice.percent(5) {
         pair.long_sweep(&mut dice)?;
     }
-    let mut orders = Vec::new();
-    for locate in 1..=pair.naive.today().symbols.len() as u16 {
-        for side in [Side::Buy, Side::Sell] {
-            orders.extend(pair.naive.orders(Locate(locate), side));
-        }
-    }
+    let orders = pair.naive.open_views();
+    let has_trading = pair.naive.genesis().trading.any();
     let snapshot_at = dice.below(2 * COMMANDS);
     for at in 0..COMMANDS {
         if at == snapshot_at {
             pair.go_through_a_snapshot()?;
         }
         if pair.has_acts() && dice.percent(30) {
-            pair.apply(&Command::Act(&deeds::act(&mut dice, &pair.naive, time).bytes()), false)?;
+            pair.apply(
+                &Command::Act(&deeds::act(&mut dice, &pair.naive, pair.time).bytes()),
+                false,
+            )?;
         }
-        let command = command(&mut dice, &pair.naive, &orders, recent, time, focus);
+        if has_trading && dice.percent(25) {
+            pair.move_the_day_on(&mut dice, busts)?;
+        }
+        let command = command(&mut dice, &pair.naive, &orders, recent, pair.time, focus);
         pair.apply(&command, dice.percent(3))?;
     }
     if dice.percent(30) {
@@ -98,6 +103,26 @@ struct Pair {
 impl Pair {
     fn has_acts(&self) -> bool {
         self.naive.genesis().admin.room.acts > 0
+    }
+
+    /// A Tick up to 3 s later, any phase, or an operator's call, breaker or bust.
+    fn move_the_day_on(&mut self, dice: &mut Dice, busts: &VecDeque<Deed>) -> Result<(), String> {
+        match dice.below(10) {
+            0..3 if self.has_acts() => {
+                let deed = deeds::Names::of(self.naive.today()).trading_deed(dice, busts).pack();
+                let act =
+                    Act { deed, lapse_seconds: 0, ..deeds::act(dice, &self.naive, self.time) };
+                self.apply(&Command::Act(&act.bytes()), false)
+            }
+            3..5 => {
+                let phase = dice.pick(&[Phase::OpeningCall, Phase::Open, Phase::ClosingCall]);
+                self.apply(&Command::Phase(phase), false)
+            }
+            _ => {
+                self.time = self.time.plus(dice.between(0, 3_000_000_000));
+                self.apply(&Command::Tick, false)
+            }
+        }
     }
 
     /// Both do the next command, perhaps as one that was voided.
@@ -149,6 +174,9 @@ impl Pair {
                     self.number
                 ));
             }
+        }
+        if self.naive.open_views() != self.fast.open_views() {
+            return Err(format!("after {}: other open orders", self.number));
         }
         for slot in (0..genesis.sessions.len() as u16).map(SessionSlot) {
             let (expected, got) = (self.naive.session(slot), self.fast.session(slot));

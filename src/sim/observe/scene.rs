@@ -3,6 +3,17 @@
 use crate::config::AdminConfig;
 use crate::types::*;
 
+/// Lengths in a day with auctions, ns.
+#[derive(Clone, Copy, Default)]
+pub struct Calls {
+    /// Of the opening call; 0 = it has none.
+    pub opening_ns: u64,
+    /// Of the closing call; 0 = it has none.
+    pub closing_ns: u64,
+    /// The end of the day waits so long for calls, at most.
+    pub wait_ns: u64,
+}
+
 /// What a day's watch must know beforehand.
 #[derive(Clone)]
 pub struct Scene {
@@ -22,6 +33,8 @@ pub struct Scene {
     pub close_at: Nanos,
     /// A day ends by itself so long after its first command, ns.
     pub length_ns: Option<u64>,
+    /// The times of its calls, if it has auctions.
+    pub calls: Option<Calls>,
     /// Bytes per second that a client may have repaired.
     pub repair_rate: u64,
     /// Reports of a session that the gateway has in memory.

@@ -6,7 +6,7 @@
 
 use super::bytes::{Head, PREVENTIONS, packet};
 use super::stream::hex;
-use crate::exchange::command::{self, Login, Logoff, MessageBody, MessageHead};
+use crate::exchange::command::{self, Conditions, Login, Logoff, MessageBody, MessageHead};
 use crate::sim::GATEWAY_KEY;
 use crate::types::*;
 use crate::wire::session::{self, PacketKeys};
@@ -95,6 +95,8 @@ pub struct Upstream {
     /// Recent datagrams with an L: source and block.
     logins: VecDeque<(SocketAddrV4, Vec<u8>)>,
     taken: Vec<Taken>,
+    /// The day has rules of `exchange/trading.md`, so orders may have conditions.
+    pub has_trading: bool,
 }
 
 /// Server nonces handed out, with the address, in the whole run: they are a function of the venue's
@@ -274,7 +276,7 @@ impl Upstream {
         let sent = binding.blocks.get(&head.client_seq).map_or(&[][..], |came| &came.contents);
         for block in sent {
             let (plain, said) = without_origin(block);
-            let (well_formed, read) = read(&plain);
+            let (well_formed, read) = read(&plain, self.has_trading);
             if read == *body && said == origin {
                 return Ok(well_formed);
             }
@@ -377,7 +379,7 @@ fn without_origin(block: &[u8]) -> (Vec<u8>, Option<Origin>) {
 }
 
 /// What a block says by ouch.md: well-formed or not, and the body of its command.
-pub fn read(block: &[u8]) -> (bool, MessageBody) {
+fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
     let fixed = match block.first() {
         Some(b'O') => 45,
         Some(b'U') => 38,
@@ -387,26 +389,36 @@ pub fn read(block: &[u8]) -> (bool, MessageBody) {
         _ => return (false, unparsed(block)),
     };
     let Some(rest) = block.get(fixed..) else { return (false, unparsed(block)) };
-    let Some(tags) = tags(rest, block[0]) else { return (false, unparsed(block)) };
+    let Some(tags) = tags(rest, block[0], has_trading) else { return (false, unparsed(block)) };
+    if tags.time_in_force.is_some_and(|letter| letter != block[26]) {
+        return (false, unparsed(block));
+    }
+    let with = |conditions, order| match conditions {
+        Conditions::NONE => MessageBody::Enter(order),
+        _ => MessageBody::EnterWith(order, conditions),
+    };
     let f = Fields(block);
     let body = match block[0] {
-        b'O' => MessageBody::Enter(command::Enter {
-            urn: Urn(f.u32(1)),
-            side: block[5],
-            quantity: Quantity(f.u32(6)),
-            symbol: f.text(10),
-            price: f.u64(18),
-            tif: block[26],
-            display: block[27],
-            capacity: block[28],
-            iso: block[29],
-            cross: block[30],
-            cl_ord_id: f.text(31),
-            account: tags.account.unwrap_or(Alpha::BLANK),
-            min_quantity: Quantity(tags.minimum.unwrap_or(0)),
-            flags: tags.flags,
-            zero: [0; 3],
-        }),
+        b'O' => with(
+            tags.conditions,
+            command::Enter {
+                urn: Urn(f.u32(1)),
+                side: block[5],
+                quantity: Quantity(f.u32(6)),
+                symbol: f.text(10),
+                price: f.u64(18),
+                tif: block[26],
+                display: block[27],
+                capacity: block[28],
+                iso: block[29],
+                cross: block[30],
+                cl_ord_id: f.text(31),
+                account: tags.account.unwrap_or(Alpha::BLANK),
+                min_quantity: Quantity(tags.minimum.unwrap_or(0)),
+                flags: tags.flags,
+                zero: [0; 3],
+            },
+        ),
         b'U' => MessageBody::Replace(command::Replace {
             old_urn: Urn(f.u32(1)),
             urn: Urn(f.u32(5)),
@@ -442,18 +454,24 @@ pub fn read(block: &[u8]) -> (bool, MessageBody) {
 }
 
 /// What an appendage says.
-#[derive(Default)]
 struct Tags {
     account: Option<AccountName>,
     minimum: Option<u32>,
     /// As in an order's command.
     flags: u8,
     side: u8,
+    conditions: Conditions,
+    /// The one that its seconds or its date need.
+    time_in_force: Option<u8>,
 }
 
 /// `None` when the appendage is not one that a message with this letter takes.
-fn tags(rest: &[u8], letter: u8) -> Option<Tags> {
-    let (mut found, mut numbers) = (Tags::default(), Vec::new());
+fn tags(rest: &[u8], letter: u8, has_trading: bool) -> Option<Tags> {
+    let (account, minimum, time_in_force, conditions) = (None, None, None, Conditions::NONE);
+    let mut found = Tags { account, minimum, flags: 0, side: 0, conditions, time_in_force };
+    let mut numbers = Vec::new();
+    let word =
+        |value: &[u8]| value.try_into().ok().map(u32::from_be_bytes).filter(|&word| word != 0);
     if rest.is_empty() {
         return Some(found);
     }
@@ -477,6 +495,23 @@ fn tags(rest: &[u8], letter: u8) -> Option<Tags> {
             (b'O', [29, asked]) => {
                 found.flags |=
                     (PREVENTIONS.iter().position(|known| known == asked)? as u8 + 1) << 3;
+            }
+            (b'O', [5, value @ ..]) if has_trading => {
+                found.conditions.peak = Quantity(word(value)?)
+            }
+            (b'O', [202, value @ ..]) if has_trading => {
+                let price =
+                    value.try_into().ok().map(u64::from_be_bytes).filter(|&price| price != 0)?;
+                found.conditions.stop = Price(price.min(u32::MAX.into()) as u32);
+            }
+            (b'O', [15, value @ ..]) if has_trading && found.time_in_force.is_none() => {
+                (found.conditions.until, found.time_in_force) = (word(value)?, Some(b'6'));
+            }
+            (b'O', [203, value @ ..]) if has_trading && found.time_in_force.is_none() => {
+                let date = u64::from(word(value)?);
+                let days = gregorian::days_of(date / 10_000, date / 100 % 100, date % 100);
+                let days = days.filter(|&days| days != 0)? as u32;
+                (found.conditions.until, found.time_in_force) = (days, Some(b'1'));
             }
             (b'C', [27, side]) => found.side = *side,
             _ => return None,

@@ -132,6 +132,8 @@ features! {
     Acts "acts" 25,
     /// Brokers use post-only, self-match prevention, mass cancels and the switch of order entry.
     Controls "controls" 25,
+    /// Fees, calls, moving bands, breakers, and all further order types.
+    Trading "trading" 25,
 }
 
 /// A set of features.
@@ -147,6 +149,10 @@ impl Features {
             if dice.percent(feature.percent()) {
                 set.0 |= 1 << feature as u64;
             }
+        }
+        // Busts and the operators' calls need both.
+        if set.has(Feature::Trading) && dice.percent(40) {
+            set.0 |= 1 << Feature::Acts as u64;
         }
         set
     }

@@ -112,6 +112,13 @@ pub enum What {
         /// It is down for so long.
         down_ns: u64,
     },
+    /// The exchange dies when an auction is half done.
+    CrashInAuction {
+        /// The power goes with it.
+        power: bool,
+        /// It is down for so long.
+        down_ns: u64,
+    },
     /// The feed's thread stands still, where it has one of its own, and then the exchange dies: far behind
     /// what the log says.
     FeedBehind {
@@ -351,6 +358,12 @@ pub(super) fn draw(seed: u64, plan: &Plan) -> Vec<Incident> {
         list.push(Incident { number, at_ns, what: What::FreezeArchiver { ns } });
         let what = What::PowerLoss { operation: 0, sync: 0, down_ns };
         list.push(Incident { number: number + 1, at_ns: at_ns + ns, what });
+    }
+    let mut own = Dice::new(seed, "in auction");
+    for number in (number + 2..number + 4).filter(|_| has(Feature::Trading)) {
+        let power = own.percent(30) && has(Feature::PowerLoss);
+        let what = What::CrashInAuction { power, down_ns: own.magnitude(MS, 1_000 * MS) };
+        list.push(Incident { number, at_ns: 0, what });
     }
     list.sort_by_key(|i| (i.at_ns, i.number));
     list

@@ -1,6 +1,8 @@
 //! Settings: sizes of a seed's venue, and its configuration as text.
 
-use super::{Feature, Features, MS, NetworkFaults, ORDERS_MIN, Plan, Reduction};
+use super::{
+    Feature, Features, MS, NetworkFaults, ORDERS_MIN, Plan, REFERENCE, Reduction, trading_text,
+};
 use crate::broker::Decimal;
 use crate::config::{AgentName, Durability};
 use crate::sim::{ADMIN, Dice, GATEWAY, GATEWAY_KEY, GROUP_A, GROUP_B, REPAIR, key, user};
@@ -36,8 +38,8 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
     let small = |small, usual, feature| if on(feature) { small } else { usual };
     let burst = on(Feature::Burst);
     let rate = if burst { (slow, slow / 4) } else { (fast, fast) };
-    // The observers read a Genesis of one record, and what acts leave makes it longer.
-    let small_kib = if on(Feature::Acts) { 32 } else { small_kib };
+    // The observers read a Genesis of one record, and what acts and orders leave makes it longer.
+    let small_kib = if on(Feature::Acts) || on(Feature::Trading) { 32 } else { small_kib };
     // A minute ends while everybody logs in and trades.
     let late = Dice::new(seed, "start").percent(50);
     let day = FIRST_DAY + Dice::new(seed, "calendar").between(0, DAYS) * DAY_NS;
@@ -158,7 +160,11 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             }
             false => format!("tick = \"{tick}\""),
         };
-        let band = if own.percent(20) { "band_percent = 5\nreference = 10\n" } else { "" };
+        let band = match own.percent(20) {
+            true => "band_percent = 5\nreference = 10\n",
+            false if symbol == 0 && plan.has(Feature::Trading) => REFERENCE,
+            false => "",
+        };
         let _ = write!(
             text,
             "[[symbol]]\nname = \"SYM{symbol}\"\nlot = {lot}\n{ticks}\n\
@@ -216,6 +222,10 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             plan.rate.0,
             plan.rate.1.max(1),
         );
+    }
+    if plan.has(Feature::Trading) {
+        let timed = plan.has(Feature::Roll) || plan.has(Feature::Schedule);
+        text += &trading_text(plan.seed, timed, "SYM0", "F00");
     }
     text
 }

@@ -61,6 +61,7 @@ impl World<'_> {
         (self.fail_when_over, self.freeze_over_end) = (None, None);
         self.power_fails = false;
         self.put_off.clear();
+        self.fail_halfway.clear();
         self.host.crash_at(None);
         self.host.crash_at_sync(None);
         self.exchange.iter_mut().for_each(|e| e.thaw());

@@ -118,6 +118,7 @@ impl World<'_> {
                 }
             }
             What::FailWhenOver { .. } => self.fail_when_over = Some(incident),
+            What::CrashInAuction { .. } => self.fail_halfway.push(incident),
             What::FreezeOverEnd { .. } => self.freeze_over_end = Some(incident),
             What::CrashActor { actor, down_ns } => {
                 if let Some(life) = self.actors.get_mut(actor)
@@ -164,6 +165,21 @@ impl World<'_> {
                 self.host.set_disk_errors(per_million);
                 self.endings.push((self.now + ns, Ending::DiskError));
             }
+        }
+    }
+
+    /// The exchange dies now if an incident waits for an auction, and work is half done while a symbol is in a call.
+    pub(super) fn fail_halfway(&mut self) {
+        let Some(status) = self.exchange.as_ref().map(|exchange| exchange.status()) else { return };
+        if status.continue_wanted()
+            && status.has_calls()
+            && let Some(Incident { what: What::CrashInAuction { power, down_ns }, .. }) =
+                self.fail_halfway.pop()
+        {
+            self.note(|_| "dies in an auction".into());
+            self.power_fails |= power;
+            self.counts.crashes += u64::from(!self.power_fails);
+            self.die(down_ns, Happening::Crashed);
         }
     }
 

@@ -112,6 +112,9 @@ fn body(
     let order = (!own.is_empty()).then(|| dice.pick(&own));
     match (dice.pick(recent), order) {
         (MessageBody::Enter(m), _) => MessageBody::Enter(Enter { urn: fresh, ..m }),
+        (MessageBody::EnterWith(m, conditions), _) => {
+            MessageBody::EnterWith(Enter { urn: fresh, ..m }, conditions)
+        }
         (MessageBody::Replace(m), Some(order)) => {
             MessageBody::Replace(Replace { old_urn: order.urn, urn: fresh, ..m })
         }

@@ -1,0 +1,53 @@
+//! The tables of the configuration that a seed with the feature `trading` has, in both worlds.
+
+use crate::sim::Dice;
+use std::fmt::Write;
+
+/// Line of each `[[symbol]]` of the index.
+pub(in crate::sim) const REFERENCE: &str = "reference = 10\n";
+
+/// All order types and calls; mostly fees, moving bands and breakers. `timed`: the day has hours, so it can have an opening
+/// and a closing call. `symbol` is the index. `firm` has a schedule of its own.
+pub(in crate::sim) fn trading_text(seed: u64, timed: bool, symbol: &str, firm: &str) -> String {
+    let mut dice = Dice::new(seed, "trading rules");
+    let [opening, closing] = [0; 2].map(|_| u8::from(dice.percent(70) && timed));
+    let mut text = format!(
+        "[orders]\nicebergs = true\nhidden = true\nstops = true\ngood_till = true\n\
+         lasting_max = {}\nlasting_days = 2\n\
+         [auctions]\nopening_seconds = {opening}\nclosing_seconds = {closing}\nrandom_ms = {}\n",
+        // The observers read a Genesis of one record.
+        dice.pick(&[3, 40]),
+        dice.pick(&[0, 50, 400]),
+    );
+    if dice.percent(80) {
+        let (extensions, percent) = (dice.below(3), dice.pick(&["0.3", "0.3", "1", "5"]));
+        let _ = writeln!(
+            text,
+            "reopening_seconds = 1\nextensions_max = {extensions}\npause_percent = {percent}\n\
+             window_seconds = {}",
+            dice.pick(&[1, 10]),
+        );
+    }
+    if dice.percent(60) {
+        // No price falls to the last level, which only an operator can end.
+        let percents = dice.pick(&["0.2, 0.4", "1, 3", "7, 13"]);
+        let _ = writeln!(
+            text,
+            "[breakers]\npercents = [{percents}, 99.9999]\nhalt_seconds = 1\nweights = {{ {symbol} = 100 }}"
+        );
+    }
+    if dice.percent(75) {
+        let unit = dice.pick(&["share", "amount"]);
+        let _ = writeln!(
+            text,
+            "[[firm]]\nname = \"VENU\"\n[[account]]\nname = \"FEES\"\nfirm = \"VENU\"\n\
+             [fees]\naccount = \"FEES\"\nunit = \"{unit}\"\nperiod_days = 2\n\
+             [[fees.schedule]]\nname = \"ALL\"\nremove = \"0.003\"\nadd = \"-0.00205\"\n\
+             add_large = \"-0.0029\"\nlarge_shares = 100\nhidden = \"0.0001\"\nauction = \"0.00085\"\n\
+             tiers = [{{ from_shares = 2000, add = \"-0.0025\" }}]\n\
+             [[fees.schedule]]\nname = \"OWN\"\nfirms = [\"{firm}\"]\nremove = \"{}\"\nadd = \"0.000001\"",
+            dice.pick(&["0.003", "0.1"]),
+        );
+    }
+    text
+}

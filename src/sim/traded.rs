@@ -1,0 +1,71 @@
+//! How often the rules of `exchange/trading.md` were met, in one run or in many. Both worlds print it.
+
+use crate::exchange::event::EventBody;
+
+/// Counts by name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Traded([u64; NAMES.len()]);
+
+const NAMES: [&str; 15] = [
+    "executions with fees",
+    "opening auctions",
+    "closing auctions",
+    "re-opening auctions",
+    "auction matches",
+    "auctions interrupted",
+    "pauses",
+    "pauses extended",
+    "breakers",
+    "busts",
+    "new peaks",
+    "hidden matches",
+    "stops entered",
+    "orders timed out",
+    "orders carried",
+];
+
+impl Traded {
+    /// The auctions that a restart or a failover has interrupted, and that were completed afterwards.
+    pub const INTERRUPTED: &str = "auctions interrupted";
+
+    /// Adds to the count of this name. Panics if there is none.
+    pub(super) fn add(&mut self, name: &str, count: u64) {
+        self.0[NAMES.iter().position(|known| *known == name).expect("a name of the list")] += count;
+    }
+
+    /// Counts an event of the log.
+    pub(super) fn count(&mut self, body: &EventBody) {
+        if let EventBody::Executed(m) = body {
+            self.add("executions with fees", u64::from(m.fee != 0));
+        }
+        let name = match body {
+            EventBody::Crossed(m) if m.cross == b'O' => "opening auctions",
+            EventBody::Crossed(m) if m.cross == b'C' => "closing auctions",
+            EventBody::Crossed(_) => "re-opening auctions",
+            EventBody::Executed(m) if m.in_auction() && m.is_first() => "auction matches",
+            EventBody::Executed(m) if m.liquidity == b'J' => "hidden matches",
+            EventBody::Collars(m) if m.extension == 0 => "pauses",
+            EventBody::Collars(_) => "pauses extended",
+            EventBody::BreakerReached(_) => "breakers",
+            EventBody::Broken(m) if m.side == crate::types::Side::Buy => "busts",
+            EventBody::Restated(m) if m.reason == b'R' => "new peaks",
+            EventBody::Restated(_) => "stops entered",
+            EventBody::Canceled(m) if m.reason == b'T' && m.by == TERMS => "orders timed out",
+            EventBody::Conditioned(m) if m.earlier.0 != 0 => "orders carried",
+            _ => return,
+        };
+        self.add(name, 1);
+    }
+
+    /// Adds the counts of another run.
+    pub fn merge(&mut self, other: &Traded) {
+        self.0.iter_mut().zip(other.0).for_each(|(sum, count)| *sum += count);
+    }
+
+    /// Each name with its count.
+    pub fn list(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        NAMES.into_iter().zip(self.0)
+    }
+}
+
+const TERMS: u8 = crate::exchange::event::CanceledBy::Terms as u8;
