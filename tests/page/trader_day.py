@@ -127,6 +127,8 @@ def a_call_ends_in_an_auction(browser: Browser) -> None:
             node.rialto("admin", "bust", "1", "--why", "test", "--operator", "OP-1")
             for part in (".rows td.valid", ".trades tbody tr", ".answers"):
                 expect(shown.locator(part)).to_contain_text("Busted")
+            expect(shown.locator(".holdings")).to_contain_text("100,000.00")
+            expect(shown.locator(".chart .nothing")).to_be_visible()
             shot(shown, "bust")
 
 

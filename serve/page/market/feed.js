@@ -238,6 +238,10 @@ const handlers = {
     const known = new Set(before.map((entry) => entry.match));
     const added = fresh.filter((entry) => !known.has(entry.match)).reverse();
     set({ trades: [...added, ...before].sort((a, b) => b.match - a.match).slice(0, TRADES_KEPT) });
+    if (message.busted?.length) {
+      set({ candles: { key: "", list: [] } }); // a candle may be gone, which no message says
+      reloadCandles();
+    }
   },
   candles: onCandle,
 };

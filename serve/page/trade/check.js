@@ -190,10 +190,10 @@ function sentence(state, { count, limit, spec, call }, opposite, buying) {
 
 /** The text of the ticket's button: the order in words. */
 export function buttonWords(ticket, symbol, { count, limit, spec }) {
-  const price = ticket.type === "market" ? " at market" : limit == null ? "" : ` at ${decimal(limit, spec.places)}`;
+  const market = ticket.more?.kind === "stop" ? " on stop" : " at market";
+  const price = ticket.type === "market" ? market : limit == null ? "" : ` at ${decimal(limit, spec.places)}`;
   const what = ticket.changing ? "Change to" : ticket.side === "buy" ? "Buy" : "Sell";
-  const kind = ticket.more?.kind ? `, ${ticket.more.kind}` : "";
-  return `${what}${count ? ` ${shares(count)}` : ""}${ticket.changing ? "" : ` ${symbol}`}${price}${kind}`;
+  return `${what}${count ? ` ${shares(count)}` : ""}${ticket.changing ? "" : ` ${symbol}`}${price}`;
 }
 
 /** The price field moved by ticks; an empty one begins at the best price. */

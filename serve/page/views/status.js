@@ -4,7 +4,7 @@ import { setting } from "../state/settings.js";
 import { set } from "../state/store.js";
 import { decimal, shares } from "../state/numbers.js";
 import { city, clock, day, hour, span } from "../state/times.js";
-import { callWords, elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
+import { elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 
 const BACK_SHOWN_MS = 5000;
@@ -46,7 +46,7 @@ function marketWords(state) {
   const { status, hours } = state;
   if (!status) return ["Connecting", ""];
   const call = state.statistics.get(state.symbol)?.call;
-  if (call) return [callWords(call), call.price ? `: ${shares(call.volume)} at ${decimal(call.price)}${state.delay ? ", delayed" : ""}` : ": no price yet"];
+  if (call) return ["Call", call.price ? `: ${shares(call.volume)} at ${decimal(call.price)}${state.delay ? ", delayed" : ""}` : ": no price yet"];
   if (status.market === "call") return ["Market in a call", ""];
   if (status.market === "open") return ["Market open", hours?.closes ? ` until ${hour(hours.closes)}` : ""];
   return [`Market ${status.market}`, opening(state) && `, opens ${opening(state)}`];
