@@ -58,6 +58,10 @@ pub fn added(kind: Addition, name: &str, mut keys: Table) -> Result<Deed, Vec<Fa
         allowed: instead.into(),
     };
     let mut faults: Vec<Fault> = refused.map(fault).collect();
+    faults.extend(Limit::OF_MEMBERS.into_iter().filter_map(|limit| {
+        let text = keys.get(limit.text())?.as_str()?;
+        (parse_decimal(text, 4) == Some(0)).then(|| zero(limit, text, "leave it out"))
+    }));
     keys.insert(if kind == Addition::Session { "user" } else { "name" }.into(), name.into());
     let mut s = Section::new("", keys);
     let deed = match kind {
@@ -140,6 +144,7 @@ pub fn prevention(text: &str) -> Result<Prevention, Fault> {
 }
 
 /// The value of `Deed::SetLimit` for a text such as `5000`, `12.50`, `2.5%` or `none`: all that [`Limit::value_text`] makes.
+/// Err also for `0`.
 #[doc(hidden)]
 pub fn limit_value(limit: Limit, text: &str) -> Result<u64, Fault> {
     use Limit::*;
@@ -156,12 +161,23 @@ pub fn limit_value(limit: Limit, text: &str) -> Result<u64, Fault> {
         }
     };
     let digits = text.strip_suffix('%').filter(|_| matches!(limit, Collar | Band)).unwrap_or(text);
-    let read = if text == "none" { Some(0) } else { parse_decimal(digits, decimals) };
+    let read = match parse_decimal(digits, decimals) {
+        Some(0) => return Err(zero(limit, text, "write none")),
+        read => read.or((text == "none").then_some(0)),
+    };
     read.filter(|&number| number <= most).ok_or_else(|| Fault {
         key: limit.text().into(),
         value: Some(format!("{text:?}")),
         allowed: format!("must be {what}, at most {}; or none", limit.value_text(most)),
     })
+}
+
+/// In a deed 0 means no limit, but who types it wants to allow nothing.
+fn zero(limit: Limit, text: &str, instead: &str) -> Fault {
+    let allowed = format!(
+        "must be above 0. For no limit, {instead}. To stop trading, use halt, block, or mark the account as not verified"
+    );
+    Fault { key: limit.text().into(), value: Some(format!("{text:?}")), allowed }
 }
 
 #[cfg(test)]
@@ -200,6 +216,7 @@ mod tests {
                 "collar_percent=2.5 self_match=both",
                 "Add firm NEWF, collar_percent 2.5%, self_match both",
             ),
+            (Firm, "NEWF", "open_orders_max=0", "open_orders_max"),
             (Firm, "NEWFIRM", "self_match=all lot=1", "name self_match lot"),
             (
                 Account,
@@ -227,7 +244,7 @@ mod tests {
             for value in [0, 1, 25_000] {
                 assert_eq!(limit_value(limit, &limit.value_text(value)), Ok(value));
             }
-            for bad in ["", "-1", "0.00001", "ten", "99999999999999999999"] {
+            for bad in ["", "0", "0.00", "0%", "-1", "0.00001", "ten", "99999999999999999999"] {
                 assert!(limit_value(limit, bad).is_err(), "{limit:?} {bad}");
             }
         }

@@ -94,6 +94,7 @@ def test_the_practice_venue_needs_no_set_up():
             ("admin limit A001 --restrict NONE,BETA", 1, "^not sent: Restrict BETA"),
             ("admin limit A001", 0, r"^order_quantity_max +100000 "),
             ("admin split ALPH 2", 1, "NEW:OLD"),
+            ("admin limit A001 --order-quantity-max 0", 1, "above 0. For no limit, write none"),
         ):
             found, output = call(venue.directory, *line.split())
             assert found == code and re.search(text, output, re.MULTILINE), f"{line}: exit code {found}\n{output}"

@@ -29,7 +29,8 @@ const cancel = { label: "Cancel orders", title: "Cancel the orders of", act: "ca
   says: (it, _, row) => [`This cancels the ${orders(row)} of ${it}.`, "They cannot be brought back. New orders are still accepted."] };
 const limits = (...names) => [
   { label: "Set limit", title: "Set a limit of", act: "limit", fields: [choice("limit", "Limit", ...names), { name: "value", label: "Value, or none" }],
-    says: (it, { limit, value }) => [`${limit} of ${it} becomes ${value || "…"}.`, "It applies at once. Open orders stay."] },
+    says: (it, { limit, value }) => (parseFloat(value) === 0 ? ["0 is refused.", "Enter none to remove the limit. To stop trading, use Halt, Block or Verify."]
+      : [`${limit} of ${it} becomes ${value || "…"}.`, "It applies at once. Open orders stay."]) },
   { label: "Limits", title: "Show the limits of", act: "show", looks: true, says: () => ["", "Asks the exchange for each limit and its present use."] },
 ];
 const restrict = { label: "Restrict", title: "Restrict a symbol for", act: "restrict",
