@@ -137,6 +137,9 @@ fn decide<S: EventSink>(
         record.acted.request = same.acted.number;
         return Ok(Outcome::Repeated);
     }
+    if journal.awaits_id(&deed, now) {
+        return Err(Refusal::IdUsed);
+    }
     if journal.waiting(now).count() >= WAITING_MAX {
         return Err(Refusal::TooManyRequests);
     }

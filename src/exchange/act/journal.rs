@@ -22,8 +22,12 @@ fn member_key(member: FirmName) -> u64 {
 /// Sums over the id of a deposit or a withdrawal, and over the whole deed; `None` for other deeds. Genesis has these
 /// of earlier days.
 pub fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
+    Some([fold(&transfer_id(deed)?.0), fold(&deed.pack().0)])
+}
+
+fn transfer_id(deed: &Deed) -> Option<&TransferId> {
     let (Deed::Deposit { id, .. } | Deed::Withdraw { id, .. }) = deed else { return None };
-    Some([fold(&id.0), fold(&deed.pack().0)])
+    Some(id)
 }
 
 /// The acts of one day.
@@ -93,6 +97,12 @@ impl Journal {
         let [id, whole] = transfer_marks(deed)?;
         let (earlier, number) = self.transfers[usize::from(self.transfer_ids.get(id)?)];
         Some((earlier == whole, number))
+    }
+
+    /// True when a request that waits at `now` is a transfer with the id of `deed`. O([`WAITING_MAX`]).
+    pub fn awaits_id(&self, deed: &Deed, now: Nanos) -> bool {
+        let id = transfer_id(deed);
+        id.is_some() && self.waiting(now).any(|request| transfer_id(&request.deed) == id)
     }
 
     /// True when one more act fits; `member` as in the act. Each firm has a share, and the last places are kept for what

@@ -143,6 +143,8 @@ impl Naive {
             record.acted.request = same.acted.number;
             return Ok(Outcome::Repeated);
         }
+        let mut ids = self.requests(time).filter_map(|asked| transfer_id(&asked.deed));
+        refuse_if(ids.any(|id| Some(id) == transfer_id(&deed)), Refusal::IdUsed)?;
         refuse_if(self.requests(time).count() == REQUESTS_MAX, Refusal::TooManyRequests)?;
         record.acted.lapses = time.plus(u64::from(lapse_seconds) * 1_000_000_000);
         Ok(Outcome::Requested)

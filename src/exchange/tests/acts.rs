@@ -183,6 +183,7 @@ fn money_moves_when_a_second_person_agrees_in_time() {
     let request = asked.acted.number;
     assert_eq!(asked.acted.outcome(), Requested);
     assert_eq!(case.ask("TWO", asked.deed).acted.outcome(), Repeated);
+    assert_eq!(case.ask("TWO", deposit("A1", "", 6, "t")).acted.outcome(), Refused(IdUsed));
     case.act("ONE", Deed::Approve { request }, Refused(SamePerson));
     case.act("ALFA-RISK", Deed::Approve { request }, Refused(NotAllowed));
     assert_eq!(case.cash(0), CASH);
