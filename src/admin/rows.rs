@@ -9,7 +9,7 @@ use std::net::SocketAddrV4;
 
 layout! {
     /// The venue and its day, as one operator sees them.
-    pub struct Venue: 48 {
+    pub struct Venue: 56 {
         /// `venue.name`.
         0 name: Alpha<6>,
         /// The firm whose risk officer has asked; blank for an operator of the venue.
@@ -34,6 +34,8 @@ layout! {
         32 time: Nanos,
         /// Id of the day in requests.
         40 day: u64,
+        /// Time of the newest act that an earlier day has left in force; 0 = there is none.
+        48 carried_until: Nanos,
     }
 }
 
@@ -82,9 +84,9 @@ layout! {
         0 account: AccountName,
         /// Its firm.
         4 firm: FirmName,
-        /// Who last set `verified`; blank if it is as the configuration says.
+        /// Who verified it; blank if it is not verified, or by the configuration.
         8 verified_by: Operator,
-        /// When; 0 if it is as the configuration says.
+        /// When; 0 if that is blank.
         24 verified_at: Nanos,
         /// False: it cannot trade.
         32 verified: bool,

@@ -107,6 +107,7 @@ impl Service {
             true => (genesis.admin.room.acts == 0).then_some(Denial::NoRoom),
             false => Some(Denial::OldDay),
         };
+        let carried = genesis.admin.standing.iter().map(|record| record.acted.time);
         let venue = Venue {
             name: config.name,
             member: Alpha::BLANK,
@@ -120,6 +121,7 @@ impl Service {
             midnight: genesis.midnight,
             time: Nanos(0),
             day: links.day,
+            carried_until: carried.max().unwrap_or(Nanos(0)),
         };
         let rates = config.sessions.iter();
         Service {

@@ -187,6 +187,7 @@ impl State {
                 .verifications
                 .get(&account.name)
                 .copied()
+                .filter(|_| account.verified)
                 .unwrap_or((Operator::BLANK, Nanos(0)));
             let (firm, verified) = (self.firm_name(account.firm), account.verified);
             (

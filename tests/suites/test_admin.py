@@ -215,6 +215,7 @@ def members(desk, api):
     desk.act("withdraw N001 --cash 1000.01", "refused")
     desk.order("sell NEWC 40 5.00", "accepted", "BRVO01")
     desk.order("buy NEWC 40 5.00", "rejected", "NEWF01", key)
+    assert desk.look("list", "accounts")["accounts"][-1]["verified_by"] is None
     desk.act("verify N001", by="BERT")
     account = desk.look("list", "accounts")["accounts"][-1]
     assert (account["account"], account["verified"], account["verified_by"]) == ("N001", True, "BERT")
@@ -428,6 +429,7 @@ def check_report(report, acts):
 def check_the_next_day(desk, keys):
     assert desk.look("history")["acts"] == []
     assert [(row["deed"], row["why"]) for row in desk.look("list", "halts")["halts"]] == [("Halt ALPH", WHY)]
+    assert re.search(r"\n\d{4}-\S+Z +ANNA", call(desk.directory, "admin", "list", "halts", "--operator", "ANNA")[1])
     desk.act("resume ALPH")
     check_logins(desk, keys)
     desk.act("deposit N001 --cash 1000.00 --id wire-1", "repeated")

@@ -31,6 +31,8 @@ const ACCOUNTS: &[&str] = &["account", "firm", "verified", "verified_by", "verif
 struct Form {
     json: bool,
     midnight: Nanos,
+    /// Times up to this one are of earlier days. Midnight does not tell: a day may begin at any hour.
+    carried_until: Nanos,
 }
 
 pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
@@ -41,7 +43,8 @@ pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
         }
         (_, error) => error.into(),
     })?;
-    let form = Form { json: console.json, midnight: venue.midnight };
+    let form =
+        Form { json: console.json, midnight: venue.midnight, carried_until: venue.carried_until };
     match look {
         Look::History { last, .. } => {
             form.print("acts", ACTS, client.history(Seq(0), last.unwrap_or(usize::MAX))?, Form::act)
@@ -70,7 +73,8 @@ pub fn stored_history(
     let view = DayView::open(&dir).with_context(|| {
         format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())
     })?;
-    let form = Form { json, midnight: rialto::replay::genesis(&view)?.midnight };
+    let midnight = rialto::replay::genesis(&view)?.midnight;
+    let form = Form { json, midnight, carried_until: Nanos(0) };
     let (mut events, mut recorder) = (view.log(LogIndex::Event).reader()?, Recorder::default());
     let mut records = Vec::new();
     while let Some(stored) = events.next()? {
@@ -97,7 +101,9 @@ impl Form {
         let whole_seconds = |text: String| text.split('.').next().unwrap_or_default().to_string();
         match utc(time)? {
             text if self.json => Some(text),
-            text if time < self.midnight => Some(whole_seconds(text) + "Z"),
+            text if time < self.midnight || time <= self.carried_until => {
+                Some(whole_seconds(text) + "Z")
+            }
             _ => Some(whole_seconds(time_of_day(time.since(self.midnight)))),
         }
     }
