@@ -206,4 +206,14 @@ pub(super) fn show<S: EventSink>(state: &State, out: &mut Output<'_, S>, place: 
             }
         }
     }
+    let Place::Account(account) = place else { return };
+    for asset in [None].into_iter().chain(state.locates().map(Some)) {
+        let (venue, all) =
+            (state.wallet.free_of(account, asset), state.wallet.all_of(account, asset));
+        if asset.is_none() || all > 0 {
+            let symbol = asset.map_or(Symbol::BLANK, |locate| roster.listing(locate).spec.symbol);
+            let (used, limit) = (all - venue, Shown::BALANCE);
+            out.note(Shown { venue, own: 0, used, symbol, limit, zero: [0; 7] });
+        }
+    }
 }

@@ -95,6 +95,9 @@ def test_the_practice_venue_needs_no_set_up():
             ("admin limit A001", 0, r"^order_quantity_max +100000 "),
             ("admin split ALPH 2", 1, "NEW:OLD"),
             ("admin limit A001 --order-quantity-max 0", 1, "above 0. For no limit, write none"),
+            ("order buy BETA 10 2.00", 0, "accepted"),
+            ("admin limit A001", 0, r"^cash +99999480.0+ +20.0+$"),
+            ("admin limit A001", 0, "^NEWC +100 +0$"),
         ):
             found, output = call(venue.directory, *line.split())
             assert found == code and re.search(text, output, re.MULTILINE), f"{line}: exit code {found}\n{output}"

@@ -31,7 +31,8 @@ const limits = (...names) => [
   { label: "Set limit", title: "Set a limit of", act: "limit", fields: [choice("limit", "Limit", ...names), { name: "value", label: "Value, or none" }],
     says: (it, { limit, value }) => (parseFloat(value) === 0 ? ["0 is refused.", "Enter none to remove the limit. To stop trading, use Halt, Block or Verify."]
       : [`${limit} of ${it} becomes ${value || "…"}.`, "It applies at once. Open orders stay."]) },
-  { label: "Limits", title: "Show the limits of", act: "show", looks: true, says: () => ["", "Asks the exchange for each limit and its present use."] },
+  { label: "Limits", title: "Show the limits of", act: "show", looks: true,
+    says: () => ["", "Asks the exchange for each limit and its present use, and for an account's cash and shares."] },
 ];
 const restrict = { label: "Restrict", title: "Restrict a symbol for", act: "restrict",
   fields: [{ name: "symbol", label: "Symbol" }, choice("on", "It becomes", ["true", "restricted"], ["false", "allowed"])],

@@ -11,7 +11,7 @@ import { act, newId, refresh } from "./link.js";
 const WHY_BYTES = 120;
 const OFFERED = 200; // names that the target's field suggests
 
-/** `sent`: the act as it was sent, until its answer is known. `answer`: {bad, title, text, limits}. */
+/** `sent`: the act as it was sent, until its answer is known. `answer`: {bad, title, text, limits, balances}. */
 export const NO_DRAFT = { kind: "market", form: null, target: "", values: {}, why: "", typed: "", sent: null, busy: false, answer: null };
 
 /** Draws at once: the next key may be Enter, and must find the form as it is now. */
@@ -46,7 +46,7 @@ function deedOf({ kind, form, target, values }) {
 }
 
 function told({ record, limits, canceled, is_canceling }) {
-  if (limits) return { title: limits.length ? "" : "No limits.", limits };
+  if (limits) return { title: limits.length ? "" : "No limits.", limits: limits.filter((row) => row.limit), balances: limits.filter((row) => row.asset) };
   const { outcome, deed, refusal, lapses, request } = record;
   const number = `Log number ${shares(record.number)}.`;
   const orders = is_canceling ? "Orders are still being canceled." : canceled == null ? "" : `${count(canceled, "order")} canceled.`;
@@ -133,10 +133,13 @@ function Draft({ state: { draft, seen, me } }) {
   </form>`;
 }
 
+const small = (heads, rows) => rows?.length > 0 && html`<table><thead><tr>${heads.map((head) => html`<th>${head}</th>`)}</tr></thead>
+  <tbody>${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</tbody></table>`;
+
 function Answer({ answer }) {
   return html`<div class="answer" role="status">${answer && html`<p class=${answer.bad ? "mark" : ""}><b>${answer.title}</b> ${answer.text}</p>`}
-    ${answer?.limits?.length > 0 && html`<table><thead><tr>${["Limit", "Venue", "Own", "Used"].map((head) => html`<th>${head}</th>`)}</tr></thead>
-      <tbody>${answer.limits.map((row) => html`<tr><td>${row.limit} ${row.symbol}</td><td>${row.venue || "none"}</td><td>${row.own}</td><td>${row.used}</td></tr>`)}</tbody></table>`}</div>`;
+    ${small(["Limit", "Venue", "Own", "Used"], answer?.limits?.map((row) => [`${row.limit} ${row.symbol ?? ""}`, row.venue || "none", row.own, row.used]))}
+    ${small(["Asset", "Free", "Held"], answer?.balances?.map((row) => [row.asset, row.free, row.held]))}</div>`;
 }
 
 function Requests({ state: { seen, me, draft } }) {

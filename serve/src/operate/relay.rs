@@ -14,7 +14,7 @@ use rialto::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, new_id};
 use rialto::clock::Clock;
 use rialto::exchange::act::{Deed, Limit, Operator, Why};
 use rialto::exchange::event::Shown;
-use rialto::types::parse_hex;
+use rialto::types::{money_text, parse_hex};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -191,6 +191,13 @@ fn session(row: &SessionRow) -> Option<Value> {
 }
 
 fn limit(shown: &Shown) -> Option<Value> {
+    if shown.limit == Shown::BALANCE {
+        let symbol = named(shown.symbol);
+        let text =
+            |units: u64| if symbol.is_some() { units.to_string() } else { money_text(units) };
+        let asset = symbol.as_deref().unwrap_or("cash");
+        return Some(json!({"asset": asset, "free": text(shown.venue), "held": text(shown.used)}));
+    }
     let limit = Limit::from_byte(shown.limit)?;
     let text = |value: u64| match limit {
         _ if value == 0 => String::new(),

@@ -3,7 +3,7 @@
 use super::deeds::{keys, name, refusal};
 use super::verbs::{Flags, MemberLimits, SessionLimits, SymbolLimits, with_key_alias};
 use super::{Console, answer, look};
-use crate::cli::text::say;
+use crate::cli::text::{money, say};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto::config::{self, Value};
@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde_json::json;
 use std::process::ExitCode;
 
-/// Sets limits; without an option, shows each limit with its present use
+/// Sets limits; without an option, shows each limit with its present use, and an account's cash and shares
 ///
 /// Options are the keys of the configuration, and the value `none` removes a limit. Each option is
 /// one act. Open orders stay.
@@ -189,7 +189,15 @@ fn show(console: &mut Console, target: Target) -> anyhow::Result<()> {
             "symbol": answer::name(shown.symbol),
         })
     };
-    let mut shown = console.client.show(target)?;
+    let balance = |shown: &Shown| {
+        let symbol = answer::name(shown.symbol);
+        let text = |units: u64| if symbol.is_some() { units.to_string() } else { money(units) };
+        let asset = symbol.as_deref().unwrap_or("cash");
+        json!({ "asset": asset, "free": text(shown.venue), "held": text(shown.used) })
+    };
+    let all = console.client.show(target)?.into_iter();
+    let (balances, mut shown): (Vec<_>, Vec<_>) = all.partition(|row| row.limit == Shown::BALANCE);
+    let balances = Vec::from_iter(balances.iter().map(balance));
     // The exchange has only what acts have set. The port also has the configured rate.
     if let Target::Session(user) = target
         && let Some(session) = console.client.sessions()?.iter().find(|row| row.user == user)
@@ -204,7 +212,11 @@ fn show(console: &mut Console, target: Target) -> anyhow::Result<()> {
     }
     let rows = Vec::from_iter(shown.iter().map(row));
     if console.json {
-        say!("{:#}", json!({ "target": target.to_string(), "limits": rows }));
+        let mut all = json!({ "target": target.to_string(), "limits": rows });
+        if !balances.is_empty() {
+            all["balances"] = balances.into();
+        }
+        say!("{all:#}");
     } else {
         say!("limits of {target}");
         let columns: &[&str] = match target {
@@ -215,6 +227,10 @@ fn show(console: &mut Console, target: Target) -> anyhow::Result<()> {
         look::table(columns, &rows);
         if matches!(target, Target::Symbol(_)) {
             say!("used: the last price, and the two ends of the band");
+        }
+        if !balances.is_empty() {
+            say!("");
+            look::table(&["asset", "free", "held"], &balances);
         }
     }
     Ok(())

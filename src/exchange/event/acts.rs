@@ -69,11 +69,17 @@ layout! {
         16 used: u64,
         /// The restricted symbol, or the one with most shares of the day. Else blank.
         24 symbol: Symbol,
-        /// `Limit`.
+        /// `Limit`, or [`Shown::BALANCE`].
         32 limit: u8,
         /// Zero.
         33 zero: [u8; 7],
     }
+}
+
+impl Shown {
+    /// In place of a limit: an account's shares of `symbol`, or without one its cash in 1/10,000. `venue` is what is free,
+    /// and `used` what open orders hold.
+    pub const BALANCE: u8 = 0;
 }
 
 layout! {

@@ -276,6 +276,26 @@ impl Naive {
         own.map(|slot| self.day_shares(slot, locate, without)).sum()
     }
 
+    /// The cash of an account, and each symbol of which it has shares.
+    fn balances(&self, target: Target) -> Vec<Shown> {
+        let Target::Account(name) = target else { return Vec::new() };
+        let slot = self.account_slot(name).expect("it exists");
+        let account = &self.accounts[slot.0 as usize];
+        let row = |symbol, all: u64, venue: u64| Shown {
+            venue,
+            own: 0,
+            used: all - venue,
+            symbol,
+            limit: Shown::BALANCE,
+            zero: [0; 7],
+        };
+        let mut rows = vec![row(Symbol::BLANK, account.cash, self.cash_free(slot, None))];
+        for (locate, &all) in self.locates().zip(&account.shares).filter(|(_, all)| **all > 0) {
+            rows.push(row(self.symbol(locate), all, self.shares_free(slot, locate, None)));
+        }
+        rows
+    }
+
     /// Says the limits of a target that exists.
     pub(super) fn show(&mut self, target: Target) {
         let row = |limit: Limit, used: u64| Shown {
@@ -326,6 +346,7 @@ impl Naive {
                         }
                     }
                 }
+                rows.extend(self.balances(target));
                 rows
             }
         };
