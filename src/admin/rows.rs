@@ -3,6 +3,7 @@
 //! Plain values with their bytes. Prices are in 1/10,000, and times in ns since 1970 UTC.
 
 use crate::exchange::act::{FirmName, Operator, Prevention, Record};
+use crate::exchange::closing::CorporateAction;
 use crate::exchange::event::Shown;
 use crate::types::*;
 use std::net::SocketAddrV4;
@@ -41,7 +42,7 @@ layout! {
 
 layout! {
     /// One symbol.
-    pub struct SymbolRow: 32 {
+    pub struct SymbolRow: 44 {
         /// Its name.
         0 symbol: Symbol,
         /// Lowest limit price now.
@@ -58,6 +59,19 @@ layout! {
         28 halted: bool,
         /// Zero.
         29 zero: [u8; 3],
+        /// Shares that `split_old` shares become on the next day.
+        32 split_new: u32,
+        /// Equal to `split_new` without a split.
+        36 split_old: u32,
+        /// Cash for each share on the next day.
+        40 dividend: Price,
+    }
+}
+
+impl SymbolRow {
+    /// Its split and its dividend.
+    pub fn next_day(&self) -> CorporateAction {
+        CorporateAction::waiting(self.symbol, (self.split_new, self.split_old), self.dividend)
     }
 }
 

@@ -156,6 +156,9 @@ impl State {
                 halt_code: halt.unwrap_or_default(),
                 halted: halt.is_some(),
                 zero: [0; 3],
+                split_new: listing.split.0,
+                split_old: listing.split.1,
+                dividend: listing.dividend,
             };
             (at, row)
         }))

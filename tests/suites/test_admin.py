@@ -98,6 +98,9 @@ def test_the_practice_venue_needs_no_set_up():
             ("order buy BETA 10 2.00", 0, "accepted"),
             ("admin limit A001", 0, r"^cash +99999480.0+ +20.0+$"),
             ("admin limit A001", 0, "^NEWC +100 +0$"),
+            ("admin split NEWC 2:1", 0, "^done"),
+            ("admin dividend NEWC 0.25", 0, "^done"),
+            ("admin list symbols", 0, "^NEWC .* split 2 for 1, pays 0.25$"),
         ):
             found, output = call(venue.directory, *line.split())
             assert found == code and re.search(text, output, re.MULTILINE), f"{line}: exit code {found}\n{output}"

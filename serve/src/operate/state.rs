@@ -7,6 +7,7 @@ use crate::records::{MarketState, Records};
 use crate::values::{Money, Time};
 use rialto::broker::reject_text;
 use rialto::exchange::act::{Limit, Outcome, Record};
+use rialto::exchange::closing::CorporateAction;
 use rialto::exchange::event::Barred;
 use rialto::exchange::roster::{Place, Roster};
 use rialto::status::Status;
@@ -215,10 +216,8 @@ impl Day {
     fn symbols(&self) -> Value {
         let rows = self.roster.symbols.iter().zip(&self.symbols).map(
             |(listing, &(state, last, volume))| {
-                let ((new, old), dividend) = (listing.split, listing.dividend.0.into());
-                let split = (new != old).then(|| format!("split {new} for {old}"));
-                let dividend = (dividend != 0)
-                    .then(|| format!("pays {}", Limit::Reference.value_text(dividend)));
+                let next_day =
+                    CorporateAction::waiting(listing.spec.symbol, listing.split, listing.dividend);
                 json!({
                     "name": listing.spec.symbol.text(),
                     "state": match state {
@@ -232,7 +231,7 @@ impl Day {
                     "volume": volume,
                     "price_min": Money::from(listing.spec.price_min),
                     "price_max": Money::from(listing.spec.price_max),
-                    "next_day": split.into_iter().chain(dividend).collect::<Vec<_>>().join(", "),
+                    "next_day": next_day.text().unwrap_or_default(),
                 })
             },
         );

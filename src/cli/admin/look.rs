@@ -22,7 +22,8 @@ const REQUESTS: &[&str] = &["number", "time", "expires", "by", "deed", "why"];
 const HALTS: &[&str] = &["time", "by", "deed", "why"];
 const SESSIONS: &[&str] =
     &["user", "firm", "account", "state", "address", "since", "heard", "rate"];
-const SYMBOLS: &[&str] = &["symbol", "halted", "price_min", "price_max", "reference", "lot"];
+const SYMBOLS: &[&str] =
+    &["symbol", "halted", "price_min", "price_max", "reference", "lot", "next_day"];
 const FIRMS: &[&str] = &["firm", "blocked_by_venue", "blocked_by_itself", "self_match"];
 const ACCOUNTS: &[&str] = &["account", "firm", "verified", "verified_by", "verified_at"];
 
@@ -156,6 +157,7 @@ impl Form {
             "price_max": money(row.price_max.0.into()),
             "reference": (row.reference.0 != 0).then(|| money(row.reference.0.into())),
             "lot": row.lot,
+            "next_day": row.next_day().text(),
         })
     }
 

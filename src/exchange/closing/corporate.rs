@@ -4,6 +4,7 @@
 //! in the holder's favour. Must not know the next day.
 
 use super::{Closing, read_money};
+use crate::exchange::act::Limit;
 use crate::exchange::genesis::TOTAL_MAX;
 use crate::exchange::roster::Roster;
 use crate::types::*;
@@ -25,6 +26,10 @@ pub struct CorporateAction {
     pub done: bool,
 }
 
+fn price_text(price: Price) -> String {
+    Limit::Reference.value_text(price.0.into())
+}
+
 /// What a [`CorporateAction`] changes for one holder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Adjustment {
@@ -43,6 +48,18 @@ pub struct Adjustment {
 }
 
 impl CorporateAction {
+    /// One that waits for the close.
+    pub fn waiting(symbol: Symbol, (new, old): (u32, u32), per_share: Price) -> CorporateAction {
+        CorporateAction { symbol, new, old, per_share, price: None, done: true }
+    }
+
+    /// Such as `split 2 for 1, pays 0.25`; `None` if it changes nothing.
+    pub fn text(&self) -> Option<String> {
+        let split = (self.new != self.old).then(|| format!("split {} for {}", self.new, self.old));
+        let pays = (self.per_share.0 > 0).then(|| format!("pays {}", price_text(self.per_share)));
+        split.into_iter().chain(pays).reduce(|split, pays| format!("{split}, {pays}"))
+    }
+
     fn without_dividend(&self, price: Price) -> u64 {
         price.0.saturating_sub(self.per_share.0).max(1).into()
     }
