@@ -197,6 +197,7 @@ fn print_acts(config: &Config) {
             notes.iter().for_each(|note| say!("    {note}"));
         }
     }
+    notes.warnings.iter().for_each(|warning| say!("  warning: {warning}"));
 }
 
 /// This node's part in its cluster, and what the cluster survives.

@@ -168,6 +168,11 @@ fn is_possible<S: EventSink>(
         Deed::Disconnect { user } => {
             (out.sessions.row(session(state, user)).bound, Refusal::NotLoggedIn)
         }
+        Deed::Dividend { symbol, per_share } => {
+            let (market, locate) = (&state.market, locate(state, symbol));
+            let prices = [market.symbol(locate).last, market.roster.listing(locate).reference];
+            (prices.iter().all(|&price| price.0 == 0 || per_share < price), Refusal::AbovePrice)
+        }
         Deed::Call { .. } | Deed::Uncross { .. } if state.trading.auctions.is_none() => {
             (false, Refusal::NoAuctions)
         }

@@ -161,7 +161,10 @@ impl Names {
                 let [new, old] = [0; 2].map(|_| dice.pick(&[1, 1, 1, 2, 2, 3, 3, 0, 10_001]));
                 Deed::Split { symbol, new, old }
             }
-            57 => Deed::Dividend { symbol, per_share: Price(dice.pick(&[0, 1, 250, u32::MAX])) },
+            57 => Deed::Dividend {
+                symbol,
+                per_share: Price(dice.pick(&[0, 1, 250, Price::MAX.0, u32::MAX])),
+            },
             58 if on => Deed::Approve { request: Seq(dice.below(100)) },
             58 => Deed::Decline { request: Seq(dice.below(100)) },
             _ => Deed::Show { target: self.target(dice, b"MSFFAAU") },

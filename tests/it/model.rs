@@ -364,7 +364,7 @@ fn waiting_has_its_limits() {
     };
     pair.apply(&Command::Mode(Mode::Halt));
     for number in 0..257 {
-        act(&mut pair, Alpha::BLANK, Deed::Dividend { symbol, per_share: Price(number) });
+        act(&mut pair, Alpha::BLANK, Deed::Split { symbol, new: number + 1, old: 1 });
     }
     for (member, times) in [(firm, 17), (Alpha::BLANK, 257)] {
         (0..times)

@@ -101,6 +101,9 @@ def test_the_practice_venue_needs_no_set_up():
             ("admin split NEWC 2:1", 0, "^done"),
             ("admin dividend NEWC 0.25", 0, "^done"),
             ("admin list symbols", 0, "^NEWC .* split 2 for 1, pays 0.25$"),
+            ("admin dividend NEWC 5", 1, "below the last price"),
+            ("admin split NEWC 1:1000", 0, "^Warning: NEWC .* reference price 4750.00, but"),
+            ("config check", 0, "warning: NEWC .* reference price 4750.00, but"),
         ):
             found, output = call(venue.directory, *line.split())
             assert found == code and re.search(text, output, re.MULTILINE), f"{line}: exit code {found}\n{output}"

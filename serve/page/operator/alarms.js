@@ -34,6 +34,7 @@ export function alarms({ seen, silent }) {
     status?.disk?.full_in_hours != null && status.disk.full_in_hours < DISK_HOURS && `The disk is full in ${status.disk.full_in_hours} hours.`,
     seen.fault && `The log cannot be read, so tables and record are old: ${seen.fault}`,
     seen.behind_ms > BEHIND_MS && `Tables and record are ${Math.round(seen.behind_ms / 1000)} s old.`,
+    ...(seen.symbols ?? []).map((symbol) => symbol.warning && `${symbol.warning}.`),
     seen.unserved_ms > UNSERVED_MS && "The exchange was unavailable for more than 0.01% of a day.",
   ].filter(Boolean);
 }

@@ -218,6 +218,7 @@ impl Day {
             |(listing, &(state, last, volume))| {
                 let next_day =
                     CorporateAction::waiting(listing.spec.symbol, listing.split, listing.dividend);
+                let price = last.or(Some(listing.reference)).filter(|price| price.0 > 0);
                 json!({
                     "name": listing.spec.symbol.text(),
                     "state": match state {
@@ -232,6 +233,7 @@ impl Day {
                     "price_min": Money::from(listing.spec.price_min),
                     "price_max": Money::from(listing.spec.price_max),
                     "next_day": next_day.text().unwrap_or_default(),
+                    "warning": price.and_then(|price| next_day.warning(next_day.adjusted(price), listing.outermost)),
                 })
             },
         );

@@ -1,6 +1,6 @@
 //! Sends acts, and says what became of them: as sentences, or as one JSON object.
 
-use super::Console;
+use super::{Console, notes};
 use crate::cli::text::{counted, say, with_causes};
 use crate::cli::voice::complain;
 use rialto::admin::{self, Answer, Sweep};
@@ -19,7 +19,13 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
             match console.client.act(console.id.wrapping_add(n), *deed, console.why) {
                 Ok(answer) => {
                     failed = matches!(answer.record.acted.outcome(), Outcome::Refused(_));
-                    (answer_json(&answer), sentences(&answer))
+                    let (mut object, mut text) = (answer_json(&answer), sentences(&answer));
+                    let notes = notes::of(&mut console.client, &answer.record);
+                    if !notes.is_empty() {
+                        text += &format!("\n{}", notes.join("\n"));
+                        object["notes"] = notes.into();
+                    }
+                    (object, text)
                 }
                 Err(error) => {
                     failed = true;

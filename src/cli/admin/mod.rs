@@ -1,12 +1,13 @@
 //! `rialto admin`: an operator, or a member's risk officer, changes and inspects a running venue.
 //!
 //! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds` and `limit` make deeds
-//! of them, `answer` prints what became of an act, and `look` prints lists.
+//! of them, `answer` prints what became of an act with its `notes`, and `look` prints lists.
 
 mod answer;
 mod deeds;
 mod limit;
 mod look;
+mod notes;
 mod verbs;
 
 use super::text::{say, with_causes};

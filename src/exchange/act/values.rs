@@ -156,6 +156,7 @@ coded! {
         Busted = 38 "the match is busted already",
         Lacks = 39 "an account no longer has what it must give back",
         OrdersHold = 40 "open orders hold what an account must give back, and cannot be canceled at once: cancel them first",
+        AbovePrice = 41 "the dividend for one share must be below the last price and the reference price",
     }
 }
 

@@ -60,6 +60,19 @@ impl CorporateAction {
         split.into_iter().chain(pays).reduce(|split, pays| format!("{split}, {pays}"))
     }
 
+    /// A warning, if the next day's reference price `next` is outside the prices that the symbol may have.
+    pub fn warning(&self, next: Price, (lowest, highest): (Price, Price)) -> Option<String> {
+        let (symbol, text) = (self.symbol, self.text()?);
+        let is_outside = next.0 > 0 && !(lowest..=highest).contains(&next);
+        let [next, lowest, highest] = [next, lowest, highest].map(price_text);
+        is_outside.then(|| {
+            format!(
+                "{symbol} ({text}) gets the reference price {next}, but can trade only from {lowest} to {highest}. \
+                 Change its price_min or price_max in the configuration before that day begins"
+            )
+        })
+    }
+
     fn without_dividend(&self, price: Price) -> u64 {
         price.0.saturating_sub(self.per_share.0).max(1).into()
     }

@@ -279,6 +279,15 @@ impl Naive {
                 refuse_if(level <= self.breaker.level, LevelReached)
             }
             Deed::Bust { .. } => self.check_bust(deed),
+            Deed::Dividend { symbol, per_share } => {
+                let locate = self.locate(symbol).expect("it is known");
+                refuse_if(
+                    self.last_price(locate).is_some_and(|last| last <= per_share),
+                    AbovePrice,
+                )?;
+                let reference = self.of_symbol(locate, Limit::Reference);
+                refuse_if(reference != 0 && reference <= per_share.0, AbovePrice)
+            }
             _ => Ok(()),
         }
     }

@@ -21,6 +21,8 @@ pub struct ActNotes {
     pub ended: Vec<String>,
     /// Orders of the day before that end without a report, with the cause.
     pub orders: Vec<String>,
+    /// Splits and dividends after which a symbol cannot trade at its price.
+    pub warnings: Vec<String>,
 }
 
 impl ActNotes {
@@ -183,6 +185,10 @@ pub(super) fn keep(
         }
     }
     genesis.admin.standing.extend(kept);
+    notes.warnings.extend(closing.actions.iter().filter_map(|action| {
+        let listing = roster.listing(roster.locate(action.symbol)?);
+        action.warning(listing.reference, listing.outermost)
+    }));
 }
 
 /// A configured value as people write it; `None` where the configuration has no key for it, or a secret one.

@@ -51,6 +51,7 @@ pub(in crate::topology) fn make(
         fresh = continued(config, &**storage, (closed, left), fresh, &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
         notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
+        notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     }
     Ok(StoredGenesis::new(&fresh)?)
 }

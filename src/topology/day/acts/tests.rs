@@ -334,6 +334,7 @@ fn splits_and_dividends_change_shares_cash_and_the_reference() {
     for (deeds, paid, [alph, beta], band) in rows {
         let day = Day::first(TEXT).act(deeds);
         assert_eq!(day.closing().adjustments.iter().map(|one| one.cash()).sum::<u64>(), paid);
+        assert_eq!(day.next(TEXT).notes.warnings.len(), usize::from(band[1] > band[2]));
         // It happens once.
         for next in [day.next(TEXT), day.next(TEXT).next(TEXT)] {
             assert_eq!(
@@ -344,6 +345,10 @@ fn splits_and_dividends_change_shares_cash_and_the_reference() {
             assert_eq!(next.band("ALPH"), band, "{deeds:?}");
         }
     }
+    assert_eq!(
+        Day::first(TEXT).outcome("", dividend(30_0000)),
+        Outcome::Refused(Refusal::AbovePrice)
+    );
     for deed in [split("ALPH", 10_000, 1), split("ALPH", 4, 1), dividend(3)] {
         let next = Day::first(TEXT).act(&[deposit("A1", "ALPH", 1 << 61, "x"), deed]).next(TEXT);
         assert_eq!(next.holdings("A1"), (100_0000, vec![(1, 1001 + (1 << 61)), (2, 1001)]));

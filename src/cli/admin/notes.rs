@@ -1,0 +1,49 @@
+//! What an operator should know beside the outcome of an act. It is found out with further questions to the port.
+
+use rialto::admin::{Client, Error};
+use rialto::exchange::act::{Deed, Limit, Outcome, Record, Refusal, Target};
+use rialto::types::*;
+
+/// Sentences for the answer. A question that fails changes nothing about the act, so it becomes a note too.
+pub fn of(client: &mut Client, record: &Record) -> Vec<String> {
+    ask(client, record)
+        .unwrap_or_else(|error| vec![format!("Its effects were not checked: {error}")])
+}
+
+fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
+    Ok(match (record.deed, record.acted.outcome()) {
+        (
+            Deed::Split { symbol, .. } | Deed::Dividend { symbol, .. },
+            Outcome::Done | Outcome::Requested,
+        ) => next_day(client, symbol, record.deed)?,
+        (Deed::Withdraw { account, .. }, Outcome::Refused(Refusal::NotEnough)) => {
+            vec![format!("`rialto admin limit --account {account}` shows what is free.")]
+        }
+        _ => Vec::new(),
+    })
+}
+
+/// What waits for a symbol with `deed`, and whether it can trade at its price after that.
+fn next_day(client: &mut Client, symbol: Symbol, deed: Deed) -> Result<Vec<String>, Error> {
+    let row = client.symbols()?.into_iter().find(|row| row.symbol == symbol);
+    let mut action = row.ok_or(Error::Refused(Refusal::UnknownSymbol))?.next_day();
+    let mut kind = "split";
+    match deed {
+        Deed::Split { new, old, .. } => (action.new, action.old) = (new, old),
+        Deed::Dividend { per_share, .. } => (action.per_share, kind) = (per_share, "dividend"),
+        _ => {}
+    }
+    let shown = client.show(Target::Symbol(symbol))?;
+    let of = |limit: Limit| {
+        let row = shown.iter().find(|row| row.limit == limit as u8).ok_or(Error::Unreadable)?;
+        Ok([row.venue, row.used].map(|price| Price(price as u32)))
+    };
+    let ([reference, last], [lowest, _], [highest, _]) =
+        (of(Limit::Reference)?, of(Limit::PriceMin)?, of(Limit::PriceMax)?);
+    let price = [last, reference].into_iter().find(|price| price.0 > 0);
+    let warning = price.and_then(|price| action.warning(action.adjusted(price), (lowest, highest)));
+    let all = action.text().unwrap_or("no change".into());
+    let mut notes = vec![format!("It replaces any earlier {kind} of today. Next day: {all}.")];
+    notes.extend(warning.map(|warning| format!("Warning: {warning}.")));
+    Ok(notes)
+}
