@@ -210,7 +210,13 @@ fn show(console: &mut Console, target: Target) -> anyhow::Result<()> {
             }
         }
     }
-    let rows = Vec::from_iter(shown.iter().map(row));
+    let mut rows = Vec::from_iter(shown.iter().map(row));
+    if let Target::Firm(firm) = target
+        && let Some(firm) = console.client.firms()?.iter().find(|row| row.firm == firm)
+    {
+        let mode = firm.prevention.text();
+        rows.push(json!({ "limit": "self_match", "venue": mode, "own": null, "used": null, "symbol": null }));
+    }
     if console.json {
         let mut all = json!({ "target": target.to_string(), "limits": rows });
         if !balances.is_empty() {

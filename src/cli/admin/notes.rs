@@ -19,6 +19,12 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
         (Deed::Withdraw { account, .. }, Outcome::Refused(Refusal::NotEnough)) => {
             vec![format!("`rialto admin limit --account {account}` shows what is free.")]
         }
+        (Deed::Resume { .. }, Outcome::Done | Outcome::Refused(Refusal::NotHalted)) => {
+            let venue = client.venue()?;
+            let causes = [(venue.closed, "closed for today"), (venue.market_halted, "halted")];
+            let cause = causes.into_iter().find(|cause| cause.0);
+            Vec::from_iter(cause.map(|(_, is)| format!("Orders are rejected: the market is {is}.")))
+        }
         _ => Vec::new(),
     })
 }

@@ -181,6 +181,7 @@ pub(super) fn keep(
         }
         let instead = value_text(setting, now).map(|now| format!(": the configuration says {now}"));
         if value != now {
+            let instead = instead.filter(|_| !owner(setting).is_some_and(|it| added.contains(&it)));
             notes.kept.push(sentence(&record) + &instead.unwrap_or_default());
         }
     }
@@ -189,6 +190,16 @@ pub(super) fn keep(
         let listing = roster.listing(roster.locate(action.symbol)?);
         action.warning(listing.reference, listing.outermost)
     }));
+}
+
+/// The name whose table in the configuration has the value.
+fn owner(setting: Setting) -> Option<Target> {
+    match setting {
+        Setting::Limit(target, ..) | Setting::Restriction(target, ..) => Some(target),
+        Setting::Prevention(firm) => Some(Target::Firm(firm)),
+        Setting::Verified(account) => Some(Target::Account(account)),
+        _ => None,
+    }
 }
 
 /// A configured value as people write it; `None` where the configuration has no key for it, or a secret one.
