@@ -3,9 +3,10 @@
 //! Every call blocks. It first asks for the leader and the day, and then sends its request for that day only. So an act is
 //! never repeated on the next day. Must not know how results are shown.
 
+use super::bust::Match;
 use super::line::{Error, Failure, Line, Socket, Transport};
 use super::rows::{self, AccountRow, FirmRow, Row, SessionRow, SymbolRow, Venue};
-use super::wire::{Head, Settled, Topic, Wish, mask};
+use super::wire::{Head, Sequel, Settled, Topic, Wish, mask};
 use crate::config::Config;
 use crate::exchange::act::{Deed, Operator, Outcome, Record, Refusal, Target, Why};
 use crate::exchange::event::Shown;
@@ -13,7 +14,7 @@ use crate::types::*;
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-/// Time between two questions whether a mass cancel is finished.
+/// Time between two questions whether a mass cancel or an auction is finished.
 const SWEEP_POLL_NS: u64 = 20_000_000;
 
 /// What became of an act.
@@ -23,6 +24,8 @@ pub struct Answer {
     pub record: Record,
     /// The mass cancel that it began.
     pub sweep: Sweep,
+    /// The result of its auction, or what a bust lacks.
+    pub sequel: Sequel,
     /// The session's key, if this act made `NewKey` or `AddSession` take effect, at most 5 minutes ago, and no later act
     /// has replaced the key.
     pub key: Option<[u8; 32]>,
@@ -32,7 +35,8 @@ impl std::fmt::Debug for Answer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         // The key stays out of every log and panic message.
         let mut answer = f.debug_struct("Answer");
-        answer.field("record", &self.record).field("sweep", &self.sweep).finish_non_exhaustive()
+        answer.field("record", &self.record).field("sweep", &self.sweep);
+        answer.field("sequel", &self.sequel).finish_non_exhaustive()
     }
 }
 
@@ -90,7 +94,7 @@ impl<T: Transport> Client<T> {
         Client { line: Line::new(transport, addresses), operator, key }
     }
 
-    /// How long it waits for each answer, and for the end of a mass cancel; 5 s unless set.
+    /// How long it waits for each answer, and for the end of a mass cancel or an auction; 5 s unless set.
     pub fn with_timeout(mut self, timeout: Duration) -> Client<T> {
         self.line.timeout_ns = timeout.as_nanos().min(u128::from(u64::MAX >> 2)) as u64;
         self
@@ -185,6 +189,28 @@ impl<T: Transport> Client<T> {
         Ok(found)
     }
 
+    /// The deed that busts `found`, with the names that the port has for its numbers. Only for an operator of the venue:
+    /// a risk officer's lists have gaps.
+    pub fn bust_of(&mut self, found: &Match) -> Result<Deed, Error> {
+        let venue = self.venue()?;
+        if !venue.member.is_blank() {
+            return Err(Error::Refused(Refusal::NotAllowed));
+        }
+        let locate = found.sides[0].1.locate;
+        let row: SymbolRow = self.row(Topic::Symbols, venue.day, locate.0.wrapping_sub(1))?;
+        let [buyer, seller] = found.sides.map(|(session, report)| -> Result<_, Error> {
+            let account: AccountRow = self.row(Topic::Accounts, venue.day, report.account.0)?;
+            let session: SessionRow = self.row(Topic::Sessions, venue.day, session.0)?;
+            Ok((account.account, session.user))
+        });
+        Ok(found.bust(row.symbol, [buyer?, seller?]))
+    }
+
+    fn row<R: Row>(&mut self, topic: Topic, day: u64, index: u16) -> Result<R, Error> {
+        let page = self.pages((topic, day, index.into()), &[], |_| true)?;
+        page.into_iter().next().ok_or(Error::Unreadable)
+    }
+
     fn list<R: Row>(&mut self, topic: Topic) -> Result<Vec<R>, Error> {
         let day = self.venue()?.day;
         self.pages((topic, day, 0), &[], |_| false)
@@ -220,7 +246,7 @@ impl<T: Transport> Client<T> {
     }
 }
 
-/// Sends an act until it has its record and its mass cancel is finished. The answer's key is still masked.
+/// Sends an act until it has its record, and its mass cancel and its sequel are complete. The answer's key is still masked.
 pub(super) fn settle<T: Transport>(
     line: &mut Line<T>,
     (id, deed): (u64, Deed),
@@ -239,7 +265,9 @@ pub(super) fn settle<T: Transport>(
         return Err(Error::IdUsed(Box::new(answer.record)));
     }
     let deadline = line.now().plus(line.timeout_ns);
-    while answer.sweep == Sweep::Running && line.now() < deadline {
+    while (answer.sweep == Sweep::Running || answer.sequel == Sequel::Awaited)
+        && line.now() < deadline
+    {
         line.pause(SWEEP_POLL_NS);
         // The act is done, whatever happens to this question.
         answer = ask(line).unwrap_or(answer);
@@ -255,7 +283,12 @@ fn answer(body: &[u8]) -> Option<Answer> {
         b'F' => Sweep::Canceled(settled.canceled),
         _ => Sweep::Unknown,
     };
-    Some(Answer { record, sweep, key: settled.has_key.then_some(settled.key) })
+    Some(Answer {
+        record,
+        sweep,
+        sequel: settled.sequel(),
+        key: settled.has_key.then_some(settled.key),
+    })
 }
 
 /// False when `record` is that of another deed with the same id.

@@ -9,19 +9,22 @@
 //! a thread of its own, so it may allocate. `admin.md` specifies the datagrams. Must not know what a deed does.
 
 mod access;
+mod bust;
 mod client;
 mod line;
 mod relay;
 mod rows;
 mod server;
 mod state;
+mod trading;
 pub mod wire;
 
 pub use access::AdminCounters;
+pub use bust::{Match, NoMatch};
 pub use client::{Answer, Client, Sweep, new_id};
 pub use line::{Error, Socket, Transport};
 pub use relay::{Prepared, Relay};
 pub use rows::{AccountRow, FirmRow, SessionRow, SymbolRow, Venue};
 pub use server::{Links, RING_SLOTS, Server, Service, Summary};
 pub use state::State;
-pub use wire::Denial;
+pub use wire::{Denial, Sequel};

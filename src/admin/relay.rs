@@ -69,6 +69,11 @@ impl Relay {
         }
     }
 
+    /// The id of the day that requests are for. Reads `status.json`.
+    pub fn day(&self) -> Result<u64, Error> {
+        u64::from_str_radix(&running(&self.data)?.day, 16).or(Err(Error::Unreadable))
+    }
+
     fn request(
         &self,
         operator: Operator,
@@ -76,7 +81,7 @@ impl Relay {
         act: Option<(u64, Deed, Why)>,
         cursor: u64,
     ) -> Result<Prepared, Error> {
-        let day = u64::from_str_radix(&running(&self.data)?.day, 16).or(Err(Error::Unreadable))?;
+        let day = self.day()?;
         let time = self.line.transport.clock().wall();
         let head = Head { time, cursor, ..Head::request(topic, operator, day, new_id()?) };
         let body = act.map(|(id, deed, why)| Wish { id, deed: deed.pack(), why }.bytes());

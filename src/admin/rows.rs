@@ -55,10 +55,14 @@ layout! {
         20 lot: u32,
         /// ITCH reason of its halt; may be blank.
         24 halt_code: Alpha<4>,
-        /// It is halted, by itself or with the market. `Client::halts` says by whom and why.
+        /// It is halted, by itself or with the market. Unless a breaker did it, `Client::halts` says by whom and why.
         28 halted: bool,
+        /// `Q`: it is in a call. `P`: in the call that follows a pause. 0: in none, or it takes no orders.
+        29 call: u8,
+        /// The level of the breaker that halts it; 0 if none does, or an operator has halted it too.
+        30 breaker: u8,
         /// Zero.
-        29 zero: [u8; 3],
+        31 zero: u8,
         /// Shares that `split_old` shares become on the next day.
         32 split_new: u32,
         /// Equal to `split_new` without a split.

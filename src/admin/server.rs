@@ -202,7 +202,10 @@ impl Service {
                         | Looked(_)
                         | Swept(_)
                 );
-                (is_of_act && event.head.command > self.state.started).then_some(event.body)
+                let is_of_trading =
+                    matches!(event.body, TradingAction(_) | Imbalance(_) | Crossed(_) | Lacking(_));
+                ((is_of_act || is_of_trading) && event.head.command > self.state.started)
+                    .then_some(event.body)
             });
             if let Some(answered) = event.flatten().and_then(|event| self.state.take(&event)) {
                 self.on_answered(answered, now);
@@ -357,8 +360,8 @@ impl Service {
         let key = key.map(|(user, number)| derived_key(&self.links.gateway_key, &user, number));
         let (has_key, masked) =
             (key.is_some(), key.map(|key| mask(key, &operator.key, self.links.day, id)));
-        let settled =
-            Settled { sweep, has_key, zero: [0; 2], canceled, key: masked.unwrap_or_default() };
+        let rest = Settled::after(self.state.trading.sequel(record));
+        let settled = Settled { sweep, has_key, canceled, key: masked.unwrap_or_default(), ..rest };
         let mut page = Page::of([(0, settled)]);
         record.append(&mut page.body);
         Some(page)

@@ -3,9 +3,10 @@
 //! Consumes events; produces pages of rows. A risk officer's pages have the own firm only. Must not know keys or sockets.
 
 use super::rows::{AccountRow, FirmRow, Page, SessionRow, SymbolRow};
+use super::trading::Trading;
 use crate::board::SessionBoard;
 use crate::exchange::act::*;
-use crate::exchange::event::{EventBody, Looked, Shown};
+use crate::exchange::event::{EventBody, Looked, Shown, TradingAction};
 use crate::exchange::genesis::Genesis;
 use crate::exchange::roster::{Place, Roster};
 use crate::gateway::Rate;
@@ -28,6 +29,7 @@ pub struct State {
     pub(super) started: Seq,
     /// Orders that the finished mass cancels since then have canceled, by act.
     pub(super) swept: BTreeMap<Seq, u32>,
+    pub(super) trading: Trading,
     /// The last halt of the market and of each symbol.
     halts: BTreeMap<Target, Record>,
     /// Who last said whether an account is verified, and when.
@@ -37,13 +39,21 @@ pub struct State {
 }
 
 impl State {
-    /// The state of an exchange that has applied the commands through `applied`. Copies its roster and its journal.
-    pub fn of(genesis: &Genesis, roster: &Roster, journal: &Journal, applied: Seq) -> State {
+    /// The state of an exchange that has applied the commands through `applied`. Copies its roster, its journal and its
+    /// trading states.
+    pub fn of(
+        genesis: &Genesis,
+        roster: &Roster,
+        journal: &Journal,
+        states: impl Iterator<Item = (TradingAction, bool)>,
+        applied: Seq,
+    ) -> State {
         let mut state = State {
             roster: roster.clone(),
             journal: Journal::of(genesis),
             started: applied,
             swept: BTreeMap::new(),
+            trading: Trading::of(states),
             halts: BTreeMap::new(),
             verifications: BTreeMap::new(),
             recorder: Recorder::default(),
@@ -78,13 +88,14 @@ impl State {
                 return Some(Answered::Looked(looked, std::mem::take(&mut self.shown)));
             }
             EventBody::Swept(swept) => drop(self.swept.insert(swept.act, swept.count)),
-            _ => {}
+            _ => self.trading.take(event),
         }
         let record = self.recorder.take(event)?;
         if record.is_done() {
             self.roster.apply(&record.deed);
         }
         self.note(&record);
+        self.trading.note(&record);
         self.journal.push(record);
         Some(Answered::Recorded(record))
     }
@@ -116,6 +127,7 @@ impl State {
                 Target::Session(user)
             }
             Cancel { target } | SetLimit { target, .. } | Restrict { target, .. } => target,
+            // Also a bust: it names the other side, whom a member must not know.
             _ => return false,
         };
         let firm = self.roster.place(target).ok().and_then(|place| self.roster.firm_of(place));
@@ -147,15 +159,20 @@ impl State {
     pub(super) fn symbols(&self, cursor: u64) -> Page {
         Page::of(from(cursor, &self.roster.symbols).map(|(at, listing)| {
             let (spec, halt) = (&listing.spec, listing.halt.or(self.roster.halt));
+            let (call, breaker) = self.trading.state(spec.symbol);
+            // An operator's halt may have any reason, and comes first.
+            let breaker = breaker.filter(|_| halt.is_none());
             let row = SymbolRow {
                 symbol: spec.symbol,
                 price_min: spec.price_min,
                 price_max: spec.price_max,
                 reference: listing.reference,
                 lot: spec.lot,
-                halt_code: halt.unwrap_or_default(),
-                halted: halt.is_some(),
-                zero: [0; 3],
+                halt_code: halt.or(breaker).unwrap_or_default(),
+                halted: halt.or(breaker).is_some(),
+                call,
+                breaker: breaker.map_or(0, |reason| reason.0[3].saturating_sub(b'0')),
+                zero: 0,
                 split_new: listing.split.0,
                 split_old: listing.split.1,
                 dividend: listing.dividend,

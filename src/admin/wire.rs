@@ -2,7 +2,7 @@
 //!
 //! Consumes and produces bytes. Must not know who may do what.
 
-use crate::exchange::act::{Deed, Operator, Packed, Why};
+use crate::exchange::act::{Deed, Limit, Operator, Packed, Why};
 use crate::types::*;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
@@ -64,17 +64,120 @@ layout! {
 
 layout! {
     /// The body of the answer to an act, before its `Record`.
-    pub struct Settled: 40 {
+    pub struct Settled: 64 {
         /// Its mass cancel: 0 it has none, `R` running, `F` finished, `U` not known.
         0 sweep: u8,
         /// True when `key` is one.
         1 has_key: bool,
+        /// Its [`Sequel`]: 0 none, `W` awaited, `U` not known, `X` auction, `L` an account lacks something.
+        2 sequel: u8,
         /// Zero.
-        2 zero: [u8; 2],
+        3 zero: u8,
         /// Orders that a finished mass cancel has canceled.
         4 canceled: u32,
         /// The session's new key, after [`mask`].
         8 key: [u8; 32],
+        /// `X`: the auction's shares. `L`: what is missing.
+        40 amount: u64,
+        /// `L`: of the missing shares; blank for cash.
+        48 symbol: Symbol,
+        /// `L`: the account.
+        56 account: AccountName,
+        /// `X`: the auction's price.
+        60 price: Price,
+    }
+}
+
+/// What events behind an act's record say of it: of `Uncross`, and of a bust that is refused with `Lacks`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Sequel {
+    /// The act has none.
+    None,
+    /// The events have not come yet.
+    Awaited,
+    /// The act is older than the venue's last start.
+    Unknown,
+    /// The auction has made its matches.
+    Auction {
+        /// Their price; 0 without volume.
+        price: Price,
+        /// Their shares.
+        volume: u64,
+    },
+    /// The bust is possible when the account has this much more.
+    Lacks {
+        /// The account.
+        account: AccountName,
+        /// Of the shares; blank for cash.
+        symbol: Symbol,
+        /// Shares, or cash in 1/10,000.
+        amount: u64,
+    },
+}
+
+impl Settled {
+    /// One that says `sequel`, and nothing else.
+    pub fn after(sequel: Sequel) -> Settled {
+        let none = Settled {
+            sweep: 0,
+            has_key: false,
+            sequel: 0,
+            zero: 0,
+            canceled: 0,
+            key: [0; 32],
+            amount: 0,
+            symbol: Alpha::BLANK,
+            account: Alpha::BLANK,
+            price: Price(0),
+        };
+        match sequel {
+            Sequel::None => none,
+            Sequel::Awaited => Settled { sequel: b'W', ..none },
+            Sequel::Unknown => Settled { sequel: b'U', ..none },
+            Sequel::Auction { price, volume: amount } => {
+                Settled { sequel: b'X', price, amount, ..none }
+            }
+            Sequel::Lacks { account, symbol, amount } => {
+                Settled { sequel: b'L', account, symbol, amount, ..none }
+            }
+        }
+    }
+
+    /// Reads what [`Settled::after`] has written.
+    pub fn sequel(&self) -> Sequel {
+        let Settled { amount, symbol, account, price, .. } = *self;
+        match self.sequel {
+            0 => Sequel::None,
+            b'W' => Sequel::Awaited,
+            b'X' => Sequel::Auction { price, volume: amount },
+            b'L' => Sequel::Lacks { account, symbol, amount },
+            _ => Sequel::Unknown,
+        }
+    }
+}
+
+impl Sequel {
+    /// As a sentence, for the command line and the page; `None` if there is nothing to say.
+    pub fn text(self) -> Option<String> {
+        let money = |units| Limit::Reference.value_text(units);
+        Some(match self {
+            Sequel::None => return None,
+            Sequel::Awaited => "The result has not come yet.".into(),
+            Sequel::Unknown => {
+                "The venue has started again since. The result is in the event log.".into()
+            }
+            Sequel::Auction { volume: 0, .. } => "The auction had no match.".into(),
+            Sequel::Auction { price, volume } => {
+                format!("The auction matched {volume} at {}.", money(price.0.into()))
+            }
+            Sequel::Lacks { account, symbol, amount } => {
+                let what = match symbol.is_blank() {
+                    true => format!("{} in cash", money(amount)),
+                    false => format!("{amount} {symbol}"),
+                };
+                format!("Account {account} lacks {what}. Deposit that, and ask for the bust again.")
+            }
+        })
     }
 }
 

@@ -106,9 +106,11 @@ impl Breaker {
     }
 }
 
-/// Says the levels of a day that has breakers.
+/// Says the levels of a day whose breakers have an index.
 pub(super) fn say_levels<S: EventSink>(state: &State, out: &mut Output<'_, S>) {
-    let Some(breakers) = &state.trading.breakers else { return };
+    let with_index =
+        state.trading.breakers.as_ref().filter(|breakers| !breakers.weights.is_empty());
+    let Some(breakers) = with_index else { return };
     let level = |percent| INDEX_START / u64::from(WHOLE) * u64::from(WHOLE - percent);
     let [first, second, third] = breakers.percents.map(level);
     out.public(BreakerLevels { first, second, third });

@@ -300,6 +300,14 @@ impl Exchange {
         self.state.agenda.calls as usize
     }
 
+    /// What the feed says of each symbol's state, and whether it is in the re-opening call of a pause.
+    pub fn trading_states(&self) -> impl Iterator<Item = (TradingAction, bool)> + '_ {
+        self.state.locates().map(|locate| {
+            let call = self.state.call(locate);
+            (self.state.market.trading_action(locate), call.passed.0 > 0 && call.cross == b'H')
+        })
+    }
+
     /// Every open order with all its shares, by reference. O(`orders_max`), allocates.
     pub fn open_views(&self) -> Vec<OrderView> {
         let books = &self.state.books;

@@ -63,7 +63,13 @@ impl Parts {
     ) -> Service {
         let (exchange, status, switch) = (engine.exchange(), engine.status(), switch.clone());
         let genesis = exchange.genesis();
-        let state = State::of(genesis, exchange.roster(), exchange.journal(), status.applied());
+        let state = State::of(
+            genesis,
+            exchange.roster(),
+            exchange.journal(),
+            exchange.trading_states(),
+            status.applied(),
+        );
         let links = Links {
             commands: self.commands,
             events: self.events,

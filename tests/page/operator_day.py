@@ -19,6 +19,7 @@ def configuration() -> config.Config:
     gateway, repair, a, b = config.free_ports(4)
     settings["gateway"]["listen"] = f"127.0.0.1:{gateway}"
     settings["feed"] |= {"repair": f"127.0.0.1:{repair}", "a": f"239.192.7.1:{a}", "b": f"239.192.7.2:{b}"}
+    settings["auctions"] = {}
     settings["admin"] = {"listen": "127.0.0.1:0"}
     settings["operator"] = [{"name": name, "key": key} for name, key in KEYS.items()]
     settings["operator"][-1]["firm"] = "ALFA"
@@ -117,6 +118,14 @@ def two_operators_run_the_market(browser: Browser) -> None:
             first.get_by_role("row", name="ALFA").click()
             first.get_by_role("button", name="Show the limits of firm ALFA").click()
             expect(answer.get_by_role("row", name="open_orders_max")).to_contain_text("1")
+
+            prepare(first, "Symbol", "Call", Symbol="BETA", Why="News")
+            first.keyboard.press("Enter")
+            expect(second.locator(".status")).to_contain_text("1 symbol in a call: BETA")
+            prepare(first, "Symbol", "Uncross", Symbol="BETA", Why="News is out")
+            fits(first)
+            first.keyboard.press("Enter")
+            expect(answer).to_contain_text("The auction had no match.")
 
             prepare(first, "Session", "New key", Session="BRVO01", Why="Leaked", Type="BRVO01")
             first.keyboard.press("Enter")

@@ -109,6 +109,26 @@ def test_the_practice_venue_needs_no_set_up():
             ("admin halt BETA", 0, "^done"),
             ("admin resume BETA", 0, "^Orders are rejected: the market is halted"),
             ("admin resume --market", 0, "^done"),
+            ("admin call GAMA", 0, "^done"),
+            ("order buy GAMA 100 10.10", 0, "accepted"),
+            ("order sell GAMA 60 10.00 --user BRVO01", 0, "accepted"),
+            ("admin list symbols", 0, "^GAMA +call "),
+            ("admin uncross GAMA", 0, "^The auction matched 60 at 10.10"),
+            ("admin uncross GAMA", 1, "not in a call"),
+            ("admin bust 3", 1, "3 is the number of an auction in GAMA"),
+            ("admin bust 4", 1, "the day has no match 4"),
+            ("admin bust 1 --operator ALFA-RISK", 1, "a risk officer may only"),
+            ("admin bust 2", 0, "^done.* 60 GAMA at 10.10, bought by account A001 .* sold by account B001"),
+            ("admin bust 2", 1, "busted already"),
+            ("admin withdraw A001 --shares 40 --symbol NEWC", 0, "^done"),
+            ("admin bust 1", 1, "^Account A001 lacks 40 NEWC"),
+            ("admin breaker 4", 1, "1, 2 or 3"),
+            ("admin breaker 2", 0, "^done"),
+            ("admin list halts", 0, "The market is halted at breaker level 2"),
+            ("order buy ALPH 10 10.00", 3, "halted"),
+            ("admin resume --market", 0, "^done"),
+            ("admin list halts", 0, "^no halts"),
+            ("admin breaker 1", 1, "was reached today"),
         ):
             found, output = call(venue.directory, *line.split())
             assert found == code and re.search(text, output, re.MULTILINE), f"{line}: exit code {found}\n{output}"
@@ -478,6 +498,47 @@ def test_a_start_from_a_snapshot_keeps_sessions_and_requests():
         assert re.search(
             r"cash free +10005.00\n", node.rialto("replay", node.days()[0], "--verify", "--account", "A001")
         )
+
+
+def test_calls_and_a_breaker_outlast_a_restart_and_a_bust_needs_two():
+    settings = config.market(["BETA"]) | {"auctions": {"reopening_seconds": 3600, "pause_percent": 5}, "breakers": {}}
+    settings["serve"] = {"operate": "127.0.0.1:0"}
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        add_operators(node)
+        node.start()
+        desk = Desk(venue)
+        for price in ("10.00", "11.00"):
+            desk.order(f"sell ALPH 10 {price}", "accepted", "BRVO01")
+        desk.order("buy ALPH 20 11.00", "executed")
+        desk.act("call BETA")
+        services = node.spawn("services", "serve", "--only", "operate")
+        page = Operator(services.expect("^operator's page: (.*)\n")[1], "BERT", KEYS["BERT"])
+
+        def shows(*states):
+            for _ in range(2):
+                assert tuple(row["state"] for row in desk.look("list", "symbols")["symbols"]) == states
+                node.kill()
+                node.start()
+
+        shows("call", "pause")
+        until(
+            "the page has the calls", lambda: [s["state"] for s in page.state().get("symbols", [])] == ["call", "pause"]
+        )
+        assert desk.act("uncross ALPH")["auction"] == {"price": "11.0000", "volume": 10}
+        request = page.act("wrong price", act="bust", symbol="ALPH", match="2")["record"]
+        assert "is not a match in BETA" in str(page.relay(deed={"act": "bust", "symbol": "BETA", "match": "2"}))
+        desk.agreed("withdraw B001 --cash 10200.00")
+        lacks = desk.act(f"approve {request['number']}", "refused")["lacks"]
+        assert lacks == {"account": "B001", "symbol": None, "amount": "100.0000"}
+        desk.agreed("deposit B001 --cash 100.00")
+        again = desk.look("bust", 2)
+        assert (again["outcome"], again["deed"]) == ("requested", request["deed"])
+        assert page.act("", act="approve", request=str(again["number"]))["record"]["outcome"] == "done"
+        assert [row["free"] for row in desk.look("limit", "B001")["balances"]] == ["0.0000", "90"]
+        desk.act("breaker 3")
+        shows("breaker", "breaker")
+        assert page.state()["breaker"] == 3
 
 
 def test_other_orders_are_answered_during_a_mass_cancel():

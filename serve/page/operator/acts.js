@@ -9,6 +9,9 @@ export const KINDS = [["market", "Market"], ["symbol", "Symbol", "symbols"], ["f
 /** "1 order", "1,204 orders" */
 export const count = (number, thing) => `${shares(number)} ${thing}${number === 1 ? "" : "s"}`;
 
+/** What the auction of a call would be now. */
+export const indicative = ({ price, volume }) => (price == null ? "no match" : `${shares(volume)} at ${price}`);
+
 // A field is {name, label}, with `options` ([value, text]) for a choice, or `empty` (what no entry means) if it is optional.
 const choice = (name, label, ...options) => ({ name, label, options: options.map((o) => (Array.isArray(o) ? o : [o, o])) });
 const optional = (empty, ...names) => names.map((name) => ({ name, label: name, empty }));
@@ -41,10 +44,20 @@ const add = (rest, ...fields) => ({ label: "Add", act: "add", adds: true, second
   says: (it) => [`This adds ${it}, also for later days.`, rest] });
 
 export const ACTS = {
-  market: [{ ...halt, typed: true }, { ...resume, says: () => ["Trading resumes at once.", "Symbols that are halted themselves stay halted."] }, cancel,
+  market: [{ ...halt, typed: true }, { ...resume, says: () => ["Trading resumes at once.", "This also ends a breaker's halt. Symbols that are halted themselves stay halted."] }, cancel,
     ...limits("matches_max"),
+    { label: "Breaker", title: "Declare a breaker level for", act: "breaker", typed: true, fields: [choice("level", "Level", "1", "2", "3")],
+      says: (_, { level }) => [`Trading stops at once in all symbols, ${level === "3" ? "for the rest of the day" : "for the configured time"}.`,
+        "Resume ends the halt earlier. This level and lower ones cannot be reached again today."] },
     { label: "Close", act: "close", second: true, typed: true, says: () => ["Trading ends for today.", "The market cannot be opened again before the next day."] }],
   symbol: [halt, resume, cancel, ...limits("band_percent", "reference", "price_min", "price_max"),
+    { label: "Call", title: "Begin a call in", act: "call",
+      says: (it) => [`Orders in ${it} are collected and not matched.`, "The call lasts until Uncross, or until the closing auction. Post-only orders are canceled."] },
+    { label: "Uncross", title: "End the call in", act: "uncross",
+      says: (it, _, row) => [`The auction of ${it} takes place at once.`, row?.call ? `As of the last second: ${indicative(row.call)}.` : ""] },
+    { label: "Bust", title: "Bust a match in", act: "bust", second: true, typed: true, fields: [{ name: "match", label: "Match number" }],
+      says: (it, v) => [`Shares, cash and fees of match ${v.match || "…"} in ${it} go back.`,
+        "Its orders do not come back. If open orders hold what an account must give back, all orders of that account are canceled."] },
     { label: "Split", act: "split", second: true, typed: true, fields: [{ name: "new", label: "New shares" }, { name: "old", label: "For old shares" }],
       says: (it, v) => [`On the next day, holders of ${it} have ${v.new || "…"} shares for every ${v.old || "…"}.`, "Holdings and the reference price change. It replaces an earlier split of today."] },
     { label: "Dividend", title: "Pay a dividend on", act: "dividend", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share" }],

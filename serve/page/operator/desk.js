@@ -45,17 +45,17 @@ function deedOf({ kind, form, target, values }) {
   return { act: form.act, ...subject, ...Object.fromEntries(entered) };
 }
 
-function told({ record, limits, canceled, is_canceling }) {
+function told({ record, limits, canceled, is_canceling, sequel }) {
   if (limits) return { title: limits.length ? "" : "No limits.", limits: limits.filter((row) => row.limit), balances: limits.filter((row) => row.asset) };
   const { outcome, deed, refusal, lapses, request } = record;
   const number = `Log number ${shares(record.number)}.`;
   const orders = is_canceling ? "Orders are still being canceled." : canceled == null ? "" : `${count(canceled, "order")} canceled.`;
   return {
-    done: { title: `Done: ${deed}.`, text: `${orders} ${number}` },
+    done: { title: `Done: ${deed}.`, text: `${sequel ?? orders} ${number}` },
     requested: { title: `Asked: ${deed}.`, text: `Nothing changes until another operator approves it, by ${clock(lapses)}. ${number}` },
     declined: { title: `Declined: ${deed}.`, text: number },
     repeated: { title: "Nothing changed.", text: `The same was asked for ${request ? `with log number ${shares(request)}` : "on an earlier day"}.` },
-    refused: { bad: true, title: `Refused: ${refusal}.`, text: `Nothing changed. ${number}` },
+    refused: { bad: true, title: `Refused: ${refusal}.`, text: `Nothing changed. ${sequel ?? ""} ${number}` },
   }[outcome];
 }
 

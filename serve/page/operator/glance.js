@@ -8,7 +8,7 @@ import { count } from "./acts.js";
 import { alarms, backlog, current, UNSERVED_MS } from "./alarms.js";
 import { signOut } from "./link.js";
 
-const NAMED = 3; // halted symbols that the status line names
+const NAMED = 3; // symbols of each state that the status line names
 const WINDOW_MS = 5000; // of one point of the latency
 const STAGES = ["nic_receive", "gateway_sequencer", "gateway_ingress", "sequencer_inbound", "engine", "publisher", "gateway_egress", "nic_transmit"];
 
@@ -23,15 +23,20 @@ export function Status({ state }) {
       <span class="what"><b>Connection lost.</b> This state is from ${clock(seen.now)}. ${lost}</span><span class="end">${end}</span></header>`;
   }
   const [status, raised] = [current(seen), alarms(state)];
-  const halted = (seen.symbols ?? []).filter((symbol) => symbol.halted).map((symbol) => symbol.name);
+  const some = (state, is) => {
+    const names = (seen.symbols ?? []).filter(is).map((symbol) => symbol.name);
+    return names.length > 0 && html`<span class="what">${count(names.length, "symbol")} ${state}: <b>${names.slice(0, NAMED).join(", ")}${names.length > NAMED && ", …"}</b></span>`;
+  };
+  const market = seen.market === "call" ? "in a call" : seen.breaker ? `${seen.market} at breaker level ${seen.breaker}` : seen.market;
   const waiting = (seen.requests ?? []).filter((request) => request.by !== me.operator).length;
   const closes = seen.market === "open" && status?.hours?.closes;
   return html`<header class="status"><b>rialto operations</b>
-    <span><b class=${seen.market === "halted" ? "mark" : ""}>${seen.exchange === "running" && seen.market ? `Market ${seen.market}` : `Exchange ${seen.exchange}`}</b>
+    <span><b class=${seen.market === "halted" ? "mark" : ""}>${seen.exchange === "running" && seen.market ? `Market ${market}` : `Exchange ${seen.exchange}`}</b>
       ${closes && ` until ${hour(closes)}`}</span>
     ${status && html`<span>Mode <b>${status.mode.replace("_", " ")}</b></span>`}
     ${status?.cluster && html`<span>Cluster <b>${status.cluster.level}</b>, leader <b>${status.cluster.leader ? `node ${status.cluster.leader}` : "none"}</b></span>`}
-    ${halted.length > 0 && html`<span class="what">${count(halted.length, "symbol")} halted: <b>${halted.slice(0, NAMED).join(", ")}${halted.length > NAMED && ", …"}</b></span>`}
+    ${some("halted", (symbol) => symbol.halted)}
+    ${seen.market !== "call" && some("in a call", (symbol) => ["call", "pause"].includes(symbol.state))}
     <span class="end">
       <span role="status">${raised.length > 0 && html`<b class="mark">${count(raised.length, "alarm")}</b> `}
         ${waiting > 0 && html`<b class="mark">${count(waiting, "approval")} ${waiting > 1 ? "wait" : "waits"} for you</b>`}</span>

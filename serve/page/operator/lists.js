@@ -6,6 +6,7 @@ import { clock, dated } from "../state/times.js";
 import { html } from "../vendor/htm-preact.js";
 import { focusDrawn, moveFocus } from "../views/parts.js";
 import { Table } from "../views/table.js";
+import { indicative } from "./acts.js";
 import { chooseTarget } from "./desk.js";
 import { askWho } from "./link.js";
 
@@ -28,7 +29,7 @@ const LISTS = {
     text("logged_in", "Logged in", (row) => (!row.logged_in ? "no" : row.from ? `${row.from}, ${clock(row.since)}` : "yes")), ...FLOW, REJECTS]],
   account: ["Accounts", "accounts", "firm", [title("Account"), text("firm", "Firm"),
     text("verified", "Verified", (row) => marked(!row.verified, row.verified ? "yes" : "no")), text("limits", "Limits")]],
-  symbol: ["Symbols", "symbols", "volume", [title("Symbol"), text("state", "State", (row) => marked(row.state === "halted", row.state)),
+  symbol: ["Symbols", "symbols", "volume", [title("Symbol"), text("state", "State", (row) => marked(["halted", "pause"].includes(row.state), row.state + (row.call ? `: ${indicative(row.call)}` : ""))),
     price("last", "Last"), figure("volume", "Volume"), price("price_min", "Band from"), price("price_max", "to"), text("next_day", "Next day")]],
 };
 

@@ -8,10 +8,13 @@ use std::collections::BTreeMap;
 /// `act`, and the fields of that act.
 pub type Fields = BTreeMap<String, String>;
 
+/// Makes the deed that busts a match of a symbol.
+type Buster<'a> = &'a dyn Fn(Symbol, MatchNumber) -> Result<Deed, String>;
+
 /// The deed, or a sentence that names the field. A field that the act does not have is an error.
-pub fn read(fields: Fields) -> Result<Deed, String> {
+pub fn read(fields: Fields, bust: Buster<'_>) -> Result<Deed, String> {
     let mut form = Form(fields);
-    let deed = form.deed()?;
+    let deed = form.deed(bust)?;
     match form.0.keys().next() {
         Some(field) => Err(format!("{field:.40}: this act has no such field")),
         None => Ok(deed),
@@ -22,12 +25,18 @@ pub fn read(fields: Fields) -> Result<Deed, String> {
 struct Form(Fields);
 
 impl Form {
-    fn deed(&mut self) -> Result<Deed, String> {
+    fn deed(&mut self, bust: Buster<'_>) -> Result<Deed, String> {
         let act = self.text("act")?;
         Ok(match act.as_str() {
             "halt" => Deed::Halt { target: self.target()?, code: self.name_or_blank("code")? },
             "resume" => Deed::Resume { target: self.target()? },
             "close" if self.target()? == Target::Market => Deed::Close {},
+            "call" => Deed::Call { symbol: self.name("symbol")? },
+            "uncross" => Deed::Uncross { symbol: self.name("symbol")? },
+            "breaker" if self.target()? == Target::Market => {
+                Deed::Breaker { level: self.number("level", 0)? }
+            }
+            "bust" => bust(self.name("symbol")?, MatchNumber(self.number("match", 0)?))?,
             "add" => self.addition()?,
             "verify" => {
                 Deed::Verify { account: self.name("account")?, verified: self.flag("verified")? }
@@ -191,6 +200,10 @@ mod tests {
             ("act=self_match firm=F mode=both", "Set self_match of firm F to both"),
             ("act=split symbol=S new=3 old=2", "Split S 3 for 2 on the next day"),
             ("act=dividend symbol=S per_share=0.25", "Pay 0.25 for each share of S"),
+            ("act=call symbol=S", "Begin a call in S"),
+            ("act=uncross symbol=S", "End the call in S"),
+            ("act=breaker market=true level=2", "Halt the market at breaker level 2"),
+            ("act=bust symbol=S match=7", "match 7 of S"),
             ("act=halt", "the target is missing"),
             ("act=cancel market=false", "the target is missing"),
             ("act=halt symbol=", "symbol = \"\": must be 1 to 8"),
@@ -202,7 +215,11 @@ mod tests {
             ("act=add kind=symbol name=S lot=0", "lot = "),
         ] {
             let pairs = fields.split(' ').filter_map(|pair| pair.split_once('='));
-            let deed = read(pairs.map(|(field, text)| (field.into(), text.into())).collect());
+            let bust = |symbol: Symbol, number: MatchNumber| {
+                Err(format!("match {} of {symbol}", number.0))
+            };
+            let deed =
+                read(pairs.map(|(field, text)| (field.into(), text.into())).collect(), &bust);
             let told = deed.map_or_else(|error| error, |deed| deed.to_string());
             assert!(told.starts_with(expected), "{fields}: {told}");
         }

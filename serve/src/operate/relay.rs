@@ -10,11 +10,12 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use rialto::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, new_id};
+use rialto::admin::{Denial, Error, Match, Prepared, Relay, SessionRow, Sweep, new_id};
 use rialto::clock::Clock;
 use rialto::exchange::act::{Deed, Limit, Operator, Why};
 use rialto::exchange::event::Shown;
-use rialto::types::{money_text, parse_hex};
+use rialto::store::DayView;
+use rialto::types::{MatchNumber, Symbol, money_text, parse_hex};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -80,7 +81,14 @@ pub async fn prepare(
         desk.guard.check_pass(&headers, desk.clock.now())?;
     }
     let relay = Relay::of(&desk.exchange).map_err(problem)?;
-    let (topic, prepared) = match (wish.deed.take().map(deeds::read), wish.sessions) {
+    let (fields, reader) = (wish.deed.take(), desk.clone());
+    let read = move || {
+        fields.map(|fields| deeds::read(fields, &|symbol, number| bust(&reader, symbol, number)))
+    };
+    let deed = tokio::task::spawn_blocking(read).await.map_err(|_| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "failed", "the service has failed")
+    })?;
+    let (topic, prepared) = match (deed, wish.sessions) {
         (None, false) => (Topic::SignIn, relay.prepare(operator, None)),
         (None, true) => (Topic::Sessions, relay.prepare_page(operator, None, wish.cursor)),
         (Some(_), true) => return Err(Problem::bad_request("give deed or sessions, not both")),
@@ -99,6 +107,24 @@ pub async fn prepare(
     }
     tickets.push_back((ticket, topic, prepared));
     Ok(Json(answer))
+}
+
+/// The deed that busts a match. It must be one of `symbol`, which guards against a mistyped number. Reads the event log.
+fn bust(desk: &Desk, symbol: Symbol, number: MatchNumber) -> Result<Deed, String> {
+    let known = desk.live.read(|records| (records.day().clone(), records.roster().clone()));
+    let (name, roster) = known.ok_or("the service has not read the day yet")?;
+    let day = Relay::of(&desk.exchange).and_then(|relay| relay.day()).map_err(|e| e.to_string())?;
+    let view = DayView::open(&desk.exchange.data.join(&*name)).map_err(|e| e.to_string())?;
+    let found = Match::find(&view, day, number).map_err(|e| e.to_string())?;
+    if roster.locate(symbol) != Some(found.sides[0].1.locate) {
+        return Err(format!("match {} is not a match in {symbol}", number.0));
+    }
+    let [buyer, seller] = found.sides.map(|(session, report)| {
+        let account = roster.accounts.get(usize::from(report.account.0))?;
+        Some((account.name, roster.sessions.get(usize::from(session.0))?.spec.user))
+    });
+    let (buyer, seller) = buyer.zip(seller).ok_or("the service has not read this match yet")?;
+    Ok(found.bust(symbol, [buyer, seller]))
 }
 
 impl Wish {
@@ -177,6 +203,7 @@ fn ask(
                     Sweep::Canceled(count) => Some(count),
                     _ => None,
                 },
+                "sequel": answer.sequel.text(),
                 "is_canceling": answer.sweep == Sweep::Running,
                 "key": answer.key.map(|masked| json!({"masked": hex(&masked), "mask_of": hex(&request.key_mask)})),
             })

@@ -3,6 +3,7 @@
 
 use super::trends::Trends;
 use crate::follow::Live;
+use crate::records::market::Call;
 use crate::records::{MarketState, Records};
 use crate::values::{Money, Time};
 use rialto::broker::reject_text;
@@ -102,8 +103,10 @@ struct Day {
     market: MarketState,
     unserved_ns: Option<u64>,
     roster: Arc<Roster>,
-    /// By locate - 1: ITCH state, last price, volume.
-    symbols: Vec<(u8, Option<Price>, u64)>,
+    /// By locate - 1: ITCH state, last price, volume, call.
+    symbols: Vec<(u8, Option<Price>, u64, Option<Call>)>,
+    /// The level of the breaker that halts the market, unless an operator has halted it too.
+    breaker: Option<u8>,
     /// By slot.
     logged_in: Vec<bool>,
     open_orders: Vec<u32>,
@@ -123,8 +126,10 @@ impl Day {
             roster: records.roster().clone(),
             symbols: symbols
                 .iter()
-                .map(|s| (s.state, s.statistics.last, s.statistics.volume))
+                .map(|s| (s.state, s.statistics.last, s.statistics.volume, s.auctions.call))
                 .collect(),
+            breaker: (records.market.halt.is_some() && records.roster().halt.is_none())
+                .then_some(records.market.breaker_level),
             logged_in: tally.logged_in().to_vec(),
             open_orders: records.market.open_orders().to_vec(),
             acts_total: journal.records().len(),
@@ -144,6 +149,7 @@ impl Day {
                 MarketState::Halted => "halted",
                 MarketState::Call => "call",
             },
+            "breaker": self.breaker,
             "unserved_ms": self.unserved_ns.map(|ns| ns / 1_000_000),
             "orders_per_second": all.map(|[orders, _]| orders),
             "rejected": all.map(|[_, rejects]| rejects),
@@ -215,7 +221,7 @@ impl Day {
 
     fn symbols(&self) -> Value {
         let rows = self.roster.symbols.iter().zip(&self.symbols).map(
-            |(listing, &(state, last, volume))| {
+            |(listing, &(state, last, volume, call))| {
                 let next_day =
                     CorporateAction::waiting(listing.spec.symbol, listing.split, listing.dividend);
                 let price = last.or(Some(listing.reference)).filter(|price| price.0 > 0);
@@ -224,12 +230,15 @@ impl Day {
                     "state": match state {
                         b'H' => "halted",
                         b'P' => "cancels only",
+                        b'Q' if call.is_some_and(|call| call.collars.is_some()) => "pause",
+                        b'Q' => "call",
                         _ if self.market == MarketState::Closed => "closed",
                         _ => "trading",
                     },
                     "halted": listing.halt.is_some(),
                     "last": last.map(Money::from),
                     "volume": volume,
+                    "call": call.map(|call| json!({"price": call.price.map(Money::from), "volume": call.paired})),
                     "price_min": Money::from(listing.spec.price_min),
                     "price_max": Money::from(listing.spec.price_max),
                     "next_day": next_day.text().unwrap_or_default(),

@@ -1,9 +1,9 @@
 //! Sends acts, and says what became of them: as sentences, or as one JSON object.
 
 use super::{Console, notes};
-use crate::cli::text::{counted, say, with_causes};
+use crate::cli::text::{counted, money, say, with_causes};
 use crate::cli::voice::complain;
-use rialto::admin::{self, Answer, Sweep};
+use rialto::admin::{self, Answer, Sequel, Sweep};
 use rialto::exchange::act::{Deed, Outcome, Record};
 use rialto::types::{Alpha, Nanos};
 use serde_json::{Value, json};
@@ -108,6 +108,7 @@ fn sentences(answer: &Answer) -> String {
             text += "\nThe number of canceled orders is not known. `rialto admin limit` shows how many are open."
         }
     }
+    text.extend(answer.sequel.text().map(|sentence| format!("\n{sentence}")));
     match (answer.key, deed, acted.outcome()) {
         (Some(key), ..) => {
             text += &format!("\nThe session's key is shown only this once:\n{}", hex(&key))
@@ -127,6 +128,21 @@ fn answer_json(answer: &Answer) -> Value {
         Sweep::None => {}
         Sweep::Canceled(count) => object["canceled"] = count.into(),
         Sweep::Running | Sweep::Unknown => object["canceled"] = Value::Null,
+    }
+    match answer.sequel {
+        Sequel::None => {}
+        Sequel::Auction { price, volume } => {
+            let price = (volume > 0).then(|| money(price.0.into()));
+            object["auction"] = json!({ "price": price, "volume": volume });
+        }
+        Sequel::Lacks { account, symbol, amount } => {
+            let amount = if symbol.is_blank() { money(amount) } else { amount.to_string() };
+            object["lacks"] =
+                json!({ "account": account.text(), "symbol": name(symbol), "amount": amount });
+        }
+        Sequel::Awaited | Sequel::Unknown => {
+            object[if answer.record.is_done() { "auction" } else { "lacks" }] = Value::Null;
+        }
     }
     if let Some(key) = answer.key {
         object["key"] = hex(&key).into();

@@ -1,20 +1,35 @@
 //! Commands -> deeds. Checks the form of names and values; the exchange checks everything else.
 
+use super::Console;
 use super::verbs::{Act, Add, Flags, Scope, Transfer};
+use crate::cli::practice;
 use anyhow::{Context, anyhow};
+use rialto::admin::Match;
 use rialto::config::{self, Addition, Fault, Table, Value, parse_money};
-use rialto::exchange::act::{Deed, Target, TransferId};
+use rialto::exchange::act::{Deed, Refusal, Target, TransferId};
+use rialto::store::{DayView, files, newest_days};
 use rialto::types::*;
 use serde::Serialize;
+use std::path::Path;
 
-/// The deed of a command. `id` is that of the act.
-pub fn of(act: &Act, id: u64) -> anyhow::Result<Deed> {
+/// The deed of a command. Only a bust asks the port, and reads the configuration at `config`.
+pub fn of(act: &Act, console: &mut Console, config: &Path) -> anyhow::Result<Deed> {
+    let id = console.id;
     Ok(match act {
         Act::Halt { scope, code } => {
             let code = code.as_deref().map_or(Ok(Alpha::BLANK), |code| name("--code", code))?;
             Deed::Halt { target: scope.target()?, code }
         }
         Act::Resume(scope) => Deed::Resume { target: scope.target()? },
+        Act::Call { symbol } => Deed::Call { symbol: name("symbol", symbol)? },
+        Act::Uncross { symbol } => Deed::Uncross { symbol: name("symbol", symbol)? },
+        Act::Breaker { level } => {
+            let read = level.parse().ok().filter(|level| (1..=3).contains(level));
+            Deed::Breaker {
+                level: read.with_context(|| format!("level {level:?}: must be 1, 2 or 3"))?,
+            }
+        }
+        Act::Bust { number } => bust(number, console, config)?,
         Act::Add(add) => addition(add)?,
         Act::Verify { account, undo } => {
             Deed::Verify { account: name("account", account)?, verified: !undo }
@@ -53,6 +68,22 @@ pub fn of(act: &Act, id: u64) -> anyhow::Result<Deed> {
         Act::Approve { id } => Deed::Approve { request: request(id)? },
         Act::Decline { id } => Deed::Decline { request: request(id)? },
     })
+}
+
+fn bust(number: &str, console: &mut Console, config: &Path) -> anyhow::Result<Deed> {
+    let read = number.parse().ok().map(MatchNumber);
+    let number =
+        read.with_context(|| format!("match {number:?}: must be a match number such as 17"))?;
+    let venue = console.client.venue()?;
+    // Before the logs are read: the answer must not tell a member which matches exist.
+    if !venue.member.is_blank() {
+        return Err(rialto::admin::Error::Refused(Refusal::NotAllowed).into());
+    }
+    let needs = "a bust reads the day's logs: use a host of the venue with --config, or the operator's page";
+    let data = practice::load(config).context(needs)?.data;
+    let day = newest_days(&*files(), &data).context(needs)?.0.context(needs)?;
+    let view = DayView::open(&day.dir).context(needs)?;
+    Ok(console.client.bust_of(&Match::find(&view, venue.day, number)?)?)
 }
 
 /// A name that fits its field. `what` says in the error which one.

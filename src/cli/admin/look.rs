@@ -23,7 +23,7 @@ const HALTS: &[&str] = &["time", "by", "deed", "why"];
 const SESSIONS: &[&str] =
     &["user", "firm", "account", "state", "address", "since", "heard", "rate"];
 const SYMBOLS: &[&str] =
-    &["symbol", "halted", "price_min", "price_max", "reference", "lot", "next_day"];
+    &["symbol", "state", "price_min", "price_max", "reference", "lot", "next_day"];
 const FIRMS: &[&str] = &["firm", "blocked_by_venue", "blocked_by_itself", "self_match"];
 const ACCOUNTS: &[&str] = &["account", "firm", "verified", "verified_by", "verified_at"];
 
@@ -53,7 +53,11 @@ pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
         Look::Requests => form.print("requests", REQUESTS, client.requests()?, Form::act),
         Look::Who => form.print("sessions", SESSIONS, client.sessions()?, Form::session),
         Look::List { what } => match what {
-            Listed::Halts => form.print("halts", HALTS, client.halts()?, Form::act),
+            Listed::Halts => {
+                let acts = client.halts()?.into_iter().map(|record| form.act(record));
+                let rows = acts.chain(interruptions(&client.symbols()?)).collect();
+                form.print("halts", HALTS, rows, |_, row| row)
+            }
             Listed::Symbols => form.print("symbols", SYMBOLS, client.symbols()?, Form::symbol),
             Listed::Firms => form.print("firms", FIRMS, client.firms()?, Form::firm),
             Listed::Accounts => form.print("accounts", ACCOUNTS, client.accounts()?, Form::account),
@@ -86,6 +90,29 @@ pub fn stored_history(
     records.drain(..records.len().saturating_sub(last.unwrap_or(usize::MAX)));
     form.print("acts", ACTS, records, Form::act);
     Ok(ExitCode::SUCCESS)
+}
+
+/// Rows for `list halts` that have no record: a breaker's halt, then pauses and calls.
+fn interruptions(symbols: &[SymbolRow]) -> impl Iterator<Item = Value> {
+    let breaker = symbols.iter().find(|row| row.breaker > 0).map(|row| {
+        let deed = format!("The market is halted at breaker level {}", row.breaker);
+        json!({ "state": "breaker", "breaker": row.breaker, "deed": deed })
+    });
+    breaker.into_iter().chain(symbols.iter().filter(|row| row.call != 0).map(|row| {
+        let cause = if row.call == b'P' { " after a pause by its band" } else { "" };
+        let deed = format!("{} is in a call{cause}", row.symbol);
+        json!({ "state": state(row), "symbol": row.symbol.text(), "deed": deed })
+    }))
+}
+
+fn state(row: &SymbolRow) -> &'static str {
+    match row.call {
+        _ if row.breaker > 0 => "breaker",
+        _ if row.halted => "halted",
+        b'P' => "pause",
+        b'Q' => "call",
+        _ => "normal",
+    }
 }
 
 impl Form {
@@ -152,6 +179,7 @@ impl Form {
     fn symbol(self, row: SymbolRow) -> Value {
         json!({
             "symbol": row.symbol.text(),
+            "state": state(&row),
             "halted": row.halted,
             "price_min": money(row.price_min.0.into()),
             "price_max": money(row.price_max.0.into()),

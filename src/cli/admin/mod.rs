@@ -24,7 +24,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use verbs::Verb;
 
-/// Changes a running venue: halts, members, cash and shares, limits, keys
+/// Changes a running venue: halts, calls, busts, members, cash and shares, limits, keys
 ///
 /// Each act is a command in the log, with the operator's name, the time and the reason. If the venue
 /// asks for two people, an act that moves money or cannot be undone waits until another operator
@@ -33,6 +33,9 @@ use verbs::Verb;
 #[command(after_help = "Examples:
   rialto admin halt ALPH --why \"news pending\"
   rialto admin resume ALPH
+  rialto admin call ALPH
+  rialto admin uncross ALPH
+  rialto admin bust 17 --why \"wrong price\"
   rialto admin add symbol NEWC
   rialto admin deposit B001 --shares 100 --symbol NEWC
   rialto admin block ALFA --cancel
@@ -118,7 +121,7 @@ fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
         Verb::Limit(arguments) => limit::run(&arguments, &mut Console::open(common)?),
         Verb::Act(act) => {
             let mut console = Console::open(common)?;
-            let deed = deeds::of(&act, console.id)?;
+            let deed = deeds::of(&act, &mut console, &common.config)?;
             answer::perform(&mut console, &[deed])
         }
     }

@@ -21,7 +21,9 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
         }
         (Deed::Resume { .. }, Outcome::Done | Outcome::Refused(Refusal::NotHalted)) => {
             let venue = client.venue()?;
-            let causes = [(venue.closed, "closed for today"), (venue.market_halted, "halted")];
+            let breaker = client.symbols()?.iter().any(|row| row.breaker > 0);
+            let causes =
+                [(venue.closed, "closed for today"), (venue.market_halted || breaker, "halted")];
             let cause = causes.into_iter().find(|cause| cause.0);
             Vec::from_iter(cause.map(|(_, is)| format!("Orders are rejected: the market is {is}.")))
         }

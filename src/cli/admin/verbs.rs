@@ -27,8 +27,30 @@ pub enum Act {
         #[arg(long)]
         code: Option<String>,
     },
-    /// Ends the halt of a symbol, or of the whole market
+    /// Ends the halt of a symbol, or of the whole market; also that of a breaker
     Resume(Scope),
+    /// Begins a call: the symbol collects orders and matches none until `uncross`
+    Call {
+        /// The symbol
+        symbol: String,
+    },
+    /// Ends a symbol's call with its auction, and prints price and volume
+    Uncross {
+        /// The symbol
+        symbol: String,
+    },
+    /// Halts the market as if its index had fallen to a level of the breakers
+    Breaker {
+        /// 1 or 2: for breakers.halt_seconds. 3: for the rest of the day. `resume --market` ends each
+        #[arg(allow_negative_numbers = true)]
+        level: String,
+    },
+    /// Takes a match of today back: shares, cash and fees. Reads the logs on this host
+    Bust {
+        /// The match number, as reports and the feed have it
+        #[arg(value_name = "MATCH", allow_negative_numbers = true)]
+        number: String,
+    },
     /// Adds a firm, an account, a session or a symbol; options are the keys of the configuration
     #[command(subcommand)]
     Add(Box<Add>),
@@ -115,7 +137,7 @@ pub enum Look {
     },
     /// Lists the sessions: who is logged in, from where, since when
     Who,
-    /// Lists symbols, firms, accounts or halts, as acts have left them
+    /// Lists symbols, firms, accounts, or halts and calls, as they are now
     List {
         /// What to list
         #[arg(value_enum)]

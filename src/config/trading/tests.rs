@@ -29,7 +29,8 @@ auction = "0.001"
 
 /// The example with these hours and keys of `[auctions]`, a reference price for ALPH, and more tables.
 fn text(hours: &str, auctions: &str, tables: &str) -> String {
-    let text = EXAMPLE.must_replace("open = \"immediate\"", hours);
+    let text =
+        EXAMPLE.must_replace("open = \"immediate\"", hours).must_replace("\n[breakers]\n", "\n");
     let text = text.must_replace("\n[auctions]\n", &format!("\n[auctions]\n{auctions}\n"));
     text.must_replace("name = \"ALPH\"", "name = \"ALPH\"\nreference = 10") + tables
 }
@@ -44,7 +45,8 @@ fn the_example_offers_every_order_type_and_a_file_without_the_tables_nothing() {
     assert_eq!([rules.icebergs, rules.hidden, rules.stops, rules.good_till], [true; 4]);
     assert_eq!((rules.lasting.date, rules.lasting.days), (20_000, 90));
     assert_eq!(rules.auctions.unwrap().reopening_seconds, 0);
-    assert!(rules.fees.is_none() && rules.breakers.is_none() && !rules.pauses.any());
+    assert!(rules.fees.is_none() && !rules.pauses.any());
+    assert_eq!(rules.breakers.unwrap().weights, []);
     let (from, to) = (EXAMPLE.find("[orders]").unwrap(), EXAMPLE.find("[admin]").unwrap());
     let plain = format!("{}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
     assert!(!config(&plain).genesis_of(20_000, Nanos(0), b'A', 1).trading.any());

@@ -68,7 +68,7 @@ impl CorporateAction {
         is_outside.then(|| {
             format!(
                 "{symbol} ({text}) gets the reference price {next}, but can trade only from {lowest} to {highest}. \
-                 Change its price_min or price_max in the configuration before that day begins"
+                 Change its price_min or price_max before that day begins"
             )
         })
     }

@@ -121,6 +121,9 @@ impl Naive {
 
     pub(super) fn say_breaker_levels(&mut self) {
         let Some(breakers) = &self.genesis.trading.breakers else { return };
+        if breakers.weights.is_empty() {
+            return;
+        }
         let value = |percent| INDEX_FIRST * u64::from(WHOLE - percent) / u64::from(WHOLE);
         let [first, second, third] = breakers.percents.map(value);
         self.say(BreakerLevels { first, second, third });

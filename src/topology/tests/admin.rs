@@ -3,9 +3,10 @@
 use super::cluster::Cluster;
 use super::*;
 use crate::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
-use crate::admin::{Answer, Client, Denial, Error, Sweep, Transport};
+use crate::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
 use crate::exchange::act::{Bounds, Deed, Limit, Outcome, Refusal, Target, Why};
 use crate::exchange::command::Phase;
+use crate::exchange::event::EventBody;
 use crate::net::Port;
 use crate::random::SplitMix64;
 use crate::testing::MustReplace;
@@ -263,6 +264,40 @@ fn a_mass_cancel_is_answered_with_its_count() {
     assert_eq!(b.act(ANNA, 1, halt()).sweep, Sweep::None);
     b.restart();
     assert_eq!(b.act(RISK, 1, cancel).sweep, Sweep::Unknown);
+}
+
+#[test]
+fn a_match_is_found_in_every_segment() {
+    const MATCHES: u64 = 5_000;
+    let b = Bench::started();
+    for _ in 0..MATCHES / 100 {
+        let mut world = b.world();
+        world.rest_orders(100);
+        let buy = NewOrder::limit(Side::Buy, name("ALPH"), Quantity(1_000), Price(11_0000));
+        world.firms[1].broker.enter(&buy).unwrap();
+        world.run(MS);
+    }
+    let (view, day) = (b.world().view(), b.client(ANNA).venue().unwrap().day);
+    let log = view.log(LogIndex::Event);
+    // Both ends of each segment: the reports of a match may be in two.
+    let (mut events, mut ends) = (log.reader().unwrap(), std::collections::BTreeMap::new());
+    while let Some(record) = events.next().unwrap() {
+        if let EventBody::Executed(e) = Event::decode(record.kind, record.payload).unwrap().body {
+            let segment = record.position / log.options().segment_bytes;
+            ends.entry(segment).or_insert([e.match_number; 2])[1] = e.match_number;
+        }
+    }
+    assert!(ends.len() >= 3, "{ends:?}");
+    for number in ends.into_values().flatten() {
+        let deed = b.client(ANNA).bust_of(&Match::find(&view, day, number).unwrap()).unwrap();
+        let Deed::Bust { number: found, buyer, seller, .. } = deed else { panic!("{deed}") };
+        assert_eq!((found, buyer.user, seller.user), (number, name("BRVO01"), name("ALFA01")));
+        assert_eq!([buyer.urn.0, seller.urn.0].map(u64::from), [number.0.div_ceil(100), number.0]);
+    }
+    for number in [0, MATCHES + 1].map(MatchNumber) {
+        assert!(matches!(Match::find(&view, day, number), Err(NoMatch::Unknown(_))));
+    }
+    assert!(matches!(Match::find(&view, !day, MatchNumber(1)), Err(NoMatch::OtherDay)));
 }
 
 #[test]

@@ -213,7 +213,7 @@ fn a_day_that_offers_nothing_still_reports_the_end_of_each_order() {
 
 #[test]
 fn calls_and_breakers_end_with_the_day_and_changed_tables_are_named() {
-    let text = text() + "[breakers]\nuntil = \"15:25\"";
+    let text = text().must_replace("\n[breakers]\n", "\n[breakers]\nuntil = \"15:25\"\n");
     let genesis = config(&text).genesis_of(DATE, Nanos(0), b'A', 1);
     let mut day = Day::of(&genesis);
     day.apply(&Command::Phase(Phase::Open));
