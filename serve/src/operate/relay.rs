@@ -5,7 +5,7 @@ use super::guard::hex;
 use super::state::{named, record};
 use super::{Desk, deeds, locked};
 use crate::http::Problem;
-use crate::values::Time;
+use crate::values::{Money, Time};
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
@@ -15,7 +15,7 @@ use rialto::clock::Clock;
 use rialto::exchange::act::{Deed, Limit, Operator, Why};
 use rialto::exchange::event::Shown;
 use rialto::store::DayView;
-use rialto::types::{MatchNumber, Symbol, money_text, parse_hex};
+use rialto::types::{MatchNumber, Symbol, parse_hex};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -220,8 +220,9 @@ fn session(row: &SessionRow) -> Option<Value> {
 fn limit(shown: &Shown) -> Option<Value> {
     if shown.limit == Shown::BALANCE {
         let symbol = named(shown.symbol);
-        let text =
-            |units: u64| if symbol.is_some() { units.to_string() } else { money_text(units) };
+        let text = |units: u64| {
+            if symbol.is_some() { json!(units.to_string()) } else { json!(Money(units)) }
+        };
         let asset = symbol.as_deref().unwrap_or("cash");
         return Some(json!({"asset": asset, "free": text(shown.venue), "held": text(shown.used)}));
     }
