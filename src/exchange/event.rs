@@ -676,6 +676,13 @@ pub trait EventSink {
     fn emit(&mut self, time: Nanos, event: &Event);
 }
 
+impl EventSink for &mut dyn EventSink {
+    #[inline(always)]
+    fn emit(&mut self, time: Nanos, event: &Event) {
+        (**self).emit(time, event);
+    }
+}
+
 impl EventSink for Vec<Event> {
     fn emit(&mut self, _time: Nanos, event: &Event) {
         self.push(*event);

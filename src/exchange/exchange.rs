@@ -137,6 +137,10 @@ impl Exchange {
         self.numbers.begin(seq, time);
         match command {
             Command::Message(head, body) => self.apply_message(head, body, sink),
+            Command::MessageFrom(head, body, _) => {
+                self.apply_other(command, sink);
+                self.apply_message(head, body, sink);
+            }
             _ => self.apply_other(command, sink),
         }
     }
@@ -151,15 +155,15 @@ impl Exchange {
         }
     }
 
-    /// Every command but `Command::Message`.
+    /// Every command but a message, and the origin of one. Not generic: all of this is compiled once, not for each sink.
     #[inline(never)]
-    fn apply_other(&mut self, command: &Command<'_>, sink: &mut impl EventSink) {
+    fn apply_other(&mut self, command: &Command<'_>, mut sink: &mut dyn EventSink) {
+        let sink = &mut sink;
         let Exchange { state, sessions, numbers, genesis, genesis_read, rules, .. } = self;
         let mut out = Output { sessions, numbers, sink, rules: *rules, received: Nanos(0) };
         match (state.market.day, command) {
             (Day::Running, Command::MessageFrom(head, body, origin)) => {
                 note_origin(&mut out, head, body, origin);
-                self.apply_message(head, body, sink);
             }
             (Day::Running, Command::Tick) => {
                 let is_new_second = say_second(state, &mut out);

@@ -102,7 +102,8 @@ impl<S: EventSink> Output<'_, S> {
         MatchNumber(self.numbers.matches)
     }
 
-    #[inline(always)]
+    // Only the optimiser reduces this to the one kind of event. Without it each copy has all kinds: some 200 KB.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn emit(
         &mut self,
         session: SessionSlot,

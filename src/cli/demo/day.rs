@@ -62,7 +62,7 @@ account = "FEES"
 unit = "share"
 
 [[fees.schedule]]
-name = "standard"
+name = "STANDARD"
 remove = "0.003"
 add = "-0.002"
 add_large = "-0.0025"
