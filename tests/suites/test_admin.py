@@ -525,20 +525,20 @@ def test_calls_and_a_breaker_outlast_a_restart_and_a_bust_needs_two():
         until(
             "the page has the calls", lambda: [s["state"] for s in page.state().get("symbols", [])] == ["call", "pause"]
         )
-        assert desk.act("uncross ALPH")["auction"] == {"price": "11.0000", "volume": 10}
+        assert desk.act("uncross ALPH")["auction"] == {"price": "11.00", "volume": 10}
         request = page.act("wrong price", act="bust", symbol="ALPH", match="2")["record"]
         assert "is not a match in BETA" in str(page.relay(deed={"act": "bust", "symbol": "BETA", "match": "2"}))
         desk.agreed("withdraw B001 --cash 10200.00")
         lacks = desk.act(f"approve {request['number']}", "refused")["lacks"]
-        assert lacks == {"account": "B001", "symbol": None, "amount": "100.0000"}
+        assert lacks == {"account": "B001", "symbol": None, "amount": "100.00"}
         desk.agreed("deposit B001 --cash 100.00")
         again = desk.look("bust", 2)
         assert (again["outcome"], again["deed"]) == ("requested", request["deed"])
         assert page.act("", act="approve", request=str(again["number"]))["record"]["outcome"] == "done"
-        assert [row["free"] for row in desk.look("limit", "B001")["balances"]] == ["0.0000", "90"]
+        assert [row["free"] for row in desk.look("limit", "B001")["balances"]] == ["0.00", "90"]
         desk.act("breaker 3")
         shows("breaker", "breaker")
-        assert page.state()["breaker"] == 3
+        until("the page has the breaker", lambda: page.state()["breaker"] == 3)
 
 
 def test_other_orders_are_answered_during_a_mass_cancel():
