@@ -173,8 +173,9 @@ fn kinds_of_orders_by_hand() {
         free_port(),
         "07".repeat(32)
     );
-    let text =
-        std::fs::read_to_string(&file).unwrap().must_replace("cash =", "shares = 500\ncash =");
+    let text = std::fs::read_to_string(&file)
+        .unwrap()
+        .must_replace("cash = \"1000", "shares = 500\ncash = \"5000");
     std::fs::write(&file, text + &more).unwrap();
     let (venue, _) = Program::serve(dir);
     let check = |rows: &[(&str, i32, &str)]| {
@@ -219,7 +220,10 @@ fn kinds_of_orders_by_hand() {
     };
     let symbol = Alpha::new("ALPH").unwrap();
     act(Deed::Call { symbol });
-    check(&[("buy ALPH 1 market --tif ioc", 3, "the symbol is in a call")]);
+    check(&[
+        ("buy ALPH 1 market --tif ioc", 3, "the symbol is in a call"),
+        ("buy ALPH 3 market", 3, "the highest price of the symbol's band"),
+    ]);
     let follow = ["order", "buy", "ALPH", "2", "market", "--follow"];
     let (mut buyer, first) = Program::start(&mut rialto(dir, &follow), "");
     assert!(

@@ -4,7 +4,7 @@
 //! narrow the cause down.
 
 use super::list::running_day;
-use rialto::broker::{FullWords, KindWords, RejectWords, Words, cancel_cause};
+use rialto::broker::{FullWords, KindWords, RejectWords, Words, cancel_cause, reject_text};
 use rialto::config::Config;
 use rialto::exchange::event::{Barred, Event, EventBody, EventHead};
 use rialto::gateway::write_report;
@@ -85,6 +85,7 @@ impl Details {
         const OTHER: u16 = RejectReason::Other as u16;
         const QUANTITY: u16 = RejectReason::Quantity as u16;
         const PRICE: u16 = RejectReason::Price as u16;
+        const FUNDS: u16 = RejectReason::AggregateExposure as u16;
         const CROSS: u16 = RejectCode::CROSS.0;
         if let Some(EventBody::Rejected(m)) = self.event
             && let Some(barred) = Barred::from_byte(m.barred)
@@ -104,6 +105,10 @@ impl Details {
         let usual = match reason {
             OTHER if !kinds.is_empty() => format!("this venue does not offer {kinds}"),
             CROSS if cross.is_some() => "this venue has no auctions".into(),
+            FUNDS if cross.is_some() => format!(
+                "{}. A market buy for an auction needs the cash for the highest price of the symbol's band; with a limit it needs less",
+                reject_text(reason)
+            ),
             _ => RejectWords(reason).to_string(),
         };
         let barred = match reason {

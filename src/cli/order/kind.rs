@@ -103,7 +103,7 @@ impl Session {
                 let Some(seconds) = seconds_until(time, now) else {
                     let now = &time_of_day(now)[..8];
                     eprintln!(
-                        "rialto: --good-till must be within the next 24 hours; the venue's time is {now}"
+                        "rialto: --good-till: this time has passed, or is 24 hours away; the venue's time is {now}"
                     );
                     return Ok(WRONG.into());
                 };
