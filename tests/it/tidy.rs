@@ -218,6 +218,7 @@ const SERVICES: &[&str] = &[
 const SHARED_RULES: &[&str] = &[
     "host::aside",
     "publisher::Heartbeat",
+    "publisher::feed",
     "retransmitter::Admission",
     "retransmitter::Budget",
     "retransmitter::Rate",

@@ -4,11 +4,16 @@
 //! its arena slot, the low half of its reference: the exchange reuses slots, so the table is as long as its own. Must
 //! not know who asks.
 
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::event::Event;
 use rialto::exchange::genesis::Genesis;
+use rialto::publisher::feed;
 use rialto::types::*;
-use rialto::wire::itch::{Directory, Prefix, System, TIMESTAMP_LIMIT, TradingAction};
+use rialto::wire::itch::{AnyMessage, Directory, Message, Notice, Prefix, System, TradingAction};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// More than an order has.
+const ALL: Quantity = Quantity(u32::MAX);
 
 /// One open order. 32 bytes.
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -64,6 +69,8 @@ pub struct Books {
     rows_max: usize,
     /// Number of the feed's next message.
     pub next: u64,
+    /// The last V and W, and the last I and J of each call, by locate and letter.
+    pub notices: BTreeMap<(Locate, u8), Vec<u8>>,
 }
 
 fn slot(order_ref: OrderRef) -> usize {
@@ -82,52 +89,65 @@ impl Books {
             // The exchange's arena has one slot more than orders.
             rows_max: genesis.capacities.orders_max as usize + 1,
             next: 1,
+            notices: BTreeMap::new(),
         }
     }
 
-    /// Applies the next event, O(1). `time`: its record's.
+    /// Applies the next event. O(1) for orders. `time`: its record's.
     pub fn apply(&mut self, time: Nanos, event: &Event) {
-        if event.head.feed == 0 {
-            return;
-        }
+        let Some(message) = feed::message(event, time, self.midnight) else { return };
         self.next = event.head.feed + 1;
-        // As the publisher has them.
-        let tracking = event.head.command.0 as u16;
-        let timestamp = time.since(self.midnight).min(TIMESTAMP_LIMIT - 1);
-        let prefix = |locate| Prefix { locate, tracking, timestamp };
-        match &event.body {
-            EventBody::System(e) => {
-                self.system = Some(System { prefix: prefix(Locate(0)), code: e.code });
-            }
-            EventBody::Directory(e) => {
-                let directory = Directory::common_stock(prefix(e.locate), e.symbol, e.lot);
-                if usize::from(e.locate.0) == self.symbols.len() + 1 {
+        match message {
+            AnyMessage::Message(message) => self.follow(message),
+            AnyMessage::Notice(notice) => self.keep(&notice),
+        }
+    }
+
+    fn follow(&mut self, message: Message) {
+        match message {
+            Message::System(m) => self.system = Some(m),
+            Message::Directory(directory) => {
+                let locate = directory.prefix.locate;
+                if usize::from(locate.0) == self.symbols.len() + 1 {
                     self.symbols.push(None); // an act has added it
                 }
-                if let Some(place) = self.symbol(e.locate) {
+                if let Some(place) = self.symbol(locate) {
                     *place = Some(Stated { directory, action: None });
                 }
             }
-            EventBody::TradingAction(e) => {
-                let (prefix, symbol, state, reason) =
-                    (prefix(e.locate), e.symbol, e.state, e.reason);
-                if let Some(Some(stated)) = self.symbol(e.locate) {
-                    stated.action = Some(TradingAction { prefix, symbol, state, reason });
+            Message::TradingAction(m) => {
+                if let Some(Some(stated)) = self.symbol(m.prefix.locate) {
+                    stated.action = Some(m);
                 }
             }
-            EventBody::Accepted(e) if e.on_book == 1 => {
-                self.add(prefix(e.locate), e.order_ref, e.side, e.price, e.quantity);
-            }
-            EventBody::Rested(e) => {
-                self.add(prefix(e.locate), e.order_ref, e.side, e.price, e.quantity);
-            }
-            EventBody::Executed(e) => self.reduce(e.order_ref, e.quantity),
-            EventBody::Canceled(e) => self.reduce(e.order_ref, e.decrement),
-            EventBody::Replaced(e) => {
-                self.reduce(e.old_ref, Quantity(u32::MAX));
-                if e.on_book == 1 {
-                    self.add(prefix(e.locate), e.order_ref, e.side, e.price, e.quantity);
+            Message::Add(m) => self.add(m.prefix, m.order_ref, m.side, m.price, m.quantity),
+            Message::Executed(m) => _ = self.reduce(m.order_ref, m.quantity),
+            Message::ExecutedAt(m) => _ = self.reduce(m.order_ref, m.quantity),
+            Message::Canceled(m) => _ = self.reduce(m.order_ref, m.quantity),
+            Message::Deleted(m) => _ = self.reduce(m.order_ref, ALL),
+            Message::Replaced(m) => {
+                if let Some(side) = self.reduce(m.old_ref, ALL) {
+                    self.add(m.prefix, m.order_ref, side, m.price, m.quantity);
                 }
+            }
+        }
+    }
+
+    /// The feed does not repeat these, so a joiner needs the last of each.
+    fn keep(&mut self, notice: &Notice) {
+        let locate = notice.prefix().locate;
+        match notice {
+            Notice::Imbalance(_)
+            | Notice::Collars(_)
+            | Notice::BreakerLevels(_)
+            | Notice::BreakerReached(_) => {
+                let mut bytes = vec![0; notice.size()];
+                notice.encode(&mut bytes);
+                self.notices.insert((locate, bytes[0]), bytes);
+            }
+            Notice::CrossTrade(_) => {
+                self.notices.remove(&(locate, b'I'));
+                self.notices.remove(&(locate, b'J'));
             }
             _ => {}
         }
@@ -158,12 +178,10 @@ impl Books {
         self.rows[slot] = Row { order_ref, timestamp, tracking, price, open, locate, side };
     }
 
-    /// Takes shares off an order; without any left it is gone.
-    fn reduce(&mut self, order_ref: OrderRef, by: Quantity) {
-        if let Some(row) = self.rows.get_mut(slot(order_ref))
-            && row.order_ref == order_ref
-        {
-            row.open.0 = row.open.0.saturating_sub(by.0);
-        }
+    /// Takes shares off an order; without any left it is gone. Returns its side, if it is known.
+    fn reduce(&mut self, order_ref: OrderRef, by: Quantity) -> Option<Side> {
+        let row = self.rows.get_mut(slot(order_ref)).filter(|row| row.order_ref == order_ref)?;
+        row.open.0 = row.open.0.saturating_sub(by.0);
+        Some(row.side)
     }
 }

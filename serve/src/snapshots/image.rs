@@ -3,7 +3,7 @@
 use super::books::Books;
 use rialto::types::*;
 use rialto::wire::glimpse::{END_BYTES, EndOfSnapshot};
-use rialto::wire::itch::{Add, MESSAGE_BYTES_MAX, Message};
+use rialto::wire::itch::{ANY_BYTES_MAX, Add, MESSAGE_BYTES_MAX, Message};
 use rialto::wire::soup::{HEADER_BYTES, Packet};
 
 /// Bytes of an order: its message and its packet's header.
@@ -35,8 +35,8 @@ impl Image {
             orders.push((level, row.order_ref, slot as u32));
         }
         orders.sort_unstable();
-        let others = 2 * books.symbols.len() + 2;
-        let room = orders.len() * ORDER_BYTES + others * (MESSAGE_BYTES_MAX + HEADER_BYTES);
+        let others = 2 * books.symbols.len() + books.notices.len() + 2;
+        let room = orders.len() * ORDER_BYTES + others * (ANY_BYTES_MAX + HEADER_BYTES);
         let mut packets = Packets(Vec::with_capacity(room));
         if let Some(system) = books.system {
             packets.push(&Message::System(system));
@@ -63,6 +63,7 @@ impl Image {
                 price: row.price,
             }));
         }
+        books.notices.values().for_each(|notice| packets.push_bytes(notice));
         packets.end(books.session, books.next)
     }
 }
