@@ -4,7 +4,8 @@
 //! those that ended, a last time. Looks at no clock, so the same events always give the same candles.
 
 use crate::records::market::{Candle, Candles, RESOLUTIONS, Resolution, Trade};
-use rialto::types::{Locate, Nanos};
+use rialto::exchange::event::Broken;
+use rialto::types::{Locate, MatchNumber, Nanos};
 use serde::{Deserialize, Serialize};
 
 const SECOND: u64 = 1_000_000_000;
@@ -16,6 +17,8 @@ struct Symbol {
     candles: Candles,
     /// It was not sent as final.
     open: [bool; RESOLUTIONS.len()],
+    /// Its first match.
+    first: [MatchNumber; RESOLUTIONS.len()],
     /// It traded since the last second ended.
     traded: bool,
 }
@@ -53,7 +56,8 @@ impl Bars {
     /// Adds the symbol with the next locate.
     pub fn add_symbol(&mut self, midnight: Nanos) {
         let candles = Candles::new(midnight, |_| 1);
-        self.symbols.push(Symbol { candles, open: Default::default(), traded: false });
+        let first = [MatchNumber(0); RESOLUTIONS.len()];
+        self.symbols.push(Symbol { candles, open: Default::default(), first, traded: false });
     }
 
     /// A command of this time begins. O(1) within a second, O(symbols) when a minute ends.
@@ -105,9 +109,37 @@ impl Bars {
         let index = usize::from(locate.0).checked_sub(1);
         let Some(symbol) = index.and_then(|index| self.symbols.get_mut(index)) else { return };
         symbol.candles.add(trade);
+        for (resolution, first) in Resolution::all().zip(&mut symbol.first) {
+            if let Some(candle) = symbol.candles.of_mut(resolution).last_mut()
+                && candle.trades == 1
+            {
+                // Also if it had matches, and all of them are busted.
+                (*candle, *first) = (Candle::first(candle.start, trade), trade.match_number);
+            }
+        }
         symbol.open = [true; RESOLUTIONS.len()];
         if !std::mem::replace(&mut symbol.traded, true) {
             self.traded.push(locate);
+        }
+    }
+
+    /// Takes a match out of the sums of the candles that have it and are not final. Their prices stay: no trades are kept.
+    pub fn bust(&mut self, broken: &Broken) {
+        let index = usize::from(broken.locate.0).wrapping_sub(1);
+        let Some(symbol) = self.symbols.get_mut(index) else { return };
+        for (at, resolution) in Resolution::all().enumerate() {
+            if let Some(candle) = symbol.candles.of_mut(resolution).last_mut()
+                && symbol.open[at]
+                && symbol.first[at].0 <= broken.match_number.0
+            {
+                let cash = broken.price.times(broken.quantity);
+                candle.trades = candle.trades.saturating_sub(1);
+                candle.volume = candle.volume.saturating_sub(broken.quantity.0.into());
+                candle.turnover.0 = candle.turnover.0.saturating_sub(cash.0);
+            }
+        }
+        if !std::mem::replace(&mut symbol.traded, true) {
+            self.traded.push(broken.locate);
         }
     }
 }

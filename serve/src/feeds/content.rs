@@ -119,10 +119,10 @@ impl Content {
             touched.push(Touched { locate, side, price, before });
             book.change(seq, &change);
         });
-        if let EventBody::Executed(e) = &event.body
-            && e.liquidity == b'A'
-        {
-            bars.add(e.locate, &Trade::new(seq, time, e));
+        match &event.body {
+            EventBody::Executed(e) if e.is_first() => bars.add(e.locate, &Trade::new(seq, time, e)),
+            EventBody::Broken(e) if event.head.feed != 0 => bars.bust(e),
+            _ => {}
         }
     }
 
