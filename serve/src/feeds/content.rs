@@ -119,10 +119,12 @@ impl Content {
             touched.push(Touched { locate, side, price, before });
             book.change(seq, &change);
         });
-        match &event.body {
-            EventBody::Executed(e) if e.is_first() => bars.add(e.locate, &Trade::new(seq, time, e)),
-            EventBody::Broken(e) if event.head.feed != 0 => bars.bust(e),
-            _ => {}
+        if let Some((locate, trade)) = Trade::of(seq, time, event) {
+            bars.add(locate, &trade);
+        } else if let EventBody::Broken(broken) = &event.body
+            && event.head.feed != 0
+        {
+            bars.bust(broken);
         }
     }
 

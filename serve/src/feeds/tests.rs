@@ -154,6 +154,49 @@ fn an_added_symbol_has_levels_and_candles() {
 }
 
 #[test]
+fn with_all_kinds_of_orders_levels_are_those_of_the_exchanges_feed_and_candles_count_once() {
+    let mut day = Day::of_all_kinds(1, Vec::new());
+    end(&mut day);
+    let genesis = day.exchange.genesis();
+    let (mut content, mut client) = (Content::new(genesis), Client::default());
+    let (mut mirror, mut crossed) = (rialto::subscriber::BookMirror::default(), 0);
+    for events in commands(&day.log) {
+        content.command(&events, &mut |level, message: &[u8]| client.take(level, message));
+        for entry in &events {
+            let event = entry.event.as_ref().unwrap();
+            if let Some(said) =
+                rialto::publisher::feed::message(event, entry.time, genesis.midnight)
+            {
+                let mut bytes = vec![0; said.size()];
+                said.encode(&mut bytes);
+                mirror.apply(&bytes, false, &mut ()).unwrap();
+            }
+        }
+        let mut shown = BTreeMap::new();
+        for (locate, of) in mirror.symbols() {
+            for side in [Side::Buy, Side::Sell] {
+                let levels = mirror.levels(locate, side);
+                shown.extend(
+                    levels.map(|l| ((of.symbol, side.index(), l.price), l.quantity as u32)),
+                );
+            }
+        }
+        assert_eq!(client.levels, shown);
+        crossed +=
+            client.quotations.values().filter(|q| q.offer.1.0 > 0 && q.bid.0 >= q.offer.0).count();
+    }
+    let symbols = day.records.market.symbols();
+    assert!(crossed > 0 && symbols.iter().any(|symbol| !symbol.busts.is_empty()));
+    for (symbol, locate) in symbols.iter().zip((1..).map(Locate)) {
+        let (own, all) = (client.finals[&(locate, 0, 0)], &symbol.statistics);
+        assert_eq!(
+            (own.volume, own.trades.into(), own.turnover),
+            (all.volume, all.trades, all.turnover)
+        );
+    }
+}
+
+#[test]
 fn who_joins_late_knows_what_others_know() {
     let mut day = open(6);
     let mut content = Content::new(day.exchange.genesis());

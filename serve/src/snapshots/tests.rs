@@ -82,6 +82,31 @@ fn a_joiner_has_the_books_of_whoever_followed_from_the_start() {
 }
 
 #[test]
+fn a_joiner_gets_crossed_books_and_imbalances_and_nothing_hidden() {
+    let day = Day::of_all_kinds(2, Vec::new());
+    let genesis = day.exchange.genesis();
+    let (mut books, mut all) = (Books::new(genesis), BookMirror::default());
+    let mut in_call = 0;
+    for (index, (_, time, event)) in day.log.iter().enumerate() {
+        books.apply(*time, event);
+        if let Some(message) = message(event, *time, genesis.midnight) {
+            let mut bytes = vec![0; message.size()];
+            message.encode(&mut bytes);
+            all.apply(&bytes, false, &mut ()).unwrap();
+        }
+        if index % 50 == 0 || index + 1 == day.log.len() {
+            let joiner = joined(&Image::new(&books));
+            assert!(joiner.digest() == all.digest() && joiner.symbols().eq(all.symbols()));
+            for (locate, _) in all.symbols() {
+                assert_eq!(joiner.imbalance(locate), all.imbalance(locate));
+                in_call += usize::from(all.imbalance(locate).is_some());
+            }
+        }
+    }
+    assert!(in_call > 0 && all.open_orders() < day.exchange.open_orders() as usize);
+}
+
+#[test]
 fn a_joiner_gets_an_added_symbol_and_a_halt() {
     let mut day = Day::with_acts(1);
     day.act(halt(Target::Symbol(name("NEWC")), "T1"), "");

@@ -145,7 +145,8 @@ impl Candles {
         &self.rings[usize::from(resolution.0)]
     }
 
-    pub(super) fn of_mut(&mut self, resolution: Resolution) -> &mut Ring<Candle> {
+    /// The same, to change them.
+    pub fn of_mut(&mut self, resolution: Resolution) -> &mut Ring<Candle> {
         &mut self.rings[usize::from(resolution.0)]
     }
 
