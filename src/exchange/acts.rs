@@ -116,9 +116,14 @@ fn decide<S: EventSink>(
         second = true;
     }
     let deed = record.deed;
-    // The roster does not know a breaker's halt.
-    if !(deed == Deed::Resume { target: Target::Market } && state.market.breaker.halts) {
-        state.market.roster.judge(&deed)?;
+    match state.market.roster.judge(&deed) {
+        // The roster does not know a breaker's halt.
+        Err(Refusal::NotHalted) if state.market.breaker.halts => {
+            if deed != (Deed::Resume { target: Target::Market }) {
+                return Err(Refusal::MarketHalted);
+            }
+        }
+        verdict => verdict?,
     }
     match journal.earlier_transfer(&deed) {
         Some((true, _)) if planted::is(Bug::TransferTwice) => {}

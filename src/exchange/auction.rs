@@ -4,6 +4,7 @@
 //! come from the book and the sets beside it: O(log prices x log orders), however many orders are crossed. Changes nothing.
 
 use super::aside::{Queue, by_price};
+use super::risk::first_resting;
 use super::state::State;
 use crate::types::*;
 use std::ops::RangeInclusive;
@@ -40,6 +41,12 @@ pub(super) fn first(state: &State, locate: Locate, side: Side, cross: u8) -> Opt
     aside.chain(shown).min_by_key(priority).map(|(slot, _)| slot)
 }
 
+/// True when a shown or hidden bid is not below such an offer.
+fn is_crossed(state: &State, locate: Locate) -> bool {
+    let best = |side| Some(state.books.arena.order(first_resting(state, locate, side)?).level);
+    best(Side::Buy).zip(best(Side::Sell)).is_some_and(|(bid, offer)| bid >= offer)
+}
+
 /// The first of `levels` for which `holds`, which then holds for all higher ones; else the one behind them.
 fn first_where(levels: RangeInclusive<u32>, holds: impl Fn(u32) -> bool) -> u32 {
     let (mut low, mut high) = (*levels.start(), levels.end() + 1);
@@ -60,11 +67,11 @@ pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
     };
     let (demand, supply) = (|level| shares(Side::Buy, level), |level| shares(Side::Sell, level));
     let surplus = |level| i128::from(demand(level)) - i128::from(supply(level));
-    let market = [Side::Buy, Side::Sell].map(|side| {
-        let trees = waiting.iter().filter(|queue| queue.is_market());
-        let all = |&queue| state.aside.queued.shares_to(state.aside.of(locate).of(side, queue), !0);
-        trees.map(all).sum::<u64>()
-    });
+    let markets = |side, level| {
+        let queues = waiting.iter().filter(|queue| queue.is_market());
+        queues.map(|&queue| state.aside.shares_to(locate, side, queue, level)).sum::<u64>()
+    };
+    let market = [markets(Side::Buy, 0), markets(Side::Sell, u32::MAX)];
     let none = Clearing { market, ..Clearing::default() };
     let best = |side| Some(state.books.arena.order(first(state, locate, side, cross)?).level);
     let crossed = best(Side::Sell).zip(best(Side::Buy)).filter(|(offer, bid)| offer <= bid);
@@ -83,10 +90,11 @@ pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
     let low = first_where(low..=high, |level| surplus(level) <= least);
     let high = first_where(low..=high, |level| surplus(level) < -least) - 1;
 
-    let presses = |side: Side| least > 0 && market[side.index()] <= volume;
+    let presses = |side, level| least > 0 && markets(side, level) < shares(side, level);
+    let (floor, ceiling) = (high.min(turn.saturating_sub(1)), low.max(turn));
     let (low, high) = (
-        if presses(Side::Buy) && low < turn { high.min(turn - 1) } else { low },
-        if presses(Side::Sell) && turn <= high { low.max(turn) } else { high },
+        if low < turn && presses(Side::Buy, floor) { floor } else { low },
+        if turn <= high && presses(Side::Sell, ceiling) { ceiling } else { high },
     );
 
     let last = state.market.symbol(locate).last;
@@ -98,10 +106,10 @@ pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
             let distance = |level| book.price(level).0.abs_diff(reference.0);
             if distance(below) < distance(above) { below } else { above }
         }
-        [true, true] => return none,
+        [true, true] if !is_crossed(state, locate) => return none,
         [true, false] => low,
         [false, true] => high,
-        [false, false] => low.midpoint(high),
+        _ => low.midpoint(high),
     };
     Clearing { price: Some(book.price(level)), shares: [demand(level), supply(level)], market }
 }

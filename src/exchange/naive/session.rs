@@ -341,7 +341,9 @@ impl Naive {
 
     /// True when the engine has to issue Continue.
     pub fn continue_wanted(&self) -> bool {
-        let waits = !self.closing.is_empty() || !self.sweeps.is_empty() || self.has_steps();
+        let waits = !self.closing.is_empty()
+            || !self.sweeps.is_empty()
+            || (self.day == Day::Running && self.has_steps());
         self.day == Day::Ending || (waits && self.mode != Mode::Halt)
     }
 

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 8, 4 | time of the last Tick; slot of the last order that a cancel on disconnect or the day's end has passed over |
 //! | 10 | [`Breaker`] |
-//! | 48 per symbol | [`Call`]; the middle of its moving band |
+//! | 52 per symbol | [`Call`]; the middle of its moving band; the reason of its own halt, which a call says again |
 //! | 160 more if it has a band | ten times the sum of prices and the number of matches, the newest part first |
 //! | 4, and 56 for each | the orders that have a kind, by reference: [`Kept`] |
 
@@ -54,10 +54,12 @@ pub(super) fn write(exchange: &Exchange, orders: &[u32], out: &mut Vec<u8>) {
     put(out, state.agenda.ticked);
     put(out, exchange.sessions.passed);
     put(out, state.market.breaker);
-    for (call, window) in state.calls.iter().zip(&state.windows) {
+    for (locate, window) in state.locates().zip(&state.windows) {
+        let call = state.call(locate);
         let volume = if planted::is(Bug::SnapshotForgetsAuction) { 0 } else { call.volume };
         put(out, Call { volume, ..*call });
         put(out, window.middle);
+        put(out, state.market.roster.listing(locate).halt.unwrap_or_default());
         window.parts.as_flattened().iter().filter(|_| window.on).for_each(|&sum| put(out, sum));
     }
     let count = state.locates().map(|locate| state.aside.of(locate).orders).sum::<u32>();
@@ -84,6 +86,8 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<Vec<Kep
         sound &= call.price <= Price::MAX && call.volume < 1 << 62;
         *state.call_mut(locate) = call;
         bands::centre(state, locate, middle);
+        // The table of symbols, which comes later, says if it is halted.
+        state.market.roster.listing_mut(locate).halt = Some(get(bytes)?);
         let window = state.window_mut(locate);
         for sum in window.parts.as_flattened_mut().iter_mut().filter(|_| window.on) {
             *sum = get(bytes)?;
