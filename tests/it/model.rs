@@ -2,26 +2,30 @@
 //! same state hash, and both keep their invariants. Days have any core version.
 //!
 //! Every choice comes from one number. `RIALTO_MODEL_SEED=N` runs that day alone, and
-//! `RIALTO_MODEL_DAYS=N` more days than the usual ones.
+//! `RIALTO_MODEL_DAYS=N` more days than the usual ones. The days with the rules of `trading.md` begin at the seed
+//! `RIALTO_MODEL_FIRST`, or at 0.
 
 mod day;
 mod flow;
 mod pair;
+mod rules;
 mod source;
+mod trading;
 
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use rialto::exchange::act::*;
 use rialto::exchange::command::*;
-use rialto::exchange::genesis::{CORE_VERSION, SessionSpec};
+use rialto::exchange::genesis::{Auctions, CORE_VERSION, SessionSpec, SymbolSpec};
 use rialto::types::*;
 
 use crate::length;
 use day::Kind;
 use flow::Flow;
 use pair::Pair;
-use source::{Bytes, Xorshift};
+use source::{Bytes, Source, Xorshift};
+use trading::MARKET;
 
 /// Core versions of days: half of them have the newest.
 const ANY: &[u16] = &[CORE_VERSION, 2, CORE_VERSION, 1];
@@ -45,17 +49,16 @@ fn run_day(kind: Kind, seed: u64) -> Pair {
 /// The same day with an exchange that restarts from a snapshot after every `every` commands (0 = none).
 fn run_day_restarted(kind: Kind, seed: u64, every: u64) -> Pair {
     let mut source = Xorshift::new(seed);
-    let mut pair = Pair::new(&day::draw(kind, ANY, &mut source));
-    pair.note(format!("RIALTO_MODEL_SEED={seed} cargo test --test it model::{}", kind.test()));
+    let note = format!("RIALTO_MODEL_SEED={seed} cargo test --test it model::{}", kind.test());
+    let mut pair = Pair::with_note(&day::draw(kind, ANY, &mut source), note);
     if every > 0 {
         pair.restart_often(every);
     }
-    play(kind, pair, &mut source)
+    play(kind, Flow::draw(kind, &mut source), pair, &mut source)
 }
 
 /// Draws the commands of a day. Few follow when the market is closed for good.
-fn play(kind: Kind, mut pair: Pair, source: &mut Xorshift) -> Pair {
-    let mut flow = Flow::draw(kind, source);
+fn play(kind: Kind, mut flow: Flow, mut pair: Pair, source: &mut Xorshift) -> Pair {
     let mut left = commands(kind);
     while left > 0 {
         flow.step(&mut pair, source);
@@ -293,13 +296,13 @@ fn run_many(versions: &[u16]) -> BTreeMap<String, u64> {
     for seed in 100.. {
         let mut source = Xorshift::new(seed);
         let kind = KINDS[seed as usize % 7 % 4];
-        let mut pair = Pair::new(&day::draw(kind, versions, &mut source));
-        pair.note(format!("day {seed}, {kind:?}"));
+        let genesis = day::draw(kind, versions, &mut source);
+        let mut pair = Pair::with_note(&genesis, format!("day {seed}, {kind:?}"));
         pair.checks_every = 16;
         if seed % 8 == 7 {
             pair.restart_often(seed % 200 + 20);
         }
-        let pair = play(kind, pair, &mut source);
+        let pair = play(kind, Flow::draw(kind, &mut source), pair, &mut source);
         for (what, count) in pair.seen() {
             *seen.entry(what.clone()).or_default() += count;
         }
@@ -338,12 +341,133 @@ fn days_of_the_new_rules_see_everything() {
     // Looked has the first, and `waiting_has_its_limits` reaches the others.
     let elsewhere = [Refusal::Unreadable, Refusal::TooManyRequests, Refusal::TooManyCancels];
     let refusals = Refusal::ALL.iter().filter(|refusal| !elsewhere.contains(refusal));
+    let refusals = refusals.take_while(|refusal| **refusal != Refusal::NoAuctions);
     let all = (said.split("; ").map(String::from))
         .chain(limits.map(|limit| format!("SetLimit {limit:?}")))
         .chain(refusals.map(|refusal| format!("Refused({refusal:?})")));
     let missing = Vec::from_iter(all.filter(|what| !seen.contains_key(what)));
     // The few days without optimisation do not come to everything.
     assert!(missing.len() as u64 <= length(40, 0), "never said: {missing:?}");
+}
+
+/// Runs a day with a random part of the rules of `trading.md`, and the days to which it leaves orders, three at most.
+/// Each twentieth day has none of the rules, and any core version. Half of the days go through snapshots.
+fn run_trading_days(seed: u64, seen: &mut BTreeMap<String, u64>) -> u64 {
+    let mut source = Xorshift::new(seed);
+    let (kind, has_rules) = (KINDS[seed as usize % 9 % 4], seed % 20 != 19);
+    let mut genesis = day::draw(kind, if has_rules { &[CORE_VERSION] } else { ANY }, &mut source);
+    if has_rules {
+        rules::draw(&mut genesis, &mut source);
+    }
+    let mut commands = 0;
+    for day in 1..=3 {
+        let note =
+            format!("day {day} of RIALTO_MODEL_SEED={seed} cargo test --test it model::days_with");
+        let mut pair = Pair::with_note(&genesis, note);
+        pair.checks_every = if number("RIALTO_MODEL_SEED").is_some() { 1 } else { 16 };
+        if source.once_in(2) {
+            pair.restart_often(20 + source.below(200));
+        }
+        let pair = play(kind, Flow::draw_with_trading(kind, &mut source), pair, &mut source);
+        pair.seen()
+            .iter()
+            .for_each(|(what, count)| *seen.entry(what.clone()).or_default() += count);
+        commands += pair.seq;
+        let carried = pair.naive.lasting();
+        if carried.is_empty() {
+            break;
+        }
+        genesis = rules::next_day(&genesis, carried, &mut source);
+    }
+    commands
+}
+
+/// 5,000,000 commands, or `RIALTO_MODEL_COMMANDS`; far fewer without optimisation.
+#[test]
+fn days_with_auctions_fees_and_all_kinds_of_orders_see_everything() {
+    let (mut seen, mut commands) = (BTreeMap::new(), 0);
+    if let Some(seed) = number("RIALTO_MODEL_SEED") {
+        run_trading_days(seed, &mut seen);
+        return;
+    }
+    let wanted = number("RIALTO_MODEL_COMMANDS").unwrap_or(length(15_000, 5_000_000));
+    for seed in number("RIALTO_MODEL_FIRST").unwrap_or(0).. {
+        commands += run_trading_days(seed, &mut seen);
+        if commands >= wanted {
+            break;
+        }
+    }
+    println!("{commands} commands with the rules of trading.md agree: {seen:#?}");
+    let said = "A with rebate; A with fee; J with rebate; J with fee; R with fee; R with no fee; O with fee; C with fee; \
+        K with fee; Executed later; Crossed O; Crossed H; Crossed C; Crossed C later; Crossed without volume; \
+        Imbalance B; Imbalance S; Imbalance N; Imbalance O; extension 0; extension 1; extension 2; \
+        index at level 1; index at level 2; index at level 3; BreakerLevels; Restated R; Restated T; Restated T later; \
+        Traded A; Traded J; Traded O; Traded C; Traded K; Withdrawn; G in a step; G in a step later; I in a step; \
+        I in a step later; K in a step; T in a step; T in a step later; Canceled by 11; Call; Uncross; Breaker; Bust; \
+        Broken; Lacking cash; Lacking shares; carried; not carried: void; not carried: refused; not carried: unknown; \
+        a call for a carried order; a restart in an auction; Uncrossing 0007; Combination 0024; NoCall 0014; \
+        InCall 0024; Peak 0013; Expiry 000f; StopReached 001d";
+    let refusals = Refusal::ALL.iter().skip_while(|refusal| **refusal != Refusal::NoAuctions);
+    let all = said
+        .split("; ")
+        .map(String::from)
+        .chain(refusals.map(|refusal| format!("Refused({refusal:?})")));
+    let missing = Vec::from_iter(all.filter(|what| !seen.contains_key(what)));
+    // The few days without optimisation do not come to everything.
+    assert!(missing.len() as u64 <= length(25, 0), "never said: {missing:?}");
+}
+
+/// The price of a call with these orders, in a band from 10 to 1,000. Each is side, shares, limit, and the top of the band
+/// when it comes.
+fn auction_price(reference: u64, orders: &[(u8, u32, u64, u64)]) -> Option<u32> {
+    let mut genesis = day::draw(Kind::Ample, &[2], &mut Xorshift::new(1));
+    (genesis.core_version, genesis.tick_ranges, genesis.admin.room.acts) =
+        (CORE_VERSION, Vec::new(), 100);
+    genesis.trading.auctions =
+        Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 });
+    let spec = SymbolSpec {
+        tick: 10,
+        price_min: Price(10),
+        price_max: Price(1_000),
+        ..genesis.symbols[0]
+    };
+    genesis.symbols[0] = spec;
+    let (mut pair, symbol) = (Pair::new(&genesis), spec.symbol);
+    let set =
+        |limit, value| Deed::SetLimit { target: Target::Symbol(symbol), limit, value, own: false };
+    pair.apply(&login(SessionSlot(0), 1, 1));
+    pair.apply(&Command::Phase(Phase::Open));
+    trading::act(&mut pair, 0, set(Limit::Reference, reference));
+    trading::act(&mut pair, 0, Deed::Call { symbol });
+    for &(side, lots, limit, top) in orders {
+        trading::act(&mut pair, 0, set(Limit::PriceMax, top));
+        let cross = if limit == MARKET { b'H' } else { b'N' };
+        let order = Enter { cross, ..trading::day_order(&spec, side, lots, limit) };
+        trading::enter(&mut pair, SessionSlot(0), order, Conditions::NONE);
+    }
+    assert_eq!(pair.naive.open_orders() as usize, orders.len());
+    trading::act(&mut pair, 0, Deed::Uncross { symbol });
+    assert_eq!(pair.naive.calls(), 0);
+    pair.naive.last_price(Locate(1)).map(|price| price.0)
+}
+
+#[test]
+fn market_orders_do_not_leave_a_better_limit_unfilled() {
+    let (buy, sell) = ((b'B', 200, MARKET, 0), (b'S', 100, 500, 0));
+    assert_eq!(auction_price(500, &[buy, sell]), Some(500));
+    assert_eq!(auction_price(500, &[buy, sell, (b'B', 10, 1_000, 0)]), Some(1_000));
+    // This market buy came when the band ended at 400.
+    assert_eq!(
+        auction_price(500, &[(b'B', 200, MARKET, 400), sell, (b'B', 150, 600, 0)]),
+        Some(600)
+    );
+}
+
+#[test]
+fn market_orders_without_a_reference_price_do_not_leave_a_crossed_book() {
+    let (buy, sell) = ((b'B', 100, MARKET, 400), (b'S', 100, MARKET, 400));
+    assert_eq!(auction_price(0, &[buy, sell]), None);
+    assert_eq!(auction_price(0, &[buy, sell, (b'B', 10, 600, 0), (b'S', 10, 600, 0)]), Some(400));
 }
 
 /// As many requests and sweeps wait as may, one more is refused, and all of them come through a snapshot.

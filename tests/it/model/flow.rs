@@ -11,6 +11,7 @@ use rialto::types::*;
 use super::day::Kind;
 use super::pair::Pair;
 use super::source::Source;
+use super::trading::Habits;
 
 /// How often each thing happens; drawn per day, some are left out altogether.
 pub struct Flow {
@@ -22,6 +23,8 @@ pub struct Flow {
     since_views: u32,
     /// Share of the orders with post-only or a prevention, in percent.
     special: u64,
+    /// Of a flow that uses the rules of `trading.md`, whether its day has them or not.
+    trading: Option<Habits>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -81,7 +84,21 @@ impl Flow {
         // Some days end early, and what comes after is to be ignored.
         weights[WHAT.len() - 1] = if source.once_in(8) { 2 } else { 0 };
         let special = source.pick(&[30, 0, 5, 90]);
-        Flow { weights, kind, login_times: vec![0; 16], since_views: 0, special }
+        Flow { weights, kind, login_times: vec![0; 16], since_views: 0, special, trading: None }
+    }
+
+    /// The same, with all that `trading.md` adds.
+    pub fn draw_with_trading(kind: Kind, source: &mut impl Source) -> Flow {
+        let mut flow =
+            Flow { trading: Some(Habits::draw(kind, source)), ..Flow::draw(kind, source) };
+        // On most days little is in the way, so that books fill and orders trade.
+        let calm = source.pick(&[12, 12, 4, 1]);
+        for (weight, (what, _)) in flow.weights.iter_mut().zip(WHAT) {
+            if !matches!(what, What::Enter | What::Replace | What::Cancel | What::EndOfDay) {
+                *weight /= calm;
+            }
+        }
+        flow
     }
 
     /// Draws one command and applies it.
@@ -125,6 +142,9 @@ impl Flow {
         // What is shut comes back soon: little else is seen while it is.
         if !view.bound && source.below(3) < 2 {
             return self.login(pair, source, session, &view);
+        }
+        if self.trading.as_ref().is_some_and(|habits| habits.step(pair, source)) {
+            return;
         }
         match source.below(60) {
             1 => return pair.apply(&Command::Phase(Phase::Open)),
@@ -298,7 +318,7 @@ impl Flow {
         if source.once_in(150) {
             symbol = Alpha(*b"UNKNOWN ");
         }
-        MessageBody::Enter(Enter {
+        let order = Enter {
             urn,
             quantity: Quantity(quantity),
             price,
@@ -314,7 +334,10 @@ impl Flow {
             cross: letter(source, b"NOC"),
             flags,
             zero: [0; 3],
-        })
+        };
+        self.trading
+            .as_ref()
+            .map_or(MessageBody::Enter(order), |habits| habits.shape(pair, source, order))
     }
 
     /// Ends the day, if that has not happened, and compares what is left.
@@ -339,7 +362,7 @@ impl Flow {
         }
         pair.apply(&Command::EndOfDay);
         pair.apply(&Command::Continue);
-        assert_eq!(pair.naive.open_orders(), 0);
+        assert_eq!(pair.naive.open_orders() as usize, pair.naive.lasting().len());
         pair.compare_views();
     }
 }
@@ -491,12 +514,8 @@ fn old_order(
     source: &mut impl Source,
     session: SessionSlot,
 ) -> (Urn, Option<OrderView>) {
-    let locates = (1..=pair.naive.today().symbols.len() as u16).map(Locate);
-    let mine: Vec<OrderView> = locates
-        .flat_map(|locate| [(locate, Side::Buy), (locate, Side::Sell)])
-        .flat_map(|(locate, side)| pair.naive.orders(locate, side))
-        .filter(|o| o.session == session)
-        .collect();
+    let mut mine = pair.naive.open_views();
+    mine.retain(|order| order.session == session);
     if mine.is_empty() || source.below(10) == 9 {
         return (Urn(source.below(50) as u32), None);
     }
@@ -523,12 +542,14 @@ fn replace(
         Some(o) if source.below(4) == 3 => u64::from(o.price.0),
         _ => price(pair, source, locate),
     };
+    let own = order.and_then(|order| pair.letters.get(&order.order_ref));
+    let [tif, display] = own.copied().unwrap_or(*b"0Y");
     MessageBody::Replace(Replace {
         old_urn,
         urn,
         quantity: Quantity(total),
-        tif: source.pick(b"00000003"),
-        display: letter(source, b"YNA"),
+        tif: if source.once_in(8) { b'3' } else { tif },
+        display: letter(source, &[display, b'Y' + b'N' - display, b'A']),
         iso: letter(source, b"NY"),
         zero: 0,
         price,

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
-use rialto::exchange::act::Deed;
+use rialto::exchange::act::{Deed, Party};
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody};
-use rialto::exchange::event::{Barred, Event, EventBody};
+use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::{Exchange, Naive};
 use rialto::types::*;
@@ -21,6 +21,12 @@ pub struct Pair {
     pub checks_every: u64,
     /// Time of the last command.
     pub time: u64,
+    /// Time of the last command that has set the end of an order, a call or a halt.
+    pub timed: u64,
+    /// The bust of each match so far.
+    pub matches: Vec<Deed>,
+    /// Time in force and display of the orders whose replace must not have `0` and `Y`.
+    pub letters: BTreeMap<OrderRef, [u8; 2]>,
     note: String,
     /// Events by what they say.
     seen: BTreeMap<String, u64>,
@@ -43,13 +49,21 @@ struct Restarted {
 impl Pair {
     /// Both after Genesis.
     pub fn new(genesis: &Genesis) -> Pair {
+        Pair::with_note(genesis, String::new())
+    }
+
+    /// The same, with a line that a failure prints: how to see it again.
+    pub fn with_note(genesis: &Genesis, note: String) -> Pair {
         let mut pair = Pair {
             fast: Exchange::new(genesis).expect("a consistent genesis"),
             naive: Naive::new(genesis).expect("a consistent genesis"),
             seq: 0,
             checks_every: 1,
             time: genesis.midnight.0,
-            note: String::new(),
+            timed: 0,
+            matches: Vec::new(),
+            letters: BTreeMap::new(),
+            note,
             seen: BTreeMap::new(),
             fast_events: Vec::new(),
             naive_events: Vec::new(),
@@ -98,11 +112,9 @@ impl Pair {
             .unwrap_or_else(|e| panic!("{e}{}", place()));
         r.exchange.check();
         r.count += 1;
-    }
-
-    /// A line that a failure prints: how to see it again.
-    pub fn note(&mut self, note: String) {
-        self.note = note;
+        if self.naive.is_any_uncrossing() {
+            *self.seen.entry("a restart in an auction".to_string()).or_default() += 1;
+        }
     }
 
     /// Events so far by what they say: kind, and the reason where there is one.
@@ -117,8 +129,7 @@ impl Pair {
 
     /// The same, perhaps as void.
     pub fn apply_as(&mut self, command: &Command<'_>, void: bool) {
-        let is_genesis = matches!(command, Command::Genesis(_));
-        let mut record = vec![0; if is_genesis { 65_536 } else { COMMAND_BYTES_MAX }];
+        let mut record = vec![0; command.size().1.max(COMMAND_BYTES_MAX)];
         let (kind, len) = command.encode(&mut record);
         let command = Command::decode(kind, &record[..len]).expect("what was encoded decodes");
         self.seq += 1;
@@ -139,13 +150,16 @@ impl Pair {
                 fast.check();
             }
         }));
-        match void {
-            false => self.naive.apply(seq, time, &command, &mut self.naive_events),
-            true => self.naive.apply_void(seq, time, &command, &mut self.naive_events),
-        }
+        // The model asserts what an auction must not leave.
+        let model_survived =
+            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| match void {
+                false => self.naive.apply(seq, time, &command, &mut self.naive_events),
+                true => self.naive.apply_void(seq, time, &command, &mut self.naive_events),
+            }));
 
         let place = || format!("\n{}\ncommand {} = {command:?}", self.note, self.seq);
         assert!(survived.is_ok(), "the exchange panicked{}", place());
+        assert!(model_survived.is_ok(), "the model panicked{}", place());
         if self.fast_events != self.naive_events {
             let same = self.fast_events.iter().zip(&self.naive_events).take_while(|(a, b)| a == b);
             let at = same.count();
@@ -173,7 +187,58 @@ impl Pair {
             event.encode(&mut bytes);
             assert_eq!(Event::decode(event.body.kind(), &bytes).as_ref(), Some(event));
         }
+        self.remember();
         self.run_along(seq, time, &command, void);
+    }
+
+    /// Keeps what a flow wants to know of the last command's events.
+    fn remember(&mut self) {
+        let today = self.naive.today();
+        let mut first = None;
+        for event in &self.naive_events {
+            match event.body {
+                EventBody::Accepted(e) if today.trading.any() => {
+                    _ = self.letters.insert(e.order_ref, [e.tif, e.display])
+                }
+                EventBody::Replaced(e) if today.trading.any() => {
+                    _ = self.letters.insert(e.order_ref, [e.tif, e.display])
+                }
+                EventBody::Conditioned(e) if e.expires.0 != 0 => self.timed = self.time,
+                EventBody::TradingAction(_) | EventBody::Collars(_) => self.timed = self.time,
+                EventBody::Executed(Executed {
+                    match_number: number,
+                    locate,
+                    side,
+                    price,
+                    quantity,
+                    fee,
+                    urn,
+                    account,
+                    ..
+                }) => {
+                    let (account, session) = (account.0 as usize, event.head.session.0 as usize);
+                    let (account, user) =
+                        (today.accounts[account].name, today.sessions[session].user);
+                    let party = Party { fee, urn, account, user };
+                    let Some(other) = first.take() else {
+                        first = Some(party);
+                        continue;
+                    };
+                    let (buyer, seller) =
+                        if side == Side::Buy { (party, other) } else { (other, party) };
+                    let symbol = today.symbols[locate.0 as usize - 1].symbol;
+                    self.matches.push(Deed::Bust {
+                        number,
+                        symbol,
+                        price,
+                        quantity,
+                        buyer,
+                        seller,
+                    });
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Compares all that can be read of both.
@@ -186,7 +251,14 @@ impl Pair {
         assert_eq!(fast.journal().records(), naive.records(), "records\n{}", self.note);
         assert!(fast.journal().waiting(now).eq(naive.requests(now)), "requests\n{}", self.note);
         assert_eq!(fast.open_orders(), naive.open_orders(), "open orders\n{}", self.note);
+        assert_eq!(fast.open_views(), naive.open_views(), "open views\n{}", self.note);
+        assert_eq!(fast.lasting(), naive.lasting(), "lasting orders\n{}", self.note);
+        assert_eq!(fast.calls(), naive.calls(), "calls\n{}", self.note);
+        for firm in 0..genesis.firms.len() as u16 {
+            assert_eq!(fast.executed_by(firm), naive.executed_by(firm), "shares\n{}", self.note);
+        }
         for locate in (1..=genesis.symbols.len() as u16).map(Locate) {
+            assert_eq!(fast.call(locate), naive.call(locate), "call\n{}", self.note);
             assert_eq!(fast.best(locate), naive.best(locate), "best\n{}", self.note);
             let last = naive.last_price(locate);
             assert_eq!(fast.last_price(locate), last, "last price\n{}", self.note);
@@ -263,5 +335,49 @@ fn says(body: &EventBody, command: &Command<'_>) -> impl Iterator<Item = String>
         }),
         _ => None,
     };
-    [kind].into_iter().chain(more)
+    [kind].into_iter().chain(more).chain(says_of_trading(body, command))
+}
+
+/// What is worth counting about the rules of `trading.md`. *Later* is in a Continue: it took more than one step.
+fn says_of_trading(body: &EventBody, command: &Command<'_>) -> Option<String> {
+    let later = if matches!(command, Command::Continue) { " later" } else { "" };
+    Some(match body {
+        EventBody::Executed(e) => {
+            let fee = ["rebate", "no fee", "fee"][(e.fee.signum() + 1) as usize];
+            if later.is_empty() {
+                format!("{} with {fee}", e.liquidity as char)
+            } else {
+                "Executed later".into()
+            }
+        }
+        EventBody::Canceled(e) if e.by == CanceledBy::Terms as u8 => {
+            let is_step = matches!(command, Command::Tick | Command::Continue | Command::Act(_));
+            is_step.then(|| format!("{} in a step{later}", e.reason as char))?
+        }
+        EventBody::Canceled(e) if e.by == CanceledBy::Carry as u8 => {
+            format!("not carried: {}", if e.refused == 0 { "void" } else { "refused" })
+        }
+        EventBody::Rejected(_) if matches!(command, Command::Genesis(_)) => {
+            "not carried: unknown".into()
+        }
+        EventBody::Conditioned(e) if e.earlier.0 != 0 => "carried".into(),
+        EventBody::Restated(e) => format!("Restated {}{later}", e.reason as char),
+        EventBody::Traded(e) => format!("Traded {}", e.liquidity as char),
+        EventBody::Crossed(e) if e.volume == 0 => "Crossed without volume".into(),
+        EventBody::Crossed(e) => format!("Crossed {}{later}", e.cross as char),
+        EventBody::Imbalance(e) => format!("Imbalance {}", e.direction as char),
+        EventBody::Collars(e) => format!("extension {}", e.extension),
+        EventBody::BreakerReached(e) if *command == Command::Tick => {
+            format!("index at level {}", e.level)
+        }
+        EventBody::Lacking(e) => {
+            format!("Lacking {}", if e.symbol.is_blank() { "cash" } else { "shares" })
+        }
+        EventBody::TradingAction(e)
+            if e.state == b'Q' && matches!(command, Command::Genesis(_)) =>
+        {
+            "a call for a carried order".into()
+        }
+        _ => return None,
+    })
 }
