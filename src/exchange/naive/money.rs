@@ -52,7 +52,8 @@ impl Naive {
             });
             if order.side == Side::Sell { fee.min(amount) } else { fee }
         });
-        let fees = [one.max(-other), other.max(-one)];
+        // Only a resting order, which is the first side, can have a rebate.
+        let fees = [one.max(-other), other];
         self.matches += 1;
         let mut changes = Vec::from_iter(self.of_venue(fees[0] + fees[1]));
         for ((order_ref, order, liquidity), fee) in sides.into_iter().zip(fees) {
