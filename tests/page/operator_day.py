@@ -121,7 +121,7 @@ def two_operators_run_the_market(browser: Browser) -> None:
 
             prepare(first, "Symbol", "Call", Symbol="BETA", Why="News")
             first.keyboard.press("Enter")
-            expect(second.locator(".status")).to_contain_text("1 symbol in a call: BETA")
+            expect(second.locator(".status")).to_contain_text("Market in a call")  # ALPH is halted
             prepare(first, "Symbol", "Uncross", Symbol="BETA", Why="News is out")
             fits(first)
             first.keyboard.press("Enter")

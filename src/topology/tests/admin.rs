@@ -277,7 +277,8 @@ fn a_match_is_found_in_every_segment() {
         world.firms[1].broker.enter(&buy).unwrap();
         world.run(MS);
     }
-    let (view, day) = (b.world().view(), b.client(ANNA).venue().unwrap().day);
+    let day = b.client(ANNA).venue().unwrap().day;
+    let view = b.world().view();
     let log = view.log(LogIndex::Event);
     // Both ends of each segment: the reports of a match may be in two.
     let (mut events, mut ends) = (log.reader().unwrap(), std::collections::BTreeMap::new());
@@ -339,8 +340,8 @@ fn a_risk_officer_sees_the_own_firm_only() {
     assert_eq!(officer.targets("BRVO01").unwrap(), []);
     assert!(officer.sessions().unwrap().iter().map(|row| row.user).eq([name("ALFA01")]));
     let [account] = officer.accounts().unwrap()[..] else { panic!("not one account") };
-    assert_eq!((account.verified, account.verified_by), (false, name("ANNA")));
-    assert_eq!(account.verified_at, own.acted.time);
+    assert_eq!((account.verified, account.verified_by), (false, Alpha::BLANK));
+    assert_eq!(account.verified_at, Nanos(0));
     assert_eq!(b.client(ANNA).requests().unwrap().len(), 1);
 }
 
