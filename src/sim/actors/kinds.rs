@@ -41,6 +41,13 @@ pub(in crate::sim) fn vary(
                 // Each trial day has the next date.
                 let date = GoodTill::Date((now.0 / DAY_NS + dice.below(5)) as u32 - 1);
                 how.good_till = Some(dice.pick(&[date, GoodTill::Canceled]));
+                // Half of them stand away from the others, so they are still open when the day ends.
+                if dice.percent(50) {
+                    let away = dice.between(6, 40) as u32 * spec.tick;
+                    order.price.0 =
+                        if order.side == Side::Buy { CENTRE - away } else { CENTRE + away };
+                    percent = 50;
+                }
             }
             _ => {
                 how.cross = Some(dice.pick(&[Cross::Open, Cross::Reopen, Cross::Close]));
