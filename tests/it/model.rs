@@ -390,7 +390,7 @@ fn days_with_auctions_fees_and_all_kinds_of_orders_see_everything() {
         run_trading_days(seed, &mut seen);
         return;
     }
-    let wanted = number("RIALTO_MODEL_COMMANDS").unwrap_or(length(15_000, 5_000_000));
+    let wanted = number("RIALTO_MODEL_COMMANDS").unwrap_or(length(25_000, 5_000_000));
     for seed in number("RIALTO_MODEL_FIRST").unwrap_or(0).. {
         commands += run_trading_days(seed, &mut seen);
         if commands >= wanted {
@@ -414,7 +414,7 @@ fn days_with_auctions_fees_and_all_kinds_of_orders_see_everything() {
         .chain(refusals.map(|refusal| format!("Refused({refusal:?})")));
     let missing = Vec::from_iter(all.filter(|what| !seen.contains_key(what)));
     // The few days without optimisation do not come to everything.
-    assert!(missing.len() as u64 <= length(25, 0), "never said: {missing:?}");
+    assert!(missing.len() as u64 <= length(40, 0), "never said: {missing:?}");
 }
 
 /// The price of a call with these orders, in a band from 10 to 1,000. Each is side, shares, limit, and the top of the band

@@ -45,6 +45,13 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
         trading.lasting = LastingOrders { orders_max, days, date: 20_000, carried: Vec::new() };
     }
     genesis.trading = trading;
+    // Enough to trade, and so little that one bust can ask for all of it.
+    if genesis.hash_seed.is_multiple_of(3) {
+        for account in &mut genesis.accounts {
+            account.cash.0 = account.cash.0.min(1_000_000_000);
+            account.positions.iter_mut().for_each(|position| position.1 = position.1.min(50_000));
+        }
+    }
     // Both refuse many orders.
     if source.below(3) > 0 {
         genesis.tick_ranges.clear();
