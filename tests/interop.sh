@@ -5,6 +5,11 @@ cd "$(dirname "$0")/.."
 . tests/programs.sh
 # This also leaves the program rialto-interop in target/debug.
 cargo test -p rialto-interop
+# The live venue below has no auctions, so itchfeed reads their messages in a sample.
+witness=${CARGO_TARGET_DIR:-target}/debug/rialto-interop
+"$witness" sample-day "$TMPDIR/sample.day"
+ITCH_NO_CPP=1 python3 interop/python/itchfeed_dump.py "$TMPDIR/sample.day" >"$TMPDIR/sample.jsonl"
+"$witness" itchfeed "$TMPDIR/sample.day" "$TMPDIR/sample.jsonl"
 
 # It is noon at this venue: the decoders know no time of day after 24:00.
 export CONFIG=$TMPDIR/rialto.toml

@@ -58,6 +58,42 @@ FIELDS = {
         ("quantity", "shares"),
         ("price", "price"),
     ],
+    b"P": [
+        ("order_ref", "order_reference_number"),
+        ("side", "buy_sell_indicator"),
+        ("quantity", "shares"),
+        ("symbol", "stock"),
+        ("price", "price"),
+        ("match_number", "match_number"),
+    ],
+    b"Q": [
+        ("shares", "shares"),
+        ("symbol", "stock"),
+        ("price", "cross_price"),
+        ("match_number", "match_number"),
+        ("cross", "cross_type"),
+    ],
+    b"B": [("match_number", "match_number")],
+    b"I": [
+        ("paired", "paired_shares"),
+        ("surplus", "imbalance_shares"),
+        ("direction", "imbalance_direction"),
+        ("symbol", "stock"),
+        ("far", "far_price"),
+        ("near", "near_price"),
+        ("reference", "current_reference_price"),
+        ("cross", "cross_type"),
+        ("variation", "variation_indicator"),
+    ],
+    b"J": [
+        ("symbol", "stock"),
+        ("reference", "auction_collar_reference_price"),
+        ("upper", "upper_auction_collar_price"),
+        ("lower", "lower_auction_collar_price"),
+        ("extension", "auction_collar_extention"),
+    ],
+    b"V": [("level1", "level1_price"), ("level2", "level2_price"), ("level3", "level3_price")],
+    b"W": [("level", "breached_level")],
 }
 
 

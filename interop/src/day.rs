@@ -1,7 +1,7 @@
 //! A recorded day: u16 length and ITCH message, one after the other, in feed order.
 
 use anyhow::{Context, Result, bail};
-use rialto::wire::itch::Message;
+use rialto::wire::itch::AnyMessage;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -38,12 +38,12 @@ pub fn read(path: &Path) -> Result<Vec<u8>> {
 }
 
 /// Reads each message with our own decoder.
-pub fn decode(messages: &[&[u8]]) -> Result<Vec<Message>> {
+pub fn decode(messages: &[&[u8]]) -> Result<Vec<AnyMessage>> {
     messages
         .iter()
         .enumerate()
         .map(|(i, bytes)| {
-            Message::decode(bytes)
+            AnyMessage::decode(bytes)
                 .map_err(|error| anyhow::anyhow!("message {}: {error:?}: {bytes:02x?}", i + 1))
         })
         .collect()

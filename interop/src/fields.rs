@@ -1,7 +1,7 @@
 //! The common form in which decoders are compared: names and values as text, in wire order.
 
 use rialto::types::Alpha;
-use rialto::wire::itch::{Message, Prefix};
+use rialto::wire::itch::{AnyMessage, Message, Notice, Prefix};
 
 /// Names and values of one message, in the order of the wire.
 pub type Fields = Vec<(&'static str, String)>;
@@ -27,8 +27,92 @@ pub fn prefix(kind: char, locate: u16, tracking: u16, timestamp: u64) -> Fields 
 }
 
 /// An ITCH message as our own decoder reads it.
-pub fn of_itch(message: &Message) -> Fields {
-    let head = |kind, p: &Prefix| prefix(kind, p.locate.0, p.tracking, p.timestamp);
+pub fn of_itch(message: &AnyMessage) -> Fields {
+    match message {
+        AnyMessage::Message(message) => of_message(message),
+        AnyMessage::Notice(notice) => of_notice(notice),
+    }
+}
+
+fn head(kind: char, p: &Prefix) -> Fields {
+    prefix(kind, p.locate.0, p.tracking, p.timestamp)
+}
+
+/// Names of the fields behind the prefix, for the messages that change no book.
+const NOTICES: [(char, &[&str]); 7] = [
+    ('P', &["order_ref", "side", "quantity", "symbol", "price", "match_number"]),
+    ('Q', &["shares", "symbol", "price", "match_number", "cross"]),
+    ('B', &["match_number"]),
+    (
+        'I',
+        &[
+            "paired",
+            "surplus",
+            "direction",
+            "symbol",
+            "far",
+            "near",
+            "reference",
+            "cross",
+            "variation",
+        ],
+    ),
+    ('J', &["symbol", "reference", "upper", "lower", "extension"]),
+    ('V', &["level1", "level2", "level3"]),
+    ('W', &["level"]),
+];
+
+/// Adds the values of a message that changes no book, in the order of the wire, to its `head`.
+pub fn notice(mut head: Fields, values: &[&dyn ToString]) -> Fields {
+    let known = NOTICES.iter().find(|(kind, _)| head[0].1 == kind.to_string());
+    let names = known.map_or(&[][..], |(_, names)| names);
+    assert_eq!(names.len(), values.len(), "{head:?}");
+    head.extend(names.iter().zip(values).map(|(name, value)| (*name, value.to_string())));
+    head
+}
+
+fn of_notice(message: &Notice) -> Fields {
+    let of = |kind, values: &[&dyn ToString]| notice(head(kind, message.prefix()), values);
+    match message {
+        Notice::HiddenTrade(m) => of(
+            'P',
+            &[
+                &m.order_ref.0,
+                &letter(m.side.letter()),
+                &m.quantity.0,
+                &text(&m.symbol),
+                &m.price.0,
+                &m.match_number.0,
+            ],
+        ),
+        Notice::CrossTrade(m) => {
+            of('Q', &[&m.shares, &text(&m.symbol), &m.price.0, &m.match_number.0, &letter(m.cross)])
+        }
+        Notice::BrokenTrade(m) => of('B', &[&m.match_number.0]),
+        Notice::Imbalance(m) => of(
+            'I',
+            &[
+                &m.paired,
+                &m.surplus,
+                &letter(m.direction),
+                &text(&m.symbol),
+                &m.far_price.0,
+                &m.near_price.0,
+                &m.reference_price.0,
+                &letter(m.cross),
+                &letter(m.variation),
+            ],
+        ),
+        Notice::Collars(m) => {
+            of('J', &[&text(&m.symbol), &m.reference.0, &m.upper.0, &m.lower.0, &m.extension])
+        }
+        Notice::BreakerLevels(m) => of('V', &[&m.levels[0], &m.levels[1], &m.levels[2]]),
+        Notice::BreakerReached(m) => of('W', &[&letter(m.level)]),
+        other => vec![("not compared", format!("{other:?}"))],
+    }
+}
+
+fn of_message(message: &Message) -> Fields {
     match message {
         Message::System(m) => {
             let mut fields = head('S', &m.prefix);

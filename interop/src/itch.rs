@@ -230,6 +230,92 @@ impl itch5::MessageHandler for Collector {
         ]);
         self.push(fields)
     }
+
+    fn on_trade(&mut self, m: &itch5::messages::Trade) -> ControlFlow<()> {
+        let side =
+            itch5_letter!(m.buy_sell_indicator(), BuySellIndicator { Buy = 'B', Sell = 'S' });
+        self.push(fields::notice(
+            head!('P', m),
+            &[
+                &m.order_reference_number(),
+                &side,
+                &m.shares(),
+                &m.stock().as_str(),
+                &m.price().into_u32(),
+                &m.match_number(),
+            ],
+        ))
+    }
+
+    fn on_cross_trade(&mut self, m: &itch5::messages::CrossTrade) -> ControlFlow<()> {
+        let (price, cross) = (m.cross_price().into_u32(), itch5_cross(m.cross_type()));
+        self.push(fields::notice(
+            head!('Q', m),
+            &[&m.shares(), &m.stock().as_str(), &price, &m.match_number(), &cross],
+        ))
+    }
+
+    fn on_broken_trade(&mut self, m: &itch5::messages::BrokenTrade) -> ControlFlow<()> {
+        self.push(fields::notice(head!('B', m), &[&m.match_number()]))
+    }
+
+    fn on_net_order_imbalance_indicator(
+        &mut self,
+        m: &itch5::messages::NetOrderImbalanceIndicator,
+    ) -> ControlFlow<()> {
+        use itch5::messages::PriceVariationIndicator::{CannotBeCalculated, LessThan1Percent};
+        let (paired, surplus) = (m.paired_shares(), m.imbalance_shares());
+        let direction = itch5_letter!(m.imbalance_direction(), ImbalanceDirection {
+            Buy = 'B', Sell = 'S', NoImbalance = 'N', InsufficientOrders = 'O', Paused = 'P',
+        });
+        let [far, near, reference] =
+            [m.far_price(), m.near_price(), m.current_reference_price()].map(|p| p.into_u32());
+        let variation = match m.price_variation_indicator() {
+            LessThan1Percent => 'L',
+            CannotBeCalculated => ' ',
+            _ => '?',
+        };
+        let (symbol, cross) = (m.stock().as_str(), itch5_cross(m.cross_type()));
+        self.push(fields::notice(
+            head!('I', m),
+            &[&paired, &surplus, &direction, &symbol, &far, &near, &reference, &cross, &variation],
+        ))
+    }
+
+    fn on_luld_auction_collar(
+        &mut self,
+        m: &itch5::messages::LULDAuctionCollar,
+    ) -> ControlFlow<()> {
+        self.push(fields::notice(
+            head!('J', m),
+            &[
+                &m.stock().as_str(),
+                &m.auction_collar_reference_price().into_u32(),
+                &m.upper_auction_collar_price().into_u32(),
+                &m.lower_auction_collar_price().into_u32(),
+                &m.auction_collar_extension().into_u32(),
+            ],
+        ))
+    }
+
+    fn on_mwcb_decline_level(&mut self, m: &itch5::messages::MWCBDeclineLevel) -> ControlFlow<()> {
+        let [first, second, third] = [m.level_1(), m.level_2(), m.level_3()].map(|l| l.into_u64());
+        self.push(fields::notice(head!('V', m), &[&first, &second, &third]))
+    }
+
+    fn on_mwcb_status(&mut self, m: &itch5::messages::MWCBStatus) -> ControlFlow<()> {
+        let level = itch5_letter!(m.breached_level(), BreachedLevel {
+            Level1 = '1', Level2 = '2', Level3 = '3',
+        });
+        self.push(fields::notice(head!('W', m), &[&level]))
+    }
+}
+
+fn itch5_cross(cross: itch5::messages::CrossType) -> String {
+    itch5_letter!(cross, CrossType {
+        NasdaqOpeningCross = 'O', NasdaqClosingCross = 'C', IpoHaltedPaused = 'H',
+        ExtendedTradingClose = 'A',
+    })
 }
 
 /// Reads a recorded day with itchy. It panics on types it does not know; that becomes an error.
@@ -366,9 +452,59 @@ fn itchy_fields(m: &itchy::Message) -> Fields {
             ("quantity", m.shares.to_string()),
             ("price", m.price.raw().to_string()),
         ]),
-        other => fields.push(("unexpected", format!("{other:?}"))),
+        other => return itchy_notice(fields, other),
     }
     fields
+}
+
+fn itchy_notice(head: Fields, body: &itchy::Body) -> Fields {
+    use itchy::{Body, CrossType, ImbalanceDirection, LevelBreached};
+    let of = |values: &[&dyn ToString]| fields::notice(head.clone(), values);
+    let cross = |cross: &CrossType| match cross {
+        CrossType::Opening => 'O',
+        CrossType::Closing => 'C',
+        CrossType::IpoOrHalted => 'H',
+        _ => '?',
+    };
+    match body {
+        Body::NonCrossTrade(m) => {
+            let side = if m.side == itchy::Side::Buy { 'B' } else { 'S' };
+            of(&[&m.reference, &side, &m.shares, &m.stock, &m.price.raw(), &m.match_number])
+        }
+        Body::CrossTrade(m) => {
+            of(&[&m.shares, &m.stock, &m.cross_price.raw(), &m.match_number, &cross(&m.cross_type)])
+        }
+        Body::BrokenTrade { match_number } => of(&[match_number]),
+        Body::Imbalance(m) => {
+            let direction = match m.imbalance_direction {
+                ImbalanceDirection::Buy => 'B',
+                ImbalanceDirection::Sell => 'S',
+                ImbalanceDirection::NoImbalance => 'N',
+                ImbalanceDirection::InsufficientOrders => 'O',
+            };
+            of(&[
+                &m.paired_shares,
+                &m.imbalance_shares,
+                &direction,
+                &m.stock,
+                &m.far_price.raw(),
+                &m.near_price.raw(),
+                &m.current_ref_price.raw(),
+                &cross(&m.cross_type),
+                &m.price_variation_indicator,
+            ])
+        }
+        Body::LULDAuctionCollar { stock, ref_price, upper_price, lower_price, extension } => {
+            of(&[stock, &ref_price.raw(), &upper_price.raw(), &lower_price.raw(), extension])
+        }
+        Body::MwcbDeclineLevel { level1, level2, level3 } => {
+            of(&[&level1.raw(), &level2.raw(), &level3.raw()])
+        }
+        Body::Breach(LevelBreached::L1) => of(&[&1]),
+        Body::Breach(LevelBreached::L2) => of(&[&2]),
+        Body::Breach(LevelBreached::L3) => of(&[&3]),
+        other => vec![("unexpected", format!("{other:?}"))],
+    }
 }
 
 /// Compares what a witness read with what our decoder reads from the same file; returns how many

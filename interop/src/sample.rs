@@ -64,8 +64,8 @@ fn symbol(random: &mut Random) -> (Locate, Symbol) {
     (Locate(i as u16 + 1), Symbol::new(SYMBOLS[i]).expect("fits"))
 }
 
-/// A day of the feed: opening messages, `count` messages about orders, closing messages.
-pub fn itch_day(seed: u64, count: usize) -> Vec<itch::Message> {
+/// A day of the feed: opening messages, `count` messages about orders, one of another type after every fourth, closing messages.
+pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
     let mut random = Random::new(seed);
     let mut day = Vec::new();
     let mut timestamp = 34_200_000_000_000;
@@ -91,13 +91,14 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::Message> {
     }
     day.push(system(prefix(&mut random, Locate(0)), b'S'));
     day.push(system(prefix(&mut random, Locate(0)), b'Q'));
-    for _ in 0..count {
+    let mut day: Vec<_> = day.into_iter().map(itch::AnyMessage::Message).collect();
+    for index in 0..count {
         let (locate, symbol) = symbol(&mut random);
         let prefix = prefix(&mut random, locate);
         let order_ref = OrderRef(random.bits());
         let quantity = Quantity(random.quantity());
         let price = Price(random.price());
-        day.push(match random.below(6) {
+        let message = match random.below(6) {
             0 => itch::Message::Add(itch::Add {
                 prefix,
                 order_ref,
@@ -129,23 +130,94 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::Message> {
                 quantity,
                 price,
             }),
-        });
+        };
+        day.push(itch::AnyMessage::Message(message));
+        if index % 4 == 0 {
+            day.push(other(&mut random, index / 4, prefix, symbol));
+        }
     }
     for code in *b"MEC" {
-        day.push(system(prefix(&mut random, Locate(0)), code));
+        day.push(itch::AnyMessage::Message(system(prefix(&mut random, Locate(0)), code)));
     }
     day
 }
 
+/// The messages about no order, each type in turn.
+fn other(
+    random: &mut Random,
+    turn: usize,
+    prefix: itch::Prefix,
+    symbol: Symbol,
+) -> itch::AnyMessage {
+    let [price, second, third] = [(); 3].map(|()| Price(random.price()));
+    let (match_number, cross) = (MatchNumber(random.bits()), random.letter(b"OHC"));
+    itch::AnyMessage::Notice(match turn % 8 {
+        0 => itch::Notice::HiddenTrade(itch::HiddenTrade {
+            prefix,
+            order_ref: OrderRef(random.bits()),
+            side: random.side(),
+            quantity: Quantity(random.quantity()),
+            symbol,
+            price,
+            match_number,
+        }),
+        1 => {
+            let shares = random.bits();
+            itch::Notice::CrossTrade(itch::CrossTrade {
+                prefix,
+                shares,
+                symbol,
+                price,
+                match_number,
+                cross,
+            })
+        }
+        2 => itch::Notice::BrokenTrade(itch::BrokenTrade { prefix, match_number }),
+        3 => itch::Notice::Imbalance(itch::Imbalance {
+            prefix,
+            paired: random.bits(),
+            surplus: random.bits(),
+            direction: random.letter(b"BSNO"),
+            symbol,
+            far_price: price,
+            near_price: second,
+            reference_price: third,
+            cross,
+            variation: random.letter(b"L "),
+        }),
+        4 => itch::Notice::Collars(itch::Collars {
+            prefix,
+            symbol,
+            reference: price,
+            upper: second,
+            lower: third,
+            extension: random.below(10) as u32,
+        }),
+        5 => itch::Notice::BreakerLevels(itch::BreakerLevels {
+            prefix,
+            levels: [(); 3].map(|()| random.bits()),
+        }),
+        6 => itch::Notice::BreakerReached(itch::BreakerReached {
+            prefix,
+            level: random.letter(b"123"),
+        }),
+        _ => {
+            let (state, reason) = (random.letter(b"PQ"), Alpha(*b"LUDP"));
+            let action = itch::TradingAction { prefix, symbol, state, reason };
+            return itch::AnyMessage::Message(itch::Message::TradingAction(action));
+        }
+    })
+}
+
 /// The bytes of one message.
-pub fn encode(message: &itch::Message) -> Vec<u8> {
+pub fn encode(message: &itch::AnyMessage) -> Vec<u8> {
     let mut out = vec![0; message.size()];
     message.encode(&mut out);
     out
 }
 
 /// A recorded day's bytes.
-pub fn day_file(messages: &[itch::Message]) -> Vec<u8> {
+pub fn day_file(messages: &[itch::AnyMessage]) -> Vec<u8> {
     let mut out = Vec::new();
     messages.iter().for_each(|message| day::push(&mut out, &encode(message)));
     out

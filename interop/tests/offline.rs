@@ -26,7 +26,7 @@ fn itchy_reads_every_value() {
 fn the_sample_has_every_type_of_the_codec() {
     let file = sample::day_file(&sample::itch_day(3, 100));
     let counts = day::count_by_type(&day::messages(&file).unwrap());
-    assert_eq!(counts.keys().collect::<String>(), "ACDEHRSUX");
+    assert_eq!(counts.keys().collect::<String>(), "ABCDEHIJPQRSUVWX");
 }
 
 #[test]
