@@ -10,7 +10,7 @@ use rialto::exchange::Exchange;
 use rialto::exchange::act::{Act, Deed, Party, Why};
 use rialto::exchange::command::*;
 use rialto::exchange::event::{Event, EventBody, Executed};
-use rialto::exchange::genesis::{Auctions, Breakers, Pauses, Room, Trading};
+use rialto::exchange::genesis::{Auctions, Breakers, Pauses, Reference, Room, Trading};
 use rialto::subscriber::{BookDigest, MirrorListener, Trade};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -47,6 +47,8 @@ impl Day {
         let config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
         let mut genesis = config.genesis(start(), b'A', 1);
         genesis.admin.room = Room { symbols: 0, accounts: 0, sessions: 0, acts: 100 };
+        let (locate, price) = (Locate(2), Price(200_000));
+        genesis.references = vec![Reference { locate, price, configured: price }];
         genesis.trading = Trading {
             icebergs: true,
             hidden: true,
@@ -56,6 +58,7 @@ impl Day {
             breakers: Some(Breakers {
                 percents: [70_000, 130_000, 200_000],
                 halt_seconds: 900,
+                weights: vec![(locate, 1)],
                 ..Breakers::default()
             }),
             ..Trading::default()
