@@ -71,7 +71,7 @@ pub enum Schedule {
 /// How long the end of a day waits for calls at most, ns. The call of a halted symbol never ends, so there is a limit: the
 /// latest random end, and 10 s for a restart or a failover.
 pub fn end_wait_ns(auctions: Auctions) -> u64 {
-    (u64::from(auctions.random_ms) + 10_000) * 1_000_000
+    (u64::from(auctions.spread_ms) + 10_000) * 1_000_000
 }
 
 /// The timer. See the module's head.
@@ -444,7 +444,7 @@ mod tests {
 
     #[test]
     fn the_end_waits_for_the_closing_auctions_but_not_for_ever() {
-        let auctions = Auctions { reopening_seconds: 0, random_ms: 500, extensions_max: 0 };
+        let auctions = Auctions { reopening_seconds: 0, spread_ms: 500, extensions_max: 0 };
         for (complete_ms, ends_ms) in [(700, 700), (20_000, 10_660)] {
             let mut b = bench(Schedule::Calls(vec![(START, Phase::Open)], auctions), 64);
             b.timer = b.timer.ends(Some(START.plus(150 * MS)));

@@ -68,7 +68,7 @@ pub(super) fn read_auctions(
     let [opening, closing] = ["opening_seconds", "closing_seconds"]
         .map(|key| s.number_or(key, 0, 0..=DAY_S - 1, "seconds"));
     let reopening = s.number("reopening_seconds", Some(0), 0..=DAY_S.into(), "seconds");
-    let random_ms = s.number_or("random_ms", 5_000, 0..=RANDOM_MS_MAX, "ms");
+    let spread_ms = s.number_or("random_ms", 5_000, 0..=RANDOM_MS_MAX, "ms");
     let extensions_max = s.number_or("extensions_max", 2, 0..=100, "extensions") as u8;
     let percent = read_pause(&mut s).unwrap_or(0);
     let window_seconds = s.number_or("window_seconds", 300, 1..=DAY_S, "seconds");
@@ -85,7 +85,7 @@ pub(super) fn read_auctions(
         check_calls(&mut s, hours, opening, closing);
     }
     let reopening_seconds = reopening.unwrap_or(0) as u32;
-    trading.rules.auctions = Some(Auctions { reopening_seconds, random_ms, extensions_max });
+    trading.rules.auctions = Some(Auctions { reopening_seconds, spread_ms, extensions_max });
     (trading.opening_seconds, trading.closing_seconds) = (opening, closing);
     s.finish(faults);
 }

@@ -42,7 +42,7 @@ pub(super) fn first(state: &State, locate: Locate, side: Side, cross: u8) -> Opt
 }
 
 /// True when a shown or hidden bid is not below such an offer.
-fn is_crossed(state: &State, locate: Locate) -> bool {
+pub(super) fn is_crossed(state: &State, locate: Locate) -> bool {
     let best = |side| Some(state.books.arena.order(first_resting(state, locate, side)?).level);
     best(Side::Buy).zip(best(Side::Sell)).is_some_and(|(bid, offer)| bid >= offer)
 }

@@ -3,9 +3,9 @@
 //! the entities. Panics with what is wrong. Walks everything and allocates.
 
 use super::act::Deed;
+use super::auction::is_crossed;
 use super::calls::Stage;
 use super::genesis::Genesis;
-use super::risk::first_resting;
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
@@ -61,12 +61,6 @@ fn open_slots(state: &State, sessions: &Sessions) -> Vec<u32> {
         }
     }
     slots
-}
-
-/// True when a bid and an offer of a symbol, shown or hidden, could trade.
-pub(super) fn is_crossed(state: &State, locate: Locate) -> bool {
-    let best = |side| Some(state.books.arena.order(first_resting(state, locate, side)?).level);
-    best(Side::Buy).zip(best(Side::Sell)).is_some_and(|(bid, offer)| bid >= offer)
 }
 
 /// What all accounts together must have: cash, then shares by locate. Genesis, plus deposits, minus withdrawals.

@@ -16,8 +16,8 @@ use super::state::State;
 use super::state_hash::fold;
 use crate::types::*;
 
-/// Units of finding an auction's price.
-const PRICE_UNITS: u32 = 16;
+/// Units of finding an auction's price: among 10,000 orders it takes about as long as so many matches.
+const PRICE_UNITS: u32 = 64;
 
 const EXPIRED: Cause = Cause { reason: CancelCode::TIMEOUT, by: CanceledBy::Terms, refused: None };
 

@@ -424,7 +424,7 @@ fn auction_price(reference: u64, orders: &[(u8, u32, u64, u64)]) -> Option<u32> 
     (genesis.core_version, genesis.tick_ranges, genesis.admin.room.acts) =
         (CORE_VERSION, Vec::new(), 100);
     genesis.trading.auctions =
-        Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 });
+        Some(Auctions { reopening_seconds: 0, spread_ms: 0, extensions_max: 0 });
     let spec = SymbolSpec {
         tick: 10,
         price_min: Price(10),

@@ -158,7 +158,7 @@ pub fn every_kind(fees: bool) -> Trading {
         hidden: true,
         stops: true,
         good_till: true,
-        auctions: Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 }),
+        auctions: Some(Auctions { reopening_seconds: 0, spread_ms: 0, extensions_max: 0 }),
         fees: fees.then(|| Fees { account, of_amount: false, schedules, firms: Vec::new() }),
         ..Trading::default()
     }

@@ -20,7 +20,7 @@ layout! {
         /// Length of the call after a halt or a pause, s. 0 = trading goes on at once after a halt.
         0 reopening_seconds: u32,
         /// A timed call ends up to this much later, ms.
-        4 random_ms: u32,
+        4 spread_ms: u32,
         /// How often the call after a pause may be extended.
         8 extensions_max: u8,
     }
@@ -34,7 +34,7 @@ impl Auctions {
     pub fn delay(&self, seed: u64, command: Seq, locate: Locate) -> u64 {
         const ODD: u64 = 0x9E37_79B9_7F4A_7C15;
         let drawn = mix(mix(seed ^ command.0, ODD) ^ u64::from(locate.0), ODD ^ seed);
-        drawn % u64::from(self.random_ms.max(1)) * 1_000_000
+        drawn % u64::from(self.spread_ms.max(1)) * 1_000_000
     }
 }
 

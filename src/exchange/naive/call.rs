@@ -8,7 +8,7 @@ use crate::types::*;
 /// Units of a step.
 const STEP: u32 = 256;
 /// Units that it takes to find a price.
-const PRICE_UNITS: u32 = 16;
+const PRICE_UNITS: u32 = 64;
 
 /// A symbol's call, until its auction is complete.
 #[derive(Clone, Copy)]

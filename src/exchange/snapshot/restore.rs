@@ -7,7 +7,7 @@ use super::super::command::{FLAGS_OPTIONS, Mode, Phase};
 use super::super::genesis::{StoredGenesis, TOTAL_MAX};
 use super::super::market::Day;
 use super::super::order_manager::OPTION_LARGE;
-use super::super::{check, state_hash};
+use super::super::{auction, check, state_hash};
 use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
 use crate::planted::{self, Bug};
@@ -331,7 +331,7 @@ fn read_orders(
     let state = &exchange.state;
     let crossed = state
         .locates()
-        .any(|at| state.call(at).stage == Stage::None && check::is_crossed(state, at));
+        .any(|at| state.call(at).stage == Stage::None && auction::is_crossed(state, at));
     if crossed { Err(Inconsistent("a book is crossed")) } else { Ok(()) }
 }
 

@@ -16,7 +16,7 @@ pub(super) fn genesis() -> Genesis {
         hidden: true,
         stops: true,
         good_till: true,
-        auctions: Some(Auctions { reopening_seconds: 10, random_ms: 1_000, extensions_max: 1 }),
+        auctions: Some(Auctions { reopening_seconds: 10, spread_ms: 1_000, extensions_max: 1 }),
         lasting: LastingOrders { orders_max: 600, days: 90, date: 100, carried: Vec::new() },
         ..Trading::default()
     };
@@ -164,14 +164,14 @@ fn a_running_auction_refuses_its_symbol_and_makes_mass_cancels_wait() {
             &format!("2 O {urn} S 1 AAPL market cross=H"),
         ]);
     }
-    assert_eq!(count(&case.uncross(), "Executed"), 2 * 240);
+    assert_eq!(count(&case.uncross(), "Executed"), 2 * 192);
     assert_eq!(case.verdict("1 O 2 B 1 AAPL 100000"), Some((7, Barred::Uncrossing as u8)));
     assert_eq!(case.bodies("0 X 300 0"), ["CancelRefused 300"]);
     assert_eq!(case.verdict("1 O 3 B 10 LOTS 50000"), None);
     assert_eq!(count(&case.bodies("down 0"), "Canceled"), 0);
     case.restart();
     let events = case.bodies("continue");
-    assert_eq!(events[120..], ["Crossed H 300 @100000", "Trading AAPL T"]);
+    assert_eq!(events[2 * 108..], ["Crossed H 300 @100000", "Trading AAPL T"]);
     assert!(!case.exchange.continue_wanted());
 }
 

@@ -53,7 +53,7 @@ impl Day {
             icebergs: true,
             hidden: true,
             stops: true,
-            auctions: Some(Auctions { reopening_seconds: 60, random_ms: 0, extensions_max: 0 }),
+            auctions: Some(Auctions { reopening_seconds: 60, spread_ms: 0, extensions_max: 0 }),
             pauses: Pauses { percent: 50_000, symbols: Vec::new(), window_seconds: 300 },
             breakers: Some(Breakers {
                 percents: [70_000, 130_000, 200_000],

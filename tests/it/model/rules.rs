@@ -19,7 +19,7 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
     }
     trading.auctions = auctions.then(|| Auctions {
         reopening_seconds: source.pick(&[1, 1, 2, 0]),
-        random_ms: source.pick(&[0, 1, 700]),
+        spread_ms: source.pick(&[0, 1, 700]),
         extensions_max: source.pick(&[2, 0, 1, 5]),
     });
     if trading.auctions.is_some_and(|auctions| auctions.reopening_seconds > 0) {

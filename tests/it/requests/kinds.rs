@@ -10,7 +10,7 @@ pub fn with_kinds(sessions: usize) -> Genesis {
     let mut day = with_room(sessions);
     let all = &mut day.trading;
     (all.icebergs, all.hidden, all.stops, all.good_till) = (true, true, true, true);
-    all.auctions = Some(Auctions { reopening_seconds: 0, random_ms: 0, extensions_max: 0 });
+    all.auctions = Some(Auctions { reopening_seconds: 0, spread_ms: 0, extensions_max: 0 });
     all.lasting = LastingOrders { orders_max: 5_000, days: 90, date: 20_090, carried: Vec::new() };
     day
 }

@@ -32,7 +32,7 @@ fn offer_all(genesis: &mut Genesis, of_amount: bool, carried: Vec<Carried>) {
         hidden: true,
         stops: true,
         good_till: true,
-        auctions: Some(Auctions { reopening_seconds: 20, random_ms: 900, extensions_max: 1 }),
+        auctions: Some(Auctions { reopening_seconds: 20, spread_ms: 900, extensions_max: 1 }),
         fees: Some(Fees {
             account: AccountSlot(genesis.accounts.len() as u16 - 1),
             of_amount,
