@@ -50,7 +50,6 @@ pub(super) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) 
     while out.sessions.waiting().is_some() {
         out.sessions.waited();
     }
-    state.sweeps.0.clear();
     (out.sessions.swept, out.sessions.passed) = (NONE, NONE);
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
@@ -107,9 +106,12 @@ fn cancel_some<S: EventSink>(
             return false;
         }
         *budget -= 1;
-        if order.is(kind::LASTING)
-            && (cause.by == CanceledBy::Disconnect || outlives_day(state, slot))
-        {
+        // The day's end makes no more steps of a sweep, so it cancels what they would have.
+        let stays = || {
+            outlives_day(state, slot)
+                && !state.sweeps.would_cancel(order, out.sessions.row(session).firm)
+        };
+        if order.is(kind::LASTING) && (cause.by == CanceledBy::Disconnect || stays()) {
             out.sessions.passed = slot;
         } else {
             cancel_all(state, out, slot, cause);
@@ -129,6 +131,7 @@ fn expire<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, from: u16) {
         }
     }
     state.market.day = Day::Over;
+    state.sweeps.0.clear();
     say_closed(state, out);
     for code in [b'E', b'C'] {
         out.public(System { code, zero: [0; 7] });

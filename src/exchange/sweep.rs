@@ -5,7 +5,7 @@
 //! `Sessions` moves the first sweep's place on when that order leaves.
 
 use super::act::FirmName;
-use super::arena::NONE;
+use super::arena::{NONE, Order};
 use super::command::MassCancel;
 use super::controls::named_account;
 use super::event::*;
@@ -80,6 +80,12 @@ pub(super) struct Sweep {
 }
 
 impl Sweep {
+    fn selects(&self, order: &Order) -> bool {
+        self.account.is_none_or(|account| account == order.account)
+            && self.locate.is_none_or(|locate| locate == order.locate)
+            && self.side.is_none_or(|side| side == order.side)
+    }
+
     /// The first order to look at in the session that it is at.
     fn first(&self, sessions: &Sessions) -> u32 {
         let session = sessions.get(SessionSlot(self.session));
@@ -99,6 +105,16 @@ impl Sweeps {
 
     fn of_operators(&self) -> usize {
         self.0.partition_point(|sweep| sweep.owner.is_operator())
+    }
+
+    /// True when a sweep that waits has still to cancel this order of `firm`. O(sweeps).
+    pub(super) fn would_cancel(&self, order: &Order, firm: u16) -> bool {
+        self.0.iter().any(|sweep| {
+            (sweep.session..sweep.end).contains(&order.session.0)
+                && order.reference <= sweep.references
+                && sweep.firm.is_none_or(|own| own == firm)
+                && sweep.selects(order)
+        })
     }
 
     /// True when one more sweep of `owner` may wait.
@@ -203,9 +219,7 @@ fn step<S: EventSink>(
             continue;
         };
         state.books.arena.soon(order.session_next);
-        let selected = sweep.account.is_none_or(|account| account == order.account)
-            && sweep.locate.is_none_or(|locate| locate == order.locate)
-            && sweep.side.is_none_or(|side| side == order.side);
+        let selected = sweep.selects(&order);
         if selected {
             cancel_all(state, out, at, cause);
             sweep.count += 1;

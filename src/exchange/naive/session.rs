@@ -363,7 +363,6 @@ impl Naive {
         self.day = Day::Ending;
         // What a disconnected session still had open expires with all the rest.
         self.closing.clear();
-        self.sweeps.clear();
         self.slots().for_each(|slot| self.start_over(slot));
         self.phase = Phase::Closed;
         if !self.is_any_uncrossing() {
@@ -378,12 +377,15 @@ impl Naive {
         for &order in all.iter().take(MASS_CANCEL_MAX) {
             let by = event::CanceledBy::EndOfDay;
             let reason = if self.rules.standard_codes() { b'T' } else { b'E' };
-            self.cancel_or_pass(order, Cause { reason, by, refused: 0 }, |o| o.last_date > date);
+            let is_swept = self.sweeps.iter().any(|sweep| self.would_sweep(sweep, order));
+            let stays = |order: &Order| order.last_date > date && !is_swept;
+            self.cancel_or_pass(order, Cause { reason, by, refused: 0 }, stays);
         }
         if all.len() > MASS_CANCEL_MAX {
             return;
         }
         self.day = Day::Over;
+        self.sweeps.clear();
         self.say_close();
         self.say(event::System { code: b'E', zero: [0; 7] });
         self.say(event::System { code: b'C', zero: [0; 7] });

@@ -145,6 +145,18 @@ impl Naive {
         }
     }
 
+    fn selects(&self, sweep: &Sweep, order_ref: OrderRef) -> bool {
+        let order = &self.orders[&order_ref];
+        let is_of_all = sweep.targets.iter().all(|&target| self.is_of(order, target));
+        is_of_all && sweep.side.is_none_or(|side| side == order.side)
+    }
+
+    /// True when a sweep that waits has still to cancel this open order.
+    pub(super) fn would_sweep(&self, sweep: &Sweep, order_ref: OrderRef) -> bool {
+        sweep.sessions.iter().any(|(_, orders)| orders.contains(&order_ref))
+            && self.selects(sweep, order_ref)
+    }
+
     /// Returns the sweep unless it is finished.
     fn step(&mut self, mut sweep: Sweep) -> Option<Sweep> {
         let (reason, by) = match sweep.asker {
@@ -163,9 +175,10 @@ impl Naive {
                 continue;
             };
             sweep.behind += 1;
-            let Some(order) = self.orders.get(&order_ref) else { continue };
-            let is_of_all = sweep.targets.iter().all(|&target| self.is_of(order, target));
-            if is_of_all && sweep.side.is_none_or(|side| side == order.side) {
+            if !self.orders.contains_key(&order_ref) {
+                continue;
+            }
+            if self.selects(&sweep, order_ref) {
                 self.cancel_resting(order_ref, Cause { reason, by, refused: 0 });
                 (sweep.count, counted) = (sweep.count + 1, counted + 4);
             } else {

@@ -284,6 +284,16 @@ fn a_bust_gives_everything_back_or_names_what_is_missing() {
 }
 
 #[test]
+fn a_mass_cancel_that_the_days_end_cuts_short_leaves_no_order_for_tomorrow() {
+    let mut case = Case::open(&genesis());
+    case.all(&["0 O 1 B 5 AAPL 20000 tif=1", "2 O 2 B 5 AAPL 20000 tif=1"]);
+    case.run("mode halt");
+    case.act("OP", Deed::Cancel { target: Target::Firm(name("ALFA")) }, Done);
+    case.run("end");
+    assert_eq!((case.exchange.day_over(), case.left()), (true, vec![(2, 5)]));
+}
+
+#[test]
 fn lasting_orders_survive_a_disconnect_and_the_night_in_their_order() {
     let mut case = Case::open(&genesis());
     case.all(&["0 O 1 B 30 AAPL 20000 tif=1 peak=10", "0 O 2 B 5 AAPL 20000 tif=1 id=kept"]);
