@@ -370,7 +370,7 @@ impl Orders {
             Prevention::of_flags(row.flags).map(Prevention::text).into(),
             Barred::from_byte(row.barred).map(Barred::text).into(),
             canceled_by_text(row.canceled_by).into(),
-            (row.display == b'N').then_some(1_u64).into(),
+            row.conditions.kind(row.display).hidden.then_some(1_u64).into(),
             if row.cross == b'N' { Cell::Null } else { letter(row.cross) },
             row.conditions.peak.into(),
             row.conditions.stop.into(),

@@ -284,7 +284,7 @@ pub fn barred_change(
     let places = [Place::Account(account.slot), Place::Firm(account.firm)];
     let [own, firm] = places
         .map(|place| roster.controls(place).map(|controls| controls.bounds()).unwrap_or_default());
-    let last = records.market.symbol(wish.locate)?.statistics.last;
+    let last = records.market.symbol(wish.locate)?.auctions.last_match;
     let middle = u64::from(last.unwrap_or(roster.listing(wish.locate).reference).0);
     let collar = own.lower(firm).of(Limit::Collar);
     let (peak, is_market) = (u64::from(old.terms.kind.peak.0), wish.price == Price::MARKET);

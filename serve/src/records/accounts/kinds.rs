@@ -76,7 +76,8 @@ impl Conditions {
     /// `display`: the order's letter.
     pub fn kind(&self, display: u8) -> Kind {
         let (peak, stop) = (self.peak.unwrap_or_default(), self.stop.unwrap_or_default());
-        Kind { peak, stop, hidden: display == b'N' }
+        // Days of rialto 0.1 showed an order with this letter. They have no conditions.
+        Kind { peak, stop, hidden: display == b'N' && *self != Conditions::default() }
     }
 }
 
