@@ -90,8 +90,8 @@ pub fn run(plan: &Plan, interrupt: &Interrupt) -> anyhow::Result<(Value, Vec<Str
 }
 
 fn play(floor: &mut Floor<'_>) -> anyhow::Result<()> {
-    let order = |side, shares, cents: Option<u32>| match cents {
-        Some(cents) => NewOrder::limit(side, SYMBOL, Quantity(shares), Price(cents * 100)),
+    let order = |side, shares, limit: Option<&str>| match limit.and_then(parse_price) {
+        Some(limit) => NewOrder::limit(side, SYMBOL, Quantity(shares), limit),
         None => NewOrder::market(side, SYMBOL, Quantity(shares)),
     };
     let (buy, sell) = (|n, at| order(Side::Buy, n, at), |n, at| order(Side::Sell, n, at));
@@ -111,9 +111,9 @@ fn play(floor: &mut Floor<'_>) -> anyhow::Result<()> {
     say!("   moment one auction trades as many shares as it can, all at one price.");
     floor.log_in()?;
     state(floor, "the opening call", b'Q')?;
-    floor.enter(0, buy(400, Some(100_20)), plain)?;
-    floor.enter(1, buy(200, Some(100_10)), plain)?;
-    floor.enter(2, sell(500, Some(99_90)), plain)?;
+    floor.enter(0, buy(400, Some("100.20")), plain)?;
+    floor.enter(1, buy(200, Some("100.10")), plain)?;
+    floor.enter(2, sell(500, Some("99.90")), plain)?;
     floor.enter(3, sell(50, None), with(|with| with.cross = Some(Cross::Open)))?;
     state(floor, "the opening auction", b'T')?;
 
@@ -121,13 +121,13 @@ fn play(floor: &mut Floor<'_>) -> anyhow::Result<()> {
         "\n2. Continuous trading. An iceberg shows one peak at a time. A hidden order shows nothing, and trades after"
     );
     say!("   the shown orders of its price. A stop waits unseen until a match reaches its price.");
-    floor.enter(2, sell(1_000, Some(100_50)), with(|with| with.peak = Some(Quantity(400))))?;
-    floor.enter(3, sell(200, Some(100_50)), with(|with| with.hidden = true))?;
-    floor.enter(1, buy(300, None), with(|with| with.stop = Some(Price(100_5000))))?;
-    floor.enter(0, buy(900, Some(100_50)), plain)?;
+    floor.enter(2, sell(1_000, Some("100.50")), with(|with| with.peak = Some(Quantity(400))))?;
+    floor.enter(3, sell(200, Some("100.50")), with(|with| with.hidden = true))?;
+    floor.enter(1, buy(300, None), with(|with| with.stop = parse_price("100.50")))?;
+    floor.enter(0, buy(900, Some("100.50")), plain)?;
     floor.enter(
         1,
-        buy(100, Some(99_00)),
+        buy(100, Some("99.00")),
         with(|with| with.good_till = Some(GoodTill::Canceled)),
     )?;
     floor.enter(0, sell(150, None), with(|with| with.cross = Some(Cross::Close)))?;
@@ -136,18 +136,18 @@ fn play(floor: &mut Floor<'_>) -> anyhow::Result<()> {
         "\n3. A jump. The next match would be more than 5% from the recent prices. The exchange pauses instead, and"
     );
     say!("   a call gives everybody the time to answer.");
-    floor.enter(2, sell(200, Some(108_00)), plain)?;
-    floor.enter(0, buy(200, Some(108_00)), plain)?;
+    floor.enter(2, sell(200, Some("108.00")), plain)?;
+    floor.enter(0, buy(200, Some("108.00")), plain)?;
     state(floor, "the pause", b'Q')?;
-    floor.enter(3, sell(200, Some(103_00)), plain)?;
+    floor.enter(3, sell(200, Some("103.00")), plain)?;
     state(floor, "the re-opening auction", b'T')?;
 
     say!(
         "\n4. The closing call. The order on close joins it, and the auction's price is the official close."
     );
     state(floor, "the closing call", b'Q')?;
-    floor.enter(1, buy(100, Some(103_20)), plain)?;
-    floor.enter(3, buy(100, Some(102_80)), plain)?;
+    floor.enter(1, buy(100, Some("103.20")), plain)?;
+    floor.enter(3, buy(100, Some("102.80")), plain)?;
     floor.until("the end of the feed", |floor| floor.screens.iter().all(|screen| screen.ended))
 }
 
