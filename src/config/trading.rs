@@ -220,6 +220,7 @@ impl Config {
 
     /// The phases of a day with auctions whose Genesis has the time `begun`, by rising time. A market that opens at once has
     /// its calls at the begin and at the end of the day.
+    #[cfg_attr(not(feature = "cli"), allow(dead_code))]
     pub(crate) fn phases(&self, times: &DayTimes, begun: Nanos) -> Vec<(Nanos, Phase)> {
         let TradingConfig { opening_seconds, closing_seconds, .. } = self.trading;
         let [opening, closing] =
