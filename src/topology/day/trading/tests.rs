@@ -199,8 +199,8 @@ fn the_next_configuration_ends_orders() {
 
 #[test]
 fn a_day_that_offers_nothing_still_reports_the_end_of_each_order() {
-    let text = include_str!("../../../../rialto.toml")
-        .must_replace("orders_max = 200000", "orders_max = 99");
+    let text = text();
+    let text = &text[..text.find("[fees]\naccount").unwrap()];
     let (from, to) = (text.find("[orders]").unwrap(), text.find("[admin]").unwrap());
     let (genesis, _) =
         next(&Day::traded().end(), &(text[..from].to_string() + &text[to..]), DATE + 1);
