@@ -208,7 +208,7 @@ impl Draft {
         Draft { head: BatchHead { after, time, count: 0 }, bytes }
     }
 
-    /// True if any command without an origin fits.
+    /// True if any command without origin and conditions fits.
     pub fn has_room(&self) -> bool {
         self.fits(PLAIN_COMMAND_BYTES_MAX)
     }

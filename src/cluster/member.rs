@@ -242,7 +242,7 @@ impl Member {
         if !self.voter.has_room() {
             return false;
         }
-        // Only an act or an order with an origin is so long. The voter has room for a few entries.
+        // Only an act or an order with origin or conditions is so long. The voter has room for a few entries.
         if !draft.fits(size.1) {
             draft.take().into_iter().for_each(|entry| self.voter.propose(entry));
         }

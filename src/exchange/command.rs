@@ -486,8 +486,8 @@ pub enum Command<'a> {
     Act(&'a [u8; Act::SIZE]),
 }
 
-/// Longest payload of a command without an origin, but Genesis and acts.
-pub const PLAIN_COMMAND_BYTES_MAX: usize = 92;
+/// Longest payload of a command without origin and conditions, but Genesis and acts.
+pub const PLAIN_COMMAND_BYTES_MAX: usize = 80;
 /// Longest payload of any command but Genesis: a ring slot holds it.
 pub const COMMAND_BYTES_MAX: usize = Act::SIZE;
 
@@ -685,7 +685,7 @@ impl MessageBody {
     }
 }
 
-const _: () =
-    assert!(MessageHead::SIZE + Enter::SIZE + Conditions::SIZE <= PLAIN_COMMAND_BYTES_MAX);
+const _: () = assert!(MessageHead::SIZE + Enter::SIZE <= PLAIN_COMMAND_BYTES_MAX);
 const _: () = assert!(Login::SIZE <= PLAIN_COMMAND_BYTES_MAX);
-const _: () = assert!(PLAIN_COMMAND_BYTES_MAX + size_of::<Origin>() <= COMMAND_BYTES_MAX);
+const _: () =
+    assert!(PLAIN_COMMAND_BYTES_MAX + Conditions::SIZE + size_of::<Origin>() <= COMMAND_BYTES_MAX);

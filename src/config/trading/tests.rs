@@ -108,7 +108,7 @@ fn every_fault_is_told_at_once() {
     let told = Config::parse(Path::new("x.toml"), &text).err().unwrap().to_string();
     let expected = [
         "orders.lasting_max = 100001: must be a whole number of orders, 0 to 100000",
-        "auctions.spread_ms = 30001: must be",
+        "auctions.random_ms = 30001: must be",
         "auctions.reopening_seconds: must be above 0 with pause_percent",
         "auctions.closing_seconds = 23400: must be less than the 23400 s from the opening",
         "breakers.percents = [7, 7, 20]: must be three rising",

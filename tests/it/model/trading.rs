@@ -244,7 +244,7 @@ fn crowd(pair: &mut Pair, source: &mut impl Source) {
     pair.apply(&Command::Mode(Mode::Normal));
     pair.apply(&Command::Phase(Phase::Open));
     let open = pair.naive.open_orders();
-    for _ in 0..source.pick(&[300, 239, 240, 255, 256, 257]) {
+    for _ in 0..source.pick(&[300, 191, 192, 255, 256, 257]) {
         enter(pair, m, with);
         if pair.naive.open_orders() == open {
             return;
