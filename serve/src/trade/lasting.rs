@@ -5,7 +5,7 @@
 //! later days, and is found by today's id, or by the text if it was never changed.
 
 use super::client_ids::MODE;
-use crate::records::accounts::{Accounts, DayCode, Order, OrderId};
+use crate::records::accounts::{Accounts, DayCode, Order, OrderId, OrderKey};
 use rialto::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -48,8 +48,11 @@ impl State {
     fn remove(&mut self, mark: Mark) {
         let Some((text, ids)) = self.orders.remove(&mark) else { return };
         self.by_text.remove(&(text, mark));
-        for id in ids {
-            self.by_id.remove(&id.to_string());
+        for id in ids.iter().map(OrderId::to_string) {
+            // The order that has replaced this one has taken its ids.
+            if self.by_id.get(&id) == Some(&mark) {
+                self.by_id.remove(&id);
+            }
         }
     }
 
@@ -121,7 +124,18 @@ impl Lasting {
             return;
         }
         state.add(id, mark, is_carried, text);
-        if let Err(error) = Lasting::append(&self.path, &line(id, mark, is_carried, text)) {
+        let mut lines = line(id, mark, is_carried, text);
+        let replaced =
+            order.replaces.map(|urn| OrderId { day, key: OrderKey { urn, ..order.key } });
+        let old =
+            replaced.and_then(|old| state.by_id.get(&old.to_string())).filter(|&&old| old != mark);
+        for earlier in
+            old.and_then(|old| state.orders.get(old)).map_or(Vec::new(), |old| old.1.clone())
+        {
+            state.add(earlier, mark, true, text);
+            lines += &line(earlier, mark, true, text);
+        }
+        if let Err(error) = Lasting::append(&self.path, &lines) {
             tracing::warn!("{}: cannot be written: {error}", self.path.display());
         }
     }
@@ -175,7 +189,7 @@ impl Lasting {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::records::accounts::{Kind, Lives, OrderKey, Terms};
+    use crate::records::accounts::{Kind, Lives, Terms};
 
     fn order(urn: u32, inner: &str, is_carried: bool) -> Order {
         let (price, shares, lives) = (Price(1), Quantity(1), Some(Lives::TillCanceled));
@@ -192,6 +206,24 @@ mod tests {
         (order.cl_ord_id, order.last_date) = (ClOrdId::new(inner).unwrap(), Some(30_000));
         order.earlier = is_carried.then_some(OrderRef(1));
         order
+    }
+
+    #[test]
+    fn the_id_of_a_replaced_order_names_the_newest_one_on_later_days() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = || Lasting::new(dir.path());
+        let [one, two] = ["2026-12-21", "2026-12-22"].map(DayCode::of_name);
+        for (urn, name) in [(1, "first"), (2, "second"), (3, "third")] {
+            let mut order = order(urn, name, false);
+            order.replaces = (urn > 1).then(|| Urn(urn - 1));
+            open().note(one, &order, "");
+        }
+        let running = open();
+        running.tidy(two, |marks| marks.0[0].0.text() == "third");
+        for lasting in [running, open()] {
+            let first = lasting.of_id(OrderId { day: one, key: order(1, "x", false).key });
+            assert_eq!(first.0[0].0.text(), "third");
+        }
     }
 
     #[test]
