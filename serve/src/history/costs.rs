@@ -29,16 +29,21 @@ pub type Averages = BTreeMap<String, Average>;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Written {
-    /// By symbol, in 1/10,000: the reference price, or else that of the first trade.
+    /// By symbol, in 1/10,000: the reference price, or else that of the first trade that is not busted.
     prices: BTreeMap<String, u32>,
     /// Every account of the day, with the symbols that it has traded or transferred.
     accounts: BTreeMap<String, BTreeMap<String, Basis>>,
 }
 
+/// Busts in a row of a symbol's first matches after which a later one still gives its price.
+const FIRST_MAX: usize = 64;
+
 /// Makes the file of one day from its events.
 pub struct CostsOfDay {
     genesis: Genesis,
     prices: BTreeMap<Locate, Price>,
+    /// The prices of each symbol's first [`FIRST_MAX`] matches, without the busted ones.
+    first: BTreeMap<Locate, BTreeMap<MatchNumber, Price>>,
     /// Of the newest trade.
     last: BTreeMap<Locate, Price>,
     /// With the shares that are held.
@@ -52,6 +57,7 @@ impl CostsOfDay {
         CostsOfDay {
             genesis: genesis.clone(),
             prices,
+            first: BTreeMap::new(),
             last: BTreeMap::new(),
             traded: BTreeMap::new(),
         }
@@ -61,7 +67,8 @@ impl CostsOfDay {
     pub fn take(&mut self, event: &Event, roster: &Roster) {
         match &event.body {
             EventBody::Executed(e) => {
-                self.prices.entry(e.locate).or_insert(e.price);
+                let first = self.first.entry(e.locate).or_default();
+                first.extend((first.len() < FIRST_MAX).then_some((e.match_number, e.price)));
                 self.last.insert(e.locate, e.price);
                 let (held, basis) = self.position(e.account, e.locate);
                 match e.side {
@@ -73,6 +80,7 @@ impl CostsOfDay {
                 }
             }
             EventBody::Broken(e) => {
+                self.first.entry(e.locate).or_default().remove(&e.match_number);
                 let (held, basis) = self.position(e.account, e.locate);
                 match e.side {
                     Side::Buy => {
@@ -122,7 +130,10 @@ impl CostsOfDay {
         let name = |locate: Locate| {
             Some(roster.symbols.get(usize::from(locate.0).checked_sub(1)?)?.spec.symbol.text())
         };
-        let prices = self.prices.iter().filter_map(|(at, price)| Some((name(*at)?, price.0)));
+        let first = self.first.iter().filter_map(|(at, first)| Some((at, first.values().next()?)));
+        // A reference price comes later, and so replaces the other one.
+        let prices =
+            first.chain(&self.prices).filter_map(|(at, price)| Some((name(*at)?, price.0)));
         let accounts = (0..).map(AccountSlot).zip(&roster.accounts).map(|(slot, spec)| {
             let own = self.traded.range((slot, Locate(0))..=(slot, Locate(u16::MAX)));
             let own = own.filter_map(|((_, locate), (_, basis))| Some((name(*locate)?, *basis)));
