@@ -46,6 +46,8 @@ pub struct Mbo {
     /// Records of the newest command: which of them are the last ones of their symbols is known with the next command.
     held: Vec<(Locate, [u8; RECORD])>,
     command: Seq,
+    /// The event of the newest trade.
+    trade: Seq,
     path: PathBuf,
     /// Of the first and the last event.
     times: (Nanos, Nanos),
@@ -82,8 +84,17 @@ impl Mbo {
         let header = header(&symbols, times);
         out.write_all(&header)?;
         let resting = Slots::new(genesis.capacities.orders_max);
-        let mut mbo =
-            Mbo { out, resting, held: Vec::new(), command: Seq(0), path, times, symbols, header };
+        let mut mbo = Mbo {
+            out,
+            resting,
+            held: Vec::new(),
+            command: Seq(0),
+            trade: Seq(0),
+            path,
+            times,
+            symbols,
+            header,
+        };
         for locate in (1..).take(genesis.symbols.len()).map(Locate) {
             mbo.put(Seq(0), first, locate, &CLEAR)?;
             mbo.end_command()?;
@@ -102,6 +113,7 @@ impl Mbo {
             let told =
                 Told { side, ..told(b'T', Side::Buy, OrderRef(0), trade.price, trade.quantity) };
             self.put(seq, time, locate, &told)?;
+            self.trade = seq;
         }
         match &event.body {
             _ if event.head.feed == 0 => Ok(()),
@@ -117,11 +129,12 @@ impl Mbo {
                 let order = Resting { price: e.price, open: e.quantity };
                 self.add(seq, time, e.locate, (e.order_ref, e.side, order))
             }
+            // With the trade's number: that of the event would tell an iceberg from another order.
             EventBody::Executed(e) => {
-                self.fill(seq, time, e.locate, (e.order_ref, e.side, e.quantity), e.price)
+                self.fill(self.trade, time, e.locate, (e.order_ref, e.side, e.quantity), e.price)
             }
             EventBody::Traded(e) if e.order_ref.0 != 0 => {
-                self.fill(seq, time, e.locate, (e.order_ref, e.side, e.quantity), e.price)
+                self.fill(self.trade, time, e.locate, (e.order_ref, e.side, e.quantity), e.price)
             }
             EventBody::Withdrawn(e) => {
                 self.reduce(seq, time, e.locate, (e.order_ref, e.side, e.decrement))
