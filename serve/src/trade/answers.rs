@@ -354,7 +354,7 @@ pub struct PositionAnswer {
     pub shares: u64,
     /// Those that no open order holds.
     pub available: u64,
-    /// Bought today.
+    /// Bought today. As for the limit of the day, busted shares count here and in `sold`.
     pub bought: u64,
     /// Sold today.
     pub sold: u64,
