@@ -11,7 +11,8 @@ from harness import Api, run
 from harness.config import SECRET
 
 HERE = Path(__file__).parent
-OPTIONS = """--checks=all --phases=examples,coverage,fuzzing --max-examples=50 --seed=1 --no-color --workers=2
+# One worker: with two threads, the parser of Python 3.11 fails now and then inside hypothesis.
+OPTIONS = """--checks=all --phases=examples,coverage,fuzzing --max-examples=50 --seed=1 --no-color --workers=1
 --generation-database=none --continue-on-failure --generation-with-security-parameters=false"""
 
 
