@@ -17,6 +17,7 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
             genesis.references.push(Reference { locate, price, configured: price });
         }
     }
+    genesis.references.sort_by_key(|reference| reference.locate);
     trading.auctions = auctions.then(|| Auctions {
         reopening_seconds: source.pick(&[1, 1, 2, 0]),
         spread_ms: source.pick(&[0, 1, 700]),
