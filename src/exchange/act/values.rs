@@ -21,7 +21,7 @@ macro_rules! coded {
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
         #[repr(u8)]
         pub enum $name {
-            $( #[doc = concat!("\"", $text, "\".")] $(#[$about])* $variant = $byte, )*
+            $( #[doc = concat!("`", $text, "`.")] $(#[$about])* $variant = $byte, )*
         }
 
         impl $name {
