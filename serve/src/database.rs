@@ -5,6 +5,7 @@
 //! stops. Must not know what a table means.
 
 use crate::home::{self, HomeError};
+use crate::progress::{Progress, Work};
 use rialto::store::spare_bytes;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
 use rustix::fs::{FlockOperation, flock};
@@ -246,17 +247,18 @@ fn beside(path: &Path, end: &str) -> PathBuf {
     name.into()
 }
 
-/// Whether a service can write what it should. Shared with the metrics.
+/// Whether a service can write what it should, and how far it is. Shared with the metrics.
 #[derive(Debug)]
 pub struct Health {
     service: &'static str,
     fault: Mutex<Option<String>>,
+    progress: Progress,
 }
 
 impl Health {
     /// Of a service with this name, which is well.
     pub fn new(service: &'static str) -> Health {
-        Health { service, fault: Mutex::new(None) }
+        Health { service, fault: Mutex::new(None), progress: Progress::default() }
     }
 
     /// Notes an error, and tells it in the log unless it is still the same.
@@ -279,6 +281,16 @@ impl Health {
     /// What keeps it from writing.
     pub fn fault(&self) -> Option<String> {
         self.fault.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Notes that long work begins, such as `day 2026-12-23`, of `total` steps. It is over when the result is dropped.
+    pub fn begin(&self, what: String, total: u64) -> Work<'_> {
+        self.progress.begin(format!("{}: {what}", self.service), total)
+    }
+
+    /// How far that work is.
+    pub fn progress(&self) -> &Progress {
+        &self.progress
     }
 
     /// Name of the service.

@@ -14,6 +14,7 @@ pub mod values;
 pub mod config;
 pub mod host;
 pub mod home;
+pub mod progress;
 pub mod database;
 pub mod records;
 pub mod finished;

@@ -160,7 +160,7 @@ impl Running {
         if selection.runs(Service::Report, config) {
             let stop = self.stop_follow.clone();
             let (standing, threads) =
-                report::start(config.reports, exchange.clone(), own.clone(), stop)?;
+                report::start(config.reports, true, exchange.clone(), own.clone(), stop)?;
             self.parts.push(Part::report(standing));
             self.threads.extend(threads);
         }

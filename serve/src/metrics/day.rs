@@ -109,6 +109,18 @@ fn of_records(records: &Records, standing: &Standing, now: Nanos) -> [Family; 9]
     ]
 }
 
+/// How far the long work of a service is. It has no rows while there is none.
+pub fn working(health: &Health) -> [Family; 2] {
+    let help = "Share of its present long work that this service has done, from 0 to 1";
+    let mut done = Family::gauge("rialto_work_done_ratio", help);
+    let help = "Time that this work still takes, at its speed so far";
+    let mut left = Family::gauge("rialto_work_left_seconds", help);
+    let (labels, now) = ([("service", health.service())], health.progress().now());
+    done.put(&labels, now.map(|now| now.done));
+    left.put(&labels, now.and_then(|now| now.left_seconds));
+    [done, left]
+}
+
 /// Which service cannot write its database or its files.
 pub fn writing(services: &[Arc<Health>]) -> Family {
     let help = "1 while this service cannot write its database or its files; the log says why";

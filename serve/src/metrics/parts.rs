@@ -77,12 +77,17 @@ impl Part {
 
     /// Of the store's threads.
     pub fn store(health: Vec<Arc<Health>>) -> Part {
-        Part::new("store", move |_| vec![day::writing(&health)])
+        Part::new("store", move |_| {
+            let working = health.iter().flat_map(|health| day::working(health));
+            working.chain([day::writing(&health)]).collect()
+        })
     }
 
     /// Of the reports for settlement.
     pub fn report(standing: Arc<Standing>) -> Part {
-        Part::new("report", move |_| reports::families(&standing).into())
+        Part::new("report", move |_| {
+            reports::families(&standing).into_iter().chain(day::working(&standing.health)).collect()
+        })
     }
 
     /// Of a service in another process, which calls [`publish`]. `data`: the services' own directory.

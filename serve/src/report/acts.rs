@@ -1,20 +1,15 @@
-//! The acts of a day and its transfers: rows from their events, and files from the rows. One more file says what splits and
-//! dividends move after the day.
-//!
-//! The table of acts also says which names the day had at the last commit, so a report can continue in the middle of a day.
+//! The acts of a day and its transfers: rows from their events. One more file says what splits and dividends move after
+//! the day.
 
 use super::balances::{Balances, decimal};
-use super::files::{Draft, FilesError, plain};
-use super::rows::{number, text};
-use crate::values::Time;
-use rialto::exchange::act::{Deed, Outcome, Packed, Record, Recorder, Target};
+use super::form::Draft;
+use super::rows::{Batch, Kind, Name, Row, Value, columns, some};
+use rialto::exchange::act::{Deed, Outcome, Record, Recorder, Target};
 use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
-use rusqlite::types::ValueRef;
-use rusqlite::{Connection, Result, Row, params};
 use std::path::Path;
 
 /// The files, each with its header line.
@@ -30,113 +25,158 @@ pub const FILES: [(&str, &str); 3] = [
     ),
 ];
 
+/// A row of `acts`.
+#[derive(Clone, Debug)]
+pub struct Act {
+    /// As the log has it.
+    pub record: Record,
+    /// Orders that it canceled; `None` = it cancels none, or the day ended first.
+    pub canceled: Option<u32>,
+}
+
+impl Act {
+    /// Who asked for it, and who approved or declined it.
+    fn persons(&self) -> [String; 2] {
+        let acted = &self.record.acted;
+        match name(&acted.asked_by) {
+            asked_by if asked_by.is_empty() => [acted.by.text(), asked_by],
+            asked_by => [asked_by, acted.by.text()],
+        }
+    }
+
+    /// In a word, and why it was refused.
+    fn outcome(&self) -> (&'static str, Option<&'static str>) {
+        match self.record.acted.outcome() {
+            Outcome::Done => ("done", None),
+            Outcome::Requested => ("requested", None),
+            Outcome::Declined => ("declined", None),
+            Outcome::Repeated => ("repeated", None),
+            Outcome::Refused(refusal) => ("refused", Some(refusal.text())),
+        }
+    }
+
+    fn target(&self) -> Option<String> {
+        subject(&self.record.deed).1.map(|target| match target {
+            Target::Market => "market".into(),
+            Target::Symbol(symbol) => format!("symbol {symbol}"),
+            other => other.to_string(),
+        })
+    }
+}
+
+columns!(Act, "acts", |it|
+    number: Number = it.record.acted.number.0,
+    time_ns: Time = it.record.acted.time.0,
+    who: Text = Value::Text(&it.persons()[0]),
+    second_person: Text = it.persons()[1].as_str(),
+    member: Text = name(&it.record.acted.member).as_str(),
+    request: Number = some(it.record.acted.request.0),
+    kind: Text = subject(&it.record.deed).0,
+    target: Text = it.target().as_deref(),
+    deed: Text = Value::Text(&it.record.deed.to_string()),
+    why: Text = it.record.why.to_string().as_str(),
+    outcome: Text = it.outcome().0,
+    refusal: Text = it.outcome().1,
+    canceled: Number = it.canceled,
+    packed: Bytes = Value::Bytes(&it.record.deed.pack().0),
+);
+
+/// A row of `transfers`: a deposit or a withdrawal that took effect.
+#[derive(Clone, Debug)]
+pub struct Transfer {
+    /// Of its act.
+    pub number: Seq,
+    /// Of its act.
+    pub time: Nanos,
+    /// Firm.
+    pub firm: Name,
+    /// Account.
+    pub account: Name,
+    /// False for a withdrawal.
+    pub deposits: bool,
+    /// `None` = cash.
+    pub symbol: Option<Name>,
+    /// Shares, or cash in 1/10,000.
+    pub amount: u64,
+    /// The id that the operator gave it.
+    pub id: String,
+}
+
+columns!(Transfer, "transfers", |it|
+    number: Number = it.number.0,
+    time_ns: Time = it.time.0,
+    firm: Text = &it.firm,
+    account: Text = &it.account,
+    kind: Text = if it.deposits { "deposit" } else { "withdraw" },
+    symbol: Text = it.symbol.as_ref(),
+    shares: Number = it.symbol.map(|_| it.amount),
+    cash: Money = it.symbol.is_none().then_some(it.amount),
+    transfer_id: Text = Value::Text(&it.id),
+);
+
 /// Makes the rows of one day.
 pub struct Acts {
-    /// As the acts in the table have left it.
+    /// As the acts have left it.
     pub roster: Roster,
-    /// The first event of an act that has no row yet.
-    pub waits_from: Option<Seq>,
+    /// Acts that have not canceled their last order yet.
+    pub canceling: Vec<Act>,
     recorder: Recorder,
 }
 
 impl Acts {
-    /// Behind the acts that `db` has. O(acts).
-    pub fn new(db: &Connection, genesis: &Genesis) -> Result<Acts> {
-        let mut roster = Roster::of(genesis);
-        let mut done =
-            db.prepare("SELECT packed FROM acts WHERE outcome = 'done' ORDER BY number")?;
-        for packed in done.query_map([], |row| row.get::<_, Vec<u8>>(0))? {
-            let deed = packed?.try_into().ok().and_then(|bytes| Packed(bytes).deed());
-            // Without the deed the tables are not those of this log.
-            roster.apply(&deed.ok_or(rusqlite::Error::QueryReturnedNoRows)?);
-        }
-        Ok(Acts { roster, waits_from: None, recorder: Recorder::default() })
+    /// Before the day's first event.
+    pub fn new(genesis: &Genesis) -> Acts {
+        Acts { roster: Roster::of(genesis), canceling: Vec::new(), recorder: Recorder::default() }
     }
 
     /// Takes the next event, of any kind.
-    pub fn apply(&mut self, db: &Connection, day: &str, seq: Seq, event: &EventBody) -> Result<()> {
-        use EventBody::{ActReason, Enacted, Proposed, Swept};
-        let waits = matches!(event, ActReason(_) | Proposed(_) | Enacted(_));
-        self.waits_from = self.waits_from.or(Some(seq)).filter(|_| waits);
-        if let Swept(swept) = event {
-            let sql = "UPDATE acts SET canceled = ?3 WHERE day = ?1 AND number = ?2";
-            db.prepare_cached(sql)?.execute(params![day, number(swept.act.0), swept.count])?;
+    pub fn take(&mut self, event: &EventBody, finished: &mut Batch) {
+        if let EventBody::Swept(swept) = event {
+            let done = self.canceling.extract_if(.., |act| act.record.acted.number == swept.act);
+            finished.acts.extend(done.map(|act| Act { canceled: Some(swept.count), ..act }));
         }
-        let Some(record) = self.recorder.take(event) else { return Ok(()) };
-        insert(db, day, &record)?;
+        let Some(record) = self.recorder.take(event) else { return };
+        let mut rows = &mut finished.acts;
         if record.is_done() {
             self.roster.apply(&record.deed);
-            self.insert_transfer(db, day, &record)?;
+            finished.transfers.extend(self.transfer(&record));
+            if matches!(record.deed, Deed::Cancel { .. } | Deed::Block { cancel: true, .. }) {
+                rows = &mut self.canceling;
+            }
         }
-        Ok(())
+        rows.push(Act { record, canceled: None });
     }
 
-    fn insert_transfer(&self, db: &Connection, day: &str, record: &Record) -> Result<()> {
+    fn transfer(&self, record: &Record) -> Option<Transfer> {
         let (Deed::Deposit { account, symbol, amount, id }
         | Deed::Withdraw { account, symbol, amount, id }) = record.deed
         else {
-            return Ok(());
+            return None;
         };
         let firm = self.roster.account(account).map(|slot| firm_of(&self.roster, slot));
-        let sql = "INSERT INTO transfers VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-        db.prepare_cached(sql)?.execute(params![
-            day,
-            number(record.acted.number.0),
-            number(record.acted.time.0),
-            firm.unwrap_or("?".into()),
-            account.text(),
-            subject(&record.deed).0,
-            text(&symbol),
-            (!symbol.is_blank()).then_some(number(amount)),
-            symbol.is_blank().then_some(number(amount)),
-            id.text(),
-        ])?;
-        Ok(())
+        Some(Transfer {
+            number: record.acted.number,
+            time: record.acted.time,
+            firm: firm.unwrap_or(Name::UNKNOWN),
+            account: account.into(),
+            deposits: matches!(record.deed, Deed::Deposit { .. }),
+            symbol: (!symbol.is_blank()).then(|| symbol.into()),
+            amount,
+            id: id.text(),
+        })
     }
 }
 
 /// Name of an account's firm; `?` if there is none.
-pub fn firm_of(roster: &Roster, slot: AccountSlot) -> String {
+pub fn firm_of(roster: &Roster, slot: AccountSlot) -> Name {
     let account = roster.accounts.get(usize::from(slot.0));
     let firm = account.and_then(|account| roster.firms.get(usize::from(account.firm)));
-    firm.map_or("?".into(), |firm| firm.name.text())
+    firm.map_or(Name::UNKNOWN, |firm| firm.name.into())
 }
 
-fn insert(db: &Connection, day: &str, Record { acted, deed, why }: &Record) -> Result<()> {
-    let (who, second) = match text(&acted.asked_by) {
-        Some(asked_by) => (asked_by, Some(acted.by.text())),
-        None => (acted.by.text(), None),
-    };
-    let (outcome, refusal) = match acted.outcome() {
-        Outcome::Done => ("done", None),
-        Outcome::Requested => ("requested", None),
-        Outcome::Declined => ("declined", None),
-        Outcome::Repeated => ("repeated", None),
-        Outcome::Refused(refusal) => ("refused", Some(refusal.text())),
-    };
-    let (kind, target) = subject(deed);
-    let sql = "INSERT INTO acts VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL, ?)";
-    db.prepare_cached(sql)?.execute(params![
-        day,
-        number(acted.number.0),
-        number(acted.time.0),
-        who,
-        second,
-        text(&acted.member),
-        Some(number(acted.request.0)).filter(|request| *request > 0),
-        kind,
-        target.map(|target| match target {
-            Target::Market => "market".into(),
-            Target::Symbol(symbol) => format!("symbol {symbol}"),
-            other => other.to_string(),
-        }),
-        deed.to_string(),
-        (!why.is_empty()).then(|| why.to_string()),
-        outcome,
-        refusal,
-        &deed.pack().0[..],
-    ])?;
-    Ok(())
+/// Empty where the log has zeros.
+fn name<const N: usize>(name: &Alpha<N>) -> String {
+    if name.0 == [0; N] { String::new() } else { name.text() }
 }
 
 /// The kind of a deed, and what it is about.
@@ -174,17 +214,6 @@ fn subject(deed: &Deed) -> (&'static str, Option<Target>) {
     (kind, Some(target))
 }
 
-/// Writes the files of both tables into `dir`, and adds the transfers to `balances`.
-pub fn write(db: &Connection, dir: &Path, balances: &mut Balances) -> Result<(), FilesError> {
-    export(db, dir, "acts ORDER BY number", FILES[0], |_| Ok(()))?;
-    export(db, dir, "transfers ORDER BY number", FILES[1], |row| {
-        let amount = row.get::<_, Option<i64>>("shares")?.or(row.get("cash")?).unwrap_or(0);
-        let deposits = row.get_ref("kind")?.as_str()? == "deposit";
-        balances.transfer(row.get("account")?, row.get("symbol")?, deposits, amount);
-        Ok(())
-    })
-}
-
 /// Writes the file of what the exchange moves between `day` and the next one. It has no rows without `closing`.
 pub fn write_adjustments(
     dir: &Path,
@@ -205,32 +234,4 @@ pub fn write_adjustments(
         out.line(&[&names[..], &shares, &cash, &provisional].concat())?;
     }
     out.finish()
-}
-
-/// Writes the columns `head` into the file `name`; `each` sees every row. `from`: the table and what follows it in SQL.
-pub fn export(
-    db: &Connection,
-    dir: &Path,
-    from: &str,
-    (name, head): (&str, &str),
-    mut each: impl FnMut(&Row<'_>) -> Result<()>,
-) -> Result<(), FilesError> {
-    let mut out = Draft::new(dir, name, head)?;
-    let mut select = db.prepare(&format!("SELECT *, time_ns AS time FROM {from}"))?;
-    let mut rows = select.query([])?;
-    while let Some(row) = rows.next()? {
-        let field = |name| {
-            Ok(match (name, row.get_ref(name)?) {
-                ("time", ValueRef::Integer(ns)) => format!("{:#}", Time(Nanos(ns.unsigned_abs()))),
-                ("cash" | "price" | "stop_price" | "fee", ValueRef::Integer(units)) => {
-                    decimal(units.into())
-                }
-                (_, ValueRef::Integer(number)) => number.to_string(),
-                (_, value) => plain(value.as_str_or_null()?.unwrap_or_default()),
-            })
-        };
-        out.line(&head.split(',').map(field).collect::<Result<Vec<_>>>()?)?;
-        each(row)?;
-    }
-    Ok(out.finish()?)
 }

@@ -3,11 +3,14 @@
 //! Consumes the Genesis, the executions, the transfers and the closing balances; produces a line for each account and for each of its
 //! symbols. All sums are exact and cannot overflow: they are wider than any number of a day.
 
-use super::acts::firm_of;
+use super::acts::{Transfer, firm_of};
+use super::form::Decimal;
+use super::rows::{Batch, Bust, Execution, Name};
+use crate::records::accounts::liquidity_text;
 use rialto::exchange::closing::Closing;
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
-use rialto::types::AccountSlot;
+use rialto::types::{AccountSlot, Price, Quantity, Side};
 use std::collections::BTreeMap;
 
 /// Cash or shares of one account over the day; cash in 1/10,000 of the currency.
@@ -49,21 +52,84 @@ impl Balance {
     }
 }
 
-/// One side of a match, as far as balances know it.
-#[derive(Clone, Debug)]
-pub struct Side {
+/// Sums of sides of matches; cash in 1/10,000. A bust counts below 0.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Sums {
+    /// How many.
+    pub sides: i128,
+    /// Shares.
+    pub shares: i128,
+    /// Shares times price.
+    pub amount: i128,
+    /// What was charged.
+    pub fees: i128,
+    /// What was paid out.
+    pub rebates: i128,
+}
+
+impl Sums {
+    /// Of one side. `sign`: -1 for a bust.
+    fn of(sign: i128, shares: Quantity, price: Price, fee: i64) -> Sums {
+        let (shares, fee) = (sign * i128::from(shares.0), i128::from(fee));
+        let (fees, rebates) = (sign * fee.max(0), sign * -fee.min(0));
+        Sums { sides: sign, shares, amount: shares * i128::from(price.0), fees, rebates }
+    }
+
+    /// Adds other sides.
+    pub fn add(&mut self, more: &Sums) {
+        self.sides += more.sides;
+        self.shares += more.shares;
+        self.amount += more.amount;
+        self.fees += more.fees;
+        self.rebates += more.rebates;
+    }
+}
+
+/// What is summed apart.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Traded {
     /// Account.
-    pub account: String,
+    pub account: Name,
     /// Symbol.
-    pub symbol: String,
+    pub symbol: Name,
     /// True for the buyer.
     pub buys: bool,
-    /// Shares.
-    pub quantity: i64,
-    /// Price in 1/10,000.
-    pub price: i64,
-    /// Fee in 1/10,000, below 0 = rebate.
-    pub fee: i64,
+    /// As in the table of executions, or `busted`.
+    pub liquidity: &'static str,
+}
+
+/// All that changes balances in a day. Memory: the symbols that each account traded, and the transfers.
+#[derive(Debug, Default)]
+pub struct Totals {
+    /// Executions and busts.
+    pub traded: BTreeMap<Traded, Sums>,
+    /// In order.
+    pub transfers: Vec<Transfer>,
+}
+
+impl Totals {
+    /// Takes each batch of the day.
+    pub fn take(&mut self, batch: &Batch) {
+        let mut add = |account, symbol, side, liquidity, sums| {
+            let traded = Traded { account, symbol, buys: side == Side::Buy, liquidity };
+            self.traded.entry(traded).or_default().add(&sums);
+        };
+        for Execution { sender, symbol, event: m, .. } in &batch.executions {
+            let sums = Sums::of(1, m.quantity, m.price, m.fee);
+            add(sender.account, *symbol, m.side, liquidity_text(m.liquidity), sums);
+        }
+        for Bust { account, symbol, event: m, .. } in &batch.busts {
+            add(*account, *symbol, m.side, "busted", Sums::of(-1, m.quantity, m.price, m.fee));
+        }
+        self.transfers.extend_from_slice(&batch.transfers);
+    }
+
+    /// Of both sides of all matches that were not busted.
+    pub fn all(&self) -> Sums {
+        let mut all = Sums::default();
+        self.traded.values().for_each(|sums| all.add(sums));
+        all
+    }
 }
 
 /// All balances of a day by name. Memory: the accounts, and the symbols that each of them holds or traded.
@@ -78,11 +144,30 @@ pub struct Balances {
 }
 
 impl Balances {
-    /// Those with which the day began. `roster`: as the day has ended; an account that was added began with nothing.
-    pub fn opening(genesis: &Genesis, roster: &Roster) -> Balances {
+    /// Of a whole day. `roster`: as the day has ended; `closing`: what the exchange closed with, if that is known.
+    pub fn new(
+        genesis: &Genesis,
+        roster: &Roster,
+        totals: &Totals,
+        closing: Option<&Closing>,
+    ) -> Balances {
+        let mut all = Balances::opening(genesis, roster);
+        totals.transfers.iter().for_each(|transfer| all.transfer(transfer));
+        totals.traded.iter().for_each(|(traded, sums)| all.execute(traded, sums));
+        let venue = genesis.trading.fees.as_ref().map(|rates| usize::from(rates.account.0));
+        if let Some(venue) = venue.and_then(|slot| roster.accounts.get(slot)) {
+            let Sums { fees, rebates, .. } = totals.all();
+            all.cash.entry(venue.name.text()).or_default().fees -= fees - rebates;
+        }
+        closing.iter().for_each(|closing| all.close(closing));
+        all
+    }
+
+    /// Those with which the day began. An account that was added began with nothing.
+    fn opening(genesis: &Genesis, roster: &Roster) -> Balances {
         let mut all = Balances::default();
         for (account, slot) in roster.accounts.iter().zip((0..).map(AccountSlot)) {
-            all.firms.insert(account.name.text(), firm_of(roster, slot));
+            all.firms.insert(account.name.text(), firm_of(roster, slot).as_str().into());
             all.cash.insert(account.name.text(), Balance::default());
         }
         for account in &genesis.accounts {
@@ -98,34 +183,26 @@ impl Balances {
         all
     }
 
-    /// Adds one side of a match; with quantity and fee turned round it takes one back.
-    pub fn execute(&mut self, side: Side) {
-        let shares = i128::from(side.quantity);
-        let paid = shares * i128::from(side.price);
-        let cash = self.cash.entry(side.account.clone()).or_default();
-        cash.fees += i128::from(side.fee);
-        *(if side.buys { &mut cash.delivered } else { &mut cash.received }) += paid;
-        let held = self.shares.entry((side.account, side.symbol)).or_default();
-        *(if side.buys { &mut held.received } else { &mut held.delivered }) += shares;
+    fn execute(&mut self, traded: &Traded, sums: &Sums) {
+        let account = String::from(traded.account.as_str());
+        let cash = self.cash.entry(account.clone()).or_default();
+        cash.fees += sums.fees - sums.rebates;
+        *(if traded.buys { &mut cash.delivered } else { &mut cash.received }) += sums.amount;
+        let held = self.shares.entry((account, traded.symbol.as_str().into())).or_default();
+        *(if traded.buys { &mut held.received } else { &mut held.delivered }) += sums.shares;
     }
 
-    /// Adds a deposit or a withdrawal: shares of `symbol`, or cash without one.
-    pub fn transfer(
-        &mut self,
-        account: String,
-        symbol: Option<String>,
-        deposits: bool,
-        amount: i64,
-    ) {
+    fn transfer(&mut self, Transfer { account, symbol, deposits, amount, .. }: &Transfer) {
+        let account = account.as_str().into();
         let of = match symbol {
-            Some(symbol) => self.shares.entry((account, symbol)).or_default(),
+            Some(symbol) => self.shares.entry((account, symbol.as_str().into())).or_default(),
             None => self.cash.entry(account).or_default(),
         };
-        *(if deposits { &mut of.deposited } else { &mut of.withdrawn }) += i128::from(amount);
+        *(if *deposits { &mut of.deposited } else { &mut of.withdrawn }) += i128::from(*amount);
     }
 
     /// Sets beside them what the exchange closed with. A holding of nothing does not stand there.
-    pub fn close(&mut self, closing: &Closing) {
+    fn close(&mut self, closing: &Closing) {
         self.shares.values_mut().for_each(|held| held.closing = Some(0));
         for account in &closing.accounts {
             let name = account.name.text();
@@ -147,9 +224,7 @@ impl Balances {
     }
 }
 
-/// An amount in 1/10,000 as a decimal with all its places: `-12.3400`.
+/// The text of a [`Decimal`].
 pub fn decimal(units: i128) -> String {
-    let sign = if units < 0 { "-" } else { "" };
-    let units = units.unsigned_abs();
-    format!("{sign}{}.{:04}", units / 10_000, units % 10_000)
+    Decimal(units).to_string()
 }

@@ -6,8 +6,8 @@
 //! the next start goes on with the others. Until then `rialto days remove` keeps the day: its report may need the log
 //! again.
 
-use super::day::{DATABASE, is_sound};
 use super::files::SUMMARY;
+use super::sqlite::{DATABASE, is_sound};
 use super::{AFTER_FAULT, Standing, rest};
 use crate::database::open_reader;
 use rialto::clock::{Clock, SystemClock};

@@ -1,36 +1,37 @@
-//! The report of one day: from its event log into a database of its own, then into files.
+//! The report of one day: its event log is read once, into files and into a database of its own.
 //!
-//! The tables and the place in the log that they stand for change in one transaction. So a process that is killed at any
-//! moment goes on where the database says, and nothing is there twice or missing. A database that is damaged, or that
-//! belongs to another log, is made again: the log has everything.
+//! One thread reads and writes the files, another one writes the database. The tables and the place in the log that they
+//! stand for change in one transaction. So after a kill at any moment the tables go on from there, and nothing is there
+//! twice or missing; the files begin again. A database that is damaged, or that belongs to another log, is made again: the
+//! log has everything.
 
-use super::acts;
 use super::check::CHECKED;
-use super::files::{self, FilesError, Outcome, SUMMARY};
-use super::rows::Rows;
+use super::files::{Files, Outcome, SUMMARY};
+use super::reading::{Reading, ReadingError};
+use super::rows::Batch;
 use super::schema::{STEPS, WITH_ACTS, WITH_FEES};
-use super::{step, trading};
-use crate::database::{DatabaseError, Writer, open_reader};
-use crate::events::{self, Entry, Item};
+use super::sqlite::{self, DATABASE, Tables};
+use super::{acts, trading};
+use crate::database::{DatabaseError, Health, check_room};
 use rialto::exchange::closing::Closing;
-use rialto::replay::{ReplayError, genesis};
-use rialto::store::{Bookmark, DayView, LogIndex, ReadError, Start, StoreError, UpTo};
-use rusqlite::{Connection, ErrorCode, OptionalExtension};
+use rialto::store::{DayView, LogIndex, StoreError};
+use rialto::types::Seq;
+use rusqlite::ErrorCode;
 use std::fs::DirBuilder;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::thread::Builder;
 use std::time::Duration;
 
-/// Events in a transaction.
-const BATCH: usize = if cfg!(test) { 100 } else { 10_000 };
 /// How long a report of an open day waits for further events.
 const IDLE: Duration = Duration::from_millis(100);
 /// After so many waits it lets others work: a fault that is repaired is told, and other days are tried again.
 const WAITS_MAX: u32 = 100;
-/// Name of a day's database.
-pub const DATABASE: &str = "report.db";
+/// In a report without a database: the file with the id of the event log that it was made from.
+const LOG: &str = "log";
 
 /// Why a report cannot be made now.
 #[derive(Debug, thiserror::Error)]
@@ -44,18 +45,9 @@ pub enum ReportError {
     /// The day's directory cannot be opened.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The event log cannot be read.
+    /// The day cannot be read.
     #[error(transparent)]
-    Read(#[from] ReadError),
-    /// The day's Genesis cannot be read.
-    #[error(transparent)]
-    Genesis(#[from] ReplayError),
-    /// Records that were taken are lost with the exchange's memory.
-    #[error("events from number {0} on are lost: the day is read again")]
-    Lost(u64),
-    /// The day's directory went while it was read.
-    #[error("the directory of the day is gone")]
-    Gone,
+    Reading(#[from] ReadingError),
 }
 
 impl ReportError {
@@ -69,7 +61,8 @@ impl ReportError {
     /// True when the tables are of no use, and the log can make them again.
     fn asks_for_a_new_start(&self) -> bool {
         let error = match self {
-            ReportError::Lost(_) | ReportError::Database(DatabaseError::Damaged(_)) => return true,
+            ReportError::Reading(ReadingError::Lost(_))
+            | ReportError::Database(DatabaseError::Damaged(_)) => return true,
             ReportError::Database(DatabaseError::Sqlite { error, .. }) => error,
             _ => return false,
         };
@@ -96,160 +89,198 @@ pub struct DayReport<'a> {
     pub day: &'a str,
     /// Directory of the report.
     pub dir: PathBuf,
+    /// False: only the files are made, unless the report has a database already.
+    pub sqlite: bool,
+}
+
+/// A report that was begun.
+pub struct Making {
+    reading: Reading,
+    files: Files,
+    tables: Option<Tables>,
 }
 
 impl DayReport<'_> {
+    /// Whether it has a database, or gets one.
+    pub fn has_database(&self) -> bool {
+        self.sqlite || self.dir.join(DATABASE).exists()
+    }
+
     /// The result of a report that is complete; `None` = there is something to do. Damage in the middle of the database
     /// is not seen here. Cost: opens some files.
     pub fn finished(&self) -> Option<Outcome> {
-        let log_id = self.log_id().ok()?;
-        let db = open_reader(&self.dir.join(DATABASE)).ok()?;
-        let sql = "SELECT bookmark, result, differences FROM progress";
-        let row = db.query_row(sql, [], |row| {
-            Ok((row.get::<_, String>(0)?, row.get::<_, Option<String>>(1)?, row.get::<_, i64>(2)?))
-        });
-        let (bookmark, result, differences) = row.ok()?;
-        let mark: Bookmark = bookmark.parse().ok()?;
-        let outcome = Outcome::of(&result?, u64::try_from(differences).ok()?);
+        let (log_id, outcome, steps) = match self.has_database() {
+            true => sqlite::result(&self.dir)?,
+            false => (self.noted_log_id()?, self.summary()?, STEPS.len() as i64),
+        };
         // The balances may have come meanwhile.
         let compared = !matches!(outcome, Outcome::NotCompared | Outcome::NoBalances)
             || self.closing().is_none();
         let complete = ["executions.csv", "positions.csv", "cash.csv", SUMMARY];
-        let steps: i64 = db.query_row("PRAGMA user_version", [], |row| row.get(0)).ok()?;
         let newer = acts::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_ACTS);
         let newest = trading::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_FEES);
         let complete =
             complete.iter().chain(newer).chain(newest).all(|name| self.dir.join(name).is_file());
-        (mark.log_id == log_id && compared && complete).then_some(outcome)
+        (log_id == self.log_id().ok()? && compared && complete).then_some(outcome)
     }
 
-    /// Makes what is missing. `None`: the day has not ended, or `stop` was set. `open`: the day may still run, and is
-    /// followed for some seconds.
-    pub fn make(&self, open: bool, stop: &AtomicBool) -> Result<Option<Outcome>, ReportError> {
-        let made = self.attempt(open, stop);
+    /// Makes what is missing, and shows its progress in `health`. `None`: the day has not ended, or `stop` was set; the next
+    /// call goes on with `making`. `open`: the day may still run, and is followed for some seconds.
+    pub fn make(
+        &self,
+        making: &mut Option<Making>,
+        open: bool,
+        health: &Health,
+        stop: &AtomicBool,
+    ) -> Result<Option<Outcome>, ReportError> {
+        let made = self.attempt(making, open, health, stop);
         if let Err(error) = &made
             && error.asks_for_a_new_start()
         {
             tracing::warn!("the report of day {} is made again: {error}", self.day);
             self.clear()?;
-            return self.attempt(open, stop);
+            return self.attempt(making, open, health, stop);
         }
         made
     }
 
-    fn attempt(&self, open: bool, stop: &AtomicBool) -> Result<Option<Outcome>, ReportError> {
+    fn attempt(
+        &self,
+        kept: &mut Option<Making>,
+        open: bool,
+        health: &Health,
+        stop: &AtomicBool,
+    ) -> Result<Option<Outcome>, ReportError> {
+        let mut making = kept.take().map_or_else(|| self.begin(), Ok)?;
+        for _ in 0..WAITS_MAX {
+            self.catch_up(&mut making, open, health, stop)?;
+            if stop.load(Ordering::Acquire) {
+                return Ok(None);
+            }
+            if making.reading.has_ended() {
+                return self.finish(making, health, stop);
+            }
+            if !open {
+                break;
+            }
+            // People look orders up while the day runs.
+            making.tables.iter_mut().try_for_each(|tables| tables.index(health, stop).map(drop))?;
+            std::thread::sleep(IDLE);
+        }
+        *kept = Some(making);
+        Ok(None)
+    }
+
+    fn begin(&self) -> Result<Making, ReportError> {
         let log_id = self.log_id()?;
-        self.make_directory()?;
-        let mut db = Writer::open(&self.dir.join(DATABASE), STEPS)?;
-        let mut mark = bookmark(&db)?;
-        if let Some(other) = mark.as_ref().filter(|mark| mark.log_id != log_id) {
+        let mut tables = self.open(log_id)?;
+        let known = tables.as_ref().and_then(Tables::log_id).or_else(|| self.noted_log_id());
+        if let Some(other) = known.filter(|known| *known != log_id) {
             // It may be all that is left of that day: somebody has to decide.
-            let aside = self.dir.with_file_name(format!("{}.{:016x}", self.day, other.log_id));
+            let aside = self.dir.with_file_name(format!("{}.{other:016x}", self.day));
             tracing::warn!(
                 "another day had the name {}: its report is kept in {}",
                 self.day,
                 aside.display()
             );
-            drop(db);
+            drop(tables);
             std::fs::rename(&self.dir, &aside).map_err(|e| ReportError::Directory(aside, e))?;
-            self.make_directory()?;
-            db = Writer::open(&self.dir.join(DATABASE), STEPS)?;
-            mark = None;
+            tables = self.open(log_id)?;
         }
         // Until this is done, nobody may take the files for complete.
         remove(&self.dir.join(SUMMARY))?;
         remove(&self.dir.join(CHECKED))?;
-        let Some(rows) = self.read(&mut db, mark, open, stop)? else { return Ok(None) };
-        self.finish(db, &rows).map(Some)
+        check_room(&self.dir)?;
+        let stored = match &mut tables {
+            Some(tables) => tables.resume()?,
+            None => {
+                let noted = std::fs::write(self.dir.join(LOG), format!("{log_id:016x}\n"));
+                noted.map(|()| Seq(0)).map_err(|error| self.fault(error))?
+            }
+        };
+        let reading = Reading::begin(self.data, self.day, stored)?;
+        let files = Files::new(&self.dir, self.day).map_err(|error| self.fault(error))?;
+        Ok(Making { reading, files, tables })
     }
 
-    /// Reads the log to the day's end; `None` when it does not come now.
+    /// Makes the directory, and opens the database if it has one.
+    fn open(&self, log_id: u64) -> Result<Option<Tables>, ReportError> {
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(&self.dir);
+        made.map_err(|error| self.fault(error))?;
+        Ok(self.has_database().then(|| Tables::open(&self.dir, self.day, log_id)).transpose()?)
+    }
+
+    /// Reads all that the log has now, unless `stop` is set.
+    fn catch_up(
+        &self,
+        Making { reading, files, tables }: &mut Making,
+        open: bool,
+        health: &Health,
+        stop: &AtomicBool,
+    ) -> Result<(), ReportError> {
+        let mut work = health.begin(format!("day {}", self.day), reading.events());
+        let unfinished = open && tables.is_some();
+        std::thread::scope(|scope| {
+            let (send, batches) = sync_channel(1);
+            let reads = move || self.read(reading, files, unfinished, &send, stop);
+            let reader = Builder::new().name("report files".into()).spawn_scoped(scope, reads);
+            let reader = reader.map_err(|error| self.fault(error))?;
+            for batch in batches {
+                if let Some(tables) = tables.as_mut().filter(|_| !batch.is_stored) {
+                    tables.write(&batch)?;
+                }
+                match batch.is_stored {
+                    true => work.repeat(batch.through.0),
+                    false => work.reach(batch.through.0),
+                }
+            }
+            reader.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
+    }
+
+    /// Gives each batch to the files, and sends it on. `unfinished`: with the orders that are open.
     fn read(
         &self,
-        db: &mut Writer,
-        mark: Option<Bookmark>,
-        open: bool,
+        reading: &mut Reading,
+        files: &mut Files,
+        unfinished: bool,
+        send: &SyncSender<Batch>,
         stop: &AtomicBool,
-    ) -> Result<Option<Rows>, ReportError> {
-        let start = mark.map_or(Start::Day(self.day.into()), Start::Behind);
-        let mut follower = events::follower(self.data, UpTo::Archived, start);
-        let mut rows = None;
-        let (mut batch, mut waits) = (0, 0);
-        while !stop.load(Ordering::Acquire) {
-            let item = events::next(&mut follower)?;
-            match &item {
-                Some(Item::Event(Entry { seq, time, event })) => {
-                    let Some(rows) = &mut rows else { return Err(ReportError::Gone) };
-                    if batch == 0 {
-                        db.check()?;
-                        db.execute_batch("BEGIN IMMEDIATE").map_err(|error| db.fault(error))?;
-                    }
-                    // Kinds that this release does not know change no balance.
-                    if let Some(event) = event {
-                        let applied = Rows::apply(rows, db, *seq, *time, event);
-                        applied.map_err(|error| db.fault(error))?;
-                    }
-                    batch += 1;
-                }
-                Some(Item::Begins { day, .. }) if day == self.day => {
-                    let view = follower.day().ok_or(ReportError::Gone)?;
-                    let begun = Rows::new(db, self.day, genesis(view)?);
-                    let begun = rows.insert(begun.map_err(|error| db.fault(error))?);
-                    begun.fill_order_ids(db).map_err(|error| db.fault(error))?;
-                }
-                Some(Item::Begins { .. } | Item::Gone(_)) => return Err(ReportError::Gone),
-                Some(Item::Lost(from)) => return Err(ReportError::Lost(from.0)),
-                Some(Item::Ends) | None => {}
+    ) -> Result<(), ReportError> {
+        while !stop.load(Ordering::Acquire)
+            && let Some(mut batch) = reading.next()?
+        {
+            check_room(&self.dir)?;
+            files.take(&batch).map_err(|error| self.fault(error))?;
+            if unfinished && !batch.is_stored {
+                let Batch { orders, acts, .. } = reading.unfinished();
+                batch.orders.extend(orders);
+                batch.acts.extend(acts);
             }
-            if batch >= BATCH || batch > 0 && !matches!(item, Some(Item::Event(_))) {
-                let rows = rows.as_ref().ok_or(ReportError::Gone)?;
-                let mark = follower.bookmark().ok_or(ReportError::Gone)?;
-                commit(db, Bookmark { seq: rows.complete(mark.seq), ..mark })?;
-                batch = 0;
-            }
-            match item {
-                Some(Item::Ends) => {
-                    let mark = follower.bookmark().ok_or(ReportError::Gone)?;
-                    // Also of a day without any event.
-                    if bookmark(db)?.is_none() {
-                        db.execute_batch("BEGIN IMMEDIATE").map_err(|error| db.fault(error))?;
-                        commit(db, mark)?;
-                    }
-                    return Ok(rows);
-                }
-                None if !open || waits == WAITS_MAX => return Ok(None),
-                None => {
-                    waits += 1;
-                    std::thread::sleep(IDLE);
-                }
-                Some(_) => {}
+            // The other thread has an error to tell.
+            if send.send(batch).is_err() {
+                break;
             }
         }
-        Ok(None)
+        Ok(())
     }
 
-    /// Writes the files, and notes that they are there.
-    fn finish(&self, db: Writer, rows: &Rows) -> Result<Outcome, ReportError> {
-        db.check()?;
-        let sound = is_sound(&db).map_err(|error| db.fault(error))?;
-        if !sound {
-            return Err(db.damaged().into());
+    /// Completes database and files, and notes that they are there. `None`: `stop` was set.
+    fn finish(
+        &self,
+        Making { reading, files, mut tables }: Making,
+        health: &Health,
+        stop: &AtomicBool,
+    ) -> Result<Option<Outcome>, ReportError> {
+        if let Some(tables) = &mut tables
+            && !tables.complete(health, stop)?
+        {
+            return Ok(None);
         }
-        let closing = self.closing();
-        let outcome = files::write(&db, &self.dir, self.day, rows, closing.as_ref());
-        let outcome = outcome.map_err(|error| match error {
-            FilesError::Sqlite(error) => db.fault(error).into(),
-            FilesError::Io(error) => ReportError::Directory(self.dir.clone(), error),
-            FilesError::Room(error) => error.into(),
-        })?;
-        let sql = "UPDATE progress SET result = ?, differences = ?";
-        let values = (outcome.text(), i64::try_from(outcome.differences()).unwrap_or(i64::MAX));
-        db.execute(sql, values).map_err(|error| db.fault(error))?;
-        step();
-        // One file, which can be copied and read without the right to write beside it. While somebody reads it, it stays
-        // as it is, which does no harm.
-        let _ = db.pragma_update(None, "journal_mode", "DELETE");
-        Ok(outcome)
+        let outcome = files.finish(&reading, self.closing().as_ref());
+        let outcome = outcome.map_err(|error| self.fault(error))?;
+        tables.map(|tables| tables.note(outcome)).transpose()?;
+        Ok(Some(outcome))
     }
 
     /// What the exchange closed with; `None` where it has not said it, or the file is damaged.
@@ -263,9 +294,18 @@ impl DayReport<'_> {
         Ok(view.log(LogIndex::Event).options().log_id)
     }
 
-    fn make_directory(&self) -> Result<(), ReportError> {
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(&self.dir);
-        made.map_err(|error| ReportError::Directory(self.dir.clone(), error))
+    fn noted_log_id(&self) -> Option<u64> {
+        u64::from_str_radix(std::fs::read_to_string(self.dir.join(LOG)).ok()?.trim(), 16).ok()
+    }
+
+    /// What the summary says.
+    fn summary(&self) -> Option<Outcome> {
+        let line = csv::Reader::from_path(self.dir.join(SUMMARY)).ok()?.records().next()?.ok()?;
+        Some(Outcome::of(line.get(1)?, line.get(6)?.parse().ok()?))
+    }
+
+    fn fault(&self, error: io::Error) -> ReportError {
+        ReportError::Directory(self.dir.clone(), error)
     }
 
     /// Removes the tables.
@@ -285,27 +325,4 @@ fn remove(path: &Path) -> Result<(), ReportError> {
         }
         _ => Ok(()),
     }
-}
-
-/// Ends the transaction with the place that its rows stand for.
-fn commit(db: &Writer, mark: Bookmark) -> Result<(), ReportError> {
-    let sql = "INSERT INTO progress (one, bookmark) VALUES (1, ?1) ON CONFLICT DO UPDATE SET bookmark = ?1";
-    step();
-    let noted = db.execute(sql, [mark.to_string()]);
-    noted.and_then(|_| db.execute_batch("COMMIT")).map_err(|error| db.fault(error))?;
-    step();
-    Ok(())
-}
-
-fn bookmark(db: &Writer) -> Result<Option<Bookmark>, ReportError> {
-    let found = db.query_row("SELECT bookmark FROM progress", [], |row| row.get::<_, String>(0));
-    let text = found.optional().map_err(|error| db.fault(error))?;
-    let parse = |text: String| text.parse().map_err(|_| db.damaged());
-    Ok(text.map(parse).transpose()?)
-}
-
-/// Whether SQLite finds no damage. Cost: reads all of the database.
-pub fn is_sound(db: &Connection) -> rusqlite::Result<bool> {
-    db.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0))
-        .map(|found| found == "ok")
 }

@@ -1,21 +1,19 @@
 //! The files of a day for settlement: executions, acts, transfers, fees, positions, cash, and a summary that says whether they are right.
 //!
-//! CSV after RFC 4180, decimals as text. Each file is written under another name, synced and renamed; the summary comes
-//! last, so a directory that has it has everything. The same tables always make the same bytes.
+//! Consumes all batches of a day. The summary comes last, so a directory that has it has everything. The same log always
+//! makes the same bytes.
 
-use super::balances::{Balance, Balances, Side, decimal};
-use super::rows::Rows;
-use super::trading::{self, FeeSums};
-use super::{acts, step};
-use crate::database::{DatabaseError, check_room};
-use crate::values::Time;
+use super::acts::{self, Act};
+use super::balances::{Balance, Balances, Sums, Totals, decimal};
+use super::form::{Decimal, Draft, column_of, export};
+use super::reading::Reading;
+use super::rows::{Batch, Bust, Execution, Order, Row, State};
+use super::trading;
 use rialto::exchange::closing::{Close, Closing};
-use rialto::types::Nanos;
-use rusqlite::{Connection, Row};
-use std::fs::File;
+use rialto::exchange::genesis::Genesis;
+use std::collections::BTreeSet;
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The file that is written last.
 pub const SUMMARY: &str = "summary.csv";
@@ -31,8 +29,6 @@ const SUMMARY_HEAD: &str = "day,result,close,matches,shares,amount,differences";
 
 /// Days of this core version and later ones leave closing balances.
 const LEAVES_BALANCES: u16 = 2;
-/// Lines between two looks at the room on the disk: some 15 MB.
-const LOOK_EVERY: u64 = 1 << 16;
 
 /// How the sums came out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -77,59 +73,102 @@ impl Outcome {
     }
 }
 
-/// Why files cannot be made now.
-#[derive(Debug, thiserror::Error)]
-pub enum FilesError {
-    /// The tables cannot be read.
-    #[error(transparent)]
-    Sqlite(#[from] rusqlite::Error),
-    /// The directory cannot be written.
-    #[error(transparent)]
-    Io(#[from] io::Error),
-    /// What is free on the disk is the exchange's.
-    #[error(transparent)]
-    Room(#[from] DatabaseError),
+/// The files of a day while it is read. Only the executions are written at once; the other files have few rows.
+pub struct Files {
+    dir: PathBuf,
+    day: String,
+    executions: Draft,
+    /// For each field of that file, its column in the table.
+    fields: Vec<(&'static str, Option<usize>)>,
+    totals: Totals,
+    acts: Vec<Act>,
+    busts: Vec<Bust>,
+    carried: Vec<Order>,
 }
 
-/// Writes the files of `day` into `dir`. Cost: reads all executions once.
-pub fn write(
-    db: &Connection,
+impl Files {
+    /// Of `day`, in `dir`.
+    pub fn new(dir: &Path, day: &str) -> io::Result<Files> {
+        Ok(Files {
+            dir: dir.into(),
+            day: day.into(),
+            executions: Draft::new(dir, "executions.csv", EXECUTIONS)?,
+            fields: EXECUTIONS.split(',').map(|of| (of, column_of::<Execution>(of))).collect(),
+            totals: Totals::default(),
+            acts: Vec::new(),
+            busts: Vec::new(),
+            carried: Vec::new(),
+        })
+    }
+
+    /// Takes each batch of the day, also those that a database has already.
+    pub fn take(&mut self, batch: &Batch) -> io::Result<()> {
+        let out = &mut self.executions;
+        for execution in &batch.executions {
+            let amount =
+                i128::from(execution.event.quantity.0) * i128::from(execution.event.price.0);
+            execution.values(&self.day, |values| {
+                for field in &self.fields {
+                    match *field {
+                        (_, Some(at)) => out.value(Execution::COLUMNS[at].1, values[at]),
+                        ("amount", None) => out.field(Decimal(amount)),
+                        // Whether it is busted is known at the day's end.
+                        _ => out.field(""),
+                    }
+                }
+            });
+            out.end_line()?;
+        }
+        self.totals.take(batch);
+        self.acts.extend_from_slice(&batch.acts);
+        self.busts.extend_from_slice(&batch.busts);
+        let lasts = |of: &&Order| of.state == State::Open && of.conditions().last_date.is_some();
+        self.carried.extend(batch.orders.iter().filter(lasts).cloned());
+        Ok(())
+    }
+
+    /// Completes all files, after the last batch of `reading`. Cost: if a match was busted, `executions.csv` is written again.
+    pub fn finish(mut self, reading: &Reading, closing: Option<&Closing>) -> io::Result<Outcome> {
+        let (dir, day) = (&self.dir, &self.day);
+        mark_busted(&mut self.executions, &self.busts)?;
+        self.executions.finish()?;
+        self.acts.sort_by_key(|act| act.record.acted.number);
+        export(dir, day, acts::FILES[0], &self.acts)?;
+        export(dir, day, acts::FILES[1], &self.totals.transfers)?;
+        export(dir, day, trading::FILES[1], &self.busts)?;
+        export(dir, day, trading::FILES[2], &self.carried)?;
+        write_sums(dir, day, reading, &self.totals, closing)
+    }
+}
+
+/// Fills the last field of the executions that were busted.
+fn mark_busted(executions: &mut Draft, busts: &[Bust]) -> io::Result<()> {
+    const MATCH: usize = 2;
+    let number = |bust: &Bust| bust.event.match_number.0.to_string().into_bytes();
+    let busted: BTreeSet<_> = busts.iter().map(number).collect();
+    if busted.is_empty() {
+        return Ok(());
+    }
+    executions.rewrite(|line| {
+        if busted.contains(&line[MATCH]) {
+            line.truncate(line.len() - 1);
+            line.push_field(b"1");
+        }
+    })
+}
+
+/// Writes the files that have sums, and the summary last.
+fn write_sums(
     dir: &Path,
     day: &str,
-    rows: &Rows,
+    reading: &Reading,
+    totals: &Totals,
     closing: Option<&Closing>,
-) -> Result<Outcome, FilesError> {
-    let genesis = rows.genesis();
-    let mut balances = Balances::opening(genesis, rows.roster());
-    acts::write(db, dir, &mut balances)?;
+) -> io::Result<Outcome> {
+    let genesis = reading.genesis();
+    let balances = Balances::new(genesis, reading.roster(), totals, closing);
     acts::write_adjustments(dir, day, &balances, closing)?;
-    let (mut sides, mut shares, mut amount) = (0_u64, 0_i128, 0_i128);
-    let mut out = Draft::new(dir, "executions.csv", EXECUTIONS)?;
-    let mut select = db.prepare(
-        "SELECT day, seq, match_number, other_seq, other_firm, received_ns, time_ns, firm, account, session, symbol, \
-         side, quantity, price, fee, capacity, liquidity, reference, urn, client_order, client_order_id, order_id, \
-         api_key, match_number IN (SELECT match_number FROM busts) AS busted FROM executions ORDER BY seq",
-    )?;
-    let (mut executions, mut fees) = (select.query([])?, FeeSums::default());
-    while let Some(row) = executions.next()? {
-        let side = side(row)?;
-        let paid = i128::from(side.quantity) * i128::from(side.price);
-        if !row.get::<_, bool>("busted")? {
-            (sides, shares, amount) =
-                (sides + 1, shares + i128::from(side.quantity), amount + paid);
-        }
-        fees.add(&row.get::<_, String>("liquidity")?, &side);
-        out.line(&execution(row, paid)?)?;
-        if sides.is_multiple_of(LOOK_EVERY) {
-            check_room(dir)?;
-        }
-        balances.execute(side);
-    }
-    out.finish()?;
-    trading::write(db, dir, day, rows, (fees, &mut balances))?;
-    if let Some(closing) = closing {
-        balances.close(closing);
-    }
+    trading::write_fees(dir, day, reading, totals, &balances)?;
     let known = |balance: &Balance, value: String| match balance.closing {
         Some(_) => value,
         None => String::new(),
@@ -153,10 +192,7 @@ pub fn write(
         out.line(&[&[day.into(), firm, account.clone()][..], &numbers, &said, &moved].concat())?;
     }
     out.finish()?;
-    let outcome = match closing {
-        None if genesis.core_version < LEAVES_BALANCES => Outcome::NoBalances,
-        closing => judge(day, &balances, closing),
-    };
+    let outcome = judge(day, genesis, &balances, closing);
     let mut out = Draft::new(dir, SUMMARY, SUMMARY_HEAD)?;
     let close = match closing.map(|closing| closing.close) {
         Some(Close::Over) => "over",
@@ -164,6 +200,7 @@ pub fn write(
         None => "",
     };
     // Both sides of a match have been counted.
+    let Sums { sides, shares, amount, .. } = totals.all();
     out.line(&[
         day.into(),
         outcome.text().into(),
@@ -178,9 +215,17 @@ pub fn write(
 }
 
 /// Tells what is wrong; the files have all of it.
-fn judge(day: &str, balances: &Balances, closing: Option<&Closing>) -> Outcome {
+pub fn judge(
+    day: &str,
+    genesis: &Genesis,
+    balances: &Balances,
+    closing: Option<&Closing>,
+) -> Outcome {
     /// Differences in the log.
     const TOLD: usize = 5;
+    if closing.is_none() && genesis.core_version < LEAVES_BALANCES {
+        return Outcome::NoBalances;
+    }
     if closing.is_none() {
         tracing::error!(
             "day {day} is not reconciled: the exchange's closing balances are not there, or damaged"
@@ -203,156 +248,4 @@ fn judge(day: &str, balances: &Balances, closing: Option<&Closing>) -> Outcome {
          {told}{more}"
     );
     Outcome::Differs(count)
-}
-
-/// Of a row of `executions` or `busts`.
-pub(super) fn side(row: &Row<'_>) -> rusqlite::Result<Side> {
-    Ok(Side {
-        account: row.get("account")?,
-        symbol: row.get("symbol")?,
-        buys: row.get_ref("side")?.as_str()? == "buy",
-        quantity: row.get("quantity")?,
-        price: row.get("price")?,
-        fee: row.get("fee")?,
-    })
-}
-
-fn execution(row: &Row<'_>, paid: i128) -> rusqlite::Result<[String; 25]> {
-    let text =
-        |name| row.get::<_, Option<String>>(name).map(|text| plain(&text.unwrap_or_default()));
-    let number = |name| row.get::<_, i64>(name).map(|number| number.to_string());
-    let money = |name| row.get::<_, i64>(name).map(|number| decimal(number.into()));
-    let time = |name| {
-        let ns: Option<i64> = row.get(name)?;
-        let ns = ns.and_then(|ns| u64::try_from(ns).ok());
-        Ok::<_, rusqlite::Error>(ns.map_or(String::new(), |ns| format!("{:#}", Time(Nanos(ns)))))
-    };
-    Ok([
-        text("day")?,
-        number("seq")?,
-        number("match_number")?,
-        number("other_seq")?,
-        text("other_firm")?,
-        time("received_ns")?,
-        time("time_ns")?,
-        text("firm")?,
-        text("account")?,
-        text("session")?,
-        text("symbol")?,
-        text("side")?,
-        number("quantity")?,
-        money("price")?,
-        decimal(paid),
-        money("fee")?,
-        text("capacity")?,
-        text("liquidity")?,
-        number("reference")?,
-        number("urn")?,
-        text("client_order")?,
-        text("client_order_id")?,
-        text("order_id")?,
-        text("api_key")?,
-        if row.get("busted")? { "1" } else { "" }.into(),
-    ])
-}
-
-/// A text that no spreadsheet takes for a formula: clients choose some of them, and a formula can send what is in the
-/// table. The apostrophe is the usual way (OWASP, CSV Injection); quotes do not help. Numbers may begin with a minus.
-/// Where the comma is the decimal sign, spreadsheets begin a new cell at each semicolon.
-pub fn plain(text: &str) -> String {
-    const SIGNS: [char; 11] = ['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\0'];
-    let mut out = String::with_capacity(text.len());
-    for cell in text.split_inclusive(';') {
-        if cell.trim_start_matches([' ', '"']).starts_with(SIGNS) {
-            out.push('\'');
-        }
-        out.push_str(cell);
-    }
-    out
-}
-
-/// Writes CSV in the form of all these files.
-pub fn writer<W: io::Write>(out: W) -> csv::Writer<W> {
-    csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(out)
-}
-
-/// A CSV file that gets its name when it is complete.
-pub(super) struct Draft {
-    out: csv::Writer<File>,
-    draft: std::path::PathBuf,
-    path: std::path::PathBuf,
-}
-
-impl Draft {
-    pub fn new(dir: &Path, name: &str, head: &str) -> io::Result<Draft> {
-        let (draft, path) = (dir.join(format!("{name}.tmp")), dir.join(name));
-        let file =
-            File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
-        let mut out = writer(file);
-        out.write_record(head.split(','))?;
-        Ok(Draft { out, draft, path })
-    }
-
-    pub fn line(&mut self, fields: &[String]) -> io::Result<()> {
-        Ok(self.out.write_record(fields)?)
-    }
-
-    pub fn finish(mut self) -> io::Result<()> {
-        self.out.flush()?;
-        self.out.get_ref().sync_all()?;
-        step();
-        std::fs::rename(&self.draft, &self.path)?;
-        step();
-        File::open(self.path.parent().unwrap_or(Path::new(".")))?.sync_all()
-    }
-}
-
-impl Drop for Draft {
-    fn drop(&mut self) {
-        // A full disk gets its room back. A file that is complete has its name, and there is no draft.
-        let _ = std::fs::remove_file(&self.draft);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_fields_that_need_quotes_have_them() {
-        let dir = tempfile::tempdir().unwrap();
-        let mut out = Draft::new(dir.path(), "x.csv", "a,b,c,d,e,f").unwrap();
-        out.line(&["", " '#", "1,2", "\"", "\r", "\n"].map(String::from)).unwrap();
-        out.finish().unwrap();
-        let text = std::fs::read_to_string(dir.path().join("x.csv")).unwrap();
-        assert_eq!(text, "a,b,c,d,e,f\r\n, '#,\"1,2\",\"\"\"\",\"\r\",\"\n\"\r\n");
-    }
-
-    #[test]
-    fn what_a_client_wrote_is_no_formula() {
-        let db = Connection::open_in_memory().unwrap();
-        let sql = "SELECT '2026-12-23' AS day, 1 AS seq, 1 AS match_number, 2 AS other_seq, \
-                   'BRVO' AS other_firm, NULL AS received_ns, 1 AS time_ns, 'ALFA' AS firm, \
-                   'A001' AS account, 'ALFA01' AS session, 'ALPH' AS symbol, 'buy' AS side, \
-                   100 AS quantity, 10000 AS price, -25000 AS fee, 'P' AS capacity, \
-                   'added' AS liquidity, 1 AS reference, 1 AS urn, ?1 AS client_order, \
-                   ?1 AS client_order_id, NULL AS order_id, ?1 AS api_key, 0 AS busted";
-        for (id, written) in [
-            ("=1+1", "'=1+1"),
-            ("+1", "'+1"),
-            ("-1", "'-1"),
-            ("@SUM(A1)", "'@SUM(A1)"),
-            ("\t=1", "'\t=1"),
-            (" =1", "' =1"),
-            ("＝1", "'＝1"),
-            ("a;=1;b;\"@c", "a;'=1;b;'\"@c"),
-            ("a=1", "a=1"),
-            ("", ""),
-        ] {
-            let fields = db.query_row(sql, [id], |row| execution(row, 1_000_000)).unwrap();
-            assert_eq!(fields[20..24], [written, written, "", written]);
-            // A rebate stays a number.
-            assert!(fields[15].starts_with('-'), "{}", fields[15]);
-        }
-    }
 }

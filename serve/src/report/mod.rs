@@ -3,15 +3,19 @@
 //! Consumes the exchange's data directory; produces a directory for each day in the services' private data, with a
 //! database and CSV files. Works on a thread of its own, one day after the other, the newest first; also days that ended
 //! while it was down. An error or a panic of one day keeps none of the others. A second thread reads the databases of
-//! older reports again (`check`). Must not know the other services.
+//! older reports again (`check`). [`reading`] makes the rows of a day for any database. Must not know the other services.
 
-mod acts;
-mod balances;
+pub mod acts;
+pub mod balances;
 mod check;
 mod day;
-mod files;
-mod rows;
+pub mod files;
+pub mod form;
+mod maker;
+pub mod reading;
+pub mod rows;
 mod schema;
+mod sqlite;
 pub mod statement;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -21,7 +25,7 @@ use crate::config::Reports;
 use crate::database::{Health, keep_running, private_directory};
 use crate::finished;
 use check::{Checker, is_checked};
-use day::{DayReport, ReportError};
+use day::{DayReport, Making, ReportError};
 use files::Outcome;
 use rialto::clock::{Clock, SystemClock};
 use rialto::store::{FoundDay, all_days, files as disk};
@@ -88,9 +92,11 @@ impl Standing {
     }
 }
 
-/// Starts both threads. `data`: of the exchange; `own`: of the services. They end soon after `stop` is set.
+/// Starts both threads. `sqlite`: reports have a database beside their files; `data`: of the exchange; `own`: of the
+/// services. They end soon after `stop` is set.
 pub fn start(
     when: Reports,
+    sqlite: bool,
     data: PathBuf,
     own: PathBuf,
     stop: Arc<AtomicBool>,
@@ -100,7 +106,7 @@ pub fn start(
     let shared = standing.clone();
     let makes = move || {
         keep_running(&shared.health, &stop, || {
-            let mut reporter = Reporter::new(when, &data, &own, &shared);
+            let mut reporter = Reporter { sqlite, ..Reporter::new(when, &data, &own, &shared) };
             while !stop.load(Ordering::Acquire) {
                 reporter.round(&stop);
                 rest(LOOK, &stop);
@@ -143,12 +149,15 @@ struct Fault {
 
 struct Reporter<'a> {
     when: Reports,
+    sqlite: bool,
     data: &'a Path,
     own: &'a Path,
     standing: &'a Standing,
     clock: SystemClock,
     /// By day.
     faults: BTreeMap<String, Fault>,
+    /// Reports of days that have not ended, as far as they were read.
+    begun: BTreeMap<String, Making>,
     /// Day that was noted as the last one that nobody needs here.
     noted: Option<String>,
 }
@@ -156,7 +165,8 @@ struct Reporter<'a> {
 impl<'a> Reporter<'a> {
     fn new(when: Reports, data: &'a Path, own: &'a Path, standing: &'a Standing) -> Reporter<'a> {
         let clock = SystemClock::new();
-        Reporter { when, data, own, standing, clock, faults: BTreeMap::new(), noted: None }
+        let (faults, begun) = (BTreeMap::new(), BTreeMap::new());
+        Reporter { when, sqlite: true, data, own, standing, clock, faults, begun, noted: None }
     }
 
     /// Looks at all days once, and makes the reports that are missing.
@@ -211,6 +221,7 @@ impl<'a> Reporter<'a> {
         self.standing.outcomes().retain(|name, _| is_there(name));
         self.standing.unread().retain(is_there);
         self.faults.retain(|name, _| is_there(name));
+        self.begun.retain(|name, _| is_there(name));
     }
 
     /// Counts the days again each time: the checker may give one back at any moment.
@@ -224,13 +235,22 @@ impl<'a> Reporter<'a> {
     }
 
     /// Makes a day's report. A panic is a fault of that day alone.
-    fn attempt(&self, day: &str, open: bool, stop: &AtomicBool) -> Result<Option<Outcome>, Fault> {
-        let made = catch_unwind(AssertUnwindSafe(|| self.report(day, open, stop)));
+    fn attempt(
+        &mut self,
+        day: &str,
+        open: bool,
+        stop: &AtomicBool,
+    ) -> Result<Option<Outcome>, Fault> {
+        let (begun, making) = (self.clock.now(), self.begun.remove(day));
+        let made = catch_unwind(AssertUnwindSafe(|| self.report(day, making, open, stop)));
         self.standing.makes.store(false, Ordering::Release);
         let (why, pause) = match made {
             Ok(Ok(made)) => return Ok(made),
             Ok(Err(error)) => {
-                let pause = if error.is_costly() { AFTER_FAULT } else { LOOK };
+                // The next attempt reads the day from its start, so it takes no less time than this one.
+                let took = Duration::from_nanos(self.clock.now().since(begun));
+                let pause =
+                    if error.is_costly() { AFTER_FAULT } else { took.min(AFTER_FAULT).max(LOOK) };
                 (error.to_string(), pause)
             }
             Err(_) => ("a fault in this program (above)".into(), AFTER_FAULT),
@@ -240,21 +260,23 @@ impl<'a> Reporter<'a> {
     }
 
     fn report(
-        &self,
+        &mut self,
         day: &str,
+        mut making: Option<Making>,
         open: bool,
         stop: &AtomicBool,
     ) -> Result<Option<Outcome>, ReportError> {
         let dir = private_directory(self.own)?.join("reports").join(day);
-        let report = DayReport { data: self.data, day, dir };
+        let report = DayReport { data: self.data, day, dir, sqlite: self.sqlite };
         if let Some(outcome) = report.finished() {
-            if !is_checked(&report.dir, self.clock.wall()) {
+            if report.has_database() && !is_checked(&report.dir, self.clock.wall()) {
                 self.standing.unread().insert(day.into());
             }
             return Ok(Some(outcome));
         }
         self.standing.makes.store(!open, Ordering::Release);
-        let made = report.make(open, stop)?;
+        let made = report.make(&mut making, open, &self.standing.health, stop)?;
+        self.begun.extend(making.map(|making| (day.into(), making)));
         if let Some(outcome) = made {
             tracing::info!(
                 "the report of day {day} is in {}: {}",

@@ -1,425 +1,445 @@
-//! Events of a day as rows: one for each order, one for each side of a match or of a bust.
+//! The rows of a report, and their values as a database takes them.
 //!
-//! Consumes the events in order; writes into the tables of [`super::schema`], within a transaction of the caller. Keeps
-//! nothing but the first side of a match until the second comes, and the origin of an order until its answer comes. So
-//! memory does not grow with the day.
+//! [`super::reading`] makes them. Each kind lists its columns once, with the names and in the order of docs/reports.md, so
+//! a writer needs no code for a single table. Must not know any database.
 
-use super::acts::{Acts, firm_of};
-use crate::events::Origins;
-use crate::records::accounts::{
-    Conditions, DayCode, OrderId, OrderKey, canceled_by_text, liquidity_text, minimum_of,
-};
+use super::acts::{Act, Transfer};
+use crate::records::accounts::{Conditions, OrderId, canceled_by_text, liquidity_text};
 use rialto::broker::{cancel_text, reject_text};
 use rialto::config::date_text;
 use rialto::exchange::act::Prevention;
 use rialto::exchange::command::{FLAG_POST_ONLY, GOOD_TILL_CANCELED, GOOD_TILL_TIME};
-use rialto::exchange::event::{
-    Accepted, Barred, Broken, Canceled, Event, EventBody, Executed, Rejected, Replaced,
-};
-use rialto::exchange::genesis::Genesis;
-use rialto::exchange::roster::Roster;
+use rialto::exchange::event::{Barred, Broken, Executed};
 use rialto::types::*;
-use rusqlite::{Connection, OptionalExtension, Result, params};
-use std::collections::BTreeMap;
+use std::sync::Arc;
 
-/// Makes the rows of one day.
-pub struct Rows {
-    day: String,
-    genesis: Genesis,
-    acts: Acts,
-    code: DayCode,
-    first_side: Option<(Seq, Nanos, Event)>,
-    origins: Origins,
-    /// The first event of an origin whose order has no row yet.
-    origin_from: Option<Seq>,
+/// The rows that some events have finished. A row is in one batch only, and the same log always gives the same rows.
+#[derive(Debug, Default)]
+pub struct Batch {
+    /// Orders that have ended, by `seq`. Their `seq` may be far below that of earlier batches.
+    pub orders: Vec<Order>,
+    /// By `seq`.
+    pub executions: Vec<Execution>,
+    /// By `seq`.
+    pub busts: Vec<Bust>,
+    /// An act that cancels orders comes when it has canceled the last one.
+    pub acts: Vec<Act>,
+    /// By `number`.
+    pub transfers: Vec<Transfer>,
+    /// The last event that was read.
+    pub through: Seq,
+    /// Time of that event.
+    pub time: Nanos,
+    /// The reader said that it has these rows already.
+    pub is_stored: bool,
+    /// The day has ended. This batch has the orders that are still open.
+    pub is_last: bool,
 }
 
-/// When an order came, and from whom.
-#[derive(Clone, Copy)]
-struct Arrival<'a> {
-    seq: Seq,
-    time: Nanos,
-    session: SessionSlot,
-    origin: &'a Origin,
+/// What a column holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kind {
+    /// A [`Value::Number`].
+    Number,
+    /// A number of 1/10,000 of the currency.
+    Money,
+    /// A number of nanoseconds since 1970, UTC.
+    Time,
+    /// A [`Value::Text`], without zero bytes.
+    Text,
+    /// A [`Value::Bytes`].
+    Bytes,
 }
 
-/// An order's row, as far as its executions repeat it.
-struct OrderRow {
-    received_ns: Option<i64>,
-    session: Option<String>,
-    capacity: Option<String>,
-    client_order: Option<String>,
-    client_order_id: Option<String>,
-    order_id: Option<String>,
-    api_key: Option<String>,
+/// One column of one row.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Value<'a> {
+    /// Not known, or there is none.
+    Null,
+    /// Also money and times.
+    Number(i64),
+    /// UTF-8.
+    Text(&'a str),
+    /// As the log has them.
+    Bytes(&'a [u8]),
 }
 
-impl Rows {
-    /// Of the day of this name, behind the rows that `db` has.
-    pub fn new(db: &Connection, day: &str, genesis: Genesis) -> Result<Rows> {
-        let acts = Acts::new(db, &genesis)?;
-        let (code, origins) = (DayCode::new(day, genesis.incarnation), Origins::default());
-        Ok(Rows {
-            day: day.into(),
-            genesis,
-            acts,
-            code,
-            first_side: None,
-            origins,
-            origin_from: None,
-        })
-    }
+/// A row of one of the report's tables.
+pub trait Row {
+    /// Name of the table.
+    const TABLE: &'static str;
+    /// Its columns. The first two identify a row.
+    const COLUMNS: &'static [(&'static str, Kind)];
 
-    /// Gives their `order_id` to rows that release 0.2.0 wrote, in a transaction of its own. O(1) if there are none.
-    pub fn fill_order_ids(&self, db: &Connection) -> Result<()> {
-        let sql = "SELECT order_id IS NULL FROM orders ORDER BY day, seq LIMIT 1";
-        if db.query_row(sql, [], |row| row.get(0)).optional()? != Some(true) {
-            return Ok(());
-        }
-        let users = self.genesis.sessions.iter().map(|session| session.user.text());
-        let slots: BTreeMap<_, _> = users.zip((0..=u16::MAX).map(SessionSlot)).collect();
-        let transaction = db.unchecked_transaction()?;
-        for table in ["orders", "executions"] {
-            let mut select = db.prepare(&format!("SELECT seq, session, urn FROM {table}"))?;
-            let sql = format!("UPDATE {table} SET order_id = ?3 WHERE day = ?1 AND seq = ?2");
-            let (mut update, mut rows) = (db.prepare(&sql)?, select.query([])?);
-            while let Some(row) = rows.next()? {
-                let slot = slots.get(&row.get::<_, String>(1)?);
-                // Without the session the tables are not those of this log.
-                let slot = slot.ok_or(rusqlite::Error::QueryReturnedNoRows)?;
-                let id = self.order_id(*slot, Urn(row.get(2)?));
-                update.execute(params![self.day, row.get::<_, i64>(0)?, id])?;
+    /// Gives `take` a value for each column. `day`: the name of the row's day.
+    fn values<R>(&self, day: &str, take: impl FnOnce(&[Value<'_>]) -> R) -> R;
+}
+
+/// Implements [`Row`] from one list of columns, so that names and values cannot get out of step.
+macro_rules! columns {
+    ($row:ty, $table:literal, |$it:ident| $($name:ident: $kind:ident = $value:expr,)*) => {
+        impl Row for $row {
+            const TABLE: &'static str = $table;
+            const COLUMNS: &'static [(&'static str, Kind)] =
+                &[("day", Kind::Text), $((stringify!($name), Kind::$kind)),*];
+
+            fn values<R>(&self, day: &str, take: impl FnOnce(&[Value<'_>]) -> R) -> R {
+                let $it = self;
+                take(&[Value::Text(day), $(Value::from($value)),*])
             }
         }
-        transaction.commit()
-    }
-
-    /// What the day began with.
-    pub fn genesis(&self) -> &Genesis {
-        &self.genesis
-    }
-
-    /// The day's names after the last event.
-    pub fn roster(&self) -> &Roster {
-        &self.acts.roster
-    }
-
-    /// Through which event the tables are complete, when `last` was applied: the first side of a match waits for the
-    /// second, an origin for its order, and an act for its outcome.
-    pub fn complete(&self, last: Seq) -> Seq {
-        let waits = self.first_side.as_ref().map(|(first, ..)| *first).or(self.origin_from);
-        waits.or(self.acts.waits_from).map_or(last, |first| Seq(first.0 - 1))
-    }
-
-    /// Takes the next event. O(log orders).
-    pub fn apply(&mut self, db: &Connection, seq: Seq, time: Nanos, event: &Event) -> Result<()> {
-        self.acts.apply(db, &self.day, seq, &event.body)?;
-        let origin = &self.origins.follow(event);
-        self.origin_from = self.origin_from.or(Some(seq)).filter(|_| self.origins.is_waiting());
-        let arrival = Arrival { seq, time, session: event.head.session, origin };
-        match &event.body {
-            EventBody::Accepted(m) => self.accepted(db, arrival, m),
-            EventBody::Replaced(m) => self.replaced(db, arrival, m),
-            EventBody::Rejected(m) if m.is_order() => self.rejected(db, arrival, m),
-            EventBody::Canceled(m) => canceled(db, time, m),
-            EventBody::Restated(m) if m.reason == b'T' => {
-                let sql =
-                    "UPDATE orders SET triggered_ns = ?2, changed_ns = ?2 WHERE reference = ?1";
-                db.prepare_cached(sql)?.execute([m.order_ref.0, time.0].map(number)).map(drop)
-            }
-            EventBody::Broken(m) => self.busted(db, arrival, m),
-            EventBody::Executed(m) => match self.first_side.take() {
-                Some((first_seq, _, Event { body: EventBody::Executed(first), .. }))
-                    if first.match_number == m.match_number =>
-                {
-                    self.executed(db, time, (first_seq, &first), (seq, m))?;
-                    self.executed(db, time, (seq, m), (first_seq, &first))
-                }
-                _ => {
-                    self.first_side = Some((seq, time, *event));
-                    Ok(())
-                }
-            },
-            _ => Ok(()),
-        }
-    }
-
-    fn accepted(&self, db: &Connection, arrival: Arrival<'_>, m: &Accepted) -> Result<()> {
-        let Arrival { seq, time, session, origin } = arrival;
-        let (firm, account) = self.account(m.account);
-        insert(db)?.execute(params![
-            self.day,
-            number(seq.0),
-            number(m.order_ref.0),
-            None::<i64>,
-            known(m.received),
-            number(time.0),
-            firm,
-            account,
-            self.session(session),
-            m.symbol.text(),
-            side(m.side),
-            m.quantity.0,
-            limit(m.price),
-            time_in_force(m.tif, m.cross),
-            Some(minimum_of(m).0).filter(|shares| *shares > 0),
-            letter(m.capacity),
-            m.urn.0,
-            text(&m.cl_ord_id),
-            "open",
-            m.quantity.0,
-            None::<String>,
-            None::<String>,
-            long_text(&origin.client_id),
-            self.order_id(session, m.urn),
-            long_text(&origin.key),
-            (m.flags & FLAG_POST_ONLY != 0).then_some(1),
-            Prevention::of_flags(m.flags).map(Prevention::text),
-        ])?;
-        self.add_conditions(db, m.order_ref, m.display)
-    }
-
-    /// Completes the row of a new order that is no ordinary one.
-    fn add_conditions(&self, db: &Connection, reference: OrderRef, display: u8) -> Result<()> {
-        let Some(of) = self.origins.conditioned(reference).map(Conditions::from) else {
-            return Ok(());
-        };
-        let sql = "UPDATE orders SET hidden = ?2, peak = ?3, stop_price = ?4, expires_ns = ?5, last_date = ?6, \
-                   earlier_reference = ?7 WHERE reference = ?1";
-        db.prepare_cached(sql)?.execute(params![
-            number(reference.0),
-            (display == b'N').then_some(1),
-            of.peak.map(|peak| peak.0),
-            of.stop.map(|stop| stop.0),
-            of.expires.and_then(known),
-            of.last_date.map(|date| date_text(date.into())),
-            of.earlier.map(|earlier| number(earlier.0)),
-        ])?;
-        Ok(())
-    }
-
-    /// The new order has a row of its own: its reference and its numbers are new.
-    fn replaced(&self, db: &Connection, arrival: Arrival<'_>, m: &Replaced) -> Result<()> {
-        let Arrival { seq, time, session, origin } = arrival;
-        let sql = "UPDATE orders SET state = 'replaced', leaves = 0, changed_ns = ?2 WHERE reference = ?1 \
-                   RETURNING post_only, self_match";
-        let old = params![number(m.old_ref.0), number(time.0)];
-        let kept = db.prepare_cached(sql)?.query_row(old, |row| row.try_into()).optional()?;
-        let (post_only, self_match): (Option<i64>, Option<String>) = kept.unwrap_or_default();
-        let (firm, account) = self.account(m.account);
-        insert(db)?.execute(params![
-            self.day,
-            number(seq.0),
-            number(m.order_ref.0),
-            number(m.old_ref.0),
-            known(m.received),
-            number(time.0),
-            firm,
-            account,
-            self.session(session),
-            m.symbol.text(),
-            side(m.side),
-            m.quantity.0,
-            limit(m.price),
-            time_in_force(m.tif, m.cross),
-            None::<u32>,
-            letter(m.capacity),
-            m.urn.0,
-            text(&m.cl_ord_id),
-            "open",
-            m.quantity.0,
-            None::<String>,
-            None::<String>,
-            long_text(&origin.client_id),
-            self.order_id(session, m.urn),
-            long_text(&origin.key),
-            post_only,
-            self_match,
-        ])?;
-        self.add_conditions(db, m.order_ref, m.display)
-    }
-
-    /// What it asked for stands as it was sent: it may name no symbol or account that exists.
-    fn rejected(&self, db: &Connection, arrival: Arrival<'_>, m: &Rejected) -> Result<()> {
-        let Arrival { seq, time, session, origin } = arrival;
-        let user = self.roster().sessions.get(usize::from(session.0));
-        let firm = user.and_then(|user| self.roster().firms.get(usize::from(user.spec.firm)));
-        let price = i64::try_from(m.price).ok();
-        let price = price.filter(|price| *price > 0 && *price != i64::from(Price::MARKET.0));
-        insert(db)?.execute(params![
-            self.day,
-            number(seq.0),
-            None::<i64>,
-            None::<i64>,
-            known(m.received),
-            number(time.0),
-            firm.map(|firm| firm.name.text()),
-            text(&m.account),
-            self.session(session),
-            text(&m.symbol),
-            Side::from_letter(m.side).map(side),
-            m.quantity.0,
-            price,
-            None::<String>,
-            None::<u32>,
-            letter(m.capacity),
-            m.urn.0,
-            text(&m.cl_ord_id),
-            "rejected",
-            0,
-            format!("0x{:04X}", m.reason),
-            Barred::from_byte(m.barred).map_or(reject_text(m.reason), Barred::text),
-            long_text(&origin.client_id),
-            self.order_id(session, m.urn),
-            long_text(&origin.key),
-            None::<i64>,
-            None::<String>,
-        ])?;
-        Ok(())
-    }
-
-    /// One side of a match; `other` is the one that it traded with.
-    fn executed(
-        &self,
-        db: &Connection,
-        time: Nanos,
-        (seq, m): (Seq, &Executed),
-        (other_seq, other): (Seq, &Executed),
-    ) -> Result<()> {
-        let sql = "UPDATE orders SET executed = executed + ?2, leaves = ?3, changed_ns = ?4, \
-                   state = CASE ?3 WHEN 0 THEN 'filled' ELSE state END WHERE reference = ?1 \
-                   RETURNING received_ns, session, capacity, client_order, client_order_id, order_id, api_key";
-        let reference = number(m.order_ref.0);
-        let order = db
-            .prepare_cached(sql)?
-            .query_row(params![reference, m.quantity.0, m.leaves.0, number(time.0)], |row| {
-                Ok(OrderRow {
-                    received_ns: row.get(0)?,
-                    session: row.get(1)?,
-                    capacity: row.get(2)?,
-                    client_order: row.get(3)?,
-                    client_order_id: row.get(4)?,
-                    order_id: row.get(5)?,
-                    api_key: row.get(6)?,
-                })
-            })
-            .optional()?;
-        // Without the order the tables are not those of this log.
-        let order = order.ok_or(rusqlite::Error::QueryReturnedNoRows)?;
-        let (firm, account) = self.account(m.account);
-        let sql = "INSERT INTO executions VALUES \
-                   (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-        db.prepare_cached(sql)?.execute(params![
-            self.day,
-            number(seq.0),
-            number(m.match_number.0),
-            number(other_seq.0),
-            self.account(other.account).0,
-            order.received_ns,
-            number(time.0),
-            firm,
-            account,
-            order.session,
-            self.symbol(m.locate),
-            side(m.side),
-            m.quantity.0,
-            m.price.0,
-            m.fee,
-            letter(m.capacity).or(order.capacity),
-            liquidity_text(m.liquidity),
-            m.leaves.0,
-            reference,
-            m.urn.0,
-            order.client_order,
-            order.client_order_id,
-            order.order_id,
-            order.api_key,
-        ])?;
-        Ok(())
-    }
-
-    /// One side of a bust. Its execution and its order stay as they are.
-    fn busted(&self, db: &Connection, arrival: Arrival<'_>, m: &Broken) -> Result<()> {
-        let (firm, account) = self.account(m.account);
-        let sql = "INSERT INTO busts VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-        db.prepare_cached(sql)?.execute(params![
-            self.day,
-            number(arrival.seq.0),
-            number(arrival.time.0),
-            number(m.match_number.0),
-            firm,
-            account,
-            self.session(arrival.session),
-            self.symbol(m.locate),
-            side(m.side),
-            m.quantity.0,
-            m.price.0,
-            m.fee,
-            self.order_id(arrival.session, m.urn),
-        ])?;
-        Ok(())
-    }
-
-    fn symbol(&self, locate: Locate) -> String {
-        let listing = self.roster().symbols.get(usize::from(locate.0).wrapping_sub(1));
-        listing.map_or("?".into(), |listing| listing.spec.symbol.text())
-    }
-
-    /// The id under which the trading API knows an order.
-    fn order_id(&self, session: SessionSlot, urn: Urn) -> String {
-        OrderId { day: self.code, key: OrderKey { session, urn } }.to_string()
-    }
-
-    /// Names of an account's firm and of the account.
-    fn account(&self, slot: AccountSlot) -> (String, String) {
-        let account = self.roster().accounts.get(usize::from(slot.0));
-        (firm_of(self.roster(), slot), account.map_or("?".into(), |account| account.name.text()))
-    }
-
-    fn session(&self, slot: SessionSlot) -> Option<String> {
-        self.roster().sessions.get(usize::from(slot.0)).map(|session| session.spec.user.text())
-    }
-}
-
-fn insert(db: &Connection) -> Result<rusqlite::CachedStatement<'_>> {
-    db.prepare_cached(
-        "INSERT INTO orders (day, seq, reference, replaces, received_ns, time_ns, firm, account, session, symbol, \
-         side, quantity, price, time_in_force, min_quantity, capacity, urn, client_order, state, leaves, reason_code, \
-         reason, changed_ns, client_order_id, order_id, api_key, post_only, self_match) \
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, \
-         ?6, ?23, ?24, ?25, ?26, ?27)",
-    )
-}
-
-fn canceled(db: &Connection, time: Nanos, m: &Canceled) -> Result<()> {
-    let by = canceled_by_text(m.by);
-    // A replace that was refused says more than the cancel that came of it.
-    let (code, reason) = match m.refused {
-        0 => (char::from(m.reason).to_string(), cancel_text(m.reason)),
-        refused => (format!("0x{refused:04X}"), reject_text(refused)),
     };
-    let sql = "UPDATE orders SET canceled = canceled + ?2, leaves = ?3, changed_ns = ?4, canceled_by = ?5, \
-               reason_code = ?6, reason = ?7, state = CASE ?3 WHEN 0 THEN 'canceled' ELSE state END \
-               WHERE reference = ?1";
-    let (reference, time) = (number(m.order_ref.0), number(time.0));
-    let values = params![reference, m.decrement.0, m.leaves.0, time, by, code, reason];
-    match db.prepare_cached(sql)?.execute(values)? {
-        0 => Err(rusqlite::Error::QueryReturnedNoRows),
-        _ => Ok(()),
-    }
 }
+pub(super) use columns;
 
-/// SQLite's integers have a sign; none of the exchange's numbers reaches it.
-pub(super) fn number(number: u64) -> i64 {
+/// Databases have integers with a sign; none of the exchange's numbers reaches it.
+pub fn number(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
-fn known(time: Nanos) -> Option<i64> {
-    Some(number(time.0)).filter(|ns| *ns > 0)
+impl From<i64> for Value<'_> {
+    fn from(number: i64) -> Self {
+        Value::Number(number)
+    }
 }
 
-fn limit(price: Price) -> Option<u32> {
-    Some(price.0).filter(|_| price != Price::MARKET)
+impl From<u64> for Value<'_> {
+    fn from(unsigned: u64) -> Self {
+        Value::Number(number(unsigned))
+    }
+}
+
+impl From<u32> for Value<'_> {
+    fn from(number: u32) -> Self {
+        Value::Number(number.into())
+    }
+}
+
+/// 1, or nothing.
+impl From<bool> for Value<'_> {
+    fn from(is_set: bool) -> Self {
+        is_set.then_some(1_i64).into()
+    }
+}
+
+/// The time 0 is not known.
+impl From<Nanos> for Value<'_> {
+    fn from(time: Nanos) -> Self {
+        some(time.0).into()
+    }
+}
+
+impl<'a> From<&'a str> for Value<'a> {
+    fn from(text: &'a str) -> Self {
+        if text.is_empty() { Value::Null } else { Value::Text(text) }
+    }
+}
+
+impl<'a> From<&'a Name> for Value<'a> {
+    fn from(name: &'a Name) -> Self {
+        name.as_str().into()
+    }
+}
+
+impl<'a, T: Into<Value<'a>>> From<Option<T>> for Value<'a> {
+    fn from(value: Option<T>) -> Self {
+        value.map_or(Value::Null, T::into)
+    }
+}
+
+/// A name of the exchange, without its padding and without an allocation. Empty = not known. Sorts as its text does.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct Name([u8; 14], u8);
+
+impl Name {
+    /// Stands where a damaged record names nothing that exists.
+    pub const UNKNOWN: Name = Name(*b"?\0\0\0\0\0\0\0\0\0\0\0\0\0", 1);
+
+    /// Printable ASCII.
+    pub fn as_str(&self) -> &str {
+        str::from_utf8(&self.0[..usize::from(self.1)]).unwrap_or_default()
+    }
+}
+
+/// As [`Alpha::text`]. Days of core version 1 have zeros where a name is not known.
+impl<const N: usize> From<Alpha<N>> for Name {
+    fn from(Alpha(padded): Alpha<N>) -> Name {
+        let mut name = Name::default();
+        const { assert!(N <= 14) };
+        if padded != [0; N] {
+            let length = padded.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
+            for (to, byte) in name.0.iter_mut().zip(&padded[..length]) {
+                *to = if (b' '..=b'~').contains(byte) { *byte } else { b'?' };
+            }
+            name.1 = length as u8;
+        }
+        name
+    }
+}
+
+/// What became of an order, as far as the rest of its row does not say it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum State {
+    /// It can still trade.
+    #[default]
+    Open,
+    /// Its last shares were executed.
+    Filled,
+    /// Its last shares were canceled.
+    Canceled,
+    /// Another order goes on with its shares.
+    Replaced,
+    /// It was never accepted.
+    Rejected,
+}
+
+/// Why shares were canceled, or an order was rejected.
+#[derive(Clone, Copy, Debug)]
+pub enum Reason {
+    /// OUCH's letter for a cancel.
+    Canceled(u8),
+    /// OUCH's code for a rejection, and the byte of [`Barred`].
+    Rejected(u16, u8),
+}
+
+impl Reason {
+    fn code(self) -> String {
+        match self {
+            Reason::Canceled(letter) => char::from(letter).into(),
+            Reason::Rejected(code, _) => format!("0x{code:04X}"),
+        }
+    }
+
+    fn text(self) -> &'static str {
+        match self {
+            Reason::Canceled(letter) => cancel_text(letter),
+            Reason::Rejected(code, barred) => {
+                Barred::from_byte(barred).map_or(reject_text(code), Barred::text)
+            }
+        }
+    }
+}
+
+/// What an order and its executions have in common.
+#[derive(Clone, Debug)]
+pub struct Sender {
+    /// When the gateway received the order.
+    pub received: Nanos,
+    /// Firm of the account; of a rejected order, that of the session.
+    pub firm: Name,
+    /// Account.
+    pub account: Name,
+    /// Session.
+    pub session: Name,
+    /// OUCH's letter; 0 = not known.
+    pub capacity: u8,
+    /// The broker's own id.
+    pub client_order: Name,
+    /// The id in the trading API, which has the order's URN.
+    pub id: OrderId,
+    /// Client order id and key, if the order has any.
+    pub origin: Option<Arc<Origin>>,
+}
+
+impl Sender {
+    /// As it was sent to the trading API; empty = none.
+    pub fn client_order_id(&self) -> &str {
+        self.origin.as_ref().map_or("", |origin| origin.client_id.as_str())
+    }
+
+    /// Name of the API key; empty = none.
+    pub fn api_key(&self) -> &str {
+        self.origin.as_ref().map_or("", |origin| origin.key.as_str())
+    }
+}
+
+/// What only few orders have.
+#[derive(Clone, Copy, Debug)]
+pub struct Unusual {
+    /// The feed does not show it.
+    pub hidden: bool,
+    /// Its other conditions.
+    pub conditions: Conditions,
+    /// When its stop entered; 0 = never.
+    pub triggered: Nanos,
+}
+
+/// A row of `orders`. A number that is 0 stands for "none" where the column may be empty.
+#[derive(Clone, Debug)]
+pub struct Order {
+    /// The event that accepted or rejected it.
+    pub seq: Seq,
+    /// The exchange's number.
+    pub reference: OrderRef,
+    /// Reference of the order before.
+    pub replaces: OrderRef,
+    /// Who sent it.
+    pub sender: Sender,
+    /// Of its first event.
+    pub time: Nanos,
+    /// Of its last event.
+    pub changed: Nanos,
+    /// Symbol.
+    pub symbol: Name,
+    /// A rejected order may have none.
+    pub side: Option<Side>,
+    /// Shares at first.
+    pub quantity: u32,
+    /// In 1/10,000.
+    pub price: u64,
+    /// OUCH's letters for Time In Force and Cross Type.
+    pub terms: Option<(u8, u8)>,
+    /// Shares that had to trade at once.
+    pub min_quantity: u32,
+    /// Those of its command: post-only, and self-match prevention.
+    pub flags: u8,
+    /// What became of it.
+    pub state: State,
+    /// Shares.
+    pub executed: u32,
+    /// Shares.
+    pub canceled: u32,
+    /// Shares that are open.
+    pub leaves: u32,
+    /// The byte of `CanceledBy`.
+    pub canceled_by: Option<u8>,
+    /// Of its last cancel, or its rejection.
+    pub reason: Option<Reason>,
+    /// `None` = an ordinary order.
+    pub unusual: Option<Box<Unusual>>,
+}
+
+impl Order {
+    /// All `None` for an ordinary order.
+    pub fn conditions(&self) -> Conditions {
+        self.unusual.as_ref().map(|of| of.conditions).unwrap_or_default()
+    }
+}
+
+columns!(Order, "orders", |it|
+    seq: Number = it.seq.0,
+    reference: Number = some(it.reference.0),
+    replaces: Number = some(it.replaces.0),
+    received_ns: Time = it.sender.received,
+    time_ns: Time = it.time.0,
+    firm: Text = &it.sender.firm,
+    account: Text = &it.sender.account,
+    session: Text = &it.sender.session,
+    symbol: Text = &it.symbol,
+    side: Text = it.side.map(side),
+    quantity: Number = it.quantity,
+    price: Money = some(it.price),
+    time_in_force: Text = it.terms.as_ref().map(time_in_force),
+    min_quantity: Number = some(it.min_quantity.into()),
+    capacity: Text = letter(&it.sender.capacity),
+    urn: Number = it.sender.id.key.urn.0,
+    client_order: Text = &it.sender.client_order,
+    state: Text = state(it.state),
+    executed: Number = it.executed,
+    canceled: Number = it.canceled,
+    leaves: Number = it.leaves,
+    changed_ns: Time = it.changed.0,
+    canceled_by: Text = it.canceled_by.and_then(canceled_by_text),
+    reason_code: Text = it.reason.map(Reason::code).as_deref(),
+    reason: Text = it.reason.map(Reason::text),
+    client_order_id: Text = it.sender.client_order_id(),
+    order_id: Text = it.sender.id.text().as_str(),
+    api_key: Text = it.sender.api_key(),
+    post_only: Number = it.flags & FLAG_POST_ONLY != 0,
+    self_match: Text = Prevention::of_flags(it.flags).map(Prevention::text),
+    hidden: Number = it.unusual.as_ref().is_some_and(|of| of.hidden),
+    peak: Number = it.conditions().peak.map(|peak| peak.0),
+    stop_price: Money = it.conditions().stop.map(|stop| stop.0),
+    triggered_ns: Time = it.unusual.as_ref().map(|of| of.triggered),
+    expires_ns: Time = it.conditions().expires,
+    last_date: Text = it.conditions().last_date.map(|date| date_text(date.into())).as_deref(),
+    earlier_reference: Number = it.conditions().earlier.map(|earlier| earlier.0),
+);
+
+/// A row of `executions`: one side of a match.
+#[derive(Clone, Debug)]
+pub struct Execution {
+    /// Its event.
+    pub seq: Seq,
+    /// The other side's event.
+    pub other_seq: Seq,
+    /// The other side's firm.
+    pub other_firm: Name,
+    /// When it was executed.
+    pub time: Nanos,
+    /// Who sent the order.
+    pub sender: Sender,
+    /// Symbol.
+    pub symbol: Name,
+    /// Match number, side, shares, price and fee.
+    pub event: Executed,
+}
+
+columns!(Execution, "executions", |it|
+    seq: Number = it.seq.0,
+    match_number: Number = it.event.match_number.0,
+    other_seq: Number = it.other_seq.0,
+    other_firm: Text = &it.other_firm,
+    received_ns: Time = it.sender.received,
+    time_ns: Time = it.time.0,
+    firm: Text = &it.sender.firm,
+    account: Text = &it.sender.account,
+    session: Text = &it.sender.session,
+    symbol: Text = &it.symbol,
+    side: Text = side(it.event.side),
+    quantity: Number = it.event.quantity.0,
+    price: Money = it.event.price.0,
+    fee: Money = it.event.fee,
+    capacity: Text = letter(&it.sender.capacity),
+    liquidity: Text = liquidity_text(it.event.liquidity),
+    leaves: Number = it.event.leaves.0,
+    reference: Number = it.event.order_ref.0,
+    urn: Number = it.event.urn.0,
+    client_order: Text = &it.sender.client_order,
+    client_order_id: Text = it.sender.client_order_id(),
+    order_id: Text = it.sender.id.text().as_str(),
+    api_key: Text = it.sender.api_key(),
+);
+
+/// A row of `busts`: one side of a match that was taken back. Its execution and its order stay as they are.
+#[derive(Clone, Debug)]
+pub struct Bust {
+    /// Its event.
+    pub seq: Seq,
+    /// When it was taken back.
+    pub time: Nanos,
+    /// Firm.
+    pub firm: Name,
+    /// Account.
+    pub account: Name,
+    /// Session.
+    pub session: Name,
+    /// Symbol.
+    pub symbol: Name,
+    /// Of the order, in the trading API.
+    pub id: OrderId,
+    /// Match number, side, shares, price and fee, as in the execution.
+    pub event: Broken,
+}
+
+columns!(Bust, "busts", |it|
+    seq: Number = it.seq.0,
+    time_ns: Time = it.time.0,
+    match_number: Number = it.event.match_number.0,
+    firm: Text = &it.firm,
+    account: Text = &it.account,
+    session: Text = &it.session,
+    symbol: Text = &it.symbol,
+    side: Text = side(it.event.side),
+    quantity: Number = it.event.quantity.0,
+    price: Money = it.event.price.0,
+    fee: Money = it.event.fee,
+    order_id: Text = it.id.text().as_str(),
+);
+
+/// `None` for 0.
+pub(super) fn some(number: u64) -> Option<u64> {
+    Some(number).filter(|number| *number > 0)
 }
 
 fn side(side: Side) -> &'static str {
@@ -429,28 +449,31 @@ fn side(side: Side) -> &'static str {
     }
 }
 
-/// Source: Ouch.v5.0, Enter Order, Time In Force and Cross Type.
-fn time_in_force(tif: u8, cross: u8) -> String {
-    match tif {
-        _ if matches!(cross, b'O' | b'H') => "on open".into(),
-        _ if cross == b'C' => "on close".into(),
-        GOOD_TILL_TIME => "good till time".into(),
-        GOOD_TILL_CANCELED => "good till canceled".into(),
-        b'0' => "day".into(),
-        b'3' => "immediate or cancel".into(),
-        other => char::from(other).to_string(),
+fn state(state: State) -> &'static str {
+    match state {
+        State::Open => "open",
+        State::Filled => "filled",
+        State::Canceled => "canceled",
+        State::Replaced => "replaced",
+        State::Rejected => "rejected",
     }
 }
 
-fn letter(letter: u8) -> Option<String> {
-    letter.is_ascii_graphic().then(|| char::from(letter).to_string())
+/// Source: Ouch.v5.0, Enter Order, Time In Force and Cross Type.
+fn time_in_force((tif, cross): &(u8, u8)) -> &str {
+    match *tif {
+        _ if matches!(cross, b'O' | b'H') => "on open",
+        _ if *cross == b'C' => "on close",
+        GOOD_TILL_TIME => "good till time",
+        GOOD_TILL_CANCELED => "good till canceled",
+        b'0' => "day",
+        b'3' => "immediate or cancel",
+        _ => letter(tif),
+    }
 }
 
-fn long_text(text: &LongText) -> Option<&str> {
-    Some(text.as_str()).filter(|text| !text.is_empty())
-}
-
-/// Days of core version 1 have zeros where the field is not known.
-pub(super) fn text<const N: usize>(name: &Alpha<N>) -> Option<String> {
-    Some(name.text()).filter(|text| !text.is_empty() && name.0 != [0; N])
+/// Empty for a byte that is none.
+fn letter(letter: &u8) -> &str {
+    let text = str::from_utf8(std::slice::from_ref(letter));
+    text.ok().filter(|_| letter.is_ascii_graphic()).unwrap_or_default()
 }

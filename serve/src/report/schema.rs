@@ -39,7 +39,6 @@ CREATE TABLE orders (
     reason        TEXT,
     PRIMARY KEY (day, seq)
 ) STRICT, WITHOUT ROWID;
-CREATE UNIQUE INDEX order_by_reference ON orders (reference) WHERE reference IS NOT NULL;
 CREATE TABLE executions (
     day           TEXT NOT NULL,
     seq           INTEGER NOT NULL,
@@ -134,6 +133,10 @@ CREATE TABLE busts (
 ) STRICT, WITHOUT ROWID;
 ",
 ];
+
+/// Is made when the tables have their rows, which costs less than keeping it up to date.
+pub const INDEX: &str = "CREATE UNIQUE INDEX IF NOT EXISTS order_by_reference ON orders (reference) \
+                         WHERE reference IS NOT NULL";
 
 /// Reports with so many steps or more have acts and transfers.
 pub const WITH_ACTS: i64 = 3;

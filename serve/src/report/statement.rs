@@ -3,7 +3,8 @@
 //! Consumes the files of complete reports, of any release, and nothing else; produces CSV in pieces, so memory does not
 //! grow with the day. Everything here blocks. Must not know who asks.
 
-use super::files::{SUMMARY, plain, writer};
+use super::files::SUMMARY;
+use super::form::{plain, writer};
 use super::{acts, trading};
 use csv::ByteRecord;
 use rialto::store::is_day;
@@ -147,7 +148,7 @@ mod tests {
         let random = store_acts(own, DAY);
         let dir = reports(own).join(DAY);
         assert_eq!(days(own).unwrap(), [""; 0]);
-        make(&DayReport { data: &own.join("data"), day: DAY, dir: dir.clone() });
+        make(&DayReport { data: &own.join("data"), day: DAY, dir: dir.clone(), sqlite: true });
         assert_eq!(days(own).unwrap(), [DAY]);
         let firms: Vec<_> =
             random.exchange.roster().firms.iter().map(|firm| firm.name.text()).collect();

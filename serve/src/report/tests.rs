@@ -4,12 +4,16 @@ mod acts;
 mod ids;
 mod trading;
 
+use super::acts::{Act, Transfer};
 use super::check::{CHECKED, Checker};
-use super::day::{DATABASE, DayReport, ReportError};
+use super::day::{DayReport, ReportError};
 use super::files::Outcome;
+use super::reading::{Reading, ReadingError};
+use super::rows::{Bust, Execution, Order, Row};
+use super::sqlite::DATABASE;
 use super::{Reporter, Standing};
 use crate::config::Reports;
-use crate::database::{DatabaseError, open_reader};
+use crate::database::{DatabaseError, Health, open_reader};
 use crate::records::tests::Day as RandomDay;
 use rialto::exchange::closing::Closing;
 use rialto::exchange::command::{Command, Phase, kind};
@@ -110,19 +114,24 @@ fn write_open(home: &Path, name: &str, mut random: RandomDay) -> (RandomDay, Day
 }
 
 fn report<'a>(data: &'a Path, reports: &Path) -> DayReport<'a> {
-    DayReport { data, day: DAY, dir: reports.join(DAY) }
+    DayReport { data, day: DAY, dir: reports.join(DAY), sqlite: true }
 }
 
 pub fn make(report: &DayReport<'_>) -> Outcome {
-    report.make(false, &AtomicBool::new(false)).unwrap().expect("the day has ended")
+    let (health, never) = (Health::new("report"), AtomicBool::new(false));
+    report.make(&mut None, false, &health, &never).unwrap().expect("the day has ended")
 }
 
-/// Every file but the database, and every row of that.
-fn content(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+/// Every file but the database.
+fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let files = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     let files = files.filter(|path| path.extension().is_some_and(|extension| extension == "csv"));
-    let mut content: BTreeMap<_, _> =
-        files.map(|path| (path.file_name().unwrap().into(), fs::read(&path).unwrap())).collect();
+    files.map(|path| (path.file_name().unwrap().into(), fs::read(&path).unwrap())).collect()
+}
+
+/// The same, and every row of the database.
+fn content(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut content = files(dir);
     for table in ["progress", "orders", "executions", "acts", "transfers", "busts"] {
         content.insert(
             PathBuf::from(table),
@@ -205,13 +214,81 @@ fn an_open_day_has_rows_and_no_files() {
     let (random, day) = store_open(home.path(), DAY, 11, 400);
     let (data, reports) = (home.path().join("data"), home.path().join("reports"));
     let report = report(&data, &reports);
-    let never = AtomicBool::new(false);
-    assert_eq!(report.make(false, &never).unwrap(), None);
+    let (health, never) = (Health::new("report"), AtomicBool::new(false));
+    assert_eq!(report.make(&mut None, false, &health, &never).unwrap(), None);
     let read = content(&report.dir);
     assert!(!read[Path::new("executions")].is_empty() && !report.dir.join("summary.csv").exists());
     end(&random, day);
     assert_eq!(make(&report), Outcome::Reconciled);
     assert_eq!(content(&report.dir)[Path::new("executions")], read[Path::new("executions")]);
+}
+
+#[test]
+fn a_live_report_has_the_open_orders_and_comes_to_the_same() {
+    let home = tempfile::tempdir().unwrap();
+    store_acts(home.path(), DAY);
+    let data = home.path().join("data");
+    let [daily, live] = ["daily", "live"].map(|name| report(&data, &home.path().join(name)));
+    make(&daily);
+    let (health, never) = (Health::new("report"), AtomicBool::new(false));
+    let follow = || live.make(&mut None, true, &health, &never).unwrap();
+    for _ in 0..2 {
+        // After its second transaction.
+        LEFT.set(3);
+        assert!(catch_unwind(AssertUnwindSafe(follow)).is_err());
+        let mark = rows(&live.dir, "SELECT cast(substr(bookmark, 29) AS INTEGER) FROM progress");
+        let through = mark.trim_matches(|c: char| !c.is_ascii_digit());
+        let orders = format!("SELECT seq, quantity FROM orders WHERE seq <= {through}");
+        assert_eq!(rows(&live.dir, &orders), rows(&daily.dir, &orders));
+        assert!(count(&live.dir, "SELECT count(*) FROM orders WHERE state = 'open'") > 0);
+    }
+    assert_eq!(follow(), Some(Outcome::Reconciled));
+    assert!(content(&live.dir) == content(&daily.dir));
+    assert_eq!(count(&live.dir, "SELECT count(*) FROM sqlite_schema WHERE type = 'index'"), 1);
+}
+
+#[test]
+fn without_a_database_the_files_are_the_same() {
+    let home = tempfile::tempdir().unwrap();
+    store_acts(home.path(), DAY);
+    let data = home.path().join("data");
+    let with = report(&data, &home.path().join("with"));
+    let without = DayReport { sqlite: false, ..report(&data, &home.path().join("without")) };
+    assert_eq!([make(&with), make(&without)], [Outcome::Reconciled; 2]);
+    assert!(!without.dir.join(DATABASE).exists() && files(&without.dir) == files(&with.dir));
+    assert_eq!(without.finished(), Some(Outcome::Reconciled));
+    // A report keeps its database, and gets one when that is asked for.
+    assert_eq!(DayReport { sqlite: false, ..with }.finished(), Some(Outcome::Reconciled));
+    assert_eq!(DayReport { sqlite: true, ..without }.finished(), None);
+}
+
+#[test]
+fn rows_have_the_columns_of_their_tables() {
+    fn check<R: Row>(db: &rusqlite::Connection) {
+        let select = db.prepare(&format!("SELECT * FROM {}", R::TABLE)).unwrap();
+        assert_eq!(select.column_names(), Vec::from_iter(R::COLUMNS.iter().map(|of| of.0)));
+    }
+    let db = rusqlite::Connection::open_in_memory().unwrap();
+    super::schema::STEPS.iter().for_each(|step| db.execute_batch(step).unwrap());
+    [check::<Order>, check::<Execution>, check::<Bust>, check::<Act>, check::<Transfer>]
+        .iter()
+        .for_each(|check| check(&db));
+}
+
+#[test]
+fn a_reading_says_what_is_stored_and_what_is_lost() {
+    let home = tempfile::tempdir().unwrap();
+    let events = store(home.path(), 3, 200).log.len() as u64;
+    let read = |stored| {
+        let mut reading = Reading::begin(&home.path().join("data"), DAY, Seq(stored)).unwrap();
+        let batches = std::iter::from_fn(|| reading.next().transpose());
+        let told = batches.map(|batch| batch.map(|of| (of.through.0, of.is_stored, of.is_last)));
+        told.collect::<Result<Vec<_>, _>>()
+    };
+    let batches = read(130).unwrap();
+    assert_eq!(batches[..3], [(100, true, false), (130, true, false), (230, false, false)]);
+    assert!(read(events).unwrap().ends_with(&[(events, true, false), (events, false, true)]));
+    assert!(matches!(read(events + 1), Err(ReadingError::Lost(from)) if from == events + 1));
 }
 
 #[test]
@@ -329,7 +406,7 @@ fn only_cheap_attempts_follow_each_other() {
     // The tables were made anew before this was returned.
     assert!(of_tables(rusqlite::Error::QueryReturnedNoRows).is_costly());
     assert!(ReportError::Database(DatabaseError::Damaged("a".into())).is_costly());
-    assert!(ReportError::Gone.is_costly());
+    assert!(ReportError::Reading(ReadingError::Gone).is_costly());
 }
 
 #[test]

@@ -1,10 +1,8 @@
 //! The files of a day's fees, its busts, and the orders that it leaves to the next day.
 
-use super::acts::export;
-use super::balances::{Balances, Side, decimal};
-use super::files::{Draft, FilesError, plain, side};
-use super::rows::Rows;
-use rusqlite::Connection;
+use super::balances::{Balances, Sums, Totals, decimal};
+use super::form::{Draft, plain};
+use super::reading::Reading;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -22,61 +20,31 @@ pub const FILES: [(&str, &str); 3] = [
     ),
 ];
 
-/// By account and liquidity: executions, shares, amount, fees, rebates. Cash is in 1/10,000.
-#[derive(Debug, Default)]
-pub struct FeeSums(BTreeMap<(String, String), [i128; 5]>);
-
-impl FeeSums {
-    /// Adds one side of a match.
-    pub fn add(&mut self, liquidity: &str, side: &Side) {
-        self.count(liquidity, side, 1);
-    }
-
-    /// `sign`: -1 for a bust.
-    fn count(&mut self, liquidity: &str, side: &Side, sign: i128) {
-        let sums = self.0.entry((side.account.clone(), liquidity.into())).or_default();
-        let (shares, fee) = (i128::from(side.quantity), i128::from(side.fee));
-        let more = [1, shares, shares * i128::from(side.price), fee.max(0), -fee.min(0)];
-        sums.iter_mut().zip(more).for_each(|(sum, more)| *sum += sign * more);
-    }
-}
-
-/// Writes the files into `dir`. `fees` and `balances` have all executions; the busts are taken out of them, and the venue's
-/// account gets the fees.
-pub fn write(
-    db: &Connection,
+/// Writes the statement of fees into `dir`. It has no rows at a venue without fees.
+pub fn write_fees(
     dir: &Path,
     day: &str,
-    rows: &Rows,
-    (mut fees, balances): (FeeSums, &mut Balances),
-) -> Result<(), FilesError> {
-    export(db, dir, "busts ORDER BY seq", FILES[1], |row| {
-        let busted = side(row)?;
-        fees.count("busted", &busted, -1);
-        balances.execute(Side { quantity: -busted.quantity, fee: -busted.fee, ..busted });
-        Ok(())
-    })?;
-    let lasting = "orders WHERE state = 'open' AND last_date IS NOT NULL ORDER BY seq";
-    export(db, dir, lasting, FILES[2], |_| Ok(()))?;
-
+    reading: &Reading,
+    totals: &Totals,
+    balances: &Balances,
+) -> std::io::Result<()> {
     let mut out = Draft::new(dir, FILES[0].0, FILES[0].1)?;
-    if let Some(rates) = &rows.genesis().trading.fees {
-        let roster = rows.roster();
-        let name = |account: &rialto::exchange::roster::Account| account.name.text();
-        let schedules = roster.accounts.iter().map(|of| (name(of), rates.of_firm(of.firm).name));
+    if let Some(rates) = &reading.genesis().trading.fees {
+        let accounts = reading.roster().accounts.iter();
+        let schedules = accounts.map(|of| (of.name.text(), rates.of_firm(of.firm).name));
         let schedules: BTreeMap<_, _> = schedules.collect();
-        let mut collected = 0;
-        for ((account, liquidity), [count, shares, amount, paid, rebates]) in fees.0 {
-            let firm = balances.firms.get(&account).cloned().unwrap_or_default();
-            let schedule = schedules.get(&account).map(|name| plain(&name.text()));
-            let names = [day.into(), firm, account, schedule.unwrap_or_default(), liquidity];
-            let cash = [amount, paid, rebates, paid - rebates].map(decimal);
-            out.line(&[&names[..], &[count, shares].map(|n| n.to_string()), &cash].concat())?;
-            collected += paid - rebates;
+        let mut fees = BTreeMap::<_, Sums>::new();
+        for (of, sums) in &totals.traded {
+            fees.entry((of.account.as_str(), of.liquidity)).or_default().add(sums);
         }
-        if let Some(venue) = roster.accounts.get(usize::from(rates.account.0)) {
-            balances.cash.entry(name(venue)).or_default().fees -= collected;
+        for ((account, liquidity), Sums { sides, shares, amount, fees, rebates }) in fees {
+            let firm = balances.firms.get(account).cloned().unwrap_or_default();
+            let schedule = schedules.get(account).map(|name| plain(&name.text()));
+            let names =
+                [day.into(), firm, account.into(), schedule.unwrap_or_default(), liquidity.into()];
+            let cash = [amount, fees, rebates, fees - rebates].map(decimal);
+            out.line(&[&names[..], &[sides, shares].map(|n| n.to_string()), &cash].concat())?;
         }
     }
-    Ok(out.finish()?)
+    out.finish()
 }

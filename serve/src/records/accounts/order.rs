@@ -61,11 +61,36 @@ pub struct OrderId {
     pub key: OrderKey,
 }
 
+/// The text of an [`OrderId`].
+pub struct OrderIdText([u8; 36]);
+
+impl OrderIdText {
+    /// 36 characters.
+    pub fn as_str(&self) -> &str {
+        str::from_utf8(&self.0).unwrap_or_default()
+    }
+}
+
+impl OrderId {
+    /// As it is displayed, without an allocation: reports and files have it in every row.
+    pub fn text(&self) -> OrderIdText {
+        let mut text = *b"00000000-0000-8000-8000-000000000000";
+        let mut put = |places: std::ops::Range<usize>, mut number: u32, base: u32| {
+            for digit in text[places].iter_mut().rev() {
+                (*digit, number) = (b"0123456789abcdef"[(number % base) as usize], number / base);
+            }
+        };
+        put(0..8, self.day.date, 10);
+        put(11..13, self.day.incarnation.into(), 16);
+        put(24..28, self.key.session.0.into(), 16);
+        put(28..36, self.key.urn.0, 16);
+        OrderIdText(text)
+    }
+}
+
 impl fmt::Display for OrderId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let OrderId { day, key } = self;
-        let (session, urn) = (key.session.0, key.urn.0);
-        write!(f, "{:08}-{:04x}-8000-8000-{session:04x}{urn:08x}", day.date, day.incarnation)
+        f.write_str(self.text().as_str())
     }
 }
 

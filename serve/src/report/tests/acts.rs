@@ -1,11 +1,6 @@
 //! The report of a day with acts.
 
 use super::*;
-use crate::records::tests::acts::{halt, name};
-use crate::report::rows::Rows;
-use crate::report::schema::STEPS;
-use rialto::exchange::act::Target;
-use rusqlite::Connection;
 
 /// The lines of a file that have `part`, without their first `skip` fields.
 fn lines(dir: &Path, file: &str, part: &str, skip: usize) -> Vec<String> {
@@ -60,26 +55,8 @@ fn it_has_the_acts_and_reconciles_with_transfers() {
 
     fs::remove_file(dir.join("transfers.csv")).unwrap();
     assert_eq!(report.finished(), None);
-    // The log is read already: the added names come from the table of acts.
     assert_eq!(make(&report), Outcome::Reconciled);
     assert_eq!(lines(dir, "cash.csv", "NEWF", 2).len(), 1);
-}
-
-#[test]
-fn a_report_does_not_continue_in_the_middle_of_an_act() {
-    let mut day = RandomDay::with_room(1, &[]);
-    let before = day.log.len() as u64;
-    day.act(halt(Target::Symbol(name("ALPH")), ""), &"long ".repeat(20));
-    let db = Connection::open_in_memory().unwrap();
-    STEPS.iter().for_each(|step| db.execute_batch(step).unwrap());
-    let mut rows = Rows::new(&db, DAY, day.exchange.genesis().clone()).unwrap();
-    let complete = day.log.iter().map(|(seq, time, event)| {
-        rows.apply(&db, *seq, *time, event).unwrap();
-        rows.complete(*seq).0
-    });
-    // Two parts of the reason, the deed, the outcome, the feed's message.
-    let complete: Vec<u64> = complete.collect();
-    assert_eq!(complete[before as usize..], [0, 0, 0, 4, 5].map(|more| before + more));
 }
 
 #[test]

@@ -1,0 +1,204 @@
+//! Writes the rows of a day into its SQLite database, each batch in one transaction with its place in the log.
+
+use super::files::Outcome;
+use super::rows::{Batch, Row, Value, number};
+use super::schema::{INDEX, STEPS};
+use super::step;
+use crate::database::{DatabaseError, Health, Writer, open_reader};
+use rialto::store::Bookmark;
+use rialto::types::Seq;
+use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::{Connection, ErrorCode, OptionalExtension, ToSql};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::sync_channel;
+
+/// Name of a day's database.
+pub const DATABASE: &str = "report.db";
+/// Instructions of SQLite's machine between two looks at a long statement: some ms.
+const LOOK_EVERY: i32 = 100_000;
+/// Those that the index takes for each order.
+const TO_INDEX: u64 = 11;
+
+/// The tables of one day.
+pub struct Tables {
+    db: Writer,
+    /// Of the log that is read, and the last event that the tables have.
+    mark: Bookmark,
+    /// What the tables said when they were opened.
+    found: Option<Bookmark>,
+    is_indexed: bool,
+}
+
+impl Tables {
+    /// Opens or makes the database in `dir`, for the rows of the log `log_id`.
+    pub fn open(dir: &Path, day: &str, log_id: u64) -> Result<Tables, DatabaseError> {
+        let db = Writer::open(&dir.join(DATABASE), STEPS)?;
+        let found = db.query_row("SELECT bookmark FROM progress", [], |row| row.get(0));
+        let found: Option<String> = found.optional().map_err(|error| db.fault(error))?;
+        let found = found.map(|text| text.parse().map_err(|_| db.damaged())).transpose()?;
+        let mark = Bookmark { day: day.into(), log_id, seq: Seq(0) };
+        Ok(Tables { db, mark, found, is_indexed: false })
+    }
+
+    /// Of the log whose rows it had when it was opened.
+    pub fn log_id(&self) -> Option<u64> {
+        self.found.as_ref().map(|found| found.log_id)
+    }
+
+    /// Through which event it has its rows. Those of release 0.2.0 lack columns: they are removed, to be written again.
+    pub fn resume(&mut self) -> Result<Seq, DatabaseError> {
+        self.db.check()?;
+        let sql = "SELECT order_id IS NULL FROM orders ORDER BY day, seq LIMIT 1";
+        let is_old = self.db.query_row(sql, [], |row| row.get(0)).optional();
+        if is_old.map_err(|error| self.db.fault(error))? == Some(true) {
+            self.commit(|db| db.execute_batch("DELETE FROM orders; DELETE FROM executions"))?;
+        } else if let Some(found) = &self.found {
+            self.mark.seq = found.seq;
+        }
+        Ok(self.mark.seq)
+    }
+
+    /// Writes a batch. A row takes the place of an unfinished one with its key.
+    pub fn write(&mut self, batch: &Batch) -> Result<(), DatabaseError> {
+        self.mark.seq = batch.through;
+        let day = &self.mark.day;
+        self.commit(|db| {
+            insert(db, day, &batch.orders)?;
+            insert(db, day, &batch.executions)?;
+            insert(db, day, &batch.busts)?;
+            insert(db, day, &batch.acts)?;
+            insert(db, day, &batch.transfers)
+        })
+    }
+
+    /// Does `write` in one transaction with the place that the rows stand for.
+    fn commit(
+        &self,
+        write: impl FnOnce(&Connection) -> rusqlite::Result<()>,
+    ) -> Result<(), DatabaseError> {
+        let sql = "INSERT INTO progress (one, bookmark) VALUES (1, ?1) \
+                   ON CONFLICT DO UPDATE SET bookmark = ?1, result = NULL";
+        self.db.check()?;
+        let commit = || {
+            self.db.execute_batch("BEGIN IMMEDIATE")?;
+            write(&self.db)?;
+            step();
+            self.db.execute(sql, [self.mark.to_string()])?;
+            self.db.execute_batch("COMMIT")
+        };
+        commit().map_err(|error| self.db.fault(error))?;
+        step();
+        Ok(())
+    }
+
+    /// Makes the index, if it is not there; false = `stop` was set first.
+    pub fn index(&mut self, health: &Health, stop: &AtomicBool) -> Result<bool, DatabaseError> {
+        if !self.is_indexed {
+            self.db.check()?;
+            // A reference begins with the count of the day's orders.
+            let sql = "SELECT reference >> 32 FROM orders WHERE reference > 0 ORDER BY day DESC, seq DESC";
+            let orders = self.db.query_row(sql, [], |row| row.get::<_, u32>(0)).unwrap_or(0);
+            let what = format!("index of day {}", self.mark.day);
+            let mut work = health.begin(what, u64::from(orders) * TO_INDEX);
+            let made = self.watch(|db| db.execute_batch(INDEX), |done| work.reach(done), stop);
+            self.is_indexed = made?.is_some();
+        }
+        Ok(self.is_indexed)
+    }
+
+    /// After the last batch; false = `stop` was set first. What an earlier attempt has written is checked for damage.
+    pub fn complete(&mut self, health: &Health, stop: &AtomicBool) -> Result<bool, DatabaseError> {
+        if self.found.is_some() {
+            tracing::info!("report: the database of day {} is checked for damage", self.mark.day);
+            match self.watch(is_sound, |_| {}, stop)? {
+                Some(true) => {}
+                Some(false) => return Err(self.db.damaged()),
+                None => return Ok(false),
+            }
+        }
+        // One file, which can be copied and read without the right to write beside it, and whose index is written only
+        // once. While somebody reads it, it stays as it is, which does no harm.
+        let _ = self.db.pragma_update(None, "journal_mode", "DELETE");
+        self.index(health, stop)
+    }
+
+    /// Notes that the files are there.
+    pub fn note(self, outcome: Outcome) -> Result<(), DatabaseError> {
+        let sql = "UPDATE progress SET result = ?, differences = ?";
+        let noted = self.db.execute(sql, (outcome.text(), number(outcome.differences())));
+        noted.map_err(|error| self.db.fault(error))?;
+        step();
+        Ok(())
+    }
+
+    /// Runs a long statement, and tells `reach` how many instructions it has done. `None` = `stop` was set first.
+    fn watch<T>(
+        &self,
+        run: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+        mut reach: impl FnMut(u64) + Send,
+        stop: &AtomicBool,
+    ) -> Result<Option<T>, DatabaseError> {
+        // SQLite's handler may borrow nothing, so a thread does its work. The statement ends when that thread does.
+        let (look, looks) = sync_channel(1);
+        let result = std::thread::scope(|scope| {
+            scope.spawn(move || {
+                let looks = looks.into_iter().take_while(|()| !stop.load(Ordering::Acquire));
+                (1..).zip(looks).for_each(|(count, ())| reach(count * LOOK_EVERY as u64));
+            });
+            self.db.progress_handler(LOOK_EVERY, Some(move || look.send(()).is_err()))?;
+            let result = run(&self.db);
+            self.db.progress_handler(0, None::<fn() -> bool>).and(result)
+        });
+        match result {
+            Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationInterrupted) => {
+                Ok(None)
+            }
+            result => result.map(Some).map_err(|error| self.db.fault(error)),
+        }
+    }
+}
+
+fn insert<R: Row>(db: &Connection, day: &str, rows: &[R]) -> rusqlite::Result<()> {
+    let names = Vec::from_iter(R::COLUMNS.iter().map(|(name, _)| *name)).join(",");
+    let places = vec!["?"; R::COLUMNS.len()].join(",");
+    let sql = format!("INSERT OR REPLACE INTO {} ({names}) VALUES ({places})", R::TABLE);
+    let mut insert = db.prepare_cached(&sql)?;
+    for row in rows {
+        row.values(day, |values| {
+            (1..)
+                .zip(values)
+                .try_for_each(|(at, value)| insert.raw_bind_parameter::<usize, _>(at, value))
+        })?;
+        insert.raw_execute()?;
+    }
+    Ok(())
+}
+
+impl ToSql for Value<'_> {
+    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+        Ok(ToSqlOutput::Borrowed(match *self {
+            Value::Null => ValueRef::Null,
+            Value::Number(number) => ValueRef::Integer(number),
+            Value::Text(text) => ValueRef::Text(text.as_bytes()),
+            Value::Bytes(bytes) => ValueRef::Blob(bytes),
+        }))
+    }
+}
+
+/// Of a database in `dir` whose report is complete: the id of its log, its outcome, and the steps of its schema.
+pub fn result(dir: &Path) -> Option<(u64, Outcome, i64)> {
+    let db = open_reader(&dir.join(DATABASE)).ok()?;
+    let sql = "SELECT bookmark, result, differences FROM progress";
+    let row = db.query_row(sql, [], |row| row.try_into());
+    let (bookmark, result, differences): (String, String, i64) = row.ok()?;
+    let outcome = Outcome::of(&result, u64::try_from(differences).ok()?);
+    let steps = db.query_row("PRAGMA user_version", [], |row| row.get(0)).ok()?;
+    Some((bookmark.parse::<Bookmark>().ok()?.log_id, outcome, steps))
+}
+
+/// Whether SQLite finds no damage. Cost: reads all of the database.
+pub fn is_sound(db: &Connection) -> rusqlite::Result<bool> {
+    db.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0))
+        .map(|found| found == "ok")
+}
