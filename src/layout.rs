@@ -19,6 +19,13 @@ pub trait Field: Sized + Copy {
     fn value(self) -> Value;
 }
 
+/// Appends a field to `out`.
+pub(crate) fn put<T: Field>(out: &mut Vec<u8>, value: T) {
+    let at = out.len();
+    out.resize(at + T::SIZE, 0);
+    value.put(&mut out[at..]);
+}
+
 /// The value of a field, for programs that print records.
 pub enum Value {
     /// An integer in the unit of its field, or a letter that is stored as a byte.

@@ -8,7 +8,7 @@ use crate::exchange::act::WHOLE;
 use crate::exchange::command::{Conditions, Enter};
 use crate::exchange::fees::{Fees, RATE_MAX, Schedule};
 use crate::exchange::state_hash::mix;
-use crate::layout::Field;
+use crate::layout::put;
 use bytes::BufMut;
 
 /// Orders that outlive a day, at most: the command that begins the next day enters all of them.
@@ -141,12 +141,6 @@ pub struct Trading {
     /// Of earlier days, as far as tiers of fees need them, oldest first. The exchange only passes them on to the closing
     /// file, so that this depends on the command log alone.
     pub volumes: Vec<Volume>,
-}
-
-fn put<T: Field>(w: &mut Vec<u8>, value: T) {
-    let at = w.len();
-    w.resize(at + T::SIZE, 0);
-    value.put(&mut w[at..]);
 }
 
 fn put_by_locate(w: &mut Vec<u8>, list: &[(Locate, u32)]) {

@@ -15,7 +15,7 @@ use super::super::calls::{Call, Stage};
 use super::super::state::State;
 use super::super::{Exchange, steps};
 use super::RestoreError::{self, Inconsistent, Length};
-use crate::layout::Field;
+use crate::layout::{Field, put};
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -36,12 +36,6 @@ layout! {
 }
 
 nested!(Kept);
-
-fn put<T: Field>(out: &mut Vec<u8>, value: T) {
-    let at = out.len();
-    out.resize(at + T::SIZE, 0);
-    value.put(&mut out[at..]);
-}
 
 fn get<T: Field>(bytes: &mut &[u8]) -> Result<T, RestoreError> {
     let field = bytes.split_off(..T::SIZE).ok_or(Length)?;
