@@ -57,8 +57,8 @@ impl OrderArguments {
             {
                 "--post-only needs an order that can rest: a limit price, and --tif day or gtc"
             }
-            Lifetime::Ioc | Lifetime::Fok if kinds > 0 || lasts => {
-                "--peak, --hidden, --stop and --good-till need an order that can wait: --tif day or gtc"
+            Lifetime::Ioc | Lifetime::Fok if peak.is_some() || is_stop || lasts => {
+                "--peak, --stop and --good-till need an order that can wait: --tif day or gtc"
             }
             Lifetime::Gtc if matches!(good_till, Some(End::After(_) | End::At(_))) => {
                 "with --tif gtc, --good-till takes a last date, such as 2027-01-29"
