@@ -295,8 +295,8 @@ fn answer(body: &[u8]) -> Option<Answer> {
 fn is_record_of(asked: Deed, record: &Record) -> bool {
     // Without the fields that the exchange sets.
     let plain = |mut deed: Deed| {
+        deed.set_key(0);
         match &mut deed {
-            Deed::AddSession { key, .. } | Deed::NewKey { key, .. } => *key = 0,
             Deed::Block { own, .. }
             | Deed::Unblock { own, .. }
             | Deed::SetLimit { own, .. }

@@ -90,6 +90,7 @@ pub struct Service {
     /// Why the day takes no acts.
     no_acts: Option<Denial>,
     rates: BTreeMap<User, Rate>,
+    has_services_key: bool,
     /// By operator and id.
     pending: BTreeMap<(usize, u64), Pending>,
     /// By operator: ids and their answers, oldest first.
@@ -133,6 +134,7 @@ impl Service {
             rates: rates
                 .map(|s| (s.spec.user, Rate { per_second: s.rate, burst: s.burst }))
                 .collect(),
+            has_services_key: config.services_key.is_some(),
             pending: BTreeMap::new(),
             unrecorded: admin.operators.iter().map(|_| VecDeque::new()).collect(),
             outgoing: Vec::new(),
@@ -312,6 +314,9 @@ impl Service {
         }
         if let Some(denial) = self.no_acts() {
             return Err(denial);
+        }
+        if !self.has_services_key && deed.deed().is_some_and(|deed| deed.adds_services_session()) {
+            return Err(Denial::NoServicesKey);
         }
         let earlier = self.pending.get(&(signer.index, id)).map(|pending| pending.sequenced);
         let recently = earlier.filter(|&sequenced| now.since(sequenced) < RESEND_NS);

@@ -252,7 +252,7 @@ impl State {
                 burst: or(access.burst, configured.burst),
                 ip: binding.address.ip().octets(),
                 port: binding.address.port(),
-                has_derived_key: access.key != 0,
+                has_derived_key: ![0, SERVICES_KEY_NUMBER].contains(&access.key),
                 zero: 0,
             };
             (at, row)
@@ -267,8 +267,8 @@ impl State {
         let Ok(Place::Session(slot)) = self.roster.place(Target::Session(user)) else {
             return None;
         };
-        (record.is_done() && self.roster.sessions[usize::from(slot.0)].key == key)
-            .then_some((user, key))
+        let is_in_use = record.is_done() && self.roster.sessions[usize::from(slot.0)].key == key;
+        (is_in_use && key != SERVICES_KEY_NUMBER).then_some((user, key))
     }
 }
 

@@ -251,6 +251,9 @@ pub enum Denial {
     /// The exchange takes no act after the end of its day.
     #[error("the day has ended: acts are possible again when the next one has begun")]
     DayEnded,
+    /// The act adds a session for the services.
+    #[error("a session for the services needs gateway.services_key in the venue's configuration")]
+    NoServicesKey,
 }
 
 impl Denial {
@@ -258,8 +261,18 @@ impl Denial {
     pub fn from_byte(byte: u8) -> Option<Denial> {
         use Denial::*;
         let all = [
-            Key, Address, Time, OtherDay, NotLeader, TooFast, OldDay, NoRoom, Halted, Unreadable,
+            Key,
+            Address,
+            Time,
+            OtherDay,
+            NotLeader,
+            TooFast,
+            OldDay,
+            NoRoom,
+            Halted,
+            Unreadable,
             DayEnded,
+            NoServicesKey,
         ];
         all.into_iter().find(|denial| *denial as u8 == byte)
     }

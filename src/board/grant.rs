@@ -10,7 +10,7 @@ pub struct Grant {
     pub user: User,
     /// Its firm is blocked: it may not log in.
     pub blocked: bool,
-    /// The number from which its key is derived; 0 = it has the configured key.
+    /// The number of its key, as in the roster; 0 = it has the configured key.
     pub key_number: u64,
     /// Messages per second; 0 = as configured.
     pub rate: u32,

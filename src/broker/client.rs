@@ -168,6 +168,16 @@ impl<P: Port> Broker<P> {
         self.core.take(b'Q', Urn(0), &ouch::Inbound::Query)
     }
 
+    /// Takes an OUCH message as it is, of 1 to [`FORWARD_BYTES_MAX`](super::FORWARD_BYTES_MAX) bytes: for a gateway. Only the
+    /// exchange checks it. The caller chooses the URN; [`Broker::next_urn`] moves above it. `Sent` and `Settled` have URN 0,
+    /// and the message is settled like a cancel: when the exchange says that it has applied it. O(length).
+    ///
+    /// # Panics
+    /// When `message` is empty or too long.
+    pub fn forward(&mut self, message: &[u8]) -> Result<Sent, SendError> {
+        self.core.forward(message)
+    }
+
     /// Logs off once everything sent is settled; `LoggedOff` follows. Orders stay in the book
     /// unless cancel on disconnect was granted. When the binding is lost first, logs in and then off.
     /// Does nothing before the first login and while stopped.
@@ -322,10 +332,8 @@ fn encode_with(
     origin: Option<&Origin>,
     out: &mut [u8],
 ) -> usize {
-    let len = match origin {
-        Some(origin) => ouch::encode_with_origin(message, origin, out),
-        None => message.encode(out),
-    };
+    let len = message.encode(out);
+    let len = origin.map_or(len, |origin| ouch::put_origin(out, len, origin));
     instructions.put(out, len)
 }
 

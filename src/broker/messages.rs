@@ -6,7 +6,7 @@
 use super::event::{BrokerEvent, Settled, SettledBy};
 use super::order::{SendError, Sent};
 use super::state::Core;
-use super::window::Slot;
+use super::window::{FORWARD_BYTES_MAX, Slot};
 use crate::types::*;
 use crate::wire::ouch;
 
@@ -42,6 +42,22 @@ impl Core {
         let urn = Urn(u32::try_from(self.next_urn).map_err(|_| SendError::UrnsUsedUp)?);
         let sent = self.take_bytes(kind, urn, |out| write(urn, out))?;
         self.next_urn += 1;
+        Ok(sent)
+    }
+
+    /// Takes a message as it is. Its URN is not kept: the caller may repeat one, so a report that names it settles nothing.
+    pub fn forward(&mut self, message: &[u8]) -> Result<Sent, SendError> {
+        assert!((1..=FORWARD_BYTES_MAX).contains(&message.len()), "length of a forwarded message");
+        let kind = message[0];
+        let sent = self.take_bytes(kind, Urn(0), |out| {
+            out[..message.len()].copy_from_slice(message);
+            message.len()
+        })?;
+        let urn = match kind {
+            b'C' | b'D' | b'E' => message[1..].first_chunk().map(|urn| u32::from_be_bytes(*urn)),
+            _ => ouch::malformed_fields(message).urn.map(|urn| urn.0),
+        };
+        self.next_urn = self.next_urn.max(u64::from(urn.unwrap_or(0)) + 1);
         Ok(sent)
     }
 

@@ -60,4 +60,5 @@ pub use kinds::{KindWords, NoticeWords, cancel_cause};
 pub use order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
 pub use orders::{Change, Execution, OrderState, OwnOrder, OwnOrders, Position};
 pub use state::{BrokerCounters, State};
+pub use window::FORWARD_BYTES_MAX;
 pub use words::{Decimal, FullWords, RejectWords, ResponseWords, Words, cancel_text, reject_text};

@@ -16,8 +16,11 @@ use crate::types::*;
 use crate::wire::mold::LENGTH_BYTES;
 use crate::wire::ouch::WITH_ORIGIN_BYTES_MAX;
 
-/// Bytes of the longest message sent: an Enter with all tags and the longest origin.
-pub(super) const MESSAGE_BYTES_MAX: usize = WITH_ORIGIN_BYTES_MAX;
+/// Bytes of the longest message that [`Broker::forward`](super::Broker::forward) takes: an Enter with all instructions, the
+/// longest origin, and the four other tags that may state their default.
+pub const FORWARD_BYTES_MAX: usize = WITH_ORIGIN_BYTES_MAX + 4 * 3;
+/// Bytes of the longest message sent.
+pub(super) const MESSAGE_BYTES_MAX: usize = FORWARD_BYTES_MAX;
 const _: () = assert!(MESSAGE_BYTES_MAX <= u8::MAX as usize);
 
 /// One message. Its bytes come last, so that a short one touches no more cache lines than it needs.
@@ -29,7 +32,7 @@ pub(super) struct Slot {
     pub kind: u8,
     /// Times transmitted.
     pub transmissions: u16,
-    /// URN that the message brings, 0 for X and Q.
+    /// URN that the message brings, 0 for X, Q and what was forwarded.
     pub urn: Urn,
     /// First transmission.
     pub first_sent: Nanos,

@@ -15,6 +15,7 @@ use crate::exchange::genesis::{
     SymbolSpec, TOTAL_MAX,
 };
 use crate::types::*;
+use crate::wire::session::{self, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
 type Faults = Vec<Fault>;
@@ -228,10 +229,12 @@ impl Firms {
     }
 }
 
+/// `services_key`: `None` = the file has none; `Some(None)` = its fault is told.
 pub(super) fn read_sessions(
     tables: Vec<Table>,
     firms: &Firms,
     accounts: &[AccountSpec],
+    services_key: Option<Option<Key>>,
     faults: &mut Faults,
 ) -> Vec<SessionConfig> {
     let mut sessions: Vec<SessionConfig> = Vec::new();
@@ -260,7 +263,23 @@ pub(super) fn read_sessions(
         let allowed = format!("must be an account of the firm: {known}");
         let account =
             s.text_with("account", None, &allowed, |t| slots.get(&(firm?, name(t)?)).copied());
-        let key = s.secret("key", true);
+        let services = s.flag("services", false);
+        let mut key = s.secret("key", !services);
+        if services {
+            if key.is_some() {
+                s.fault("key", None, "cannot be combined with services = true: remove one of them");
+            }
+            if services_key.is_none() {
+                let allowed = "needs gateway.services_key: 64 hex digits (32 bytes)";
+                s.fault("services", Some("true".into()), allowed);
+            }
+            key = services_key
+                .flatten()
+                .zip(user)
+                .map(|(key, user)| session::services_key(&key, &user));
+        } else if key.is_some() && key == services_key.flatten() {
+            s.fault("key", None, "must differ from gateway.services_key");
+        }
         let allow = s.networks("allow");
         let rate = s.number("rate", Some(RATE_DEFAULT), 1..=10_000_000, "messages per second");
         let burst = s.number("burst", Some(BURST_DEFAULT), 1..=10_000_000, "messages");
@@ -268,6 +287,7 @@ pub(super) fn read_sessions(
             Some(SessionConfig {
                 spec: SessionSpec { user: user?, firm: firm?, default_account: account? },
                 key: key?,
+                services,
                 allow,
                 rate: rate? as u32,
                 burst: burst? as u32,

@@ -8,7 +8,7 @@ use super::controls::{read_bounds, read_prevention};
 use super::symbols::read_symbol;
 use super::table::{Fault, Section};
 use super::value::Table;
-use crate::exchange::act::{Allow, Deed, Limit, Prevention, WHOLE};
+use crate::exchange::act::{Allow, Deed, Limit, Prevention, SERVICES_KEY_NUMBER, WHOLE};
 use crate::types::*;
 
 /// What can be added: the tables `[[firm]]`, `[[account]]`, `[[session]]` and `[[symbol]]`.
@@ -19,7 +19,7 @@ pub enum Addition {
     Firm,
     /// Keys: `firm`, the limits of members, `verified`.
     Account,
-    /// Keys: `firm`, `account`, `allow`, `rate`, `burst`.
+    /// Keys: `firm`, `account`, `allow`, `rate`, `burst`, `services`.
     Session,
     /// Keys: all of a symbol except `ticks`.
     Symbol,
@@ -100,6 +100,7 @@ fn session(s: &mut Section) -> Option<Deed> {
     }
     let rate = s.number("rate", Some(RATE_DEFAULT), 1..=RATE_MAX, "messages per second");
     let burst = s.number("burst", Some(BURST_DEFAULT), 1..=RATE_MAX, "messages");
+    let key = if s.flag("services", false) { SERVICES_KEY_NUMBER } else { 0 };
     let (rate, burst) = (rate? as u32, burst? as u32);
     Some(Deed::AddSession {
         user: user?,
@@ -108,7 +109,7 @@ fn session(s: &mut Section) -> Option<Deed> {
         rate,
         burst,
         allow: allow?,
-        key: 0,
+        key,
     })
 }
 

@@ -221,6 +221,8 @@ pub struct SessionConfig {
     pub spec: SessionSpec,
     /// Login key. Never printed, never logged.
     pub key: [u8; 32],
+    /// It is for the services: `key` is derived from [`Config::services_key`].
+    pub services: bool,
     /// Networks that may log in: address and prefix length.
     pub allow: Vec<(Ipv4Addr, u8)>,
     /// Messages per second.
@@ -343,6 +345,8 @@ pub struct Config {
     pub orders_per_day: u64,
     /// Gateway.
     pub gateway: GatewayConfig,
+    /// `gateway.services_key`: the keys of sessions for the services are derived from it. Never printed, never logged.
+    pub services_key: Option<[u8; 32]>,
     /// Feed.
     pub feed: FeedConfig,
     /// The cluster of this node; `None` = one machine.

@@ -69,7 +69,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let mut root = Section::new("", table);
     let venue = root.table("venue");
     let capacity = root.table("capacity");
-    let gateway = root.table("gateway");
+    let mut gateway = root.table("gateway");
     let feed = root.table("feed");
     let cluster = root.table("cluster");
     let admin = root.table("admin");
@@ -94,7 +94,20 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let venue = read_venue(base, venue, faults);
     let capacity = read_capacity(capacity, faults);
     let has_gateway_key = gateway.contains_key("key");
+    let services_key = gateway.remove_entry("services_key").map(|entry| {
+        let mut s = Section::new("gateway", [entry].into());
+        let key = s.secret("services_key", true);
+        s.finish(faults);
+        key
+    });
+    // A file for the services may have that key alone.
+    let reads_gateway = reads_gateway
+        && (purpose == Purpose::Exchange || services_key.is_none() || !gateway.is_empty());
     let gateway = if reads_gateway { read_gateway(gateway, faults) } else { Some(EXAMPLE_GATEWAY) };
+    if gateway.as_ref().and_then(|g| g.key).is_some_and(|key| services_key == Some(Some(key))) {
+        let allowed = "must differ from gateway.key, which the services must not know".into();
+        faults.push(Fault { key: "gateway.services_key".into(), value: None, allowed });
+    }
     let feed = if reads_feed { read_feed(feed, faults) } else { Some(EXAMPLE_FEED) };
     if let (Some(gateway), Some(feed)) = (&gateway, &feed)
         && overlap(gateway.listen, feed.repair)
@@ -167,7 +180,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), faults) {
         (trading.rules.fees, trading.tiers) = (Some(fees), tiers);
     }
-    let sessions = read_sessions(sessions, &by_name, &accounts, faults);
+    let sessions = read_sessions(sessions, &by_name, &accounts, services_key, faults);
     let signers = read_operators(operators, faults);
     let operators = of_venue(&signers);
     let beside = (purpose == Purpose::Exchange)
@@ -196,6 +209,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         reports_kept: None,
         orders_per_day: capacity.orders_per_day,
         gateway: gateway?,
+        services_key: services_key.flatten(),
         feed: feed?,
         cluster,
         network: network?,
@@ -315,6 +329,8 @@ fn read_gateway(table: Table, faults: &mut Faults) -> Option<GatewayConfig> {
         );
     }
     let key = s.secret("key", false);
+    // Read before; a misspelled key is told this name, too.
+    s.secret("services_key", false);
     s.finish(faults);
     Some(GatewayConfig { listen: listen?, public: public?, key })
 }

@@ -45,7 +45,7 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
     {
         *own = !act.member.is_blank();
     }
-    set_key(&mut deed, 0);
+    deed.set_key(0);
     let (number, time) = (out.command(), out.time());
     let acted = Acted { number, time, id: act.id, by: act.by, member: act.member, ..Acted::NONE };
     let mut record = Record { acted, deed, why: act.why };
@@ -56,7 +56,7 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
         out.note(ActReason { text });
     }
     if record.is_done() {
-        set_key(&mut record.deed, time.0);
+        record.deed.set_key(time.0);
         out.note(Enacted { deed: record.deed.pack() });
     } else {
         out.note(Proposed { deed: record.deed.pack() });
@@ -71,12 +71,6 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
     if record.is_done() {
         follow(state, out.sessions, &record.deed);
         perform(state, out, &record);
-    }
-}
-
-fn set_key(deed: &mut Deed, number: u64) {
-    if let Deed::NewKey { key, .. } | Deed::AddSession { key, .. } = deed {
-        *key = number;
     }
 }
 

@@ -188,7 +188,7 @@ layout! {
         13 display: u8,
         /// Intermarket sweep letter, unchecked.
         14 iso: u8,
-        /// Zero.
+        /// Zero, or [`KEEP_OLD`].
         15 zero: u8,
         /// Limit, unchecked.
         16 price: u64,
@@ -198,6 +198,9 @@ layout! {
         38 zero_tail: [u8; 2],
     }
 }
+
+/// In [`Replace::zero`], from core version 3 on: a refusal leaves the old order (tag 204).
+pub const KEEP_OLD: u8 = 1;
 
 layout! {
     /// Cancel (OUCH X).

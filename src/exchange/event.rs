@@ -478,22 +478,28 @@ layout! {
 }
 
 layout! {
-    /// The client's whole id of the order or replace that this command is. The command's other events follow. From core
-    /// version 3 on, and only if the message carried one.
-    pub struct ClientId: 72 {
-        /// Client's reference that the message brings.
+    /// The client's whole id of the order, replace, cancel or mass cancel that this command is. The command's other events
+    /// follow. From core version 3 on, and only if the message carried one.
+    pub struct ClientId: 80 {
+        /// Client's reference that the message brings; 0 for a cancel.
         0 urn: Urn,
         /// Session that sent it.
         4 session: SessionSlot,
+        /// Type of the message: `O`, `U`, `X` or `C`.
+        6 letter: u8,
         /// Zero.
-        6 zero: [u8; 2],
+        7 zero: u8,
         /// The id.
         8 text: LongText,
+        /// The order that a well-formed replace or cancel names; else 0.
+        72 old_urn: Urn,
+        /// Shares as a well-formed cancel states them; else 0.
+        76 quantity: Quantity,
     }
 }
 
 layout! {
-    /// The API key that sent the order or replace that this command is. Like [`ClientId`], which comes first.
+    /// The API key that sent the message that this command is. Like [`ClientId`], which comes first.
     pub struct KeyName: 72 {
         /// Client's reference that the message brings.
         0 urn: Urn,

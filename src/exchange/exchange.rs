@@ -413,11 +413,14 @@ fn note_origin<S: EventSink>(
     body: &MessageBody,
     origin: &Origin,
 ) {
-    let urn = match body {
-        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => m.urn,
-        MessageBody::Replace(m) => m.urn,
-        MessageBody::Unparsed(m) => m.urn,
-        _ => return,
+    let (none, zero) = (Urn(0), Quantity(0));
+    let (letter, urn, old_urn, quantity) = match body {
+        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => (b'O', m.urn, none, zero),
+        MessageBody::Replace(m) => (b'U', m.urn, m.old_urn, zero),
+        MessageBody::Cancel(m) => (b'X', none, m.urn, m.quantity),
+        MessageBody::MassCancel(m) => (b'C', m.urn, none, zero),
+        MessageBody::Unparsed(m) => (m.letter, m.urn, none, zero),
+        MessageBody::Query | MessageBody::SwitchEntry(_) => return,
     };
     let session = head.session;
     let row = out.sessions.bound(session, head.generation);
@@ -426,7 +429,8 @@ fn note_origin<S: EventSink>(
         return;
     }
     if !origin.client_id.is_empty() {
-        out.note(ClientId { urn, session, zero: [0; 2], text: origin.client_id });
+        let text = origin.client_id;
+        out.note(ClientId { urn, session, letter, zero: 0, text, old_urn, quantity });
     }
     if !origin.key.is_empty() {
         out.note(KeyName { urn, session, zero: [0; 2], text: origin.key });

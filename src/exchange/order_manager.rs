@@ -16,7 +16,9 @@ pub(super) use resting::enter_stop;
 use super::arena::{Order, kind, order_ref};
 use super::aside::Extra;
 use super::calls::Stage;
-use super::command::{Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, Mode, Replace};
+use super::command::{
+    Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, KEEP_OLD, Mode, Replace,
+};
 use super::controls::barred;
 use super::event::*;
 use super::order_book::Match;
@@ -464,7 +466,10 @@ pub(super) fn replace<S: EventSink>(
 ) {
     let row = out.sessions.row_mut(session);
     let live = state.index.get(&state.books.arena, session, m.old_urn);
-    let Some(old_slot) = live.filter(|_| m.urn > row.last_urn) else { return };
+    let Some(old_slot) = live.filter(|_| m.urn > row.last_urn) else {
+        keep_old(state, out, session, m, RejectReason::ReplaceNotAllowed.into());
+        return;
+    };
     let old = *state.books.arena.order(old_slot);
     let symbol = state.market.symbol(old.locate);
     let refused = if row.entry_closed {
@@ -526,8 +531,41 @@ fn replace_any<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u
             let incoming = accept_replace(state, out, (slot, &old), m, terms, Some(&shape));
             one_by_one::work(state, out, &incoming, &shape, old.is_plain());
         }
-        Err(reason) => cancel_all(state, out, slot, Cause { refused: Some(reason), ..BY_CLIENT }),
+        Err(reason) => {
+            if !keep_old(state, out, old.session, m, reason) {
+                cancel_all(state, out, slot, Cause { refused: Some(reason), ..BY_CLIENT });
+            }
+        }
     }
+}
+
+/// Refuses a replace that asks to keep the old order: its reference is consumed, if it is new, and it is rejected. For any
+/// other replace it does nothing and returns false.
+#[cold]
+#[inline(never)]
+fn keep_old<S: EventSink>(
+    state: &State,
+    out: &mut Output<'_, S>,
+    session: SessionSlot,
+    m: &Replace,
+    reason: RejectCode,
+) -> bool {
+    if m.zero != KEEP_OLD || !out.rules.acts() {
+        return false;
+    }
+    let row = out.sessions.row_mut(session);
+    if m.urn > row.last_urn {
+        row.last_urn = m.urn;
+        let arena = &state.books.arena;
+        match state.index.get(arena, session, m.old_urn) {
+            Some(slot) => reject_replace(state, out, session, m, arena.order(slot), reason),
+            None => {
+                let reason = RejectReason::ReplaceNotAllowed;
+                reject_other(out, session, (m.urn, m.cl_ord_id), reason, false);
+            }
+        }
+    }
+    true
 }
 
 /// Accepts a replace whose old order has left. `shape`: after the full checks.
@@ -649,13 +687,16 @@ fn reduce(state: &mut State, slot: u32, by: Quantity) {
     state.books.reduce(slot, by);
 }
 
-/// A throttled replace: the old order is canceled if it is live; in a halt it is refused like a cancel.
+/// A throttled replace: the old order is canceled if it is live, unless it is to be kept; in a halt it is refused like a cancel.
 pub(super) fn cancel_replaced<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Replace,
 ) {
+    if keep_old(state, out, session, m, RejectReason::PortRate.into()) {
+        return;
+    }
     let Some(slot) = state.index.get(&state.books.arena, session, m.old_urn) else { return };
     if refuses_cancels(state, state.books.arena.order(slot).locate) {
         return out.report(session, false, CancelRefused { urn: m.old_urn });

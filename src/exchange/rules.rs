@@ -76,14 +76,14 @@ impl Rules {
         self.at_least(2)
     }
 
-    /// An order or a replace may carry its origin: the client's whole id and the name of a key. Both logs keep them.
+    /// An order, a replace or a cancel may carry its origin: the client's whole id and the name of a key. Both logs keep them.
     #[inline(always)]
     pub fn long_ids(self) -> bool {
         self.at_least(3)
     }
 
-    /// Acts of operators, mass cancel, the switch of order entry, post-only and self-match prevention exist. So do
-    /// the rules of `trading.md`, as far as Genesis has them.
+    /// Acts of operators, mass cancel, the switch of order entry, post-only, self-match prevention and the replace that
+    /// keeps the old order exist. So do the rules of `trading.md`, as far as Genesis has them.
     #[inline(always)]
     pub fn acts(self) -> bool {
         self.at_least(3)

@@ -9,10 +9,10 @@
 
 use super::{GatewayConfig, Network, Rate, SessionConfig};
 use crate::board::Grant;
-use crate::exchange::act::Allow;
+use crate::exchange::act::{Allow, SERVICES_KEY_NUMBER};
 use crate::exchange::event::LoggedIn;
 use crate::types::*;
-use crate::wire::session::{Key, credentials_mark, hmac_sha256};
+use crate::wire::session::{Key, credentials_mark, hmac_sha256, services_key};
 use std::net::Ipv4Addr;
 
 /// Key of a session that an act has added, or whose key it has replaced: HMAC-SHA256 with the gateways' common key over
@@ -24,6 +24,7 @@ pub fn derived_key(gateway_key: &Key, user: &User, number: u64) -> Key {
 /// The [`Terms`] of all sessions.
 pub(super) struct Credentials {
     pub(super) gateway_key: Key,
+    services_key: Option<Key>,
     terms: Box<[Terms]>,
 }
 
@@ -56,7 +57,8 @@ impl Credentials {
                 key: session.key,
             }
         };
-        Credentials { gateway_key, terms: config.sessions.iter().map(terms).collect() }
+        let terms = config.sessions.iter().map(terms).collect();
+        Credentials { gateway_key, services_key: config.services_key, terms }
     }
 
     /// Of a slot that exists; else panics.
@@ -75,9 +77,11 @@ impl Credentials {
         if terms.configured.user.is_blank() {
             terms.name.0[..grant.user.0.len()].copy_from_slice(&grant.user.0);
         }
-        terms.key = match grant.key_number {
-            0 => terms.configured.key,
-            number => derived_key(&self.gateway_key, &grant.user, number),
+        terms.key = match (grant.key_number, &self.services_key) {
+            (0, _) => terms.configured.key,
+            (SERVICES_KEY_NUMBER, Some(key)) => services_key(key, &grant.user),
+            // Also if the configuration has lost its services' key: the session then has a key that nobody was told.
+            (number, _) => derived_key(&self.gateway_key, &grant.user, number),
         };
         let mut networks = [[0; 5]; Allow::NETWORKS_MAX];
         let sources = match &grant.allow {

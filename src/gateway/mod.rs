@@ -61,6 +61,8 @@ pub struct GatewayConfig {
     pub public: SocketAddrV4,
     /// Key of H's nonces and of tokens; all gateways of the venue share it, and every run has the same.
     pub gateway_key: [u8; 32],
+    /// The keys of sessions that acts add for the services are derived from it. `None` = nobody can log in as one.
+    pub services_key: Option<[u8; 32]>,
     /// Tokens stand in the logs, as days of core version 1 have them.
     pub tokens_in_log: bool,
     /// The day's logs keep the origins of orders: from core version 3 on.
@@ -91,6 +93,7 @@ impl GatewayConfig {
         GatewayConfig {
             public,
             gateway_key,
+            services_key: None,
             tokens_in_log: false,
             long_ids: true,
             acts: true,

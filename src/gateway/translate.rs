@@ -17,8 +17,8 @@ const ORDER_BYTES_MAX: usize = 128;
 /// The bits of the flags of Accepted that need tags of [`Instructions`].
 const INSTRUCTIONS: u8 = command::FLAG_POST_ONLY | command::FLAGS_PREVENTION | FLAGS_ECHO;
 
-/// Calls `then` with what a well-formed O, U, X or Q says (session.md 8, 10); `None` for any other block, and for an
-/// order with an origin or instructions. Each kind of message has its own call of `then`.
+/// Calls `then` with what a well-formed O, U, X or Q says (session.md 8, 10); `None` for any other block, and for one with an
+/// origin, instructions or tag 204. Each kind of message has its own call of `then`.
 #[inline(always)]
 pub(super) fn with_body<R>(
     block: &[u8],
@@ -74,7 +74,8 @@ pub(super) fn body_of(
     }
 }
 
-/// What a block says that only days from core version 3 on take: a request, or an order with instructions.
+/// What a block says that only days from core version 3 on take: a request, an order with instructions, or a replace that
+/// keeps the old order.
 fn later_body(block: &[u8], offered: bool) -> Option<MessageBody> {
     let mut bytes = [0; ORDER_BYTES_MAX];
     if let Some((instructions, plain)) = ouch::split_instructions(block, &mut bytes) {
@@ -90,6 +91,11 @@ fn later_body(block: &[u8], offered: bool) -> Option<MessageBody> {
             return Some(MessageBody::Enter(order));
         }
         return offered.then_some(MessageBody::EnterWith(order, conditions));
+    }
+    if let Some(plain) = ouch::split_keep(block, &mut bytes) {
+        let body = with_body(plain, Defaults::OfFirm, |body| body)?;
+        let MessageBody::Replace(m) = body else { return None };
+        return Some(MessageBody::Replace(command::Replace { zero: command::KEEP_OLD, ..m }));
     }
     let zero = [0; 3];
     Some(match Request::decode(block).ok()? {

@@ -492,6 +492,7 @@ fn front_options(
 
 fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway::GatewayConfig {
     let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
+    out.services_key = config.services_key;
     out.epoch = TERM;
     out.tokens_in_log = genesis.core_version == 1;
     out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());

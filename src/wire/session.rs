@@ -601,6 +601,11 @@ pub fn login_token(
     make_token(slot, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
 }
 
+/// Key of a session with `services = true`: HMAC-SHA256 with `gateway.services_key` over "services session" and the user.
+pub fn services_key(services_key: &Key, user: &User) -> Key {
+    hmac_sha256(services_key, &[b"services session", user.as_bytes()])
+}
+
 /// Mark of what a user is let in with: 4 bytes of HMAC-SHA256 with the gateways' common key over
 /// "credentials", the user's key and `sources`, the allowed networks in some fixed form. Never zero. It tells
 /// nothing of the key to who has not got the gateways' key.

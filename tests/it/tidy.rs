@@ -78,7 +78,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("subscriber", &["types", "agent", "clock", "net", "wire"]),
     ("flow", &["types", "random"]),
     // A calendar is a table as those of order flow.
-    ("config", &["types", "exchange::data", "guard", "net", "flow", "status"]),
+    ("config", &["types", "exchange::data", "guard", "net", "flow", "status", "wire"]),
     // The measured gaps need a pinned thread and a clock.
     ("host", &["types", "agent", "clock", "counters", "config", "net", "table"]),
     ("applier", &["types", "guard", "store", "exchange"]),

@@ -87,7 +87,8 @@ export const ACTS = {
       says: (it) => [`The old key of ${it} stops working, and its login ends at once.`, "The new key is shown here once."] },
     { label: "Disconnect", act: "disconnect", says: (it) => [`The login of ${it} ends at once.`, "It may log in again."] },
     cancel, ...limits("rate", "burst"),
-    add("Its key is shown once, when the act is done.", FIRM, { name: "account", label: "Default account" },
+    add("A broker's key is shown once, when the act is done.", FIRM, { name: "account", label: "Default account" },
+      choice("services", "It is for", ["false", "a broker with a key"], ["true", "the services (FIX, SoupBinTCP)"]),
       { name: "allow", label: "Networks that may log in" }, ...optional("default", "rate", "burst"))],
 };
 

@@ -101,7 +101,7 @@ impl Form {
             let items = text.split([',', ' ']).filter(|item| !item.is_empty());
             let value = match (key.as_str(), text.parse()) {
                 ("allow", _) => Value::Array(items.map(Value::from).collect()),
-                ("verified", Ok(flag)) => Value::Boolean(flag),
+                ("verified" | "services", Ok(flag)) => Value::Boolean(flag),
                 _ => Value::String(text),
             };
             (key, value)

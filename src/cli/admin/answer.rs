@@ -113,7 +113,7 @@ fn sentences(answer: &Answer) -> String {
         (Some(key), ..) => {
             text += &format!("\nThe session's key is shown only this once:\n{}", hex(&key))
         }
-        (None, Deed::AddSession { .. }, Outcome::Requested) => {
+        (None, Deed::AddSession { .. }, Outcome::Requested) if !deed.adds_services_session() => {
             text += " That operator gets the session's key."
         }
         _ => {}

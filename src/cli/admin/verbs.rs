@@ -328,6 +328,9 @@ pub struct NewSession {
     #[command(flatten)]
     #[serde(flatten)]
     limits: SessionLimits,
+    /// For a gateway of `rialto serve`, which derives the key from gateway.services_key; no key is shown
+    #[arg(long)]
+    services: bool,
     #[arg(long, hide = true)]
     key: Option<String>,
 }

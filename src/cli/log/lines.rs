@@ -5,7 +5,7 @@
 use crate::cli::record::{outcome_text, plain, signer, why_text};
 use crate::cli::text::time_of_day;
 use rialto::exchange::act::{Act, Limit, Refusal};
-use rialto::exchange::command::{Command, MessageBody, MessageHead, Mode};
+use rialto::exchange::command::{Command, KEEP_OLD, MessageBody, MessageHead, Mode};
 use rialto::exchange::event::{Event, EventBody, Shown};
 use rialto::exchange::genesis::Genesis;
 use rialto::store::Record;
@@ -74,6 +74,7 @@ fn act(bytes: &[u8]) -> Option<String> {
 fn message(head: &MessageHead, body: &MessageBody) -> String {
     let body = match body {
         MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => plain(m.fields()),
+        MessageBody::Replace(m) if m.zero == KEEP_OLD => plain(m.fields()) + " keep_old",
         MessageBody::Replace(m) => plain(m.fields()),
         MessageBody::Cancel(m) => plain(m.fields()),
         MessageBody::Query => "Query".into(),

@@ -14,7 +14,7 @@ pub struct Packed(pub [u8; Packed::BYTES]);
 macro_rules! deeds {
     ($($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* })*) => {
         /// What an act asks for. `own` is true in the deeds of a member's risk officer. The exchange sets it and `key`,
-        /// whatever the sender wrote.
+        /// whatever the sender wrote; only [`SERVICES_KEY_NUMBER`] in `AddSession` stays.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
         pub enum Deed {
             $( $(#[$meta])* $name { $( $(#[$about])* $field: $ty, )* }, )*
@@ -111,7 +111,7 @@ deeds! {
         burst: u32,
         /// Sources that may log in.
         allow: Allow,
-        /// As in `NewKey`.
+        /// As in `NewKey`, or [`SERVICES_KEY_NUMBER`].
         key: u64,
     }
     /// Adds a symbol with one tick. Prices are in 1/10,000.
@@ -303,7 +303,24 @@ layout! {
 
 nested!(Party);
 
+/// In place of the number of a key: the session's key comes from `gateway.services_key`. No act has this time.
+pub const SERVICES_KEY_NUMBER: u64 = u64::MAX;
+
 impl Deed {
+    /// Sets the number of the key that the deed makes, if it makes one.
+    pub fn set_key(&mut self, number: u64) {
+        match self {
+            Deed::AddSession { key: SERVICES_KEY_NUMBER, .. } => {}
+            Deed::NewKey { key, .. } | Deed::AddSession { key, .. } => *key = number,
+            _ => {}
+        }
+    }
+
+    /// True when it adds a session for the services.
+    pub fn adds_services_session(&self) -> bool {
+        matches!(self, Deed::AddSession { key: SERVICES_KEY_NUMBER, .. })
+    }
+
     /// True for what moves money or cannot be undone. What stops trading at once never waits.
     pub fn needs_second(&self) -> bool {
         use Deed::*;

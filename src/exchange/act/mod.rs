@@ -9,7 +9,7 @@ mod journal;
 mod values;
 mod words;
 
-pub use deed::{Deed, Packed, Party};
+pub use deed::{Deed, Packed, Party, SERVICES_KEY_NUMBER};
 pub use journal::{Journal, Recorder, WAITING_MAX, transfer_marks};
 pub use values::*;
 

@@ -85,7 +85,8 @@ impl Display for Deed {
             }
             Deed::AddSession { user, firm, account, rate, burst, allow, .. } => write!(
                 f,
-                "Add session {user} of {firm}, account {account}, rate {rate}, burst {burst}, from {allow}"
+                "Add session {user} of {firm}, account {account}, rate {rate}, burst {burst}, from {allow}{}",
+                when(self.adds_services_session(), ", for the services")
             ),
             Deed::AddSymbol {
                 symbol,

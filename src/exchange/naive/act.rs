@@ -14,7 +14,10 @@ use crate::types::*;
 const REQUESTS_MAX: usize = 256;
 
 fn with_key(mut deed: Deed, number: u64) -> Deed {
-    if let Deed::NewKey { key, .. } | Deed::AddSession { key, .. } = &mut deed {
+    let is_for_services = matches!(deed, Deed::AddSession { key: u64::MAX, .. });
+    if let Deed::NewKey { key, .. } | Deed::AddSession { key, .. } = &mut deed
+        && !is_for_services
+    {
         *key = number;
     }
     deed

@@ -388,10 +388,15 @@ impl Naive {
     }
 
     pub(super) fn on_replace(&mut self, slot: SessionSlot, m: &Replace) {
-        let Some(old_ref) = self.find(slot, m.old_urn) else { return };
         if m.urn.0 <= self.state_of(slot).last_urn {
             return;
         }
+        let Some(old_ref) = self.find(slot, m.old_urn) else {
+            if self.keeps_old(m) {
+                self.reject_late_replace(slot, m);
+            }
+            return;
+        };
         let old = self.orders[&old_ref];
         if self.is_entry_closed(slot) {
             self.reject_replace(slot, m, &old, RejectReason::DestinationClosed.into());
@@ -417,6 +422,7 @@ impl Naive {
         }
         let mut order = match self.check_replace(old_ref, m) {
             Ok(order) => order,
+            Err(no) if self.keeps_old(m) => return self.reject_replace(slot, m, &old, no),
             Err(no) => return self.cancel_resting(old_ref, by_client(no.reason)),
         };
         self.consume(slot, m.urn);
@@ -456,8 +462,7 @@ impl Naive {
         letter == b'Y' || (letter == b'N' && !self.rules.refuse_hidden_orders())
     }
 
-    /// The new half of a replace. To the client it does not show which check fails: the answer is always
-    /// Canceled.
+    /// The new half of a replace.
     fn check_replace(&self, old_ref: OrderRef, m: &Replace) -> Result<Order, No> {
         use RejectReason as R;
         let old = self.orders[&old_ref];

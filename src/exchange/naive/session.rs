@@ -42,15 +42,29 @@ impl Naive {
     }
 
     fn say_origin(&mut self, session: SessionSlot, body: &MessageBody, origin: &Origin) {
-        let (MessageBody::Enter(Enter { urn, .. })
-        | MessageBody::EnterWith(Enter { urn, .. }, _)
-        | MessageBody::Replace(Replace { urn, .. })
-        | MessageBody::Unparsed(Unparsed { urn, .. })) = *body
-        else {
-            return;
+        let urn = match *body {
+            MessageBody::Enter(Enter { urn, .. })
+            | MessageBody::EnterWith(Enter { urn, .. }, _)
+            | MessageBody::Replace(Replace { urn, .. })
+            | MessageBody::MassCancel(MassCancel { urn, .. })
+            | MessageBody::Unparsed(Unparsed { urn, .. }) => urn,
+            MessageBody::Cancel(_) => Urn(0),
+            MessageBody::Query | MessageBody::SwitchEntry(_) => return,
         };
         if !origin.client_id.is_empty() {
-            self.say(event::ClientId { urn, session, zero: [0; 2], text: origin.client_id });
+            let (text, old_urn, quantity) = (origin.client_id, Urn(0), Quantity(0));
+            let mut id =
+                event::ClientId { urn, session, letter: b'O', zero: 0, text, old_urn, quantity };
+            match body {
+                MessageBody::Replace(m) => (id.letter, id.old_urn) = (b'U', m.old_urn),
+                MessageBody::Cancel(m) => {
+                    (id.letter, id.old_urn, id.quantity) = (b'X', m.urn, m.quantity)
+                }
+                MessageBody::MassCancel(_) => id.letter = b'C',
+                MessageBody::Unparsed(m) => id.letter = m.letter,
+                _ => {}
+            }
+            self.say(id);
         }
         if !origin.key.is_empty() {
             self.say(event::KeyName { urn, session, zero: [0; 2], text: origin.key });
@@ -92,6 +106,16 @@ impl Naive {
             MessageBody::Enter(m) | MessageBody::EnterWith(m, _) if throttled => {
                 if self.consume(slot, m.urn) {
                     self.reject_enter(slot, m, RejectReason::PortRate as u16, None);
+                }
+            }
+            MessageBody::Replace(m) if throttled && self.keeps_old(m) => {
+                match self.find(slot, m.old_urn) {
+                    _ if m.urn.0 <= self.state_of(slot).last_urn => {}
+                    Some(old) => {
+                        let old = self.orders[&old];
+                        self.reject_replace(slot, m, &old, RejectReason::PortRate.into());
+                    }
+                    None => self.reject_late_replace(slot, m),
                 }
             }
             MessageBody::Replace(m) if throttled => {
@@ -207,6 +231,17 @@ impl Naive {
             ..self.rejected(m.urn, m.cl_ord_id, no.reason)
         };
         self.report(slot, rejected);
+    }
+
+    pub(super) fn keeps_old(&self, m: &Replace) -> bool {
+        m.zero == KEEP_OLD && self.rules.acts()
+    }
+
+    /// The order that `m` names is not live.
+    pub(super) fn reject_late_replace(&mut self, slot: SessionSlot, m: &Replace) {
+        self.consume(slot, m.urn);
+        let blank = self.rejected(m.urn, m.cl_ord_id, RejectReason::ReplaceNotAllowed as u16);
+        self.report(slot, blank);
     }
 
     /// True when the session exists and is bound under this generation.

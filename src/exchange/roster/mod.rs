@@ -104,7 +104,8 @@ pub struct Account {
 pub struct Access {
     /// User, firm and default account.
     pub spec: SessionSpec,
-    /// The number from which its key is derived; 0 = it has the configured key.
+    /// The number from which its key is derived; 0 = it has the configured key; `SERVICES_KEY_NUMBER` = it was added for the
+    /// services.
     pub key: u64,
     /// Sources that may log in, if an act has added it.
     pub allow: Option<Allow>,

@@ -221,6 +221,41 @@ pub(super) fn put_tag(out: &mut [u8], fixed: usize, len: usize, number: u8, valu
     end
 }
 
+/// [`put_tag`] for a client's message, whose fixed part has `fixed` bytes and may be all of it. A message that is cut before
+/// its tags stays as it is.
+pub(super) fn add_tag(out: &mut [u8], fixed: usize, len: usize, number: u8, value: &[u8]) -> usize {
+    match len.checked_sub(fixed) {
+        None | Some(1) => len,
+        Some(_) => put_tag(out, fixed, len.max(fixed + 2), number, value),
+    }
+}
+
+/// The value of the first tag `wanted` behind a fixed part of `fixed` bytes, and the block without that tag, written to
+/// `out`. `None` without such a tag, and when `out` is too short.
+pub(super) fn split_tag<'a, 'b>(
+    block: &'a [u8],
+    fixed: usize,
+    wanted: u8,
+    out: &'b mut [u8],
+) -> Option<(&'a [u8], &'b [u8])> {
+    let mut start = fixed + 2;
+    for tag in tags(block.get(fixed..)?).ok()? {
+        let (number, value) = tag.ok()?;
+        let end = start + 2 + value.len();
+        if number == wanted {
+            let rest = out.get_mut(..block.len() - (end - start))?;
+            rest[..start].copy_from_slice(&block[..start]);
+            rest[start..].copy_from_slice(&block[end..]);
+            // Less than the length that `tags` has read.
+            let length = (rest.len() - fixed - 2) as u16;
+            rest[fixed..fixed + 2].copy_from_slice(&length.to_be_bytes());
+            return Some((value, rest));
+        }
+        start = end;
+    }
+    None
+}
+
 /// Walks the tags behind a fixed part: (number, value) each, or an error and then nothing more.
 #[inline]
 pub(super) fn tags(bytes: &[u8]) -> Result<Tags<'_>, InboundError> {

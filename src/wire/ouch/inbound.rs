@@ -48,6 +48,9 @@ wire_bytes! {
 /// Longest message that [`Inbound::encode`] writes: an Enter with both tags.
 pub const INBOUND_BYTES_MAX: usize = EnterBytes::SIZE + 2 + 12;
 
+/// Bytes of the fixed part of a cancel.
+pub(super) const CANCEL_BYTES: usize = CancelBytes::SIZE;
+
 /// Bytes of the fixed part of an order or a replace; `None` for every other type letter.
 pub(super) fn order_bytes(letter: u8) -> Option<usize> {
     match letter {

@@ -8,6 +8,7 @@
 mod appendage;
 mod inbound;
 mod instructions;
+mod keep;
 mod notices;
 mod origin;
 mod outbound;
@@ -24,8 +25,9 @@ pub use inbound::{
 pub use instructions::{
     Cross, GoodTill, INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, split_instructions,
 };
+pub use keep::{KEEP_TAG, put_keep, split_keep};
 pub use notices::{Broken, Notice, Restated};
-pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, split_origin};
+pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, put_origin, split_origin};
 pub use outbound::{
     Accepted, CancelRefused, Canceled, Executed, NotApplied, OUTBOUND_BYTES_MAX, Outbound,
     OutboundError, QueryResponse, REPORT_BYTES_MAX, Rejected, Replaced, SystemEvent,

@@ -1,10 +1,11 @@
-//! The origin of an order: the tag that carries the client's whole id and the name of an API key.
+//! The origin of a message: the tag that carries the client's whole id and the name of an API key.
 //!
 //! [`Inbound`] has no place for it, and most orders have none. So it is added behind a message that is encoded, and
 //! taken out of a block before that is decoded: an order without the tag runs no code of this module.
 
-use super::appendage::tags;
-use super::inbound::order_bytes;
+use super::appendage::{add_tag, split_tag};
+use super::inbound::{CANCEL_BYTES, order_bytes};
+use super::requests::MASS_CANCEL_BYTES;
 use super::{INBOUND_BYTES_MAX, INSTRUCTIONS_BYTES_MAX, Inbound};
 use crate::types::{LongText, Origin};
 
@@ -16,44 +17,42 @@ const HEAD_BYTES: usize = 3;
 pub const WITH_ORIGIN_BYTES_MAX: usize =
     INBOUND_BYTES_MAX + INSTRUCTIONS_BYTES_MAX + HEAD_BYTES + 2 * LongText::BYTES_MAX;
 
-/// Writes `message` as [`Inbound::encode`] does, and `origin` as its last tag; returns the length. A cancel and a query
-/// get no tag. Panics when `out` is too short: [`WITH_ORIGIN_BYTES_MAX`] is always enough.
+/// Writes `message` as [`Inbound::encode`] does, and adds `origin` as [`put_origin`] does; returns the length. Panics when
+/// `out` is too short: [`WITH_ORIGIN_BYTES_MAX`] is always enough.
 pub fn encode_with_origin(message: &Inbound, origin: &Origin, out: &mut [u8]) -> usize {
-    let mut len = message.encode(out);
-    let Some(fixed) = order_bytes(out[0]) else { return len };
-    let (id, key) = (origin.client_id.as_str().as_bytes(), origin.key.as_str().as_bytes());
-    // At most 130.
-    let head = [(HEAD_BYTES - 1 + id.len() + key.len()) as u8, ORIGIN_TAG, id.len() as u8];
-    for part in [&head[..], id, key] {
-        out[len..][..part.len()].copy_from_slice(part);
-        len += part.len();
-    }
-    set_appendage_length(&mut out[fixed..len]);
-    len
+    let len = message.encode(out);
+    put_origin(out, len, origin)
 }
 
-/// The origin that an order or a replace carries, and the block without that tag, for
-/// [`decode_inbound`](super::decode_inbound). The new block is written to `out`.
+/// Adds `origin` as the last tag of the O, U, X or C that fills `out[..len]`; returns the new length, at most 133 more. Other
+/// messages get no tag. Panics when `out` is too short.
+pub fn put_origin(out: &mut [u8], len: usize, origin: &Origin) -> usize {
+    let Some(fixed) = fixed_bytes(&out[..len]) else { return len };
+    let (id, key) = (origin.client_id.as_str().as_bytes(), origin.key.as_str().as_bytes());
+    let mut value = [0; 1 + 2 * LongText::BYTES_MAX];
+    value[0] = id.len() as u8;
+    value[1..][..id.len()].copy_from_slice(id);
+    value[1 + id.len()..][..key.len()].copy_from_slice(key);
+    add_tag(out, fixed, len, ORIGIN_TAG, &value[..1 + id.len() + key.len()])
+}
+
+/// The origin that an O, U, X or C carries, and the block without that tag, for [`decode_inbound`](super::decode_inbound)
+/// or [`Request::decode`](super::Request::decode). The new block is written to `out`.
 ///
 /// `None` when the block has no such tag, when its value is not valid, and when `out` is too short for the new block.
 /// O(length).
 pub fn split_origin<'a>(block: &[u8], out: &'a mut [u8]) -> Option<(Origin, &'a [u8])> {
-    let fixed = order_bytes(*block.first()?)?;
-    let mut start = fixed + 2;
-    for tag in tags(block.get(fixed..)?).ok()? {
-        let (number, value) = tag.ok()?;
-        let end = start + 2 + value.len();
-        if number == ORIGIN_TAG {
-            let origin = origin_of(value)?;
-            let rest = out.get_mut(..block.len() - (end - start))?;
-            rest[..start].copy_from_slice(&block[..start]);
-            rest[start..].copy_from_slice(&block[end..]);
-            set_appendage_length(&mut rest[fixed..]);
-            return Some((origin, rest));
-        }
-        start = end;
+    let (value, rest) = split_tag(block, fixed_bytes(block)?, ORIGIN_TAG, out)?;
+    Some((origin_of(value)?, rest))
+}
+
+/// Bytes of the fixed part of a message that may have an origin.
+fn fixed_bytes(block: &[u8]) -> Option<usize> {
+    match *block.first()? {
+        b'X' => Some(CANCEL_BYTES),
+        b'C' => Some(MASS_CANCEL_BYTES),
+        letter => order_bytes(letter),
     }
-    None
 }
 
 fn origin_of(value: &[u8]) -> Option<Origin> {
@@ -61,10 +60,4 @@ fn origin_of(value: &[u8]) -> Option<Origin> {
     let (id, key) = texts.split_at_checked(usize::from(length))?;
     let text = |bytes| LongText::new(std::str::from_utf8(bytes).ok()?);
     Some(Origin { client_id: text(id)?, key: text(key)? })
-}
-
-/// `appendage`: its u16 length and its tags, which are shorter than 64 KiB.
-fn set_appendage_length(appendage: &mut [u8]) {
-    let (length, tags) = appendage.split_at_mut(2);
-    length.copy_from_slice(&(tags.len() as u16).to_be_bytes());
 }

@@ -30,8 +30,10 @@ wire_bytes! {
     }
 }
 
+/// Bytes of the fixed part of a mass cancel.
+pub(super) const MASS_CANCEL_BYTES: usize = 1 + MassCancelFields::SIZE;
 /// Longest message that [`Request::encode`] writes: a mass cancel with a side.
-pub const REQUEST_BYTES_MAX: usize = 1 + MassCancelFields::SIZE + 2 + 3;
+pub const REQUEST_BYTES_MAX: usize = MASS_CANCEL_BYTES + 2 + 3;
 const _: () = assert!(ResponseHead::SIZE + REQUEST_BYTES_MAX <= super::OUTBOUND_BYTES_MAX);
 
 /// Type letters of mass cancel, disable and enable.
