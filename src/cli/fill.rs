@@ -29,6 +29,9 @@ pub struct Arguments {
     /// Seed of the flow: the same seed makes the same commands
     #[arg(long, default_value_t = 1)]
     seed: u64,
+    /// Let nearly every order trade: 10 commands make 8 matches
+    #[arg(long, conflicts_with = "seed")]
+    trades: bool,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -37,6 +40,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let clock = SystemClock::new();
     let begun = clock.now();
     let mut filler = Filler::open(&config, clock, a.seed)?;
+    if a.trades {
+        filler.trade_heavily();
+    }
     say!("day {}", filler.dir().display());
     let tell = |filler: &Filler| {
         let (applied, resting) = filler.progress();

@@ -103,6 +103,11 @@ impl Filler {
         Ok(filler)
     }
 
+    /// From now on nearly every order trades: 10 commands make 8 matches. In the usual flow most orders are canceled.
+    pub fn trade_heavily(&mut self) {
+        self.traders.heavy = Some(0);
+    }
+
     /// Where the day lies.
     pub fn dir(&self) -> &Path {
         self.day.dir()
@@ -184,6 +189,8 @@ struct Traders {
     next: Vec<(u64, u32)>,
     /// Session, reference and total of orders that may rest.
     orders: BTreeMap<u64, (u16, Urn, u32)>,
+    /// Commands since [`Filler::trade_heavily`].
+    heavy: Option<u64>,
 }
 
 impl Traders {
@@ -199,12 +206,12 @@ impl Traders {
         };
         let flow = Synthetic::new(&options).expect("made for these symbols");
         let next = vec![(1, 1); genesis.sessions.len()];
-        Traders { flow, options, symbols, next, orders: BTreeMap::new() }
+        Traders { flow, options, symbols, next, orders: BTreeMap::new(), heavy: None }
     }
 
     fn next(&mut self) -> Command<'static> {
         loop {
-            let Some(command) = self.flow.next() else {
+            let Some(command) = self.next_heavy().or_else(|| self.flow.next()) else {
                 self.options.seed += 1;
                 self.flow = Synthetic::new(&self.options).expect("as before");
                 continue;
@@ -224,6 +231,31 @@ impl Traders {
                 return Command::Message(head, body);
             }
         }
+    }
+
+    /// In each round an order rests, eight others take 1 to 8 lots of it, and its last lot is canceled.
+    fn next_heavy(&mut self) -> Option<FlowCommand> {
+        let count = self.heavy?;
+        self.heavy = Some(count + 1);
+        let (round, step) = (count / 10, count % 10);
+        let symbol = (round % self.symbols.len() as u64) as u16;
+        let of = self.options.symbols[usize::from(symbol)];
+        let sides = if round % 7 < 3 { [Side::Buy, Side::Sell] } else { [Side::Sell, Side::Buy] };
+        let (op, step, side, lots) = match step {
+            0 => (FlowOp::New, 0, sides[0], 37),
+            9 => (FlowOp::Cancel, 0, sides[0], 1),
+            _ => (FlowOp::Immediate, step, sides[1], step as u32),
+        };
+        Some(FlowCommand {
+            at_ns: 0,
+            symbol,
+            op,
+            order_id: round * 9 + step,
+            side,
+            price: Price(of.start.0 + (round % 53) as u32 * of.tick.0).min(of.highest),
+            quantity: Quantity(lots * of.lot.0),
+            expect_resting: None,
+        })
     }
 
     fn translate(&mut self, c: &FlowCommand) -> Option<(u16, MessageBody)> {
