@@ -7,9 +7,11 @@
 
 mod access;
 mod entitlement;
+mod postgres;
 
 pub use access::{Capacity, FirmConfig, KeyConfig, Role};
 pub use entitlement::{DataLevel, Entitlement};
+pub use postgres::PostgresConfig;
 pub use rialto::config::SnapshotsConfig;
 pub use rialto::config::serve::Network;
 
@@ -147,6 +149,8 @@ pub struct Config {
     pub desk: Option<Arc<str>>,
     /// Reports for settlement.
     pub reports: Reports,
+    /// The server that gets the reports too; `None` = there is none.
+    pub postgres: Option<PostgresConfig>,
     /// Snapshots for subscribers who join late.
     pub snapshots: SnapshotsConfig,
 }
@@ -320,6 +324,7 @@ fn read(
     let firms = read_firms(&mut s, &exchange);
     let keys = read_keys(&mut s, &exchange, everybody);
     check_sessions(&mut s, &firms, &keys);
+    let postgres = postgres::read(&mut s, path, faults);
     // Their own readers have checked them.
     s.take("feeds");
     s.take("snapshots");
@@ -350,6 +355,7 @@ fn read(
         keys,
         desk,
         reports,
+        postgres,
         snapshots,
     })
 }

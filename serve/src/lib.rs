@@ -24,6 +24,7 @@ pub mod events;
 pub mod driver;
 pub mod node;
 pub mod http;
+pub mod remote;
 pub mod history;
 pub mod follow;
 pub mod entitlements;

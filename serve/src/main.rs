@@ -35,7 +35,7 @@ struct Arguments {
     /// Check the configuration, and exit
     #[arg(long)]
     check: bool,
-    /// Run only these services: public, trade, feeds, store, report, metrics, operate; api = public,trade
+    /// Run only these services: public, trade, feeds, store, report, postgres, metrics, operate; api = public,trade
     #[arg(long, value_name = "NAME,...")]
     only: Option<Selection>,
     /// Serve the page from this directory instead of the program's own files

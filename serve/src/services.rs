@@ -64,6 +64,7 @@ pub struct Running {
 /// Reads the files that a start would read, so that an error in them is known before. An expired certificate is an error
 /// here; a start only warns of it.
 pub fn check(config: &Config) -> anyhow::Result<()> {
+    config.postgres.as_ref().map(report::postgres::Credentials::read).transpose()?;
     let tls = config.tls.as_ref().filter(|_| !config.keys.is_empty() || config.operate.is_some());
     tls.map_or(Ok(()), |tls| Tls::read(tls)?.check_date(SystemClock::new().wall()))
 }
@@ -141,7 +142,8 @@ impl Running {
     /// Store and reports. Only the process that has one of them changes its note of finished days.
     fn start_writers(&mut self, config: &Config, selection: &Selection) -> io::Result<()> {
         let (exchange, own) = (&config.exchange.data, &config.data);
-        for service in [Service::Store, Service::Report].into_iter().filter(|s| selection.has(*s)) {
+        let writers = [Service::Store, Service::Report, Service::Postgres];
+        for service in writers.into_iter().filter(|s| selection.has(*s)) {
             let name = service.name();
             if service.why_off(config).is_some() {
                 finished::forget(own, name);
@@ -159,10 +161,19 @@ impl Running {
         }
         if selection.runs(Service::Report, config) {
             let stop = self.stop_follow.clone();
+            let sqlite = config.postgres.as_ref().is_none_or(|postgres| postgres.sqlite);
             let (standing, threads) =
-                report::start(config.reports, true, exchange.clone(), own.clone(), stop)?;
+                report::start(config.reports, sqlite, exchange.clone(), own.clone(), stop)?;
             self.parts.push(Part::report(standing));
             self.threads.extend(threads);
+        }
+        if let Some(postgres) =
+            config.postgres.as_ref().filter(|_| selection.has(Service::Postgres))
+        {
+            let (backlog, thread) =
+                report::postgres::start(config, postgres, self.stop_follow.clone())?;
+            self.parts.push(Part::postgres(backlog));
+            self.threads.push(thread);
         }
         Ok(())
     }

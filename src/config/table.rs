@@ -377,7 +377,7 @@ impl Section {
     }
 
     /// A sub-table as a list of (key, value).
-    pub(super) fn pairs(&mut self, key: &'static str) -> Vec<(String, Value)> {
+    pub fn pairs(&mut self, key: &'static str) -> Vec<(String, Value)> {
         match self.take(key) {
             None => Vec::new(),
             Some(Value::Table(t)) => {
@@ -393,7 +393,7 @@ impl Section {
     }
 
     /// A sub-table; empty when absent.
-    pub(super) fn table(&mut self, key: &'static str) -> Table {
+    pub fn table(&mut self, key: &'static str) -> Table {
         match self.take(key) {
             None => Table::new(),
             Some(Value::Table(t)) => t,

@@ -124,7 +124,7 @@ groups:
           summary: A service cannot write its database or its files
           description: >-
             Trading is not affected, and nothing is lost: the service tries again. `journalctl -u rialto-serve` says why, and
-            docs/history.md what to do.
+            docs/history.md or docs/postgres.md what to do.
       - alert: RialtoFirmCannotTrade
         expr: rialto_trade_firms_closed > 0 and on(instance) rialto_serving == 1
         for: 1m
@@ -158,6 +158,15 @@ groups:
           description: >-
             Trading is not affected. `journalctl -u rialto-serve` names the cause, such as a full disk. The report is made as soon
             as that is repaired.
+      - alert: RialtoPostgresBehind
+        expr: rialto_postgres_days_waiting > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: PostgreSQL lacks the report of a day that has ended
+          description: >-
+            Trading is not affected, and `rialto days remove` keeps these days. `journalctl -u rialto-serve` names the cause;
+            docs/postgres.md says what to do.
       - alert: RialtoCertificateEnds
         expr: rialto_certificate_left_seconds < 14 * 86400
         labels: { severity: warning }

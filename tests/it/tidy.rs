@@ -249,7 +249,7 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
 /// first part and do not name each other, except where a comment gives the reason.
 const SERVE: &[(&str, &[&str])] = &[
     ("values", &[]),
-    ("config", &[]),
+    ("config", &["remote::SYSTEM_AUTHORITIES"]),
     ("host", &[]),
     ("home", &[]),
     ("page", &["http"]),
@@ -264,13 +264,27 @@ const SERVE: &[(&str, &[&str])] = &[
     ("node", &["config"]),
     ("follow", &["driver", "events", "history", "node", "records", "saved"]),
     ("http", &["config", "values"]),
+    ("remote", &["http"]),
     ("history", &["config", "http", "records", "values"]),
     ("entitlements", &["config", "follow", "http", "usage"]),
     ("app", &["http", "page"]),
     // The services.
     ("market", &["config", "entitlements", "follow", "history", "http", "records", "values"]),
     ("snapshots", &["config", "driver", "events", "saved"]),
-    ("report", &["config", "database", "events", "finished", "records", "values"]),
+    (
+        "report",
+        &[
+            "config",
+            "database",
+            "events",
+            "finished",
+            "http::tls",
+            "progress::Work",
+            "records",
+            "remote",
+            "values",
+        ],
+    ),
     (
         "store",
         &[
@@ -330,6 +344,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "values",
             // The counters that `feeds` and `report` keep for this purpose.
             "feeds::Counts",
+            "report::Backlog",
             "report::Standing",
         ],
     ),

@@ -10,8 +10,8 @@ import urllib.request
 from pathlib import Path
 
 ROOT = Path(__file__).parent.parent.parent
-# Only where trading has TLS.
-OPTIONAL = {"rialto_certificate_left_seconds"}
+# Only where trading has TLS, and only with [serve.postgres].
+OPTIONAL = {"rialto_certificate_left_seconds", "rialto_postgres_days_waiting"}
 
 
 def ask(server: str, query: str) -> list[object]:

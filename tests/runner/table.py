@@ -136,6 +136,8 @@ GROUPS = {
               "tests/store.sh", seconds=40, programs=SERVICES, debian="curl", pypi="pyarrow chdb-core databento"),
         Suite("report", "reports of the recorded hour, also after kill -9, a full disk and a damaged database",
               "tests/report.sh", seconds=60, programs=SERVICES, debian="faketime", root=True, recording=True),
+        Suite("postgres", "a million executions into PostgreSQL, with 20 kills and 2 restarts; two hosts; a bad or full server; TLS",
+              "pytest tests/suites/test_postgres.py", seconds=45, programs=SERVICES, debian="postgresql openssl xz-utils", root=True),
         Suite("metrics", "metrics, alerts and dashboard with a real Prometheus, while programs are killed",
               "tests/metrics.sh", programs=SERVICES, build=unpack("prometheus", "usr/bin/promtool"), debian="curl"),
         Suite("page", "the page in a browser: a trader and operators on a real exchange, rare states on a mock server",

@@ -5,7 +5,7 @@
 //! is a [`Problem`]. Must not know what the routes answer.
 
 mod addresses;
-mod certificate;
+pub(crate) mod certificate;
 mod connection;
 mod etag;
 mod memory;
@@ -16,7 +16,7 @@ mod proxy;
 mod refusals;
 mod request;
 mod stalled;
-mod tls;
+pub(crate) mod tls;
 mod traffic;
 mod upload;
 

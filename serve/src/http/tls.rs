@@ -69,7 +69,7 @@ impl Tls {
 }
 
 /// At least one certificate.
-fn read_chain(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
+pub fn read_chain(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let text = std::fs::read(path)?;
     match CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>() {
         Ok(chain) if chain.is_empty() => bail!("has no certificate in PEM"),
@@ -78,7 +78,8 @@ fn read_chain(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     }
 }
 
-fn read_key(path: &Path) -> anyhow::Result<PrivateKeyDer<'static>> {
+/// A key without a password.
+pub fn read_key(path: &Path) -> anyhow::Result<PrivateKeyDer<'static>> {
     let text = std::fs::read(path)?;
     if text.windows(9).any(|word| word == b"ENCRYPTED") {
         bail!("the key has a password. Make a copy without one: openssl pkey -in FILE -out COPY");

@@ -8,7 +8,7 @@ use super::{day, reports};
 use crate::database::{Health, private_directory};
 use crate::feeds::Counts;
 use crate::http::{Tls, Traffic};
-use crate::report::Standing;
+use crate::report::{Backlog, Standing};
 use rialto::clock::{Clock, SystemClock};
 use rialto::types::Nanos;
 use std::path::{Path, PathBuf};
@@ -88,6 +88,11 @@ impl Part {
         Part::new("report", move |_| {
             reports::families(&standing).into_iter().chain(day::working(&standing.health)).collect()
         })
+    }
+
+    /// Of the reports in PostgreSQL.
+    pub fn postgres(backlog: Arc<Backlog>) -> Part {
+        Part::new("postgres", move |_| reports::postgres(&backlog))
     }
 
     /// Of a service in another process, which calls [`publish`]. `data`: the services' own directory.

@@ -1,7 +1,8 @@
 //! The reports for settlement, in numbers.
 
-use super::Family;
-use crate::report::Standing;
+use super::{Family, day};
+use crate::report::{Backlog, Standing};
+use std::sync::atomic::Ordering;
 
 /// All of them: without names of accounts, which are in the reports themselves.
 pub fn families(standing: &Standing) -> [Family; 4] {
@@ -25,4 +26,13 @@ pub fn families(standing: &Standing) -> [Family; 4] {
             standing.health.fault().is_some().into(),
         ),
     ]
+}
+
+/// Those of the reports in PostgreSQL.
+pub fn postgres(backlog: &Backlog) -> Vec<Family> {
+    let help = "Days that have ended, and that PostgreSQL is not known to have completely";
+    let days = Family::gauge("rialto_postgres_days_waiting", help);
+    let days = days.value(Some(backlog.days.load(Ordering::Relaxed) as f64));
+    let failed = day::writing(std::slice::from_ref(&backlog.health));
+    [days, failed].into_iter().chain(day::working(&backlog.health)).collect()
 }

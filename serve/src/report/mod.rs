@@ -12,6 +12,7 @@ mod day;
 pub mod files;
 pub mod form;
 mod maker;
+pub mod postgres;
 pub mod reading;
 pub mod rows;
 mod schema;
@@ -20,6 +21,8 @@ pub mod statement;
 #[cfg(test)]
 pub(crate) mod tests;
 mod trading;
+
+pub use postgres::Backlog;
 
 use crate::config::Reports;
 use crate::database::{Health, keep_running, private_directory};

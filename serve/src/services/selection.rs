@@ -23,6 +23,8 @@ pub enum Service {
     Store,
     /// Reports for settlement.
     Report,
+    /// The reports in PostgreSQL.
+    Postgres,
     /// The listener `serve.metrics`.
     Metrics,
     /// The listener `serve.operate`.
@@ -31,9 +33,9 @@ pub enum Service {
 
 impl Service {
     /// All of them.
-    pub const ALL: [Service; 7] = {
+    pub const ALL: [Service; 8] = {
         use Service::*;
-        [Public, Trade, Feeds, Store, Report, Metrics, Operate]
+        [Public, Trade, Feeds, Store, Report, Postgres, Metrics, Operate]
     };
 
     /// Its name in `--only`, in files and in metrics.
@@ -44,6 +46,7 @@ impl Service {
             Service::Feeds => "feeds",
             Service::Store => "store",
             Service::Report => "report",
+            Service::Postgres => "postgres",
             Service::Metrics => "metrics",
             Service::Operate => "operate",
         }
@@ -55,6 +58,7 @@ impl Service {
             Service::Trade if config.keys.is_empty() => Some("there is no [[serve.key]]"),
             Service::Store if !config.store => Some("serve.store is false"),
             Service::Report if config.reports == Reports::Off => Some("serve.reports is \"off\""),
+            Service::Postgres if config.postgres.is_none() => Some("there is no [serve.postgres]"),
             Service::Metrics if config.metrics.is_none() => Some("serve.metrics is not set"),
             Service::Operate if config.operate.is_none() => Some("serve.operate is not set"),
             _ => None,

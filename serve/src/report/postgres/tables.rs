@@ -1,0 +1,261 @@
+//! The tables in PostgreSQL, and every statement on them. Must not know when a statement is made, or tried again.
+
+use super::super::rows::{Batch, Row, Value};
+use anyhow::{Context, bail, ensure};
+use axum::body::Bytes;
+use futures_util::SinkExt;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::path::Path;
+use std::pin::pin;
+use tokio_postgres::{Client, Transaction};
+
+/// What makes the tables, step by step; a release adds steps at the end. Their number is the schema's version.
+const STEPS: &[&str] = &[include_str!("schema.sql")];
+/// Tables of rows from the event log.
+const ROWS: [&str; 5] = ["orders", "executions", "busts", "acts", "transfers"];
+/// Tables of the report's CSV files with these names.
+const FILES: [&str; 7] =
+    ["summary", "positions", "cash", "fees", "adjustments", "obligations", "settlement"];
+/// Bytes in a message of COPY, about.
+const MESSAGE_BYTES: usize = 64 << 10;
+
+/// The place in a day's event log through which the rows are stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Position {
+    /// Number of the event; 0 = none yet.
+    pub seq: i64,
+    /// Its time. After a loss in a cluster, two hosts may have different events of one number.
+    pub time_ns: i64,
+}
+
+/// What the database has of a day.
+#[derive(Clone, Debug)]
+pub struct Stored {
+    /// Of the event log, in hex. All hosts of a cluster have the same.
+    pub log_id: String,
+    pub position: Position,
+    /// It has all rows of the log.
+    pub complete: bool,
+    /// Of the day's summary; `None` = the files are not there.
+    pub result: Option<String>,
+}
+
+/// Prepares a new session, and makes or migrates the tables. `stale_seconds`: ends transactions of other reporters that
+/// are older. They were given up or their process is frozen, and they would keep their locks.
+pub async fn prepare(
+    client: &mut Client,
+    schema: &str,
+    owners: &BTreeMap<String, String>,
+    stale_seconds: u32,
+) -> anyhow::Result<()> {
+    let sql = "SELECT current_setting('transaction_read_only'), current_setting('server_encoding')";
+    let row = client.query_one(sql, &[]).await?;
+    let (read_only, encoding): (&str, &str) = (row.try_get(0)?, row.try_get(1)?);
+    ensure!(read_only == "off", "the server is read-only");
+    ensure!(
+        ["UTF8", "SQL_ASCII"].contains(&encoding),
+        "the database has the encoding {encoding}; it needs UTF8"
+    );
+    // A day may be removed here after its commit, so the commit must be on the server's disk.
+    let sql = format!(
+        "SET search_path = \"{schema}\";
+         SET default_transaction_isolation = 'read committed';
+         SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';
+         SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+         WHERE application_name = current_setting('application_name') AND usename = session_user
+           AND datname = current_database() AND xact_start < now() - interval '{stale_seconds} s'"
+    );
+    client.batch_execute(&sql).await?;
+
+    let transaction = client.transaction().await?;
+    transaction.execute("SELECT pg_advisory_xact_lock(hashtext($1))", &[&schema]).await?;
+    let sql = "SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1::text), \
+               EXISTS (SELECT FROM pg_tables WHERE schemaname = $1::text AND tablename = 'schema_version')";
+    let row = transaction.query_one(sql, &[&schema]).await?;
+    // IF NOT EXISTS would need the right to create schemas.
+    if !row.try_get::<_, bool>(0)? {
+        transaction.batch_execute(&format!("CREATE SCHEMA \"{schema}\"")).await?;
+    }
+    let done = if row.try_get(1)? { version(&transaction).await? } else { 0 };
+    for (step, sql) in STEPS.iter().enumerate().skip(done) {
+        let sql = format!("{sql}; UPDATE schema_version SET version = {}", step + 1);
+        transaction.batch_execute(&sql).await?;
+    }
+    let (accounts, owners): (Vec<_>, Vec<_>) = owners.iter().unzip();
+    transaction.execute("DELETE FROM owners", &[]).await?;
+    let sql = "INSERT INTO owners SELECT * FROM unnest($1::text[], $2::text[])";
+    transaction.execute(sql, &[&accounts, &owners]).await?;
+    Ok(transaction.commit().await?)
+}
+
+/// An error if it is newer than ours. No migration commits before the transaction ends.
+async fn version(transaction: &Transaction<'_>) -> anyhow::Result<usize> {
+    let row = transaction.query_one("SELECT version FROM schema_version FOR SHARE", &[]).await?;
+    let found: i32 = row.try_get(0)?;
+    match usize::try_from(found) {
+        Ok(found) if found <= STEPS.len() => Ok(found),
+        _ => bail!(
+            "the schema has version {found}, and this release knows only {}: use the newer rialto-serve that made it, \
+             or another serve.postgres.schema",
+            STEPS.len()
+        ),
+    }
+}
+
+/// The days of these names that the database has.
+pub async fn stored(client: &Client, days: &[&str]) -> anyhow::Result<BTreeMap<String, Stored>> {
+    let sql = "SELECT day, log_id, seq, time_ns, complete, (SELECT result FROM summary WHERE day = days.day) \
+               FROM days WHERE day = ANY ($1)";
+    let day = |row: &tokio_postgres::Row| {
+        let position = Position { seq: row.try_get(2)?, time_ns: row.try_get(3)? };
+        let (log_id, complete, result) = (row.try_get(1)?, row.try_get(4)?, row.try_get(5)?);
+        Ok((row.try_get(0)?, Stored { log_id, position, complete, result }))
+    };
+    client.query(sql, &[&days]).await?.iter().map(day).collect()
+}
+
+/// Gives a day its row and empty partitions, unless another host has just done that.
+pub async fn begin(client: &mut Client, day: &str, log_id: &str) -> anyhow::Result<()> {
+    let transaction = client.transaction().await?;
+    version(&transaction).await?;
+    let sql = "INSERT INTO days (day, log_id) VALUES ($1, $2) ON CONFLICT DO NOTHING";
+    if transaction.execute(sql, &[&day, &log_id]).await? == 1 {
+        for table in ROWS.iter().chain(&FILES) {
+            // Unlike CREATE TABLE ... PARTITION OF, ATTACH does not wait for queries of other days.
+            let (part, day) = (partition(table, day), day.replace('\'', "''"));
+            let sql = format!(
+                "DROP TABLE IF EXISTS {part}; CREATE TABLE {part} (LIKE {table});
+                 ALTER TABLE {table} ATTACH PARTITION {part} FOR VALUES IN ('{day}')"
+            );
+            transaction.batch_execute(&sql).await?;
+        }
+    }
+    Ok(transaction.commit().await?)
+}
+
+/// Such as `orders_2026_12_23_b`.
+fn partition(table: &str, day: &str) -> String {
+    format!("{table}_{}", day.to_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
+}
+
+/// A transaction that has locked the day's row; `None` = the row is not `expected` any more: another host has written.
+pub async fn lock<'a>(
+    client: &'a mut Client,
+    day: &str,
+    expected: &Stored,
+) -> anyhow::Result<Option<Transaction<'a>>> {
+    let transaction = client.transaction().await?;
+    version(&transaction).await?;
+    let sql = "SELECT FROM days WHERE (day, log_id, seq, time_ns, complete) = ($1, $2, $3, $4, $5) FOR UPDATE";
+    let Stored { log_id, position, complete, .. } = expected;
+    let found = transaction
+        .execute(sql, &[&day, log_id, &position.seq, &position.time_ns, complete])
+        .await?;
+    Ok((found == 1).then_some(transaction))
+}
+
+/// Commits rows together with the position behind them.
+pub async fn commit_rows(
+    transaction: Transaction<'_>,
+    day: &str,
+    batch: &Batch,
+    to: Position,
+) -> anyhow::Result<()> {
+    copy(&transaction, day, &batch.orders).await?;
+    copy(&transaction, day, &batch.executions).await?;
+    copy(&transaction, day, &batch.busts).await?;
+    copy(&transaction, day, &batch.acts).await?;
+    copy(&transaction, day, &batch.transfers).await?;
+    let sql = "UPDATE days SET (seq, time_ns, complete) = ($2, $3, $4) WHERE day = $1";
+    transaction.execute(sql, &[&day, &to.seq, &to.time_ns, &batch.is_last]).await?;
+    Ok(transaction.commit().await?)
+}
+
+/// Source: PostgreSQL 15, COPY, Binary Format.
+async fn copy<R: Row>(transaction: &Transaction<'_>, day: &str, rows: &[R]) -> anyhow::Result<()> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let columns = R::COLUMNS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
+    let sql = format!("COPY {} ({columns}) FROM STDIN BINARY", partition(R::TABLE, day));
+    let mut sink = pin!(transaction.copy_in::<_, Bytes>(&sql).await?);
+    // Signature, no flags, no extension.
+    let mut out = b"PGCOPY\n\xFF\r\n\0\0\0\0\0\0\0\0\0".to_vec();
+    for row in rows {
+        row.values(day, |values| encode(values, &mut out));
+        if out.len() >= MESSAGE_BYTES {
+            sink.feed(std::mem::take(&mut out).into()).await?;
+        }
+    }
+    out.extend((-1_i16).to_be_bytes());
+    sink.feed(out.into()).await?;
+    // A trigger can drop rows without an error.
+    let taken = sink.finish().await?;
+    ensure!(taken == rows.len() as u64, "{} took {taken} of {} rows", R::TABLE, rows.len());
+    Ok(())
+}
+
+fn encode(values: &[Value<'_>], out: &mut Vec<u8>) {
+    out.extend((values.len() as i16).to_be_bytes());
+    for value in values {
+        let mut put = |bytes: &[u8]| {
+            out.extend((bytes.len() as i32).to_be_bytes());
+            out.extend_from_slice(bytes);
+        };
+        match value {
+            Value::Null => out.extend((-1_i32).to_be_bytes()),
+            Value::Number(number) => put(&number.to_be_bytes()),
+            // PostgreSQL refuses NUL in a text, and one client's id must not stop the reports.
+            Value::Text(text) if text.contains('\0') => {
+                put(text.replace('\0', "\u{FFFD}").as_bytes())
+            }
+            Value::Text(text) => put(text.as_bytes()),
+            Value::Bytes(bytes) => put(bytes),
+        }
+    }
+}
+
+/// Replaces the day's rows with the files in `dir`, a complete report. One of an older release has fewer files and columns.
+pub async fn commit_files(
+    transaction: Transaction<'_>,
+    day: &str,
+    dir: &Path,
+) -> anyhow::Result<()> {
+    for table in FILES {
+        let (path, part) = (dir.join(format!("{table}.csv")), partition(table, day));
+        let name = || path.display().to_string();
+        let is_newer = !matches!(table, "summary" | "positions" | "cash");
+        let mut file = match File::open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound && is_newer => continue,
+            opened => BufReader::with_capacity(MESSAGE_BYTES, opened.with_context(name)?),
+        };
+        let mut head = String::new();
+        file.read_line(&mut head).with_context(name)?;
+        let columns = head.trim_end().replace('"', "").replace(',', "\", \"");
+        transaction.batch_execute(&format!("DELETE FROM {part}")).await?;
+        let sql = format!("COPY {part} (\"{columns}\") FROM STDIN CSV");
+        let mut sink = pin!(transaction.copy_in::<_, Bytes>(&sql).await.with_context(name)?);
+        while let bytes @ [_, ..] = file.fill_buf().with_context(name)? {
+            let bytes = Bytes::copy_from_slice(bytes);
+            file.consume(bytes.len());
+            sink.feed(bytes).await?;
+        }
+        sink.finish().await.with_context(name)?;
+    }
+    Ok(transaction.commit().await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_has_the_binary_form_and_no_nul_in_a_text() {
+        let mut out = Vec::new();
+        encode(&[Value::Null, Value::Number(-2), Value::Text("a\0"), Value::Bytes(&[0])], &mut out);
+        let expected = b"\0\x04\xFF\xFF\xFF\xFF\0\0\0\x08\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFE\0\0\0\x04a\xEF\xBF\xBD\0\0\0\x01\0";
+        assert_eq!(out, expected);
+    }
+}
