@@ -571,7 +571,7 @@ mod tests {
         let genesis = parse(text).genesis(Nanos(0), b'A', 1);
         let open = |text: &str| {
             let sessions = gateway_config(&parse(text), &genesis, [0; 32]).sessions;
-            sessions.iter().map(|session| session.open).collect::<Vec<_>>()
+            sessions.iter().take(4).map(|session| session.open).collect::<Vec<_>>()
         };
         assert_eq!(open(text), [true; 4]);
         let other = format!("{user}firm = \"BRVO\"\naccount = \"B001\"\n");

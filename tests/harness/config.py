@@ -53,6 +53,7 @@ def add_firm(config: Config, firm: str, account: str, user: str, **holdings: obj
 def market(symbols: list[str]) -> Config:
     """A small venue with these symbols and no firm yet."""
     config = {table: keys for table, keys in example().items() if table in ("venue", "gateway", "feed", "snapshot")}
+    del config["gateway"]["services_key"]
     config["capacity"] = {"orders_max": 10_000, "price_pages_max": 16, "segment_mib": 1}
     config["symbol"] = [{"name": name} for name in symbols]
     return config

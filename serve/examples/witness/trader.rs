@@ -67,7 +67,8 @@ impl Trader {
             let broker = BrokerConfig::new(session.spec.user, session.key, gateway);
             Ok(Desk { broker: Broker::new(broker, port)?, waiting: VecDeque::new() })
         };
-        let desks = config.sessions.iter().map(desk).collect::<anyhow::Result<Vec<_>>>()?;
+        let own = config.sessions.iter().filter(|session| !session.services);
+        let desks = own.map(desk).collect::<anyhow::Result<Vec<_>>>()?;
         if desks.is_empty() {
             bail!("the venue has no session");
         }

@@ -56,7 +56,8 @@ impl Day {
     /// `change`: what its Genesis has otherwise than the configuration.
     pub(crate) fn with(seed: u64, change: impl FnOnce(&mut Genesis)) -> Day {
         let text = include_str!("../../../rialto.toml");
-        let config = Config::parse(Path::new("rialto.toml"), text).unwrap();
+        let mut config = Config::parse(Path::new("rialto.toml"), text).unwrap();
+        config.sessions.truncate(SESSIONS);
         let begin = 1_772_809_200_000_000_000;
         let mut genesis = config.genesis(Nanos(begin), b'A', seed);
         change(&mut genesis);

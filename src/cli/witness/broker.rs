@@ -31,7 +31,7 @@ pub struct Arguments {
     /// Directory for the evidence, one file for each session
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// Users to log in as [default: all in the configuration]
+    /// Users to log in as [default: all in the configuration, but those for the services]
     #[arg(long, value_name = "USER,...", value_delimiter = ',')]
     users: Vec<String>,
     /// Messages per second, over all sessions of this process
@@ -162,11 +162,13 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
 }
 
 fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
-    let wanted = |user: &str| a.users.is_empty() || a.users.iter().any(|u| u == user);
     let mut sessions = Vec::new();
     for session in &config.sessions {
         let user = session.spec.user;
-        if !wanted(&user.text()) {
+        // A login would displace the gateway that has a session for the services.
+        let wanted =
+            if a.users.is_empty() { !session.services } else { a.users.contains(&user.text()) };
+        if !wanted {
             continue;
         }
         let mut settings = BrokerConfig::new(user, session.key, config.gateways());
