@@ -41,6 +41,37 @@ fn faults(text: &str) -> Vec<String> {
 }
 
 #[test]
+fn a_session_for_the_services_has_a_derived_key() {
+    let key = |name: &str, byte: &str| format!("{name} = \"{}\"\n", byte.repeat(32));
+    let text = |gateway: &str, session: &str| {
+        GOOD.must_replace("[gateway]\n", &format!("[gateway]\n{gateway}"))
+            .must_replace(&key("key", "01"), session)
+    };
+    let (theirs, flag, path) =
+        (key("services_key", "0c"), "services = true\n", Path::new("x.toml"));
+    let config = Config::parse(path, &text(&theirs, flag)).unwrap();
+    let session = &config.sessions[0];
+    assert_eq!((config.services_key, session.services), (Some([12; 32]), true));
+    assert_eq!(session.key, crate::wire::session::services_key(&[12; 32], &session.spec.user));
+    for (gateway, session, fault) in [
+        ("".into(), flag.into(), "session[0].services = true: needs gateway.services_key"),
+        (theirs.clone(), key("key", "01") + flag, "session[0].key: cannot be combined"),
+        (theirs.clone(), "services = false".into(), "session[0].key: is missing"),
+        (theirs.clone(), key("key", "0c"), "session[0].key: must differ"),
+        (key("key", "0c") + &theirs, flag.into(), "gateway.services_key: must differ"),
+        (key("services_key", "c"), flag.into(), "gateway.services_key: must be 64 hex digits"),
+    ] {
+        let told = faults(&text(&gateway, &session));
+        assert!(told.len() == 1 && told[0].contains(fault), "{fault}: {told:?}");
+    }
+
+    let alone = || serve::values_of(path, &format!("[gateway]\n{theirs}")).unwrap();
+    assert_eq!(serve::exchange_part(path, alone()).unwrap().services_key, Some([12; 32]));
+    let told = Config::of_values(path, alone()).err().unwrap().to_string();
+    assert!(told.contains("gateway.listen: is missing"), "{told}");
+}
+
+#[test]
 fn a_file_as_editors_save_it() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("x.toml");

@@ -266,7 +266,7 @@ pub fn act(dice: &mut Dice, naive: &Naive, now: Nanos) -> Act {
     let earlier = (!naive.records().is_empty()).then(|| dice.pick(naive.records()));
     let requests = Vec::from_iter(naive.requests(now).map(|request| request.acted.number));
     let remedies = naive.remedies();
-    let deed = match (dice.below(100), earlier) {
+    let mut deed = match (dice.below(100), earlier) {
         (0..25, _) if !remedies.is_empty() => dice.pick(&remedies),
         (25..38, _) if !requests.is_empty() => Deed::Approve { request: dice.pick(&requests) },
         (38..40, _) if !requests.is_empty() => Deed::Decline { request: dice.pick(&requests) },
@@ -275,6 +275,10 @@ pub fn act(dice: &mut Dice, naive: &Naive, now: Nanos) -> Act {
         (50..53, _) => at_the_edge(dice, naive),
         _ => names.deed(dice),
     };
+    // Not in `Names::deed`: a simulated venue has no services.
+    if let Deed::AddSession { key: key @ 2, .. } | Deed::NewKey { key: key @ 2, .. } = &mut deed {
+        *key = SERVICES_KEY_NUMBER;
+    }
     let is_own = matches!(
         deed,
         Deed::Unblock { own: true, .. }

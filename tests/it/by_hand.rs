@@ -203,6 +203,7 @@ fn kinds_of_orders_by_hand() {
         ("sell ALPH 100 11.00 --peak 1 REMOTE", 3, "at least 1/50 of the order; or quantity"),
         ("buy ALPH 1 9.00 --good-till 2001-01-01", 3, "last date is in the past"),
         ("buy ALPH 1 9.00 --hidden", 3, "hidden orders are not offered"),
+        ("buy ALPH 1 9.00 --hidden --tif ioc", 3, "hidden orders are not offered"),
         ("buy ALPH 1 9.00 --tif open", 3, "not in an opening or re-opening call\n"),
         ("buy ALPH 1 9.00 --good-till 23:00", 0, "good for 3"),
         ("buy ALPH 1 9.00 --good-till 01:00", 2, "the venue's time is 1"),

@@ -17,6 +17,21 @@ fn with(block: &[u8], origin: &Origin) -> Vec<u8> {
     out[..len].into()
 }
 
+/// `block` after `put` has added to it.
+fn grown(block: &[u8], put: impl Fn(&mut [u8], usize) -> usize) -> Vec<u8> {
+    let mut out = [block, &[0xEE; 200]].concat();
+    let len = put(&mut out, block.len());
+    out[..len].into()
+}
+
+fn named(block: &[u8], id: &str) -> Vec<u8> {
+    grown(block, |out, len| ouch::put_origin(out, len, &origin(id, "")))
+}
+
+fn kept(block: &[u8]) -> Vec<u8> {
+    grown(block, ouch::put_keep)
+}
+
 /// An order with these tags.
 fn order(urn: u32, tags: &[u8]) -> Vec<u8> {
     [&buy(urn, 1_000)[..45], &(tags.len() as u16).to_be_bytes(), tags].concat()
@@ -32,7 +47,8 @@ fn the_tag_has_the_bytes_of_the_page() {
     let firm = b"\x05\x02ACC1".as_slice();
     assert_eq!(with(&order(1, firm), &said), order(1, &[firm, tag].concat()));
     assert_eq!(with(&replace(1, 2, 9), &said)[38..], [b"\0\x07", tag].concat());
-    assert_eq!(with(&cancel(1), &said), cancel(1));
+    assert_eq!(with(&cancel(1), &said), [&cancel(1), &b"\0\x07"[..], tag].concat());
+    assert_eq!(with(b"Q", &said), b"Q");
     for tags in [[firm, tag], [tag, firm]] {
         assert_eq!(split(&order(1, &tags.concat())), Some((said, order(1, firm))));
     }
@@ -102,4 +118,52 @@ fn an_older_day_takes_the_order_without_its_origin() {
     let second = |sessions| Genesis { core_version: 2, ..genesis(sessions) };
     let events = events_of(second, &tagged);
     assert_eq!((events.len(), &events), (3, &events_of(second, &plain)));
+}
+
+#[test]
+fn tags_are_added_to_whole_messages_of_their_kinds_only() {
+    let plain = replace(1, 2, 9);
+    assert_eq!(kept(&plain)[38..], *b"\0\x03\x02\xCCY");
+    assert_eq!(kept(&plain[..38]), kept(&plain), "without the appendage's length");
+    for cut in [0, 37, 39] {
+        assert_eq!(named(&kept(&plain[..cut]), "a"), plain[..cut]);
+    }
+    assert_eq!([kept(&buy(1, 9)), kept(&cancel(1))], [buy(1, 9), cancel(1)]);
+}
+
+#[test]
+fn the_id_of_each_kind_of_message_comes_first_whatever_becomes_of_it() {
+    let reduce = [&cancel(1)[..5], &1u32.to_be_bytes()].concat();
+    let all = [&b"C\0\0\0\x09"[..], &[b' '; 12]].concat();
+    let blocks = [
+        named(&buy(1, 1_000), "a"),
+        named(&kept(&replace(1, 2, 0)), "b"),
+        kept(&named(&replace(1, 3, 0), "c")),
+        kept(&kept(&replace(1, 4, 1_100))),
+        [&replace(1, 5, 1_100)[..38], b"\0\x03\x02\xCCN"].concat(),
+        named(&reduce, "d"),
+        kept(&replace(1, 6, 1_100)),
+        named(&cancel(1), "e"),
+        named(&all, "f"),
+    ];
+    let words = events_of(genesis, &blocks).into_iter().map(|event| match event.body {
+        EventBody::ClientId(e) => {
+            let (letter, text) = (char::from(e.letter), e.text.as_str());
+            format!("{text}:{letter}/{}/{}/{}", e.urn.0, e.old_urn.0, e.quantity.0)
+        }
+        EventBody::Rejected(e) => format!("Rejected{}={:x}", e.urn.0, e.reason),
+        other => other.fields().name.into(),
+    });
+    let words = words.collect::<Vec<_>>().join(" ");
+    let expected = "a:O/1/0/0 Accepted b:U/2/1/0 Rejected2=1d c:U/3/1/0 Rejected3=1d Rejected4=f \
+                    Rejected5=f d:X/0/1/1 Canceled Replaced e:X/0/1/0 Applied f:C/9/0/0 Canceled ";
+    assert!(words.starts_with(expected), "{words}");
+}
+
+#[test]
+fn an_older_day_rejects_a_replace_that_keeps_and_takes_a_cancel_with_an_origin() {
+    let second = |sessions| Genesis { core_version: 2, ..genesis(sessions) };
+    let blocks = [buy(1, 1_000), kept(&replace(1, 2, 1_100)), named(&cancel(1), "a")];
+    let names: Vec<_> = events_of(second, &blocks).iter().map(|e| e.body.fields().name).collect();
+    assert_eq!(names, ["Accepted", "Rejected", "Canceled"]);
 }

@@ -4,7 +4,7 @@ use crate::counting::calls;
 use crate::venue::client::*;
 use crate::venue::{GATEWAY_KEY, GROUP_A, MS, Options, Venue, genesis, key, user};
 use rialto::agent::Agent;
-use rialto::exchange::act::{Act, Allow, Deed, Limit, Record, Target, Why};
+use rialto::exchange::act::{Act, Allow, Deed, Limit, Record, SERVICES_KEY_NUMBER, Target, Why};
 use rialto::exchange::command::Command;
 use rialto::exchange::event::{Acted, EventBody};
 use rialto::exchange::genesis::{Genesis, Room};
@@ -15,7 +15,7 @@ use rialto::store::FileStorage;
 use rialto::subscriber::BookMirror;
 use rialto::types::*;
 use rialto::wire::mold;
-use rialto::wire::session::{Block, FLAG_PACKET_MAC, RefusedCode};
+use rialto::wire::session::{Block, FLAG_PACKET_MAC, RefusedCode, services_key};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -131,6 +131,34 @@ fn a_derived_key_is_the_hmac_of_the_page() {
     // Computed with Python's `hmac`.
     let key = derived_key(&GATEWAY_KEY, &user(4), 0x0102_0304_0506_0708);
     assert_eq!(key[..8], 0xc210e2e7b36c5583_u64.to_be_bytes());
+    let key = services_key(&[0x55; 32], &User::new("ALFAFX").unwrap());
+    assert_eq!(key[..8], 0x8e5250903b3457b0_u64.to_be_bytes());
+}
+
+#[test]
+fn the_services_key_opens_the_sessions_that_were_added_for_it_and_no_others() {
+    const KEY: [u8; 32] = [0x66; 32];
+    let options = Options { genesis: with_room, services_key: Some(KEY), ..Options::default() };
+    let mut venue = Venue::with(options);
+    assert_eq!(act(&mut venue, add_session(ADDED, SERVICES_KEY_NUMBER)), 0);
+    act(&mut venue, add_session(ADDED + 1, 0));
+    let mut clients = [ADDED, ADDED + 1, 0].map(|slot| venue.client(slot));
+    for (client, slot) in clients.iter_mut().zip([ADDED, ADDED + 1, 0]) {
+        client.key = services_key(&KEY, &user(slot));
+    }
+    let mut opened = |venue: &mut Venue| {
+        venue.run(MS);
+        clients.each_mut().map(|client| refusal(client, venue).is_none())
+    };
+    assert_eq!(opened(&mut venue), [true, false, false]);
+    snapshot(&mut venue);
+    let mut venue = venue.restart_with(|options| options.services_key = None);
+    assert_eq!(opened(&mut venue), [false; 3]);
+    let mut venue = venue.restart_with(|options| options.services_key = Some(KEY));
+    assert_eq!(opened(&mut venue), [true, false, false]);
+    // Whatever number the sender names.
+    act(&mut venue, Deed::NewKey { user: user(ADDED), key: SERVICES_KEY_NUMBER });
+    assert_eq!(opened(&mut venue), [false; 3]);
 }
 
 #[test]

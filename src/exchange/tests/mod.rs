@@ -3,6 +3,7 @@
 mod acts;
 mod cases;
 mod day;
+mod keep;
 mod members;
 mod orders;
 mod origins;

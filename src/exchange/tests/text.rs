@@ -152,7 +152,7 @@ fn parse_body(words: &Words<'_>) -> MessageBody {
             tif: words.letter("tif", b'0'),
             display: words.letter("display", b'Y'),
             iso: words.letter("iso", b'N'),
-            zero: 0,
+            zero: words.key("keep").map_or(0, |_| KEEP_OLD),
             cl_ord_id: words.name("id"),
             zero_tail: [0; 2],
         }),

@@ -427,7 +427,7 @@ fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
             tif: block[21],
             display: block[22],
             iso: block[23],
-            zero: 0,
+            zero: tags.keep,
             cl_ord_id: f.text(24),
             zero_tail: [0; 2],
         }),
@@ -460,6 +460,7 @@ struct Tags {
     /// As in an order's command.
     flags: u8,
     side: u8,
+    keep: u8,
     conditions: Conditions,
     /// The one that its seconds or its date need.
     time_in_force: Option<u8>,
@@ -468,7 +469,8 @@ struct Tags {
 /// `None` when the appendage is not one that a message with this letter takes.
 fn tags(rest: &[u8], letter: u8, has_trading: bool) -> Option<Tags> {
     let (account, minimum, time_in_force, conditions) = (None, None, None, Conditions::NONE);
-    let mut found = Tags { account, minimum, flags: 0, side: 0, conditions, time_in_force };
+    let mut found =
+        Tags { account, minimum, flags: 0, side: 0, keep: 0, conditions, time_in_force };
     let mut numbers = Vec::new();
     let word =
         |value: &[u8]| value.try_into().ok().map(u32::from_be_bytes).filter(|&word| word != 0);
@@ -513,6 +515,7 @@ fn tags(rest: &[u8], letter: u8, has_trading: bool) -> Option<Tags> {
                 let days = days.filter(|&days| days != 0)? as u32;
                 (found.conditions.until, found.time_in_force) = (days, Some(b'1'));
             }
+            (b'U', [204, b'Y']) => found.keep = command::KEEP_OLD,
             (b'C', [27, side]) => found.side = *side,
             _ => return None,
         }

@@ -4,7 +4,9 @@ use super::cluster::Cluster;
 use super::*;
 use crate::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
 use crate::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
-use crate::exchange::act::{Bounds, Deed, Limit, Outcome, Refusal, Target, Why};
+use crate::exchange::act::{
+    Allow, Bounds, Deed, Limit, Outcome, Refusal, SERVICES_KEY_NUMBER, Target, Why,
+};
 use crate::exchange::command::Phase;
 use crate::exchange::event::EventBody;
 use crate::net::Port;
@@ -320,6 +322,21 @@ fn a_new_key_is_told_to_its_operator_while_it_is_fresh() {
     assert_eq!(b.act(BERT, 1, new_key), second);
     b.world().clock.advance(301 * S);
     assert_eq!(b.act(BERT, 1, new_key), Answer { key: None, ..second });
+}
+
+#[test]
+fn a_session_for_the_services_needs_their_key_and_tells_none() {
+    let b = Bench::started();
+    let (user, firm, account) = (name("ALFAFX"), name("ALFA"), name("A001"));
+    let (allow, key) = (Allow::new([([10, 0, 0, 0], 8)]).unwrap(), SERVICES_KEY_NUMBER);
+    let deed = Deed::AddSession { user, firm, account, rate: 9, burst: 9, allow, key };
+    let error = b.client(ANNA).act(1, deed, Why::NONE);
+    assert!(matches!(error, Err(Error::Denied(Denial::NoServicesKey))), "{error:?}");
+    b.world().config.services_key = Some([6; 32]);
+    b.restart();
+    let request = b.act(ANNA, 1, deed).record.acted.number;
+    let answer = b.act(BERT, 1, Deed::Approve { request });
+    assert_eq!((answer.record.is_done(), answer.record.deed, answer.key), (true, deed, None));
 }
 
 #[test]

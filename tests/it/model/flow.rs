@@ -551,7 +551,8 @@ fn replace(
         tif: if source.once_in(8) { b'3' } else { tif },
         display: letter(source, &[display, b'Y' + b'N' - display, b'A']),
         iso: letter(source, b"NY"),
-        zero: 0,
+        // By the time, as the origin. Old days get it too, and must not look at it.
+        zero: if (pair.time / 1_000).is_multiple_of(3) { KEEP_OLD } else { 0 },
         price,
         cl_ord_id: Alpha([b'A' + (urn.0 % 26) as u8; 14]),
         zero_tail: [0; 2],

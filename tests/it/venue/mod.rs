@@ -67,6 +67,7 @@ pub struct Options {
     pub rekeyed: Option<(usize, [u8; 32])>,
     /// From where sessions may log in.
     pub allow: Network,
+    pub services_key: Option<[u8; 32]>,
 }
 
 impl Default for Options {
@@ -85,6 +86,7 @@ impl Default for Options {
             slow: None,
             closed: None,
             rekeyed: None,
+            services_key: None,
             allow: Network { address: Ipv4Addr::new(10, 0, 0, 0), prefix: 8 },
         }
     }
@@ -106,6 +108,7 @@ impl Options {
         config.acts = genesis.rules().unwrap().acts();
         config.conditions = genesis.trading.any();
         config.tokens_in_log = genesis.core_version == 1;
+        config.services_key = self.services_key;
         config.reports_kept = self.reports_kept;
         config.replay_bytes_per_second = self.replay_rate;
         config.sessions = (0..self.sessions)

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::exchange::Exchange;
-use crate::exchange::act::{Act, Allow, Bounds, Outcome, Why};
+use crate::exchange::act::{Act, Allow, Bounds, Outcome, SERVICES_KEY_NUMBER, Why};
 use crate::exchange::command::Command;
 use crate::exchange::event::Event;
 use crate::exchange::roster::Place;
@@ -177,6 +177,16 @@ fn additions() -> [Deed; 6] {
         deposit("C1", "", 5_0000, "one"),
         deposit("C1", "NEWC", 40, "two"),
     ]
+}
+
+#[test]
+fn a_session_for_the_services_stays_theirs() {
+    let (user, firm, account) = (name("ALFAFX"), name("ALFA"), name("A1"));
+    let (allow, key) = (Allow::new([([10, 0, 0, 0], 8)]).unwrap(), SERVICES_KEY_NUMBER);
+    let deed = Deed::AddSession { user, firm, account, rate: 8, burst: 9, allow, key };
+    let day = Day::first(TEXT).act(&[deed]).next(TEXT).next(TEXT);
+    let slot = day.roster().session(user).unwrap();
+    assert_eq!(day.roster().sessions[usize::from(slot.0)].key, SERVICES_KEY_NUMBER);
 }
 
 #[test]

@@ -190,3 +190,22 @@ fn by_default_orders_wait_through_refused_logins() {
     run_until(&mut venue, &mut firms, all_caught_up);
     assert_eq!(open(&firms[0]), [(1, 1), (2, 1)]);
 }
+
+#[test]
+fn forwarded_messages_keep_their_references_and_each_is_settled_once() {
+    use crate::venue::client::{buy, cancel};
+    let (mut venue, mut firms) = begin();
+    // A repeated reference gets no report, and must not be taken for the message that got one.
+    let longest = [b'?'; FORWARD_BYTES_MAX].to_vec();
+    for message in [buy(40, 1_000), buy(40, 1_000), buy(7, 1_000), cancel(40), longest] {
+        firms[0].broker.forward(&message).unwrap();
+    }
+    assert_eq!(firms[0].broker.enter(&limit(Side::Buy, 1, 1_000)).unwrap().urn, Urn(41));
+    run_until(&mut venue, &mut firms, all_caught_up);
+    assert_eq!(firms[0].letters(), "SACNA");
+    let settled: Vec<_> = firms[0].settled.iter().map(|s| (s.sequence, s.kind, s.by)).collect();
+    let (applied, not_applied) = (SettledBy::Applied, SettledBy::NotApplied);
+    let expected = [(1, b'O', applied), (2, b'O', applied), (3, b'O', applied), (4, b'X', applied)];
+    assert_eq!(settled[..4], expected);
+    assert_eq!(settled[4..], [(5, b'?', not_applied), (6, b'O', SettledBy::Report)]);
+}
