@@ -87,6 +87,9 @@ enum Command {
     /// Measures other firms' orders while a million orders are canceled, and an order with many
     /// matches
     Bounded(wire::bounded::BoundedArgs),
+    /// Measures the round trip over SoupBinTCP and FIX beside UDP and a bare TCP echo, and both
+    /// gateways under load
+    Gateways(wire::gateways::GatewaysArgs),
     /// Measures the closing auction of 100 symbols with a million orders, and its longest command
     Auction(auction::AuctionArgs),
     /// Measures how long a subscriber who joins late takes to have the exact books
@@ -176,6 +179,7 @@ fn main() -> ExitCode {
         Command::Cluster(args) => wire::cluster::run(&args),
         Command::Auction(args) => auction::run(&args),
         Command::Bounded(args) => wire::bounded::run(&args),
+        Command::Gateways(args) => wire::gateways::run(&args),
         Command::Join(args) => join::run(&args),
         Command::Attacker(args) => flood::attack(&args),
     };

@@ -80,6 +80,7 @@ pub fn run(args: &BoundedArgs) -> Result<(), String> {
         apart: false,
         snapshots: false,
         yields: false,
+        services: false,
         cluster: None,
     };
     let tables = format!(

@@ -1,6 +1,7 @@
 //! Rows a and b: the kernel's sockets, and a server that sends each datagram back.
 
-use std::net::{SocketAddrV4, UdpSocket};
+use std::io::{Read, Write};
+use std::net::{SocketAddrV4, TcpStream, UdpSocket};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -47,4 +48,16 @@ pub fn spinning(at: SocketAddrV4, stop: &AtomicBool, ready: impl FnOnce()) -> Re
         to_clients.flush();
     }
     Ok(())
+}
+
+/// The echo of `gateways`: waits in the kernel for the bytes of one connection, until that ends.
+pub fn stream(mut connection: TcpStream) -> std::io::Result<()> {
+    connection.set_nodelay(true)?;
+    let mut buffer = [0; 2048];
+    loop {
+        match connection.read(&mut buffer)? {
+            0 => return Ok(()),
+            length => connection.write_all(&buffer[..length])?,
+        }
+    }
 }

@@ -13,6 +13,7 @@ pub mod cluster;
 mod echo;
 pub mod fairness;
 mod flow;
+pub mod gateways;
 mod hgrm;
 mod judge;
 mod login;
@@ -206,25 +207,29 @@ fn groups(round: u32, rows: &str, against: bool) -> Vec<Vec<Row>> {
     groups
 }
 
-/// The venue's binary: beside this one. `cargo run` builds only what it runs, so that is built here.
 fn venue_program() -> Result<PathBuf, String> {
+    program("rialto")
+}
+
+/// The binary of the package `name`: beside this one. `cargo run` builds only what it runs, so that is built here.
+pub fn program(name: &str) -> Result<PathBuf, String> {
     let own = std::env::current_exe().map_err(|e| format!("find this program's file: {e}"))?;
-    let program = own.with_file_name("rialto");
+    let program = own.with_file_name(name);
     if let Some(cargo) = std::env::var_os("CARGO") {
         let mut command = Command::new(cargo);
-        command.args(["build", "--quiet", "--bin", "rialto"]);
+        command.args(["build", "--quiet", "--package", name, "--bin", name]);
         if own.parent().is_some_and(|dir| dir.ends_with("release")) {
             command.arg("--release");
         }
         let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../Cargo.toml");
         let built = command.arg("--manifest-path").arg(manifest).status();
         if !built.map_err(|e| format!("run cargo: {e}"))?.success() {
-            return Err("the venue does not build".into());
+            return Err(format!("{name} does not build"));
         }
     }
     match program.is_file() {
         true => Ok(program),
-        false => Err(format!("{} is missing: cargo build --release", program.display())),
+        false => Err(format!("{} is missing: cargo build --release -p {name}", program.display())),
     }
 }
 

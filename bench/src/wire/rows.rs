@@ -183,6 +183,7 @@ pub fn setting(place: &Place, plan: &Plan, path: PathWish) -> Setting {
         apart: false,
         snapshots: false,
         yields: false,
+        services: false,
         cluster: None,
     }
 }

@@ -52,6 +52,8 @@ pub struct Setting {
     pub snapshots: bool,
     /// The order path shares its CPU with other threads that never sleep, and gives way to them when it has no work.
     pub yields: bool,
+    /// All sessions but the first pair are those of the services.
+    pub services: bool,
     /// The tables of a cluster's node.
     pub cluster: Option<String>,
 }
@@ -67,6 +69,8 @@ pub struct Venue {
     pub path: String,
     /// What it found when it started, in its own words.
     pub ready: String,
+    /// The lines that it printed before that.
+    pub printed: Vec<String>,
 }
 
 impl Venue {
@@ -98,24 +102,35 @@ impl Venue {
         setting: &Setting,
         log: Stdio,
     ) -> Result<Venue, String> {
-        let config = dir.join(CONFIG);
         let mut command = Command::new(&setting.program);
         if let Some(host) = host {
             place(&mut command, host.fd());
         }
-        die_with_parent(&mut command);
+        Venue::run(command.arg("run"), dir, log)
+    }
+
+    /// Starts `command` with the configuration in `dir`: the exchange, or its services. It writes to `log`.
+    pub fn run(command: &mut Command, dir: &Path, log: Stdio) -> Result<Venue, String> {
+        die_with_parent(command);
         let mut child = command
-            .arg("run")
             .arg("--config")
-            .arg(&config)
+            .arg(dir.join(CONFIG))
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(log)
             .spawn()
-            .map_err(|e| format!("start {}: {e}", setting.program.display()))?;
+            .map_err(|e| format!("start {}: {e}", command.get_program().display()))?;
         let lines = lines(&mut child);
         let (status, path, ready) = (PathBuf::new(), String::new(), String::new());
-        Ok(Venue { child, lines, status, clock: SystemClock::new(), path, ready })
+        Ok(Venue {
+            child,
+            lines,
+            status,
+            clock: SystemClock::new(),
+            path,
+            ready,
+            printed: Vec::new(),
+        })
     }
 
     /// Returns when it has its day. Err says why it has none.
@@ -133,6 +148,7 @@ impl Venue {
                         self.ready = line;
                         return Ok(());
                     }
+                    self.printed.push(line);
                 }
                 Err(RecvTimeoutError::Timeout) => check_interrupt()?,
                 Err(RecvTimeoutError::Disconnected) => {
@@ -269,11 +285,14 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
     let idle = if setting.yields { "yield" } else { "spin" };
     let shared_key = setting.cluster.as_ref().map(|_| format!("key = \"{}\"\n", "a1".repeat(32)));
     let (shared_key, mut t) = (shared_key.unwrap_or_default(), String::new());
+    let services_key =
+        setting.services.then(|| format!("services_key = \"{}\"\n", "fe".repeat(32)));
+    let services_key = services_key.unwrap_or_default();
     let _ = write!(
         t,
         "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n\n\
          [capacity]\norders_max = {orders_max}\nsegment_mib = {}\nhot_segments_max = {}\n\n\
-         [gateway]\nlisten = \"{gateway}\"\n{shared_key}\n\
+         [gateway]\nlisten = \"{gateway}\"\n{shared_key}{services_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
          [network]\npath = \"{path}\"\n\n{snapshots}[observe]\nstages = true\n\n{realtime}\
          [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
@@ -293,6 +312,10 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
     }
     for session in 0..*sessions {
         let key: String = key(session).iter().map(|byte| format!("{byte:02x}")).collect();
+        let key = match setting.services && session >= 2 {
+            true => "services = true".to_string(),
+            false => format!("key = \"{key}\""),
+        };
         let _ = write!(
             t,
             "\n[[firm]]\nname = \"F{session:03}\"\n\n[[account]]\nname = \"A{session:03}\"\n\
@@ -300,7 +323,7 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
              order_quantity_max = 100000\norder_notional_max = \"50000000.00\"\n\
              day_shares_max = 1000000000000\n\n\
              [[session]]\nuser = \"{}\"\nfirm = \"F{session:03}\"\naccount = \"A{session:03}\"\n\
-             key = \"{key}\"\nallow = [\"{}\"]\nrate = {RATE}\nburst = {RATE}\n",
+             {key}\nallow = [\"{}\"]\nrate = {RATE}\nburst = {RATE}\n",
             user(session),
             client,
         );

@@ -13,8 +13,8 @@ use super::args::CommonArgs;
 use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
 use super::{search, sustain, write_json};
-pub(super) use nodes::free_ports;
 use nodes::{Load, Site, Trial};
+pub(super) use nodes::{Yielding, free_ports};
 
 #[derive(Args)]
 pub struct ClusterArgs {

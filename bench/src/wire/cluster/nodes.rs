@@ -192,6 +192,7 @@ impl Site<'_> {
                 apart: false,
                 snapshots: false,
                 yields: own_cpu.is_none(),
+                services: false,
                 cluster: (voters > 0).then_some(cluster),
             };
             let (dir, hot) = (place.dir.join(id.to_string()), place.hot.join(id.to_string()));
@@ -292,8 +293,8 @@ pub fn free_ports(count: u16) -> Result<u16, String> {
     found.ok_or_else(|| "no free UDP ports between 17000 and 18000".into())
 }
 
-/// The client's port. If the second field is true, it gives the CPU to the followers whenever nothing has come.
-struct Yielding<P>(P, bool);
+/// The client's port. If the second field is true, it gives the CPU to others whenever nothing has come.
+pub struct Yielding<P>(pub P, pub bool);
 
 impl<P: Port> Port for Yielding<P> {
     fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {

@@ -291,6 +291,7 @@ fn setting() -> Setting {
         apart: false,
         snapshots: false,
         yields: false,
+        services: false,
         cluster: None,
     }
 }

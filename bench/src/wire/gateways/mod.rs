@@ -1,0 +1,168 @@
+//! `gateways`: an order's round trip over SoupBinTCP and FIX, beside UDP and a bare TCP echo; then both under load.
+//!
+//! Runs a venue and its gateways on loopback. Every row has the same client and the same orders. See the README beside
+//! this crate.
+
+mod protocol;
+mod tcp;
+
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener};
+use std::process::{Command, Stdio};
+
+use clap::{Args, value_parser};
+use rialto::clock::SystemClock;
+use rialto::net::{Port, UdpPort, xdp::PathWish};
+
+use super::client::{Client, Outcome, PATIENCE_NS, Seat, name};
+use super::cluster::{Yielding, free_ports};
+use super::place::{Cpus, Place, take_cpu};
+use super::venue::{Setting, Venue, configure_with};
+use super::{echo, flow::Flow, login, program, rows::GROUPS, venue_program};
+use {protocol::Protocol, tcp::Connections};
+
+/// Sessions of each row of round trips, and of each gateway under load.
+const PAIR: u32 = 2;
+const MANY: u32 = 100;
+/// The sessions behind the first pair, which trades over UDP.
+const LOGINS: [(&str, u32); 4] = [("ouch", PAIR), ("fix", PAIR), ("ouch", MANY), ("fix", MANY)];
+const ROWS: [&str; 4] = ["UDP", "TCP echo", "SoupBinTCP", "FIX"];
+const HEAD: &str = "    orders  a second    p50 us    p99 us  p99.9 us  late p99";
+/// A gateway's p50 is to be at most this multiple of the sum of UDP's and the echo's.
+const AIM: f64 = 1.5;
+
+#[derive(Args)]
+pub struct GatewaysArgs {
+    /// Orders per second in the rounds
+    #[arg(long, default_value_t = 5_000, value_name = "N", value_parser = value_parser!(u64).range(100..=100_000))]
+    rate: u64,
+    /// Orders per second of the 100 sessions
+    #[arg(long, default_value_t = 50_000, value_name = "N", value_parser = value_parser!(u64).range(100..=500_000))]
+    load: u64,
+    /// Only check with a few orders that every one is answered
+    #[arg(long)]
+    quick: bool,
+}
+
+/// Err: a login failed, or an order was refused or not answered. Times are not judged.
+pub fn run(args: &GatewaysArgs) -> Result<(), String> {
+    let place = Place::around(())?;
+    let setting = Setting {
+        program: venue_program()?,
+        path: PathWish::Udp,
+        cpus: Cpus { server: 0, client: 1, fifo: None },
+        sessions: 3 * PAIR + 2 * MANY,
+        gateway: SocketAddrV4::new(Ipv4Addr::LOCALHOST, free_ports(2)?),
+        groups: GROUPS,
+        apart: false,
+        snapshots: false,
+        yields: std::thread::available_parallelism().map_or(true, |cpus| cpus.get() < 4),
+        services: true,
+        cluster: None,
+    };
+    let mut serve = Command::new(program("rialto-serve")?);
+    let mut tables = String::from("\n[serve]\nouch = \"127.0.0.1:0\"\nfix = \"127.0.0.1:0\"\n");
+    let protocols = LOGINS.into_iter().flat_map(|(name, count)| vec![name; count as usize]);
+    for (user, protocol) in (PAIR..).map(login::user).zip(protocols) {
+        tables += &format!("\n[[serve.login]]\nuser = \"{user}\"\nprotocol = \"{protocol}\"\n");
+        tables += "password = \"\"\nallow = [\"127.0.0.1\"]\n";
+    }
+    configure_with(&place.dir, &place.hot, Ipv4Addr::LOCALHOST, &setting, 400_000, &tables)?;
+    let mut venue = Venue::spawn(&place.dir, None, &setting, Stdio::inherit())?;
+    venue.wait_ready()?;
+    // It has two lines for each session, so it is shown only after a failure.
+    let log = place.dir.join("services.log");
+    let file = std::fs::File::create(&log).map_err(|e| format!("create {}: {e}", log.display()))?;
+    let mut services = Venue::run(serve.args(["--only", "gateways"]), &place.dir, file.into())?;
+    let measured = services.wait_ready().and_then(|()| measure(args, &setting, &services.printed));
+    measured.inspect_err(|_| eprint!("{}", std::fs::read_to_string(&log).unwrap_or_default()))?;
+    services.stop().and(venue.stop())
+}
+
+/// `printed` are the lines of the services' start.
+fn measure(args: &GatewaysArgs, setting: &Setting, printed: &[String]) -> Result<(), String> {
+    let address = |label: &str| {
+        let found = printed.iter().find_map(|line| line.strip_prefix(label)?.parse().ok());
+        found.ok_or_else(|| format!("rialto-serve did not print {label:?} and an address"))
+    };
+    let (soup, fix) = (address("OUCH over SoupBinTCP: ")?, address("FIX: ")?);
+    // Before this thread pins itself: the echo may use any CPU, as the gateways may.
+    let echo = start_echo().map_err(|e| format!("TCP echo: {e}"))?;
+    take_cpu(setting.cpus.client, None)?;
+    let (clock, yields, gateway) = (SystemClock::new(), setting.yields, setting.gateway);
+    let connect = |protocol, to, first: u32, count: u32| {
+        let port = Connections::log_in(protocol, to, first..first + count);
+        let port = Yielding(port.map_err(|e| format!("log in at {to}: {e}"))?, yields);
+        let seats = (0..count).map(|n| Seat::new(name(n), 1, Flow::new(first + n, 1))).collect();
+        Ok::<_, String>(Client::new(port, gateway, SystemClock::new(), seats))
+    };
+    let mut streams = [
+        connect(Protocol::Echo, echo, 0, PAIR)?,
+        connect(Protocol::Soup, soup, PAIR, PAIR)?,
+        connect(Protocol::Fix, fix, 2 * PAIR, PAIR)?,
+    ];
+    let mut port = UdpPort::bind(SocketAddrV4::new(*gateway.ip(), 0)).map_err(|e| e.to_string())?;
+    let seats = login::seats(&mut port, gateway, &clock, PAIR, || {})?;
+    let mut udp = Client::new(Yielding(port, yields), gateway, clock, seats);
+
+    let (rounds, orders) = if args.quick { (1, args.rate / 25) } else { (9, args.rate) };
+    let mut outcomes = ROWS.map(|_| Vec::new());
+    for round in 0..=rounds {
+        for row in (0..4).map(|n| (n + round) % 4) {
+            let out = match row {
+                0 => trade(ROWS[row], &mut udp, args.rate, orders)?,
+                _ => trade(ROWS[row], &mut streams[row - 1], args.rate, orders)?,
+            };
+            // Round 0 warms up.
+            outcomes[row].extend((round > 0).then_some(out));
+        }
+    }
+    drop(streams);
+    eprintln!("{:<14}{HEAD}", format!("{PAIR} sessions"));
+    ROWS.iter().zip(&outcomes).for_each(|(name, rounds)| print(name, rounds));
+    let p50 = |row: usize, n: usize| outcomes[row][n].latency.value_at_quantile(0.5) as f64;
+    for row in [2, 3] {
+        let mut all: Vec<_> = (0..rounds).map(|n| p50(row, n) / (p50(0, n) + p50(1, n))).collect();
+        all.sort_by(f64::total_cmp);
+        let (name, ratio) = (ROWS[row], all[rounds / 2]);
+        let verdict = if ratio <= AIM { "met" } else { "missed" };
+        eprintln!("{name}: {ratio:.2} x (UDP + TCP echo) at p50; the aim of {AIM} is {verdict}");
+    }
+
+    let orders = if args.quick { args.load / 25 } else { args.load * 10 };
+    eprintln!("\n{:<14}{HEAD}", format!("{MANY} sessions"));
+    for (name, protocol, to, first) in
+        [(ROWS[2], Protocol::Soup, soup, 3 * PAIR), (ROWS[3], Protocol::Fix, fix, 3 * PAIR + MANY)]
+    {
+        print(name, &[trade(name, &mut connect(protocol, to, first, MANY)?, args.load, orders)?]);
+    }
+    eprintln!("every order was answered");
+    Ok(())
+}
+
+/// Listens for the connections of one row, and gives each a thread. The client finds out if one fails.
+fn start_echo() -> std::io::Result<SocketAddr> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    for _ in 0..PAIR {
+        let listener = listener.try_clone()?;
+        std::thread::spawn(move || echo::stream(listener.accept()?.0));
+    }
+    listener.local_addr()
+}
+
+/// Sends `count` orders at `rate` a second. Err: not all were accepted.
+fn trade(row: &str, by: &mut Client<impl Port>, rate: u64, count: u64) -> Result<Outcome, String> {
+    let out = by.open_loop(rate, 1, count, PATIENCE_NS)?;
+    match (out.unanswered, out.rejected) {
+        (0, 0) => Ok(out),
+        (lost, bad) => Err(format!("{row}: of {count} orders {lost} unanswered, {bad} rejected")),
+    }
+}
+
+fn print(name: &str, rounds: &[Outcome]) {
+    let mut all = Outcome::new();
+    rounds.iter().for_each(|round| all.add(round));
+    let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|share| all.latency.value_at_quantile(share));
+    let times = [p50, p99, p999, all.lateness.value_at_quantile(0.99)];
+    let us = times.map(|ns| format!("{:>10.1}", ns as f64 / 1e3)).concat();
+    eprintln!("{name:<14}{:>10}{:>10.0}{us}", all.sent, all.rate());
+}

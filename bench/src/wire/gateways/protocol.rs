@@ -1,0 +1,126 @@
+//! The script's orders and their answers in SoupBinTCP and in FIX 4.4. Must not know sockets.
+
+use std::io::{self, Write};
+
+use rialto::clock::{Clock, SystemClock};
+use rialto::types::{Alpha, gregorian};
+use rialto::wire::ouch::{Enter, Inbound, decode_inbound};
+use rialto::wire::soup::{LoginRequest, Packet};
+
+/// What a connection speaks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Protocol {
+    /// SoupBinTCP without a login; each order comes back as it is.
+    Echo,
+    Soup,
+    Fix,
+}
+
+/// One client's side of the protocol. Its login has no password.
+pub struct Session {
+    pub user: String,
+    pub is_logged_in: bool,
+    protocol: Protocol,
+    clock: SystemClock,
+    /// FIX: the last MsgSeqNum.
+    number: u64,
+}
+
+impl Session {
+    /// Session `number` of the venue, before its first login of the day.
+    pub fn new(protocol: Protocol, number: u32) -> Session {
+        let (user, is_logged_in) = (crate::wire::login::user(number), protocol == Protocol::Echo);
+        Session { user, is_logged_in, protocol, clock: SystemClock::new(), number: 0 }
+    }
+
+    /// What it sends first.
+    pub fn login(&mut self) -> Vec<u8> {
+        let (user, mut out) = (Alpha::new(&self.user).unwrap_or_default(), Vec::new());
+        let login =
+            LoginRequest { user, password: Alpha::BLANK, session: Alpha::BLANK, sequence: 0 };
+        match self.protocol {
+            Protocol::Echo => {}
+            Protocol::Soup => soup(Packet::LoginRequest(login), &mut out),
+            Protocol::Fix => self.fix('A', format_args!("98=0\x01108=300\x01141=Y"), &mut out),
+        }
+        out
+    }
+
+    /// Appends the message for an OUCH order or cancel to `out`. In FIX an order's ClOrdID is its UserRefNum.
+    pub fn write(&mut self, block: &[u8], out: &mut Vec<u8>) {
+        match (self.protocol == Protocol::Fix).then(|| decode_inbound(block)) {
+            Some(Ok(Inbound::Enter(Enter { urn, side, quantity, symbol, price, tif, .. }))) => {
+                let (id, side, shares) = (urn.0, 1 + u8::from(side == b'S'), quantity.0);
+                let (symbol, price, tif) = (symbol.text(), price as f64 / 1e4, tif as char);
+                let fields = format_args!(
+                    "11={id}\x0155={symbol}\x0154={side}\x0138={shares}\x0140=2\x0144={price}\x0159={tif}"
+                );
+                self.fix('D', fields, out);
+            }
+            Some(Ok(Inbound::Cancel(cancel))) => {
+                self.fix('F', format_args!("11=X{0}\x0141={0}", cancel.urn.0), out);
+            }
+            _ => soup(Packet::Unsequenced(block), out),
+        }
+    }
+
+    fn fix(&mut self, kind: char, fields: std::fmt::Arguments, out: &mut Vec<u8>) {
+        self.number += 1;
+        let (user, number, now) = (&self.user, self.number, self.clock.now().0 / 1_000_000_000);
+        let (year, month, day) = gregorian::date_of(now / 86_400);
+        let (hour, minute, second, start) = (now / 3_600 % 24, now / 60 % 60, now % 60, out.len());
+        let body = format!(
+            "35={kind}\x0149={user}\x0156=RIALTO\x0134={number}\x01\
+             52={year}{month:02}{day:02}-{hour:02}:{minute:02}:{second:02}\x01{fields}\x01"
+        );
+        // Writing to a vector cannot fail.
+        let _ = write!(out, "8=FIX.4.4\x019={}\x01{body}", body.len());
+        let sum = out[start..].iter().fold(0u8, |sum, byte| sum.wrapping_add(*byte));
+        let _ = write!(out, "10={sum:03}\x01");
+    }
+
+    /// Reads the first message of `bytes`, and returns its length; `None` if it is not whole yet. A report of FIX is
+    /// passed on as one of OUCH that has only its letter and its UserRefNum. Err: the server refuses something.
+    pub fn read(&mut self, bytes: &[u8], mut pass: impl FnMut(&[u8])) -> io::Result<Option<usize>> {
+        let refusal = |message: &[u8]| io::Error::other(message.escape_ascii().to_string());
+        if self.protocol != Protocol::Fix {
+            let read = Packet::read(bytes).map_err(|_| refusal(bytes))?;
+            match read {
+                Some((Packet::Sequenced(report) | Packet::Unsequenced(report), _)) => pass(report),
+                Some((Packet::LoginAccepted { .. }, _)) => self.is_logged_in = true,
+                Some((Packet::ServerHeartbeat, _)) | None => {}
+                Some((_, length)) => return Err(refusal(&bytes[2..length])),
+            }
+            return Ok(read.map(|(_, length)| length));
+        }
+        let (mut length, mut report) = (0, [0; 13]);
+        for field in bytes.split_inclusive(|byte| *byte == 1) {
+            length += field.len();
+            match field {
+                b"35=A\x01" => self.is_logged_in = true,
+                b"35=3\x01" | b"35=5\x01" | b"35=9\x01" | b"35=j\x01" => {
+                    return Err(refusal(bytes));
+                }
+                b"150=0\x01" => report[0] = b'A',
+                b"150=4\x01" => report[0] = b'C',
+                b"150=8\x01" => report[0] = b'J',
+                [b'1', b'1', b'=', b'X', id @ .., 1] | [b'1', b'1', b'=', id @ .., 1] => {
+                    let urn: Option<u32> = str::from_utf8(id).ok().and_then(|id| id.parse().ok());
+                    report[9..].copy_from_slice(&urn.unwrap_or(0).to_be_bytes());
+                }
+                [b'1', b'0', b'=', .., 1] => {
+                    pass(&report);
+                    return Ok(Some(length));
+                }
+                _ => {}
+            }
+        }
+        Ok(None)
+    }
+}
+
+fn soup(packet: Packet, out: &mut Vec<u8>) {
+    let start = out.len();
+    out.resize(start + packet.size(), 0);
+    packet.encode(&mut out[start..]);
+}
