@@ -107,6 +107,9 @@ pub mod snapshot;
 pub mod shadow;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod guard;
+#[cfg(feature = "cli")]
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod chain;
 
 // Operation.
 pub mod config;

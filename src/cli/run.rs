@@ -173,6 +173,7 @@ fn load(a: &Arguments) -> Result<Config, ConfigError> {
     config.day.ends_unasked = a.one_day || config.host.sandbox != SandboxPolicy::Auto;
     config.day.ends_unasked |= config.cluster.is_some();
     config.loss_ppm = a.loss_ppm;
+    config.audit.seals = true;
     if let Some(dir) = &a.pcap {
         let known = config.capture.take().unwrap_or(CaptureConfig::new(PathBuf::new()));
         config.capture = Some(CaptureConfig { directory: dir.clone(), on: true, ..known });

@@ -66,6 +66,7 @@ impl Report {
         lines.sort_unstable();
         lines.push(format!("gateway {:?}", config.gateway.key));
         lines.extend(config.services_key.map(|key| format!("services {key:?}")));
+        lines.extend(config.audit.key.map(|key| format!("audit {key:?}")));
         let zone = config.zone.as_ref().map(|zone| zone.name().to_string());
         let hours =
             (config.schedule, config.day.begin, config.day.end, zone, config.zone_offset_minutes);

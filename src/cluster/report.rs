@@ -178,7 +178,7 @@ impl Report {
             strict(
                 "keys_differ",
                 self.other_keys.into(),
-                "its gateway.key, operators or sessions differ from those of the other voters",
+                "its gateway.key, audit.key, operators or sessions differ from those of the other voters",
             ),
             soft("day_missed", self.missed_day.into(), 0, "it has not begun the newest day"),
             soft(

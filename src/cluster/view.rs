@@ -135,7 +135,7 @@ impl<'a> View<'a> {
         }) {
             let other = other.id;
             row.notes.push(format!(
-                "its gateway.key, operators or sessions differ from those of node {other}"
+                "its gateway.key, audit.key, operators or sessions differ from those of node {other}"
             ));
         }
         if let Some(other) =

@@ -173,6 +173,15 @@ pub struct ObserveConfig {
     pub stages: bool,
 }
 
+/// The audit chain.
+#[derive(Clone, PartialEq, Eq)]
+pub struct AuditConfig {
+    /// The private key that signs the seals; `None` = derived from the gateways' key. Never printed, never logged.
+    pub key: Option<[u8; 32]>,
+    /// Days are chained and sealed. The file does not say it: `rialto run` sets it, and a simulation does not.
+    pub seals: bool,
+}
+
 /// Order-entry gateway.
 #[derive(Clone, PartialEq, Eq)]
 pub struct GatewayConfig {
@@ -353,6 +362,8 @@ pub struct Config {
     pub cluster: Option<ClusterConfig>,
     /// Seconds from one snapshot of the day to the next; 0 = none are made.
     pub snapshot_every_seconds: u64,
+    /// The audit chain.
+    pub audit: AuditConfig,
     /// Threads.
     pub threads: Vec<ThreadConfig>,
     /// What is measured.

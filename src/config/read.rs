@@ -76,6 +76,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let network = root.table("network");
     let capture = root.table("capture");
     let snapshot = root.table("snapshot");
+    let audit = root.table("audit");
     let threads = root.tables("thread");
     let host = root.table("host");
     let symbols = root.tables("symbol");
@@ -131,6 +132,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), faults);
     let capture = read_capture(base, capture, faults);
     let snapshot_every_seconds = read_snapshot(snapshot, faults);
+    let audit = read_audit(audit, faults);
     let observe = read_observe(observe, faults);
     // First: what else is wrong with the tables may come of it.
     let layout = Layout::chosen(&host).filter(|_| !threads.is_empty());
@@ -214,6 +216,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         cluster,
         network: network?,
         snapshot_every_seconds: snapshot_every_seconds?,
+        audit,
         threads,
         observe,
         host: host?,
@@ -439,6 +442,13 @@ fn read_network(
     s.finish(faults);
     let (interface, queues) = (interface?, queues?);
     Some(NetworkConfig { path: path?, interface, queues, busy_poll })
+}
+
+fn read_audit(table: Table, faults: &mut Faults) -> AuditConfig {
+    let mut s = Section::new("audit", table);
+    let key = s.secret("key", false);
+    s.finish(faults);
+    AuditConfig { key, seals: false }
 }
 
 fn read_observe(table: Table, faults: &mut Faults) -> ObserveConfig {

@@ -12,7 +12,7 @@ pub use super::rules::CORE_VERSION;
 pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
-pub use stored::{GenesisReader, StoredGenesis, begun_by};
+pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};
 pub use trading::{
     Auctions, Breakers, Carried, LASTING_MAX, LastingOrders, Pauses, Trading, Volume,
 };

@@ -13,6 +13,7 @@ use super::{Ending, Joining, StartError, Switch, keys};
 use crate::admin;
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
+use crate::chain::Sealer;
 use crate::clock::{Clock, SystemClock};
 use crate::cluster::{DayLinks, Peer, Shared};
 use crate::config::{AgentName, Config, DayTimes};
@@ -79,6 +80,8 @@ pub struct Assembly {
     /// Prepares segments ahead, apart from the archiver: a slow disk must not delay it. On a thread
     /// (or in a step) of its own.
     pub preparer: Option<Preparer>,
+    /// With `AuditConfig::seals`. It gets a thread of its own, and goes to `close_sealed_day`.
+    pub sealer: Option<Sealer>,
     /// The day's logs; drop it after the agents.
     pub day: Day,
     /// The day's Genesis.
@@ -264,6 +267,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     };
     let ignored = ignored::of_day(config, stored.genesis());
     opened.plan.keep_date(config, stored.genesis(), clock.wall());
+    let link = stored.link();
     drop(stored); // of a large venue, hundreds of MB
     let OpenDay { recovered, found, cut, plan, storage } = opened;
     // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not
@@ -310,6 +314,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     }
 
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
+    let sealer = config.audit.seals.then(|| keys::audit_key(config, &key));
+    let sealer = sealer.and_then(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));
     let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
     let options = front_options(config, &genesis, key, day_times, begun);
     let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());
@@ -366,6 +372,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     Ok(Assembly {
         agents,
         preparer,
+        sealer,
         day,
         genesis,
         facts,

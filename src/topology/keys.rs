@@ -5,6 +5,7 @@
 //! need the same one, which then stands in the configuration. Must not know what it is for.
 
 use super::StartError;
+use crate::chain::Key;
 use crate::config::Config;
 use crate::gateway::Entropy;
 use crate::guard::parse_hex;
@@ -12,6 +13,11 @@ use crate::store::{Storage, StoreError};
 use std::io::ErrorKind;
 
 const FILE: &str = "gateway.key";
+
+/// The key that signs the seals. Without a configured one it is derived from `gateway`, which all nodes share.
+pub(super) fn audit_key(config: &Config, gateway: &[u8; 32]) -> Key {
+    config.audit.key.as_ref().map_or_else(|| Key::derived(gateway), Key::new)
+}
 
 /// The key. The first start without a configured one draws it and writes it, for its owner's eyes only.
 pub(super) fn gateway_key(

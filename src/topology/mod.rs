@@ -34,7 +34,7 @@ pub use budgets::{BUDGETS_US, budget_ns};
 pub use day::acts::ActNotes;
 pub use day::calendar::{DayPlan, Next, next_day};
 pub use day::carry::CarryError;
-pub use day::close::close_day;
+pub use day::close::{close_day, close_sealed_day};
 pub use day::ending::Ending;
 pub use day::genesis::{act_notes, rehearse};
 pub use day::ignored::ignored_values;
@@ -56,6 +56,7 @@ pub use {
 
 use crate::agent::{Agent, AgentPanic, Gate, Runner, RunnerHandle, RunnerOptions, usable_cores};
 use crate::board::EngineStatus;
+use crate::chain::SharedSealer;
 use crate::clock::{Clock, SystemClock};
 use crate::cluster::home::Mark;
 use crate::cluster::{DayState, Shared};
@@ -63,6 +64,7 @@ use crate::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxWish
 use crate::counters::{CounterSet, Distribution};
 use crate::gateway::Refusals;
 use crate::host::Live;
+use crate::host::aside::give_way;
 use crate::host::realtime::{Locked, isolated, lock_memory};
 use crate::host::sandbox::Sandbox;
 use crate::net::Port;
@@ -115,6 +117,7 @@ pub struct Venue {
     /// With an admin port.
     pub admin: Option<crate::admin::Summary>,
     recorder: Option<Recorder>,
+    sealer: Option<SharedSealer>,
     /// No other venue of this host can have the feed's groups.
     _groups: GroupClaim,
     /// For the first second, where the start did not wait so long.
@@ -298,6 +301,12 @@ impl Venue {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
+        let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
+        if let Some(sealer) = &sealer {
+            let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
         let (mut cluster, mut raft_fd) = (None, None);
         if let Some(ClusterParts { peer, shared, raft_fd: fd }) = assembly.cluster.take() {
             let options =
@@ -393,6 +402,7 @@ impl Venue {
             cluster,
             admin: summary,
             recorder,
+            sealer,
             _groups: groups,
             listening: Mutex::new(listening),
             clock,
@@ -480,7 +490,8 @@ impl Venue {
                 tracing::warn!("{error}");
             }
         }
-        match close_day(self.day, over.then_some(&*self.status)) {
+        let sealer = self.sealer.and_then(SharedSealer::take);
+        match close_sealed_day(self.day, over.then_some(&*self.status), sealer) {
             Ok(true) => return Ok(true),
             Ok(false) => {
                 tracing::warn!("the archive is incomplete: some records are only in the hot tier")

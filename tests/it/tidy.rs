@@ -88,6 +88,7 @@ const TABLE: &[(&str, &[&str])] = &[
         "shadow",
         &["types", "agent", "counters", "store", "guard", "exchange", "applier", "snapshot"],
     ),
+    ("chain", &["types", "agent", "store", "guard", "exchange::data"]),
     ("status", &[]),
     // Its member takes the place of the inbound sequencer. The feed's released number travels between the nodes.
     (
@@ -148,6 +149,7 @@ const COLD: &[&str] = &[
     "src/sim",
     "src/guard",
     "src/shadow.rs",
+    "src/chain",
     "src/testing.rs",
     // Agents with threads of their own.
     "src/store/archiver.rs",

@@ -315,7 +315,7 @@ fn obstacle(view: &View<'_>, id: u8, adds: bool) -> Option<String> {
             view.row(id).why_not.join("; ")
         )),
         Some(copy) if copy.keys != leader.keys => Some(format!(
-            "gateway.key, operators or sessions of node {id} differ from the leader's"
+            "gateway.key, audit.key, operators or sessions of node {id} differ from the leader's"
         )),
         Some(copy) if copy.group.origin != leader.group.origin => {
             Some(format!("node {id} does not hear the leader"))

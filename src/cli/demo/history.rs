@@ -16,7 +16,7 @@ use rialto::gateway::Entropy;
 use rialto::net::{AnyPort, MemoryNetwork, MemoryPort};
 use rialto::random::SplitMix64;
 use rialto::store::files;
-use rialto::topology::{Assembly, Ports, Surroundings, assemble, close_day, hot_place};
+use rialto::topology::{Assembly, Ports, Surroundings, assemble, close_sealed_day, hot_place};
 use rialto::types::*;
 use std::net::SocketAddrV4;
 
@@ -52,6 +52,7 @@ pub fn make(
     let mut config = config.clone();
     // No order waits for a disk, and no day prepares the large segments of a busy one.
     config.durability = Durability::Memory;
+    config.audit.seals = true;
     let (end, segment_bytes) = (config.day.end, config.segment_bytes);
     let mut market = Market { random: SplitMix64::new(flow.seed), flow };
     for date in today - DAYS..=today {
@@ -148,7 +149,7 @@ impl Day {
     fn pass(&mut self, ns: u64) {
         let now = self.clock.now();
         // The archiver would sync its files at each jump of the clock. The hot tier holds the whole day, and
-        // `close_day` archives it.
+        // `close_sealed_day` archives it.
         let agents = &mut self.venue.agents;
         loop {
             let running = agents.iter_mut().filter(|placed| placed.name != AgentName::Archiver);
@@ -183,9 +184,9 @@ impl Day {
             self.pass(ends.since(self.clock.now()));
             self.wait("its end", |day| day.venue.status.day_over().is_some())?;
         }
-        let Assembly { agents, preparer, day, status, .. } = self.venue;
+        let Assembly { agents, preparer, sealer, day, status, .. } = self.venue;
         drop((agents, preparer));
-        let is_archived = close_day(day, ends.map(|_| &*status))?;
+        let is_archived = close_sealed_day(day, ends.map(|_| &*status), sealer)?;
         ensure!(is_archived, "a past day of the demo cannot be archived: is the disk full?");
         Ok(())
     }

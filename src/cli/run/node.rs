@@ -264,7 +264,7 @@ fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
         }
         if view.report(id).is_some_and(|other| other.keys != own.keys) {
             faults.push(format!(
-                "gateway.key, operators or sessions of node {id} differ from this node's"
+                "gateway.key, audit.key, operators or sessions of node {id} differ from this node's"
             ));
         }
     }

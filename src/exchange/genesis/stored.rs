@@ -11,9 +11,32 @@ use std::sync::Arc;
 /// that wrote it 10. Every later release begins with them, so that an older one can name it.
 const PREFIX_BYTES: usize = 16;
 
+/// The day before, in the audit chain (`docs/audit.md`). It is the last part of Genesis, and `apply` does not read it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Link {
+    /// Name of that day's directory; blank if there was none.
+    pub day: Alpha<12>,
+    /// The digest of its seal; zeros if it had none.
+    pub digest: [u8; 32],
+}
+
+impl Link {
+    /// Of a venue's first day.
+    pub const NONE: Link = Link { day: Alpha::BLANK, digest: [0; 32] };
+
+    /// True if the day before had a seal.
+    pub fn is_sealed(&self) -> bool {
+        self.digest != [0; 32]
+    }
+}
+
 impl Genesis {
     /// Bytes for the log, as this release writes them. Those of a stored day are kept, not made again.
     pub fn encode(&self) -> Vec<u8> {
+        self.encode_with(None)
+    }
+
+    fn encode_with(&self, link: Option<Link>) -> Vec<u8> {
         let mut w = Vec::new();
         w.put_u16_le(self.core_version);
         let long = self.core_version > 1;
@@ -79,11 +102,16 @@ impl Genesis {
                 w.put_u64_le(opening.cash.0);
                 w.put_u32_le(opening.shares);
             }
-            if self.trading.any() || self.admin != Administration::default() {
+            let has_trading = self.trading.any() || link.is_some();
+            if has_trading || self.admin != Administration::default() {
                 self.admin.encode(&mut w);
             }
-            if self.trading.any() {
+            if has_trading {
                 self.trading.encode(&mut w);
+            }
+            if let Some(link) = link {
+                w.put_slice(&link.day.0);
+                w.put_slice(&link.digest);
             }
             let length = w.len() as u32; // 60,000 accounts with 10,000 positions are 6 GB: refused before
             w[2..6].copy_from_slice(&length.to_le_bytes());
@@ -93,6 +121,10 @@ impl Genesis {
 
     /// Reads the bytes and checks that the values fit each other.
     pub fn decode(bytes: &[u8]) -> Result<Genesis, GenesisError> {
+        Ok(Genesis::decode_with_link(bytes)?.0)
+    }
+
+    fn decode_with_link(bytes: &[u8]) -> Result<(Genesis, Option<Link>), GenesisError> {
         let mut r = Reader(bytes);
         let core_version = r.u16()?;
         if core_version > 1 {
@@ -172,6 +204,10 @@ impl Genesis {
             true => Trading::decode(&mut r)?,
             false => Trading::default(),
         };
+        let link = match core_version > 2 && r.0.has_remaining() {
+            true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
+            false => None,
+        };
         if r.0.has_remaining() {
             return Err(GenesisError::Length);
         }
@@ -194,7 +230,7 @@ impl Genesis {
             trading,
         };
         genesis.check()?;
-        Ok(genesis)
+        Ok((genesis, link))
     }
 }
 
@@ -207,13 +243,25 @@ pub struct StoredGenesis(Arc<Stored>);
 struct Stored {
     bytes: Vec<u8>,
     genesis: Genesis,
+    link: Option<Link>,
 }
 
 impl StoredGenesis {
     /// Of a day that begins now. Errors when its values do not fit each other.
     pub fn new(genesis: &Genesis) -> Result<StoredGenesis, GenesisError> {
+        StoredGenesis::linked(genesis, None)
+    }
+
+    /// The same with a link, which needs core version 3.
+    pub fn linked(genesis: &Genesis, link: Option<Link>) -> Result<StoredGenesis, GenesisError> {
         genesis.check()?;
-        Ok(StoredGenesis(Arc::new(Stored { bytes: genesis.encode(), genesis: genesis.clone() })))
+        let bytes = genesis.encode_with(link);
+        Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), link })))
+    }
+
+    /// `None` for a day that began outside the audit chain.
+    pub fn link(&self) -> Option<Link> {
+        self.0.link
     }
 
     /// What it says.
@@ -253,9 +301,9 @@ impl GenesisReader {
         if self.bytes.len() < length && !newer {
             return Ok(None);
         }
-        let genesis = Genesis::decode(&self.bytes)?;
+        let (genesis, link) = Genesis::decode_with_link(&self.bytes)?;
         let bytes = std::mem::take(&mut self.bytes);
-        Ok(Some(StoredGenesis(Arc::new(Stored { bytes, genesis }))))
+        Ok(Some(StoredGenesis(Arc::new(Stored { bytes, genesis, link }))))
     }
 }
 

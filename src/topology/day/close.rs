@@ -5,14 +5,28 @@
 
 use super::closing;
 use crate::board::EngineStatus;
+use crate::chain::{SealState, Sealer};
 use crate::store::{Day, StoreError};
 
 /// Ends work on a day after its agents are gone: archives what is left and says so; when the day is
 /// over (`over`: where its engine stood), notes its balances and that it ended, and gives its hot tier
 /// back. False: the archive lacks something, and an ended day will be opened once more.
 pub fn close_day(day: Day, over: Option<&EngineStatus>) -> Result<bool, StoreError> {
+    close_sealed_day(day, over, None)
+}
+
+/// The same for a day with a sealer. The last seal is written before the day is noted as ended. So every ended day has
+/// had its seal, and none is ever sealed later.
+pub fn close_sealed_day(
+    day: Day,
+    over: Option<&EngineStatus>,
+    sealer: Option<Sealer>,
+) -> Result<bool, StoreError> {
     if !day.seal()? {
         return Ok(false);
+    }
+    if let Some(mut sealer) = sealer {
+        sealer.finish(if over.is_some() { SealState::Ended } else { SealState::Open })?;
     }
     let Some(status) = over else { return Ok(true) };
     if let Some(left) = status.closing() {

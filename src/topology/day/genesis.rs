@@ -9,10 +9,11 @@ use super::calendar::{DayPlan, next_day};
 use super::carry::carry;
 use super::{changes, closing, key_changes};
 use crate::applier::{NoExchange, read_genesis};
+use crate::chain::{Seal, SealState};
 use crate::config::{Config, civil_date, date_days};
 use crate::exchange::closing::{Close, Closing};
-use crate::exchange::genesis::{Administration, Genesis, StoredGenesis};
-use crate::store::{DayView, FoundDay, LogIndex, Storage, newest_days};
+use crate::exchange::genesis::{Administration, Genesis, Link, StoredGenesis};
+use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
 use crate::topology::{CarryError, Next, StartError};
 use crate::types::*;
 use std::collections::BTreeMap;
@@ -53,7 +54,23 @@ pub(in crate::topology) fn make(
         notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
         notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     }
-    Ok(StoredGenesis::new(&fresh)?)
+    let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
+    Ok(StoredGenesis::linked(&fresh, link.transpose()?)?)
+}
+
+/// The link of the day after `closed`. A seal that is missing or wrong does not stop trading: the link records it.
+fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, StoreError> {
+    let Some(closed) = closed else { return Ok(Link::NONE) };
+    let day = Alpha::new(&closed.date).unwrap_or_default();
+    match Seal::read(storage, &closed.dir) {
+        Ok(Some(seal)) if seal.statement.state != SealState::Open => {
+            return Ok(Link { day, digest: seal.statement.digest() });
+        }
+        Ok(_) => tracing::warn!("day {day} is not sealed: the audit chain begins after it"),
+        Err(error @ StoreError::Io { .. }) => return Err(error),
+        Err(error) => tracing::error!("{error}. The audit chain begins again after day {day}"),
+    }
+    Ok(Link { day, ..Link::NONE })
 }
 
 /// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.

@@ -6,11 +6,13 @@
 
 use super::closing;
 use super::recover::RecoveredDay;
+use crate::chain::{SealState, Sealer};
 use crate::clock::Clock;
 use crate::exchange::closing::Close;
+use crate::gateway::Entropy;
 use crate::store::{CommitPolicy, Day, DaySpec, LogIndex, Storage};
-use crate::topology::StartError;
 use crate::topology::node::{Node, StartTimes};
+use crate::topology::{StartError, keys};
 use std::path::Path;
 
 /// True when the day in `dir` was given up: nobody serves it again, whatever its logs look like.
@@ -33,7 +35,7 @@ pub(in crate::topology) fn note(
     Ok(closing::write(storage, day.dir(), &left.map_err(failed)?)?)
 }
 
-/// Completes the event log of the day, of which [`note`] was written, and gives its hot tier back. Cost: does the
+/// Completes the event log of the day, of which [`note`] was written, seals it, and gives its hot tier back. Cost: does the
 /// day's commands again behind its last snapshot.
 pub(in crate::topology) fn complete(
     spec: &DaySpec,
@@ -47,10 +49,20 @@ pub(in crate::topology) fn complete(
     // The balances were noted without a command that killed the exchange, and without those behind it.
     recovered.guard.stand();
     recovered.take_back_events_of_crash()?;
+    let link = recovered.genesis.as_ref().and_then(|(genesis, _)| genesis.link());
+    let voids = recovered.guard.voids().clone();
     let (node, _) = Node::start(recovered, None, &mut StartTimes::new(clock))?;
     let Node { day, inbound, engine, mut archiver, preparer, .. } = node;
     archiver.drain()?;
     drop((inbound, engine, archiver, preparer));
+    if config.audit.seals {
+        let mut entropy = Entropy::system()
+            .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
+        let key = keys::audit_key(config, &keys::gateway_key(config, day.storage(), &mut entropy)?);
+        if let Some(mut sealer) = Sealer::open(&day, key, link, &voids, false) {
+            sealer.finish(SealState::GivenUp)?;
+        }
+    }
     if !day.retire_hot()? {
         tracing::warn!("the archive of {} is incomplete", spec.date);
     }
