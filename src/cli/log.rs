@@ -1,7 +1,7 @@
 //! `rialto log`: the records of a day in readable form, secrets left out; with `--follow` those of the days
 //! behind it too.
 
-mod lines;
+pub(super) mod lines;
 mod trades;
 
 use anyhow::Context;

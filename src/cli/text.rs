@@ -1,6 +1,8 @@
 //! Lines and figures as people read them.
 
 use rialto::broker::Decimal;
+use rialto::config::date_text;
+use rialto::types::Nanos;
 use std::fmt::Arguments;
 use std::io::{ErrorKind, Write};
 
@@ -69,6 +71,12 @@ pub fn signed_money(value: i64) -> String {
 pub fn time_of_day(ns: u64) -> String {
     let s = ns / 1_000_000_000;
     format!("{:02}:{:02}:{:02}.{:09}", s / 3_600, s / 60 % 60, s % 60, ns % 1_000_000_000)
+}
+
+/// "2026-01-30T14:30:00.000000000Z".
+pub fn utc_text(time: Nanos) -> String {
+    const DAY_NS: u64 = 86_400_000_000_000;
+    format!("{}T{}Z", date_text(time.0 / DAY_NS), time_of_day(time.0 % DAY_NS))
 }
 
 /// "09:30", "09:30:00" or "09:30:00.25" -> nanoseconds after midnight. A day that goes on behind midnight has times

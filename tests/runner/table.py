@@ -71,6 +71,8 @@ GROUPS = {
               "tests/size.sh"),
         Suite("released", "days, answers and reports that released versions stored: read, continued, followed",
               "pytest tests/suites/test_released.py", seconds=40, programs=SERVICES, debian="faketime xz-utils"),
+        Suite("audit", "changed, missing and swapped days are found, also by a regulator's script; the export of a firm",
+              "pytest tests/suites/test_audit.py", seconds=35, debian="faketime openssl xz-utils"),
         Suite("statements", "reports have the ids of orders over HTTP; each firm fetches its own rows",
               "pytest tests/suites/test_statements.py", seconds=10, programs=SERVICES),
         Suite("admin", "every act at 20,000 orders/s, on one node and on three with a failover; the wait during a mass cancel",

@@ -241,10 +241,10 @@ def trade_in_each_day(cluster, count):
 
 
 def digests(day):
-    """Of a day's closing balances and segments. The last 8192 bytes of a segment say when its node has synced it."""
+    """Of a day's closing balances, seal and segments. The last 8192 bytes of a segment say when its node has synced it."""
     files = {file.name: file.read_bytes()[:-8192] for file in day.glob("*.seg")}
     assert len(files) >= 2
-    files["closing"] = (day / "closing").read_bytes()
+    files |= {name: (day / name).read_bytes() for name in ("closing", "audit.seal")}
     return {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
 
 
@@ -261,6 +261,8 @@ def same_days(cluster, days):
             assert digests(other) == digests(first)
         for node in cluster.nodes:
             assert re.search(rf"^{day} .* ended ", node.rialto("days"), re.MULTILINE)
+    for node in cluster.nodes:
+        node.rialto("days", "verify")
     print(f"lost 0: days {', '.join(days)} are equal on all nodes, byte for byte")
 
 

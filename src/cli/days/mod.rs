@@ -3,8 +3,10 @@
 //! Consumes the data directory; changes nothing in it but with `remove --yes`. Days that an exchange still writes are
 //! read and never touched.
 
+mod chain;
 mod compress;
 mod copy;
+mod export;
 mod found;
 mod remove;
 pub(super) mod room;
@@ -18,6 +20,7 @@ use super::text::{counted, say, size, with_causes};
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use found::FoundDay;
+use rialto::applier::NoExchange;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::serve::{self, Section};
 use rialto::config::{Config, Value};
@@ -26,12 +29,14 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Lists the stored days, checks them, compresses, copies and removes them
+/// Lists the stored days, checks them, exports a firm, compresses, copies and removes them
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto days                                        lists them, with the room that is left
   rialto days verify                                 reads and replays every ended day
   rialto days verify 2026-01-30
+  rialto days verify --data /copy --key audit.pub    needs only the days and the public key
+  rialto days export --firm ALFA --from 2026-01-26 --to 2026-01-30 > alfa.csv
   rialto days compress 2026-01-30 --to /backup       one file, 2026-01-30.tar.gz
   rialto days copy 2026-01-30 --to /backup           the directory; continues where it was interrupted
   rialto days remove --older-than 90                 shows what it would remove
@@ -57,11 +62,20 @@ enum Verb {
     },
     /// Reads a day completely and executes its commands again; exit code 1 if anything differs
     ///
-    /// Checks the checksums of both logs, each event, the closing balances, and the state hash at the end.
+    /// Checks the checksums of both logs, each event, the closing balances, and the state hash at the end. Checks the
+    /// audit chain: the signed seal of each day, and that each day follows the one before it.
     Verify {
         /// Names of days, such as 2026-01-30 [default: all that have ended]
         days: Vec<String>,
+        /// Public key that must have signed the seals, or a file of such keys; may be given several times [default:
+        /// audit.pub in the data directory]
+        #[arg(long, value_name = "KEY")]
+        key: Vec<String>,
     },
+    /// Prints every order, change, execution, bust and act of one firm as CSV, and nothing of other firms
+    ///
+    /// Each row has the times of receipt and of sequence, in UTC. Exit code 1 if a day of the range is missing.
+    Export(export::Arguments),
     /// Writes an ended day into one compressed file, and reads that again to check it
     ///
     /// The day itself stays. `tar -xzf FILE -C DATA` restores it.
@@ -111,13 +125,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     match a.verb.unwrap_or(Verb::List { json: false }) {
         Verb::List { json } => list(&data, json),
-        Verb::Verify { days } => {
-            let days = match days.is_empty() {
-                true => found::all(&data)?.into_iter().filter(|day| day.state.is_over()).collect(),
-                false => named(&data, &days)?,
-            };
-            each(&days, verify::verify)
-        }
+        Verb::Verify { days, key } => verify_days(&data, &days, &key),
+        Verb::Export(a_export) => export::run(&a_export, &data),
         Verb::Compress { days, to } => {
             each(&over(&data, &days)?, |day| compress::compress(day, &to))
         }
@@ -147,6 +156,31 @@ fn list(data: &Path, json: bool) -> anyhow::Result<ExitCode> {
         say!("{}", room.text());
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Checks the days of these names; without names, all that are over, and the seal and the link of the open one.
+fn verify_days(data: &Path, names: &[String], keys: &[String]) -> anyhow::Result<ExitCode> {
+    let all = found::all(data)?;
+    let (days, open): (Vec<_>, Vec<_>) = match names {
+        [] => all.iter().cloned().partition(|day| day.state.is_over()),
+        _ => (named(data, names)?, Vec::new()),
+    };
+    let mut chain = chain::Checker::new(data, &all, keys)?;
+    let mut code = each(&days, |day| {
+        let sealed = chain.check(day)?;
+        Ok(format!("{}; {sealed}", verify::verify(day)?))
+    })?;
+    // Only the open day shows that the day before it is missing.
+    for day in &open {
+        if let Err(error) = chain.check(day)
+            && !matches!(error.downcast_ref(), Some(NoExchange::NotBegun))
+        {
+            say!("{}: FAILED: {}", day.name, with_causes(&error));
+            code = ExitCode::FAILURE;
+        }
+    }
+    chain.summary().iter().for_each(|line| say!("{line}"));
+    Ok(code)
 }
 
 /// The days of these names.

@@ -71,7 +71,8 @@ fn act(bytes: &[u8]) -> Option<String> {
     Some(format!("Act id {id:016x} by {}: {}{}", signer(by, member), deed.deed()?, why_text(why)))
 }
 
-fn message(head: &MessageHead, body: &MessageBody) -> String {
+/// A message of a broker.
+pub fn message(head: &MessageHead, body: &MessageBody) -> String {
     let body = match body {
         MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => plain(m.fields()),
         MessageBody::Replace(m) if m.zero == KEEP_OLD => plain(m.fields()) + " keep_old",

@@ -4,8 +4,7 @@
 //! Consumes records of the event log in order; produces lines for people, or a CSV file. Must not know
 //! how records are read.
 
-use crate::cli::text::{grouped, money, signed_money, time_of_day};
-use rialto::config::date_text;
+use crate::cli::text::{grouped, money, signed_money, time_of_day, utc_text};
 use rialto::exchange::event::{Broken, Event, EventBody, Executed};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
@@ -15,7 +14,6 @@ use std::io::{self, Write};
 
 const HEAD: &str = "time,match,symbol,price,shares,aggressor,buyer,buy_order,seller,sell_order,\
                     buy_fee,sell_fee,kind";
-const NANOS_PER_DAY: u64 = 86_400_000_000_000;
 
 /// Prints trades.
 pub struct Trades {
@@ -144,8 +142,7 @@ impl Trades {
         };
         let fees = [buy.fee, sell.fee].map(signed_money);
         if self.csv {
-            let (date, clock) = (time.0 / NANOS_PER_DAY, time.0 % NANOS_PER_DAY);
-            let time = format!("{}T{}Z", date_text(date), time_of_day(clock));
+            let time = utc_text(time);
             let aggressor = match aggressor {
                 Some(Side::Buy) => "buyer",
                 Some(Side::Sell) => "seller",
