@@ -6,10 +6,12 @@
 //! repeats what they need of the exchange's tables: data directory, gateway, and who trades through them.
 
 mod access;
+mod back_office;
 mod entitlement;
 mod postgres;
 
 pub use access::{Capacity, FirmConfig, KeyConfig, Role};
+pub use back_office::BackOffice;
 pub use entitlement::{DataLevel, Entitlement};
 pub use postgres::PostgresConfig;
 pub use rialto::config::SnapshotsConfig;
@@ -147,6 +149,8 @@ pub struct Config {
     pub keys: Vec<KeyConfig>,
     /// Telephone of the exchange's desk, for the page.
     pub desk: Option<Arc<str>>,
+    /// Terms of settlement, and owners of accounts.
+    pub back_office: BackOffice,
     /// Reports for settlement.
     pub reports: Reports,
     /// The server that gets the reports too; `None` = there is none.
@@ -295,6 +299,7 @@ fn read(
         s.fault("data", Some(data.display().to_string()), allowed);
     }
     let store = s.flag("store", true);
+    let back_office = back_office::read(&mut s);
     let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
     let [allow, block, proxies] =
         ["allow", "block", "proxies"].map(|key| s.list(key, allowed, Network::of));
@@ -340,6 +345,7 @@ fn read(
         tls,
         data: data?,
         store,
+        back_office,
         allow,
         block,
         proxies,
@@ -443,6 +449,7 @@ mod tests {
             include_str!("../../docs/levels.md"),
             include_str!("../../docs/monitor.md"),
             include_str!("../../docs/reports.md"),
+            include_str!("../../docs/surveillance.md"),
             include_str!("../../sysconfig/serve/serve.toml"),
         ];
         // As a key: words such as "data" stand on every page.

@@ -1,14 +1,15 @@
 //! `rialto-serve`: arguments, start, signals. `rialto serve` starts this program.
 
 use anyhow::Context;
-use clap::Parser;
+use clap::{Parser, Subcommand, ValueEnum};
 use rialto::host::aside::step_back;
 use rialto_serve::config::{Config, DEFAULT_PATH};
 use rialto_serve::host;
 use rialto_serve::operate::hex;
 use rialto_serve::page::Page;
+use rialto_serve::report::surveillance::{self, Rule};
 use rialto_serve::services::{self, Selection, Service};
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
@@ -26,11 +27,12 @@ use tokio::signal::unix::{SignalKind, signal};
   rialto serve
   rialto serve --config /etc/rialto/rialto.toml
   rialto serve --check                       reports every error in [serve]
-  rialto serve --only public                 the public address in a process of its own"
+  rialto serve --only public                 the public address in a process of its own
+  rialto serve surveil 2026-12-23            suspicious orders of that day"
 )]
 struct Arguments {
     /// Configuration file of the exchange; the package's service uses /etc/rialto/serve.toml
-    #[arg(long, value_name = "FILE", default_value = DEFAULT_PATH)]
+    #[arg(long, value_name = "FILE", default_value = DEFAULT_PATH, global = true)]
     config: PathBuf,
     /// Check the configuration, and exit
     #[arg(long)]
@@ -41,6 +43,24 @@ struct Arguments {
     /// Serve the page from this directory instead of the program's own files
     #[arg(long, value_name = "DIR", hide = true)]
     page: Option<PathBuf>,
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Lists the orders that the rules of surveillance find in a day's report, as CSV
+    Surveil {
+        /// Name of the day, such as 2026-12-23
+        #[arg(required_unless_present = "sql")]
+        day: Option<String>,
+        /// Apply only these rules
+        #[arg(long, value_name = "RULE,...", value_delimiter = ',')]
+        rule: Vec<Rule>,
+        /// Print the query of a rule, for SQLite or PostgreSQL
+        #[arg(long, value_name = "RULE", conflicts_with_all = ["day", "rule"])]
+        sql: Option<Rule>,
+    },
 }
 
 fn main() -> ExitCode {
@@ -54,6 +74,16 @@ fn main() -> ExitCode {
 }
 
 fn run(a: Arguments) -> anyhow::Result<()> {
+    if let Some(Command::Surveil { day, rule, sql }) = &a.command {
+        if let Some(rule) = sql {
+            return Ok(std::io::stdout().write_all(rule.text().1.as_bytes())?);
+        }
+        let config = Config::load(&a.config)?;
+        step_back(&config.exchange);
+        let rules = if rule.is_empty() { Rule::value_variants() } else { rule };
+        let day = day.as_deref().unwrap_or_default();
+        return surveillance::run(&config, day, rules, std::io::stdout(), std::io::stderr());
+    }
     let config = Config::load(&a.config)?;
     let selection = a.only.unwrap_or_default();
     if a.check {

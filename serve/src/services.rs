@@ -162,8 +162,7 @@ impl Running {
         if selection.runs(Service::Report, config) {
             let stop = self.stop_follow.clone();
             let sqlite = config.postgres.as_ref().is_none_or(|postgres| postgres.sqlite);
-            let (standing, threads) =
-                report::start(config.reports, sqlite, exchange.clone(), own.clone(), stop)?;
+            let (standing, threads) = report::start(config.clone(), sqlite, stop)?;
             self.parts.push(Part::report(standing));
             self.threads.extend(threads);
         }

@@ -69,6 +69,10 @@ def test_each_firm_gets_its_own_rows_with_the_ids_that_it_knows():
         assert rows("alfa-office", "cash.csv", "account exchange") == [("A001", "980.0000"), ("A002", "970.0000")]
         assert rows("brvo-office", "positions.csv", "account sold exchange") == [("B001", "5", "95")]
 
+        owed = "trade_date currency symbol shares cash"
+        assert rows("alfa-office", "settlement.csv", owed) == [(day, "USD", "ALPH", "5", "-50.0000")]
+        assert rows("brvo-office", "settlement.csv", owed) == [(day, "USD", "ALPH", "-5", "50.0000")]
+
         for path in ("/v1/statements", f"/v1/statements/{day}/cash.csv"):
             assert api["alfa"].insist("GET", path)[0] == 403
             assert Api(api["alfa"].url).insist("GET", path)[0] == 401

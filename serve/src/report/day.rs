@@ -9,9 +9,11 @@ use super::check::CHECKED;
 use super::files::{Files, Outcome, SUMMARY};
 use super::reading::{Reading, ReadingError};
 use super::rows::Batch;
-use super::schema::{STEPS, WITH_ACTS, WITH_FEES};
+use super::schema::{STEPS, WITH_ACTS, WITH_FEES, WITH_SETTLEMENT};
+use super::settlement::{self, Terms};
 use super::sqlite::{self, DATABASE, Tables};
 use super::{acts, trading};
+use crate::config::Config;
 use crate::database::{DatabaseError, Health, check_room};
 use rialto::exchange::closing::Closing;
 use rialto::store::{DayView, LogIndex, StoreError};
@@ -81,7 +83,6 @@ impl ReportError {
 }
 
 /// A day and where its report lies.
-#[derive(Debug)]
 pub struct DayReport<'a> {
     /// The exchange's data directory.
     pub data: &'a Path,
@@ -91,6 +92,8 @@ pub struct DayReport<'a> {
     pub dir: PathBuf,
     /// False: only the files are made, unless the report has a database already.
     pub sqlite: bool,
+    /// Has the terms of settlement, and the owners of accounts.
+    pub config: &'a Config,
 }
 
 /// A report that was begun.
@@ -119,8 +122,14 @@ impl DayReport<'_> {
         let complete = ["executions.csv", "positions.csv", "cash.csv", SUMMARY];
         let newer = acts::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_ACTS);
         let newest = trading::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_FEES);
-        let complete =
-            complete.iter().chain(newer).chain(newest).all(|name| self.dir.join(name).is_file());
+        let netted =
+            settlement::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_SETTLEMENT);
+        let complete = complete
+            .iter()
+            .chain(newer)
+            .chain(newest)
+            .chain(netted)
+            .all(|name| self.dir.join(name).is_file());
         (log_id == self.log_id().ok()? && compared && complete).then_some(outcome)
     }
 
@@ -276,6 +285,12 @@ impl DayReport<'_> {
             && !tables.complete(health, stop)?
         {
             return Ok(None);
+        }
+        let terms = Terms::of(self.config, self.data, self.day);
+        let obligations = files.netting.write(&self.dir, self.day, &terms);
+        let obligations = obligations.map_err(|error| self.fault(error))?;
+        if let Some(tables) = &tables {
+            tables.write_last(&obligations, &self.config.back_office.owners)?;
         }
         let outcome = files.finish(&reading, self.closing().as_ref());
         let outcome = outcome.map_err(|error| self.fault(error))?;

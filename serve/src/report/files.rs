@@ -8,6 +8,7 @@ use super::balances::{Balance, Balances, Sums, Totals, decimal};
 use super::form::{Decimal, Draft, column_of, export};
 use super::reading::Reading;
 use super::rows::{Batch, Bust, Execution, Order, Row, State};
+use super::settlement::Netting;
 use super::trading;
 use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::genesis::Genesis;
@@ -81,6 +82,8 @@ pub struct Files {
     /// For each field of that file, its column in the table.
     fields: Vec<(&'static str, Option<usize>)>,
     totals: Totals,
+    /// Its files need the terms of settlement, so they are written apart, before [`Files::finish`].
+    pub netting: Netting,
     acts: Vec<Act>,
     busts: Vec<Bust>,
     carried: Vec<Order>,
@@ -95,6 +98,7 @@ impl Files {
             executions: Draft::new(dir, "executions.csv", EXECUTIONS)?,
             fields: EXECUTIONS.split(',').map(|of| (of, column_of::<Execution>(of))).collect(),
             totals: Totals::default(),
+            netting: Netting::default(),
             acts: Vec::new(),
             busts: Vec::new(),
             carried: Vec::new(),
@@ -120,6 +124,7 @@ impl Files {
             out.end_line()?;
         }
         self.totals.take(batch);
+        self.netting.take(batch);
         self.acts.extend_from_slice(&batch.acts);
         self.busts.extend_from_slice(&batch.busts);
         let lasts = |of: &&Order| of.state == State::Open && of.conditions().last_date.is_some();

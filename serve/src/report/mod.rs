@@ -16,15 +16,17 @@ pub mod postgres;
 pub mod reading;
 pub mod rows;
 mod schema;
+pub mod settlement;
 mod sqlite;
 pub mod statement;
+pub mod surveillance;
 #[cfg(test)]
 pub(crate) mod tests;
 mod trading;
 
 pub use postgres::Backlog;
 
-use crate::config::Reports;
+use crate::config::{Config, Reports};
 use crate::database::{Health, keep_running, private_directory};
 use crate::finished;
 use check::{Checker, is_checked};
@@ -35,7 +37,7 @@ use rialto::store::{FoundDay, all_days, files as disk};
 use rialto::types::Nanos;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, JoinHandle};
@@ -95,21 +97,19 @@ impl Standing {
     }
 }
 
-/// Starts both threads. `sqlite`: reports have a database beside their files; `data`: of the exchange; `own`: of the
-/// services. They end soon after `stop` is set.
+/// Starts both threads. `sqlite`: reports have a database beside their files. They end soon after `stop` is set.
 pub fn start(
-    when: Reports,
+    config: Config,
     sqlite: bool,
-    data: PathBuf,
-    own: PathBuf,
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<(Arc<Standing>, [JoinHandle<()>; 2])> {
+    let (data, own) = (config.exchange.data.clone(), config.data.clone());
     let standing = Arc::new(Standing::new());
     let checker = Checker { own: own.clone(), standing: standing.clone(), stop: stop.clone() };
     let shared = standing.clone();
     let makes = move || {
         keep_running(&shared.health, &stop, || {
-            let mut reporter = Reporter { sqlite, ..Reporter::new(when, &data, &own, &shared) };
+            let mut reporter = Reporter { sqlite, ..Reporter::new(&config, &data, &own, &shared) };
             while !stop.load(Ordering::Acquire) {
                 reporter.round(&stop);
                 rest(LOOK, &stop);
@@ -151,7 +151,7 @@ struct Fault {
 }
 
 struct Reporter<'a> {
-    when: Reports,
+    config: &'a Config,
     sqlite: bool,
     data: &'a Path,
     own: &'a Path,
@@ -166,10 +166,15 @@ struct Reporter<'a> {
 }
 
 impl<'a> Reporter<'a> {
-    fn new(when: Reports, data: &'a Path, own: &'a Path, standing: &'a Standing) -> Reporter<'a> {
+    fn new(
+        config: &'a Config,
+        data: &'a Path,
+        own: &'a Path,
+        standing: &'a Standing,
+    ) -> Reporter<'a> {
         let clock = SystemClock::new();
         let (faults, begun) = (BTreeMap::new(), BTreeMap::new());
-        Reporter { when, sqlite: true, data, own, standing, clock, faults, begun, noted: None }
+        Reporter { config, sqlite: true, data, own, standing, clock, faults, begun, noted: None }
     }
 
     /// Looks at all days once, and makes the reports that are missing.
@@ -192,7 +197,7 @@ impl<'a> Reporter<'a> {
             }
             let (is_over, name) = (over(day), &day.date);
             let rests = self.faults.get(name).is_some_and(|fault| self.clock.now() < fault.again);
-            if self.is_done(name) || rests || !is_over && self.when != Reports::Live {
+            if self.is_done(name) || rests || !is_over && self.config.reports != Reports::Live {
                 continue;
             }
             match self.attempt(name, !is_over, stop) {
@@ -270,7 +275,8 @@ impl<'a> Reporter<'a> {
         stop: &AtomicBool,
     ) -> Result<Option<Outcome>, ReportError> {
         let dir = private_directory(self.own)?.join("reports").join(day);
-        let report = DayReport { data: self.data, day, dir, sqlite: self.sqlite };
+        let report =
+            DayReport { data: self.data, day, dir, sqlite: self.sqlite, config: self.config };
         if let Some(outcome) = report.finished() {
             if report.has_database() && !is_checked(&report.dir, self.clock.wall()) {
                 self.standing.unread().insert(day.into());

@@ -132,6 +132,24 @@ CREATE TABLE busts (
     PRIMARY KEY (day, seq)
 ) STRICT, WITHOUT ROWID;
 ",
+    "
+CREATE TABLE obligations (
+    day             TEXT NOT NULL,
+    trade_date      TEXT NOT NULL,
+    settlement_date TEXT,
+    currency        TEXT NOT NULL,
+    firm            TEXT NOT NULL,
+    other_firm      TEXT NOT NULL,
+    symbol          TEXT NOT NULL,
+    isin            TEXT,
+    bought          INTEGER,
+    sold            INTEGER,
+    shares          INTEGER,           -- this and the next: above 0 = `firm` receives
+    cash            INTEGER,
+    PRIMARY KEY (day, firm, other_firm, symbol)
+) STRICT, WITHOUT ROWID;
+CREATE TABLE owners (account TEXT PRIMARY KEY, owner TEXT NOT NULL) STRICT, WITHOUT ROWID;
+",
 ];
 
 /// Is made when the tables have their rows, which costs less than keeping it up to date.
@@ -142,3 +160,5 @@ pub const INDEX: &str = "CREATE UNIQUE INDEX IF NOT EXISTS order_by_reference ON
 pub const WITH_ACTS: i64 = 3;
 /// The same for fees, busts and orders that are carried over.
 pub const WITH_FEES: i64 = 4;
+/// The same for obligations and owners.
+pub const WITH_SETTLEMENT: i64 = 5;

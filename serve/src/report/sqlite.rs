@@ -3,12 +3,14 @@
 use super::files::Outcome;
 use super::rows::{Batch, Row, Value, number};
 use super::schema::{INDEX, STEPS};
+use super::settlement::Obligation;
 use super::step;
 use crate::database::{DatabaseError, Health, Writer, open_reader};
 use rialto::store::Bookmark;
 use rialto::types::Seq;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OptionalExtension, ToSql};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
@@ -69,6 +71,19 @@ impl Tables {
             insert(db, day, &batch.busts)?;
             insert(db, day, &batch.acts)?;
             insert(db, day, &batch.transfers)
+        })
+    }
+
+    /// Fills the tables that depend on the configuration, after the last batch. What an earlier attempt wrote is replaced.
+    pub fn write_last(
+        &self,
+        obligations: &[Obligation<'_>],
+        owners: &BTreeMap<String, String>,
+    ) -> Result<(), DatabaseError> {
+        self.commit(|db| {
+            db.execute_batch("DELETE FROM obligations; DELETE FROM owners")?;
+            insert(db, &self.mark.day, obligations)?;
+            insert_owners(db, owners)
         })
     }
 
@@ -173,6 +188,12 @@ fn insert<R: Row>(db: &Connection, day: &str, rows: &[R]) -> rusqlite::Result<()
         insert.raw_execute()?;
     }
     Ok(())
+}
+
+/// Adds the owner of each account to the table `owners`.
+pub fn insert_owners(db: &Connection, owners: &BTreeMap<String, String>) -> rusqlite::Result<()> {
+    let mut insert = db.prepare("INSERT INTO owners VALUES (?, ?)")?;
+    owners.iter().try_for_each(|row| insert.execute(row).map(drop))
 }
 
 impl ToSql for Value<'_> {

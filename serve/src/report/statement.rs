@@ -5,7 +5,7 @@
 
 use super::files::SUMMARY;
 use super::form::{plain, writer};
-use super::{acts, trading};
+use super::{acts, settlement, trading};
 use csv::ByteRecord;
 use rialto::store::is_day;
 use std::fs::File;
@@ -13,7 +13,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 /// The files that a statement has.
-pub const FILES: [&str; 8] = [
+pub const FILES: [&str; 9] = [
     "executions.csv",
     "positions.csv",
     "cash.csv",
@@ -22,6 +22,7 @@ pub const FILES: [&str; 8] = [
     "fees.csv",
     "busts.csv",
     "carried.csv",
+    settlement::FILES[1].0,
 ];
 /// Columns that tell of the other side of a match.
 const OF_OTHERS: [&[u8]; 2] = [b"other_seq", b"other_firm"];
@@ -29,7 +30,7 @@ const OF_OTHERS: [&[u8]; 2] = [b"other_seq", b"other_firm"];
 const ROWS: usize = if cfg!(test) { 50 } else { 4_096 };
 
 /// Where the reports are. `own`: the data directory of the services.
-fn reports(own: &Path) -> PathBuf {
+pub(super) fn reports(own: &Path) -> PathBuf {
     own.join("private/reports")
 }
 
@@ -82,12 +83,16 @@ pub struct Statement {
 }
 
 impl Statement {
-    /// Opens `file` of `day` for `firm`. `None`: the day has no complete report, or the file is none of [`FILES`].
+    /// Opens `file` of `day` for `firm`. `None`: the day has no complete report, the file is none of [`FILES`], or
+    /// it is the settlement of a report of release 0.2.0.
     pub fn open(own: &Path, day: &str, file: &str, firm: &str) -> io::Result<Option<Statement>> {
         if !FILES.contains(&file) || !is_complete(own, day)? {
             return Ok(None);
         }
         let dir = reports(own).join(day);
+        if file == settlement::FILES[1].0 && head_if_newer(&dir, "busts.csv")?.is_some() {
+            return Ok(None);
+        }
         let bytes: Box<dyn Read + Send> = match head_if_newer(&dir, file)? {
             Some(head) => Box::new(head.as_bytes()),
             None => Box::new(File::open(dir.join(file))?),
@@ -132,7 +137,7 @@ impl Statement {
 #[cfg(test)]
 mod tests {
     use super::super::day::DayReport;
-    use super::super::tests::{DAY, make, store_acts};
+    use super::super::tests::{CONFIG, DAY, make, store_acts};
     use super::*;
 
     fn read(own: &Path, file: &str, firm: &str) -> io::Result<String> {
@@ -148,7 +153,13 @@ mod tests {
         let random = store_acts(own, DAY);
         let dir = reports(own).join(DAY);
         assert_eq!(days(own).unwrap(), [""; 0]);
-        make(&DayReport { data: &own.join("data"), day: DAY, dir: dir.clone(), sqlite: true });
+        make(&DayReport {
+            data: &own.join("data"),
+            day: DAY,
+            dir: dir.clone(),
+            sqlite: true,
+            config: &CONFIG,
+        });
         assert_eq!(days(own).unwrap(), [DAY]);
         let firms: Vec<_> =
             random.exchange.roster().firms.iter().map(|firm| firm.name.text()).collect();
@@ -169,6 +180,7 @@ mod tests {
         assert!(
             !is_there(DAY, "acts.csv") && !is_there(DAY, SUMMARY) && !is_there(DAY, "report.db")
         );
+        assert!(!is_there(DAY, "obligations.csv"));
         assert!(!is_there(&format!("{DAY}/../{DAY}"), FILES[0]));
 
         std::fs::remove_file(dir.join(FILES[3])).unwrap();
@@ -181,6 +193,7 @@ mod tests {
         assert!(read(own, "fees.csv", &firms[0]).is_err(), "the file is lost");
         std::fs::write(dir.join(FILES[0]), "day,firm,api_key\r\n").unwrap();
         assert_eq!(read(own, "fees.csv", &firms[0]).unwrap().trim_end(), trading::FILES[0].1);
+        assert!(!is_there(DAY, "settlement.csv"), "an empty file would say that nothing is owed");
         std::fs::remove_file(dir.join(SUMMARY)).unwrap();
         assert!(!is_there(DAY, FILES[0]) && days(own).unwrap().is_empty());
     }

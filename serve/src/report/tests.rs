@@ -2,6 +2,8 @@
 
 mod acts;
 mod ids;
+mod settlement;
+mod surveillance;
 mod trading;
 
 use super::acts::{Act, Transfer};
@@ -12,7 +14,7 @@ use super::reading::{Reading, ReadingError};
 use super::rows::{Bust, Execution, Order, Row};
 use super::sqlite::DATABASE;
 use super::{Reporter, Standing};
-use crate::config::Reports;
+use crate::config::Config;
 use crate::database::{DatabaseError, Health, open_reader};
 use crate::records::tests::Day as RandomDay;
 use rialto::exchange::closing::Closing;
@@ -25,11 +27,19 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, LazyLock};
 
 /// Name of the days.
 pub const DAY: &str = "2026-03-06";
+
+/// The example, with an ISIN and an owner.
+pub static CONFIG: LazyLock<Config> = LazyLock::new(|| {
+    let more = "[serve.settlement]\ncurrency = 'EUR'\nisin.ALPH = 'DE000BAY0017'\n\
+                [[serve.owner]]\nname = 'Meyer'\naccounts = ['A001', 'B001']";
+    let (path, text) = (Path::new("rialto.toml"), include_str!("../../../rialto.toml"));
+    Config::parse(path, rialto::config::Config::parse(path, text).unwrap(), more).unwrap()
+});
 
 thread_local! {
     /// Steps that this thread still does before it is "killed"; below 0 = it lives.
@@ -114,7 +124,7 @@ fn write_open(home: &Path, name: &str, mut random: RandomDay) -> (RandomDay, Day
 }
 
 fn report<'a>(data: &'a Path, reports: &Path) -> DayReport<'a> {
-    DayReport { data, day: DAY, dir: reports.join(DAY), sqlite: true }
+    DayReport { data, day: DAY, dir: reports.join(DAY), sqlite: true, config: &CONFIG }
 }
 
 pub fn make(report: &DayReport<'_>) -> Outcome {
@@ -132,7 +142,9 @@ fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 /// The same, and every row of the database.
 fn content(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut content = files(dir);
-    for table in ["progress", "orders", "executions", "acts", "transfers", "busts"] {
+    for table in
+        ["progress", "orders", "executions", "acts", "transfers", "busts", "obligations", "owners"]
+    {
         content.insert(
             PathBuf::from(table),
             rows(dir, &format!("SELECT * FROM {table}")).into_bytes(),
@@ -376,7 +388,7 @@ fn a_day_that_fails_keeps_no_other() {
     let (data, own) = (home.path().join("data"), home.path().join("serve"));
     fs::create_dir(&own).unwrap();
     let (standing, never) = (Standing::new(), AtomicBool::new(false));
-    let mut reporter = Reporter::new(Reports::Daily, &data, &own, &standing);
+    let mut reporter = Reporter::new(&CONFIG, &data, &own, &standing);
     let mut round = || {
         reporter.round(&never);
         let done: Vec<String> = standing.outcomes().keys().cloned().collect();
@@ -417,7 +429,7 @@ fn older_reports_are_read_behind_the_others() {
     fs::create_dir(&own).unwrap();
     let never = Arc::new(AtomicBool::new(false));
     let round = |standing: &Standing| {
-        Reporter::new(Reports::Daily, &data, &own, standing).round(&never);
+        Reporter::new(&CONFIG, &data, &own, standing).round(&never);
     };
     let dir = own.join("private/reports").join(DAY);
     round(&Standing::new());

@@ -133,7 +133,7 @@ async fn statement_file(
     let opened = statements.aside(move || Statement::open(&data, &day, &file, &firm)).await;
     let opened = opened.map_err(unreadable)?.ok_or_else(|| {
         let detail = "there is no such statement. A day has one soon after its end; GET /v1/statements lists days and \
-                      files";
+                      files. Reports of release 0.2.0 have no settlement.csv";
         Problem::not_found("no_statement", detail)
     })?;
     // An error ends the connection before the last chunk, so no client takes a part for the whole.

@@ -3,7 +3,7 @@
 use super::*;
 use crate::report::balances::decimal;
 
-fn table(dir: &Path, file: &str) -> Vec<BTreeMap<String, String>> {
+pub(super) fn table(dir: &Path, file: &str) -> Vec<BTreeMap<String, String>> {
     let mut file = csv::Reader::from_path(dir.join(file)).unwrap();
     let head = file.headers().unwrap().clone();
     let named =
