@@ -7,11 +7,13 @@
 
 mod access;
 mod back_office;
+mod clickhouse;
 mod entitlement;
 mod postgres;
 
 pub use access::{Capacity, FirmConfig, KeyConfig, Role};
 pub use back_office::BackOffice;
+pub use clickhouse::ClickHouseConfig;
 pub use entitlement::{DataLevel, Entitlement};
 pub use postgres::PostgresConfig;
 pub use rialto::config::SnapshotsConfig;
@@ -121,6 +123,8 @@ pub struct Config {
     pub data: PathBuf,
     /// Keeps trades in a database and past days as files.
     pub store: bool,
+    /// The server that gets those files; `None` = there is none.
+    pub clickhouse: Option<ClickHouseConfig>,
     /// Networks that may use the public listener; empty = all.
     pub allow: Vec<Network>,
     /// Networks that may not.
@@ -299,6 +303,7 @@ fn read(
         s.fault("data", Some(data.display().to_string()), allowed);
     }
     let store = s.flag("store", true);
+    let clickhouse = clickhouse::read(&mut s, path, store);
     let back_office = back_office::read(&mut s);
     let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
     let [allow, block, proxies] =
@@ -345,6 +350,7 @@ fn read(
         tls,
         data: data?,
         store,
+        clickhouse,
         back_office,
         allow,
         block,

@@ -65,6 +65,7 @@ pub struct Running {
 /// here; a start only warns of it.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     config.postgres.as_ref().map(report::postgres::Credentials::read).transpose()?;
+    config.clickhouse.iter().try_for_each(store::clickhouse::check)?;
     let tls = config.tls.as_ref().filter(|_| !config.keys.is_empty() || config.operate.is_some());
     tls.map_or(Ok(()), |tls| Tls::read(tls)?.check_date(SystemClock::new().wall()))
 }
@@ -156,7 +157,14 @@ impl Running {
         }
         if selection.runs(Service::Store, config) {
             let started = store::start(exchange, own, &self.stop_follow)?;
-            self.parts.push(Part::store(started.health.into()));
+            let mut health = Vec::from(started.health);
+            if let Some(server) = &config.clickhouse {
+                let (loads, thread) =
+                    store::clickhouse::start(server, own, self.stop_follow.clone())?;
+                health.push(loads);
+                self.threads.push(thread);
+            }
+            self.parts.push(Part::store(health));
             self.threads.extend(started.threads);
         }
         if selection.runs(Service::Report, config) {

@@ -299,6 +299,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "history",
             "http",
             "records",
+            "remote",
             "values",
         ],
     ),

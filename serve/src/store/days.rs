@@ -36,7 +36,7 @@ const LOOKS_AFTER_ERROR: u32 = 60;
 /// End of a directory's name until its files are complete.
 const UNFINISHED: &str = ".tmp";
 /// The file with the id of the event log that a day's files were made from.
-const LOG: &str = "log";
+pub(super) const LOG: &str = "log";
 
 /// What the thread works on.
 pub struct Days {

@@ -2,10 +2,12 @@
 //!
 //! [`live`] follows the event log and writes [`tables`] of SQLite. [`days`] makes the files of each day that is over:
 //! trades and candles ([`tape`]), every order with its history ([`orders`]), the market order by order ([`dbn`]), figures by
-//! symbol ([`summary`]). [`routes`] offers them. Two threads of their own: a full disk or a damaged file stops nothing
-//! else. What belongs to accounts lies in a directory that only the services' user reads.
+//! symbol ([`summary`]). [`routes`] offers them, and [`clickhouse`] loads them into a server. Writers have threads
+//! of their own: a full disk or a damaged file stops nothing else.
+//! What belongs to accounts lies in a directory that only the services' user reads.
 
 pub mod batch;
+pub mod clickhouse;
 pub mod columns;
 pub mod days;
 pub mod dbn;
