@@ -9,12 +9,14 @@ mod access;
 mod back_office;
 mod clickhouse;
 mod entitlement;
+mod logins;
 mod postgres;
 
 pub use access::{Capacity, FirmConfig, KeyConfig, Role};
 pub use back_office::BackOffice;
 pub use clickhouse::ClickHouseConfig;
 pub use entitlement::{DataLevel, Entitlement};
+pub use logins::{GatewaysConfig, Listen, Login, Protocol};
 pub use postgres::PostgresConfig;
 pub use rialto::config::SnapshotsConfig;
 pub use rialto::config::serve::Network;
@@ -149,6 +151,8 @@ pub struct Config {
     pub active: Active,
     /// Sessions for orders, one for each firm.
     pub firms: Vec<FirmConfig>,
+    /// FIX, SoupBinTCP and drop copies.
+    pub tcp: GatewaysConfig,
     /// API keys.
     pub keys: Vec<KeyConfig>,
     /// Telephone of the exchange's desk, for the page.
@@ -335,6 +339,8 @@ fn read(
     let keys = read_keys(&mut s, &exchange, everybody);
     check_sessions(&mut s, &firms, &keys);
     let postgres = postgres::read(&mut s, path, faults);
+    let taken = [public, trade].into_iter().chain(metrics).chain(operate).collect();
+    let tcp = logins::read(&mut s, &exchange, tls.is_some(), taken);
     // Their own readers have checked them.
     s.take("feeds");
     s.take("snapshots");
@@ -364,6 +370,7 @@ fn read(
         gateways,
         active,
         firms,
+        tcp,
         keys,
         desk,
         reports,
@@ -451,6 +458,7 @@ mod tests {
             include_str!("../../docs/serve.md"),
             include_str!("../../docs/trading-api.md"),
             include_str!("../../docs/feed.md"),
+            include_str!("../../docs/gateways.md"),
             include_str!("../../docs/history.md"),
             include_str!("../../docs/levels.md"),
             include_str!("../../docs/monitor.md"),

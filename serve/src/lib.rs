@@ -11,6 +11,8 @@
 //! [`services`] all of it.
 
 pub mod values;
+mod pace;
+mod gate;
 pub mod config;
 pub mod host;
 pub mod home;
@@ -30,6 +32,7 @@ pub mod follow;
 pub mod entitlements;
 pub mod market;
 pub mod trade;
+pub mod gateways;
 pub mod feeds;
 pub mod report;
 pub mod snapshots;

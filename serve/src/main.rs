@@ -3,7 +3,7 @@
 use anyhow::Context;
 use clap::{Parser, Subcommand, ValueEnum};
 use rialto::host::aside::step_back;
-use rialto_serve::config::{Config, DEFAULT_PATH};
+use rialto_serve::config::{Config, DEFAULT_PATH, Protocol};
 use rialto_serve::host;
 use rialto_serve::operate::hex;
 use rialto_serve::page::Page;
@@ -17,7 +17,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// Shows the market over HTTP and WebSocket, and accepts orders
 ///
 /// Reads the table [serve] of the configuration. It can start before, after or without the exchange.
-/// SIGHUP reads API keys and the certificate again.
+/// SIGHUP reads API keys, logins and the certificate again.
 #[derive(Parser, Debug)]
 #[command(
     name = "rialto-serve",
@@ -37,7 +37,7 @@ struct Arguments {
     /// Check the configuration, and exit
     #[arg(long)]
     check: bool,
-    /// Run only these services: public, trade, feeds, store, report, postgres, metrics, operate; api = public,trade
+    /// Run only these services: public, trade, feeds, store, report, postgres, metrics, operate, gateways; api = public,trade
     #[arg(long, value_name = "NAME,...")]
     only: Option<Selection>,
     /// Serve the page from this directory instead of the program's own files
@@ -130,6 +130,10 @@ fn run(a: Arguments) -> anyhow::Result<()> {
         if let Some(first) = config.exchange.operators.first().filter(|_| config.is_practice) {
             println!("sign in there as {} with key {}", first.name, hex(&first.key));
         }
+    }
+    for (protocol, address) in &running.gateway_addresses {
+        let name = if *protocol == Protocol::Fix { "FIX" } else { "OUCH over SoupBinTCP" };
+        println!("{name}: {address}{}", if config.tcp.has_tls { " (TLS)" } else { "" });
     }
     if let Some(metrics) = running.metrics {
         println!("metrics: http://{metrics}/metrics");

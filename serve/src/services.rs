@@ -6,11 +6,12 @@ mod selection;
 pub use selection::{Selection, Service};
 
 use crate::app;
-use crate::config::Config;
+use crate::config::{Config, Protocol};
 use crate::entitlements::{Door, Entitlements, admit_stock, usage};
 use crate::feeds;
 use crate::finished;
 use crate::follow::{self, Live};
+use crate::gateways::{self, Gateways};
 use crate::history::History;
 use crate::home::{self, HomeError};
 use crate::http::{Listener, Tls};
@@ -46,9 +47,14 @@ pub struct Running {
     pub operate: Option<SocketAddr>,
     /// Where subscribers who join late get the books; `None` when nobody does here.
     pub snapshots: Option<SocketAddr>,
+    /// Where FIX and SoupBinTCP are spoken in this process.
+    pub gateway_addresses: Vec<(Protocol, SocketAddr)>,
     /// The records, for whoever runs the services in its own process.
     pub live: Arc<Live>,
     trading: Option<Arc<Trading>>,
+    gateways: Option<Gateways>,
+    /// The gateways belong to this process, even if they are off.
+    awaits_logins: bool,
     entitlements: Arc<Entitlements>,
     tls: Option<watch::Sender<Tls>>,
     /// What each service tells the metrics.
@@ -66,8 +72,14 @@ pub struct Running {
 pub fn check(config: &Config) -> anyhow::Result<()> {
     config.postgres.as_ref().map(report::postgres::Credentials::read).transpose()?;
     config.clickhouse.iter().try_for_each(store::clickhouse::check)?;
-    let tls = config.tls.as_ref().filter(|_| !config.keys.is_empty() || config.operate.is_some());
+    let tls = config.tls.as_ref().filter(|_| is_secured(config, &Selection::default()));
     tls.map_or(Ok(()), |tls| Tls::read(tls)?.check_date(SystemClock::new().wall()))
+}
+
+/// True if a listener of the process speaks TLS where there is a certificate.
+fn is_secured(config: &Config, selection: &Selection) -> bool {
+    let runs = |service| selection.runs(service, config);
+    runs(Service::Trade) || runs(Service::Operate) || runs(Service::Gateways) && config.tcp.has_tls
 }
 
 /// Starts everything. Errors as of [`start_only`].
@@ -79,7 +91,7 @@ pub fn start(config: &Config, page: Page) -> anyhow::Result<Running> {
 pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow::Result<Running> {
     selection.check(config)?;
     let trades = selection.runs(Service::Trade, config);
-    let secured = trades || selection.runs(Service::Operate, config);
+    let secured = is_secured(config, selection);
     let tls = config.tls.as_ref().filter(|_| secured).map(Tls::read).transpose()?;
     if let Some(Err(error)) = tls.as_ref().map(|tls| tls.check_date(SystemClock::new().wall())) {
         tracing::warn!("{error}. Clients refuse it: renew it, and send SIGHUP");
@@ -108,7 +120,10 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
         operate: address(&bound.operate)?,
         snapshots: bound.snapshots.as_ref().map(snapshots::Listener::address).transpose()?,
         live: Arc::new(Live::watching(watch).beside(node.clone()).with_hours(&config.exchange)),
+        gateway_addresses: Vec::new(),
         trading: None,
+        gateways: None,
+        awaits_logins: selection.has(Service::Gateways),
         entitlements: Arc::new(Entitlements::new(config)),
         tls,
         parts: Vec::new(),
@@ -121,6 +136,7 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
     if trades {
         running.trading = Some(trade::start(config, &running.live, &running.stop_follow)?);
     }
+    running.start_gateways(config, bound.gateways, node.clone())?;
     running.start_writers(config, selection).context(THREAD)?;
     let listeners = [bound.public, bound.trade];
     running.start_api(config, selection, page.clone(), listeners).context(THREAD)?;
@@ -140,6 +156,34 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
 const THREAD: &str = "start a thread";
 
 impl Running {
+    /// Where nobody has named their addresses, the other services run without them if they cannot.
+    fn start_gateways(
+        &mut self,
+        config: &Config,
+        listeners: Vec<gateways::Listener>,
+        node: Arc<Node>,
+    ) -> anyhow::Result<()> {
+        if listeners.is_empty() {
+            return Ok(());
+        }
+        let addresses =
+            listeners.iter().map(|listener| (listener.protocol, listener.address)).collect();
+        let tls = self.tls.as_ref().filter(|_| config.tcp.has_tls).map(watch::Sender::subscribe);
+        let stops = (self.stop.subscribe(), self.stop_follow.clone());
+        match Gateways::start(config, listeners, tls, node, stops) {
+            Ok(gateways) => {
+                self.parts.push(Part::gateways(gateways.counts()));
+                self.gateway_addresses = addresses;
+                self.gateways.insert(gateways).configure(config).context(THREAD)
+            }
+            Err(error) if config.tcp.listen.iter().any(|listen| listen.is_named) => Err(error),
+            Err(error) => {
+                tracing::warn!("{error:#}. FIX and SoupBinTCP are off");
+                Ok(())
+            }
+        }
+    }
+
     /// Store and reports. Only the process that has one of them changes its note of finished days.
     fn start_writers(&mut self, config: &Config, selection: &Selection) -> io::Result<()> {
         let (exchange, own) = (&config.exchange.data, &config.data);
@@ -305,9 +349,17 @@ impl Running {
         Ok(())
     }
 
-    /// Takes the API keys, the sessions for orders and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
+    /// Takes the API keys, the gateways' logins, the sessions for orders and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
     /// the one before. Open connections stay.
     pub fn reload(&self, config: &Config) {
+        match self.gateways.as_ref().map(|gateways| gateways.configure(config)) {
+            Some(Ok(())) => tracing::info!("reload: {} logins were read", config.tcp.logins.len()),
+            Some(Err(error)) => tracing::warn!("reload: the old logins stay: {THREAD}: {error}"),
+            None if self.awaits_logins && !config.tcp.logins.is_empty() => {
+                tracing::warn!("reload: the first [[serve.login]] needs a restart");
+            }
+            None => {}
+        }
         if self.trading.is_none() && self.tls.is_none() {
             return tracing::info!(
                 "reload: this process has no API keys and no certificate; other changes need a restart"

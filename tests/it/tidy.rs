@@ -216,8 +216,9 @@ const SERVICES: &[&str] = &[
     "status",
     "admin",
 ];
-/// Rules that they share with the exchange: of every feed and its repair, and which CPUs are left for others.
+/// Rules that they share with the exchange: a report's bytes, those of every feed and its repair, and which CPUs are left for others.
 const SHARED_RULES: &[&str] = &[
+    "gateway::write_report",
     "host::aside",
     "publisher::Heartbeat",
     "publisher::feed",
@@ -251,6 +252,8 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
 /// first part and do not name each other, except where a comment gives the reason.
 const SERVE: &[(&str, &[&str])] = &[
     ("values", &[]),
+    ("pace", &[]),
+    ("gate", &[]),
     ("config", &["remote::SYSTEM_AUTHORITIES"]),
     ("host", &[]),
     ("home", &[]),
@@ -272,7 +275,11 @@ const SERVE: &[(&str, &[&str])] = &[
     ("app", &["http", "page"]),
     // The services.
     ("market", &["config", "entitlements", "follow", "history", "http", "records", "values"]),
-    ("snapshots", &["config", "driver", "events", "saved"]),
+    ("snapshots", &["config", "driver", "events", "gate", "saved"]),
+    (
+        "gateways",
+        &["config", "database", "driver", "events", "gate", "http", "node", "pace", "saved"],
+    ),
     (
         "report",
         &[
@@ -312,6 +319,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "history",
             "http",
             "node",
+            "pace",
             "records",
             "values",
             // Private channels use the WebSocket of the public ones, and answers name a side with the same words.

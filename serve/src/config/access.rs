@@ -112,7 +112,7 @@ pub struct KeyConfig {
 
 /// Reads the name under `key`, and its firm. `listed`: the firm's index for a name that this file has. A name that an
 /// operator has added stands in no table of the file, so the key `firm` says whose it is.
-fn name_and_firm<const N: usize>(
+pub(super) fn name_and_firm<const N: usize>(
     s: &mut Section,
     exchange: &ExchangeConfig,
     (key, allowed): (&'static str, &str),

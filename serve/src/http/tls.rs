@@ -16,7 +16,7 @@ use tokio_rustls::rustls::{self, ServerConfig};
 /// A certificate with its key: TLS 1.2 and 1.3, without client certificates.
 #[derive(Clone)]
 pub struct Tls {
-    pub(super) acceptor: TlsAcceptor,
+    pub(crate) acceptor: TlsAcceptor,
     /// When the certificate ends; `None` = its date is not understood.
     pub ends: Option<Nanos>,
     /// How errors name the certificate's file.
@@ -27,7 +27,7 @@ impl Tls {
     /// Reads both files. An error names the file that is at fault.
     ///
     /// `ring` knows no key exchange that withstands quantum computers, which is why its use is deprecated. The other
-    /// provider builds for minutes, and no secret ever crosses the connection: requests carry signatures.
+    /// provider builds for minutes. Requests carry signatures and no secret; only the gateways' passwords cross it.
     #[allow(deprecated)]
     pub fn read(config: &TlsConfig) -> anyhow::Result<Tls> {
         let name = format!("serve.tls_certificate = {}", config.certificate.display());

@@ -70,6 +70,25 @@ impl Part {
         Part::new("operate", move |_| day::traffic("operate", &traffic).into())
     }
 
+    /// Of the gateways. `counts` gives each login with whether it has a client, and the refused connections.
+    pub fn gateways(
+        counts: impl Fn() -> (Vec<(String, bool)>, u64) + Send + Sync + 'static,
+    ) -> Part {
+        Part::new("gateways", move |_| {
+            let (logins, refused) = counts();
+            let help = "1 while a login of FIX or SoupBinTCP has a client";
+            let mut connected = Family::gauge("rialto_gateway_connected", help);
+            for (login, has_client) in logins {
+                connected.put(&[("login", &login)], Some(u8::from(has_client).into()));
+            }
+            let help = "Connections that the gateways for FIX and SoupBinTCP have refused";
+            vec![
+                connected,
+                Family::counter("rialto_gateway_refused", help).value(Some(refused as f64)),
+            ]
+        })
+    }
+
     /// Of the multicast feeds.
     pub fn feeds(counts: Arc<Counts>) -> Part {
         Part::new("feeds", move |_| day::feeds(&counts).into())

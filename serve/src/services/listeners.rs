@@ -2,6 +2,7 @@
 
 use super::{Selection, Service};
 use crate::config::{Config, Limits};
+use crate::gateways;
 use crate::host;
 use crate::http::{Access, Listener, Tls};
 use crate::snapshots;
@@ -21,6 +22,7 @@ pub struct Listeners {
     pub metrics: Option<Listener>,
     pub operate: Option<Listener>,
     pub snapshots: Option<snapshots::Listener>,
+    pub gateways: Vec<gateways::Listener>,
 }
 
 /// Binds those of the selected services. `tls`: the certificate of the listeners for trading and for operators.
@@ -50,13 +52,20 @@ pub fn bind(
     let operate = operate?.map(|operate| operate.with_tls(tls));
     let metrics = bind(Service::Metrics, config.metrics)?;
     let snapshots = if selection.has(Service::Feeds) { bind_snapshots(config)? } else { None };
+    let gateways =
+        config.tcp.listen.iter().filter(|_| selection.has(Service::Gateways)).map(|listen| {
+            let (name, address) = (listen.protocol.name(), listen.address);
+            gateways::Listener::bind(listen)
+                .with_context(|| format!("serve.{name} = {address}: cannot listen there"))
+        });
+    let gateways = gateways.collect::<anyhow::Result<_>>()?;
 
     let (bytes, files) = host::limits();
     let count = public.iter().chain(&trade).count().max(1) as u64;
     // One listener that is full leaves files for the other one, and for the logs.
     let (bytes, files) = ((bytes - OTHER_BYTES.min(bytes / 2)) / count, files / 4 * 3);
     let [public, trade] = [public, trade].map(|listener| Some(listener?.within(bytes, files)));
-    Ok(Listeners { public, trade, metrics, operate, snapshots })
+    Ok(Listeners { public, trade, metrics, operate, snapshots, gateways })
 }
 
 fn access(config: &Config, service: Service) -> Access {

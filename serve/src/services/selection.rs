@@ -29,13 +29,15 @@ pub enum Service {
     Metrics,
     /// The listener `serve.operate`.
     Operate,
+    /// FIX, SoupBinTCP and drop copies.
+    Gateways,
 }
 
 impl Service {
     /// All of them.
-    pub const ALL: [Service; 8] = {
+    pub const ALL: [Service; 9] = {
         use Service::*;
-        [Public, Trade, Feeds, Store, Report, Postgres, Metrics, Operate]
+        [Public, Trade, Feeds, Store, Report, Postgres, Metrics, Operate, Gateways]
     };
 
     /// Its name in `--only`, in files and in metrics.
@@ -49,6 +51,7 @@ impl Service {
             Service::Postgres => "postgres",
             Service::Metrics => "metrics",
             Service::Operate => "operate",
+            Service::Gateways => "gateways",
         }
     }
 
@@ -61,6 +64,9 @@ impl Service {
             Service::Postgres if config.postgres.is_none() => Some("there is no [serve.postgres]"),
             Service::Metrics if config.metrics.is_none() => Some("serve.metrics is not set"),
             Service::Operate if config.operate.is_none() => Some("serve.operate is not set"),
+            Service::Gateways if config.tcp.listen.is_empty() => {
+                Some("there is no [[serve.login]]")
+            }
             _ => None,
         }
     }

@@ -5,9 +5,9 @@
 
 use super::desk::Desk;
 use super::desks::Desks;
-use super::gate::Place;
 use super::image::Image;
 use crate::config::SnapshotsConfig;
+use crate::gate::Place;
 use rialto::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
 use std::io::{self, ErrorKind};
 use std::sync::Arc;

@@ -9,7 +9,6 @@
 mod books;
 mod desk;
 mod desks;
-mod gate;
 mod image;
 mod joiner;
 mod maker;
@@ -21,8 +20,8 @@ pub use desks::LevelDesk;
 pub use image::{Image, Packets};
 
 use crate::config::SnapshotsConfig;
+use crate::gate::Gate;
 use desks::Desks;
-use gate::Gate;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;

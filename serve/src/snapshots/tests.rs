@@ -4,10 +4,10 @@
 use super::books::Books;
 use super::desk::Desk;
 use super::desks::Desks;
-use super::gate::Gate;
 use super::image::Image;
 use super::joiner;
 use crate::config::SnapshotsConfig;
+use crate::gate::Gate;
 use crate::records::tests::Day;
 use crate::records::tests::acts::{halt, name};
 use rialto::exchange::act::Target;

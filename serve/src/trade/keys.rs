@@ -3,10 +3,10 @@
 //! Consumes the configuration's keys and signed requests; produces a [`Caller`], or the problem to answer with. Secrets
 //! stay here. Must not know orders.
 
-use super::pace::Pace;
 use super::signature::{Signed, is_secret};
 use crate::config::{Capacity, KeyConfig, Role};
 use crate::http::{Allowance, Problem};
+use crate::pace::Pace;
 use axum::http::{HeaderMap, StatusCode};
 use rialto::exchange::act::FirmName;
 use rialto::types::{AccountName, Nanos};

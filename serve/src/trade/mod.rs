@@ -26,7 +26,6 @@ mod lasting;
 mod lists;
 mod order_lists;
 mod orders;
-mod pace;
 mod place;
 mod positions;
 mod reasons;

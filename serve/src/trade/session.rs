@@ -11,9 +11,9 @@ mod standby;
 
 use super::deadlines::Deadlines;
 use super::desk::{Ask, Desk, Login, Way, is_blocked};
-use super::pace::Pace;
 use crate::follow::Live;
 use crate::node::{self, Turn};
+use crate::pace::Pace;
 use crate::records::Records;
 use cancels::{Done, Sweep};
 use rialto::broker::{

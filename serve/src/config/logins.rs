@@ -1,0 +1,229 @@
+//! The gateways' part of `[serve]`: where they listen, and who may log in (`[[serve.login]]`).
+
+use super::access::name_and_firm;
+use super::{Network, address};
+use rialto::config::serve::Section;
+use rialto::config::{Config as ExchangeConfig, overlap};
+use rialto::exchange::act::FirmName;
+use rialto::types::User;
+use std::net::{Ipv4Addr, SocketAddr};
+
+/// What a client of the gateways speaks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Protocol {
+    /// FIX 4.2 or 4.4.
+    Fix,
+    /// OUCH 5.0 over SoupBinTCP.
+    Ouch,
+}
+
+impl Protocol {
+    /// Both.
+    pub const ALL: [Protocol; 2] = [Protocol::Fix, Protocol::Ouch];
+
+    /// Its word in the configuration, in file names and in metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Protocol::Fix => "fix",
+            Protocol::Ouch => "ouch",
+        }
+    }
+
+    fn usual_address(self) -> SocketAddr {
+        (Ipv4Addr::LOCALHOST, if self == Protocol::Fix { 9012 } else { 9011 }).into()
+    }
+}
+
+/// Where a gateway listens.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Listen {
+    /// Which gateway.
+    pub protocol: Protocol,
+    /// Port 0 means any free one.
+    pub address: SocketAddr,
+    /// False for the default, whose port another program may have.
+    pub is_named: bool,
+}
+
+/// Somebody who may log in at a gateway.
+#[derive(Clone, PartialEq)]
+pub struct Login {
+    /// Its session in the exchange; of a drop copy only a name.
+    pub user: User,
+    /// Its gateway.
+    pub protocol: Protocol,
+    /// The session's firm, or the one that is copied.
+    pub firm: FirmName,
+    /// It gets the firm's executions, and cannot trade.
+    pub is_drop_copy: bool,
+    /// Empty = none is asked for.
+    pub password: String,
+    /// Where it may come from; never empty.
+    pub allow: Vec<Network>,
+    /// Its orders are canceled when its client goes.
+    pub cancel_on_disconnect: bool,
+    /// Its SenderCompID.
+    pub comp_id: String,
+    /// Its FIX numbers begin at 1 with every connection.
+    pub reset_on_logon: bool,
+}
+
+impl Login {
+    /// The same for two logins exactly if they get the same reports, such as `fix-ALFA01`. Fit for a file's name.
+    pub fn name(&self) -> String {
+        let name = format!("{}-{}", self.protocol.name(), self.user);
+        let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
+        match self.is_drop_copy {
+            true => {
+                format!("{name}-copy-{}", self.firm.text().chars().map(plain).collect::<String>())
+            }
+            false => name,
+        }
+    }
+}
+
+/// All settings of the gateways.
+#[derive(Clone)]
+pub struct GatewaysConfig {
+    /// Empty = the gateways are off.
+    pub listen: Vec<Listen>,
+    /// The venue's CompID.
+    pub comp_id: String,
+    /// The listeners speak TLS.
+    pub has_tls: bool,
+    /// Who may log in.
+    pub logins: Vec<Login>,
+}
+
+const COMP_ID: &str = "must have 1 to 32 printable ASCII characters without a blank";
+
+fn comp_id(text: &str) -> Option<String> {
+    let is_good = (1..=32).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_graphic());
+    is_good.then(|| text.into())
+}
+
+/// `taken`: the addresses of the other listeners.
+pub(super) fn read(
+    s: &mut Section,
+    exchange: &ExchangeConfig,
+    has_certificate: bool,
+    mut taken: Vec<SocketAddr>,
+) -> GatewaysConfig {
+    let logins = read_logins(s, exchange);
+    let says_tls = s.flag("gateways_tls", true);
+    let has_tls = says_tls && has_certificate;
+    let mut listen = Vec::new();
+    for protocol in Protocol::ALL {
+        let named = address(s, protocol.name());
+        if let Some(address) = named {
+            let mut fault = |why| s.fault(protocol.name(), Some(address.to_string()), why);
+            if taken.iter().any(|other| overlap(address, *other)) {
+                fault("must differ from the other addresses of [serve]");
+            } else if says_tls && !has_tls && !address.ip().is_loopback() {
+                fault(
+                    "takes passwords without TLS: set tls_certificate and tls_key, or for a private line \
+                     gateways_tls = false",
+                );
+            }
+            taken.push(address);
+        }
+        if named.is_some() || logins.iter().any(|login| login.protocol == protocol) {
+            let address = named.unwrap_or(protocol.usual_address());
+            listen.push(Listen { protocol, address, is_named: named.is_some() });
+        }
+    }
+    let comp_id = s.optional("fix_comp_id", COMP_ID, comp_id);
+    GatewaysConfig { listen, comp_id: comp_id.unwrap_or(exchange.name.text()), has_tls, logins }
+}
+
+fn read_logins(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<Login> {
+    let mut logins: Vec<Login> = Vec::new();
+    for (index, table) in serve.tables("login").into_iter().enumerate() {
+        let mut s = serve.inner("login", index, table);
+        if let Some(login) = read_login(&mut s, exchange) {
+            for other in &logins {
+                let is_beside = other.protocol == login.protocol;
+                let both_trade = !other.is_drop_copy && !login.is_drop_copy;
+                if other.user == login.user && (is_beside || both_trade) {
+                    s.fault(
+                        "user",
+                        Some(format!("{:?}", login.user.text())),
+                        "has a login already",
+                    );
+                } else if is_beside && other.comp_id == login.comp_id {
+                    let value = Some(format!("{:?}", login.comp_id));
+                    s.fault("comp_id", value, format!("is already that of {}", other.user));
+                }
+            }
+            logins.push(login);
+        }
+        serve.end_inner(s);
+    }
+    logins
+}
+
+fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
+    let protocol = s.text_with("protocol", None, "must be \"fix\" or \"ouch\"", |text| {
+        Protocol::ALL.into_iter().find(|protocol| protocol.name() == text)
+    });
+    let is_drop_copy = s.flag("drop_copy", false);
+    let session = |user| exchange.sessions.iter().find(|session| session.spec.user == user);
+    let allowed = match is_drop_copy {
+        true => "must have 1 to 6 characters, and a drop copy needs `firm`",
+        false => "must be the user of a [[session]] of this file",
+    };
+    let named =
+        name_and_firm(s, exchange, ("user", allowed), |user| Some(session(user)?.spec.firm));
+    if let Some((user, _)) = named {
+        let mut fault = |why| s.fault("user", Some(format!("{:?}", user.text())), why);
+        if !user.text().bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit()) {
+            fault("must have 1 to 6 of A-Z and 0-9");
+        } else if !is_drop_copy && session(user).is_some_and(|session| !session.services) {
+            fault("must be a session that has `services = true` in place of a key");
+        } else if !is_drop_copy && exchange.services_key.is_none() {
+            fault("needs gateway.services_key, the key that the exchange and the services share");
+        }
+    }
+    let is_ouch = protocol == Some(Protocol::Ouch);
+    let longest = if is_ouch { 10 } else { 64 };
+    let allowed = format!(
+        "must have at most {longest} printable ASCII characters without a blank; \"\" means none"
+    );
+    let password = s.password("password", &allowed, |text| {
+        (text.len() <= longest && text.bytes().all(|b| b.is_ascii_graphic()))
+            .then(|| text.to_string())
+    });
+    let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
+    let allow = s.list("allow", allowed, Network::of);
+    if allow.is_empty() {
+        s.fault(
+            "allow",
+            None,
+            "must name the addresses that may log in; [\"0.0.0.0/0\"] means all",
+        );
+    }
+    let cancel_on_disconnect = s.flag("cancel_on_disconnect", false);
+    let reset_on_logon = s.flag("reset_on_logon", false);
+    let comp_id = s.optional("comp_id", COMP_ID, comp_id);
+    for (key, is_wrong, why) in [
+        ("cancel_on_disconnect", cancel_on_disconnect && is_drop_copy, "a drop copy has no orders"),
+        ("reset_on_logon", reset_on_logon && is_ouch, "is only for FIX"),
+        ("comp_id", comp_id.is_some() && is_ouch, "is only for FIX"),
+    ] {
+        if is_wrong {
+            s.fault(key, None, why);
+        }
+    }
+    let (user, firm) = named?;
+    Some(Login {
+        user,
+        protocol: protocol?,
+        firm,
+        is_drop_copy,
+        password: password?,
+        allow,
+        cancel_on_disconnect,
+        comp_id: comp_id.unwrap_or(user.text()),
+        reset_on_logon,
+    })
+}

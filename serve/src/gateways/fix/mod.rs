@@ -1,0 +1,36 @@
+//! FIX 4.2 and 4.4 for an acceptor, as `docs/fix.md` specifies them.
+//!
+//! Consumes bytes, a login's orders and the time; produces bytes and OUCH messages. Must not know sockets.
+
+mod dictionary;
+mod logon;
+mod message;
+mod numbers;
+mod reports;
+mod requests;
+mod session;
+mod status;
+mod terms;
+
+pub use logon::Logon;
+pub use numbers::Numbers;
+pub use session::Session;
+
+/// The two versions differ only in what the venue sends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Version {
+    Fix42,
+    Fix44,
+}
+
+impl Version {
+    const ALL: [Version; 2] = [Version::Fix42, Version::Fix44];
+
+    fn begin_string(self) -> &'static str {
+        self.pick("FIX.4.2", "FIX.4.4")
+    }
+
+    fn pick<T>(self, fix42: T, fix44: T) -> T {
+        if self == Version::Fix42 { fix42 } else { fix44 }
+    }
+}

@@ -1,0 +1,238 @@
+//! The fields of a request as the terms of an order. What the exchange checks is left to it.
+
+use super::message::{Date, Message};
+use super::reports::Cause;
+use super::requests::Refusal;
+use crate::gateways::report::{Order, Terms};
+use crate::gateways::{Io, SECOND};
+use rialto::types::*;
+use rialto::wire::ouch::{self, Appendage, Cross, GoodTill, Instructions, SelfMatch};
+
+const MARKET: u32 = Price::MARKET.0;
+const DAY: u8 = b'0';
+const IMMEDIATE: u8 = b'3';
+
+/// OUCH's letter for whether the feed shows an order.
+pub fn display(terms: &Terms) -> u8 {
+    if terms.is_hidden { b'N' } else { b'Y' }
+}
+
+/// The value of a tag in units of so many `decimals`, if the message has it.
+fn amount(message: &Message<'_>, tag: u32, decimals: u8, most: u32) -> Result<Option<u32>, ()> {
+    let units = |text: &str| {
+        // FIX allows `.5` and `5.`.
+        let units = parse_decimal(
+            &format!("0{text}{}", if text.ends_with('.') { "0" } else { "" }),
+            decimals,
+        );
+        units.and_then(|units| u32::try_from(units).ok()).filter(|units| *units <= most).ok_or(())
+    };
+    message.get(tag).map(units).transpose()
+}
+
+fn shares(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
+    amount(message, tag, 0, 999_999)
+        .map_err(|()| format!("tag {tag} must be whole shares, at most 999,999").into())
+}
+
+/// A price of 0 is how some engines say that there is none.
+fn price(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
+    let why = |()| format!("tag {tag} must be a price up to 199,999.99 with at most four decimals");
+    Ok(amount(message, tag, 4, Price::MAX.0).map_err(why)?.filter(|price| *price > 0))
+}
+
+/// Puts the symbol, the side and the account that a message has into `terms`.
+fn put_names(message: &Message<'_>, terms: &mut Terms) -> Result<(), Refusal> {
+    if let Some(symbol) = message.get(55) {
+        terms.symbol = Symbol::new(symbol).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))?;
+    }
+    if let Some(account) = message.get(1) {
+        let account = AccountName::new(account).filter(|account| !account.is_blank());
+        terms.account = account.ok_or("Account must have 1 to 4 characters")?;
+    }
+    terms.side = match message.get(54) {
+        None => terms.side,
+        Some("1") => b'B',
+        Some("2") => b'S',
+        Some(_) => return Err("short sales are not offered".into()),
+    };
+    match message.get(167) {
+        None | Some("CS") => Ok(()),
+        Some(_) => Err("SecurityType must be CS".into()),
+    }
+}
+
+/// An error if a request says something of an order's names that is not so.
+pub fn check_names(message: &Message<'_>, order: &Order) -> Result<(), Refusal> {
+    let mut terms = order.terms;
+    put_names(message, &mut terms)?;
+    match terms == order.terms && message.get(37).is_none_or(|id| id == order.id) {
+        true => Ok(()),
+        false => Err("OrderID, Symbol, Side or Account is not that of the order".into()),
+    }
+}
+
+/// `order` with all that a D or a G says.
+fn overlay(message: &Message<'_>, mut order: Order) -> Result<Order, Refusal> {
+    order.quantity = shares(message, 38)?.unwrap_or(order.quantity);
+    put_type(message, &mut order)?;
+    put_time_in_force(message, &mut order)?;
+    let terms = &mut order.terms;
+    if let Some(peak) = shares(message, 111)? {
+        (terms.peak, terms.is_hidden) = (peak, peak == 0);
+    }
+    match shares(message, 110)? {
+        None | Some(0) => {}
+        Some(least) if least == order.quantity && order.tif == IMMEDIATE => {
+            terms.is_fill_or_kill = true
+        }
+        Some(_) => return Err("MinQty must be the whole quantity of an immediate order".into()),
+    }
+    terms.is_post_only |= message.get(18).is_some();
+    terms.self_match =
+        message.number(2964).map_or(terms.self_match, |value| b"NWOBD"[value as usize]);
+    terms.capacity = match (message.get(47), message.get(528)) {
+        (Some(one), Some(other)) if one != other => {
+            return Err("Rule80A and OrderCapacity differ".into());
+        }
+        (one, other) => one.or(other).map_or(terms.capacity, |letter| letter.as_bytes()[0]),
+    };
+    Ok(order)
+}
+
+fn put_type(message: &Message<'_>, order: &mut Order) -> Result<(), Refusal> {
+    let (limit, stop, kind) = (price(message, 44)?, price(message, 99)?, message.get(40));
+    let is_market = kind.map_or(order.price == MARKET, |kind| matches!(kind, "1" | "3" | "5"));
+    let is_stop = kind.map_or(order.terms.stop != 0, |kind| matches!(kind, "3" | "4"));
+    order.price = match (is_market, limit, order.price) {
+        (true, None, _) => MARKET,
+        (true, Some(_), _) => return Err("this OrdType has no Price".into()),
+        (false, None, 0 | MARKET) => return Err("this OrdType needs a Price above 0".into()),
+        (false, limit, old) => limit.unwrap_or(old),
+    };
+    order.terms.stop = match (is_stop, stop, order.terms.stop) {
+        (false, None, _) => 0,
+        (false, Some(_), _) => return Err("this OrdType has no StopPx".into()),
+        (true, None, 0) => return Err("this OrdType needs a StopPx above 0".into()),
+        (true, stop, old) => stop.unwrap_or(old),
+    };
+    if matches!(kind, Some("5" | "B")) {
+        order.terms.cross = b'C';
+    }
+    Ok(())
+}
+
+fn put_time_in_force(message: &Message<'_>, order: &mut Order) -> Result<(), Refusal> {
+    let (terms, date) = (&mut order.terms, message.get(432).and_then(Date::of));
+    order.tif = match (message.get(59), message.time(126), date) {
+        (None, None, None) => order.tif,
+        (Some("2"), None, None) if terms.cross == b'C' => {
+            return Err("an order on close is not one on open".into());
+        }
+        (Some(auction @ ("2" | "7")), None, None) => {
+            terms.cross = if auction == "2" { b'O' } else { b'C' };
+            DAY
+        }
+        (Some("4"), None, None) => {
+            terms.is_fill_or_kill = true;
+            IMMEDIATE
+        }
+        (Some(tif @ ("0" | "1" | "3")), None, None) => tif.as_bytes()[0],
+        (Some("1" | "6"), None, Some(date @ 1..)) => {
+            terms.last_date = date as u32;
+            b'1'
+        }
+        (Some("6"), Some(expires), None) => {
+            // The exchange has rounded the time that the order was entered with.
+            if expires.0.abs_diff(terms.expires.0) > 2 * SECOND {
+                terms.expires = expires;
+            }
+            b'6'
+        }
+        _ => return Err("TimeInForce 6 needs ExpireTime or ExpireDate, and these need it".into()),
+    };
+    if order.price == MARKET && order.tif == DAY && terms.stop == 0 && terms.cross == 0 {
+        order.tif = IMMEDIATE;
+    }
+    Ok(())
+}
+
+fn check_symbol(symbol: Symbol, io: &Io<'_>) -> Result<(), Refusal> {
+    io.venue.roster.locate(symbol).map(drop).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))
+}
+
+/// What a D asks for, without its URN and ClOrdID.
+pub fn new_order(
+    message: &Message<'_>,
+    io: &Io<'_>,
+) -> Result<(ouch::Enter, Instructions), Refusal> {
+    let mut order = Order { tif: DAY, ..Order::default() };
+    order.terms.capacity = b'P';
+    put_names(message, &mut order.terms)?;
+    check_symbol(order.terms.symbol, io)?;
+    let Order { terms, tif, price, quantity, .. } = overlay(message, order)?;
+    if quantity == 0 {
+        return Err("OrderQty must be at least 1".into());
+    } else if message.get(336).is_some() {
+        return Err("the venue has one trading session: leave out TradingSessionID".into());
+    }
+    let mut instructions =
+        Instructions::new(terms.is_post_only, SelfMatch::from_letter(terms.self_match));
+    instructions.cross =
+        [Cross::Open, Cross::Close].into_iter().find(|cross| *cross as u8 == terms.cross);
+    instructions.peak = (terms.peak != 0).then_some(Quantity(terms.peak));
+    instructions.stop = (terms.stop != 0).then_some(Price(terms.stop));
+    let until = match (tif, terms.expires.since(io.wall).div_ceil(SECOND)) {
+        (b'6', seconds @ 1..86_400) => seconds as u32,
+        (b'6', _) => return Err("ExpireTime must be within the next 24 hours".into()),
+        _ => terms.last_date,
+    };
+    instructions.good_till = GoodTill::new(tif, until);
+    let enter = ouch::Enter {
+        urn: Urn(0),
+        side: terms.side,
+        quantity: Quantity(quantity),
+        symbol: terms.symbol,
+        price: price.into(),
+        tif,
+        display: display(&terms),
+        capacity: terms.capacity,
+        iso: b'N',
+        cross: b'N',
+        cl_ord_id: ClOrdId::BLANK,
+        appendage: Appendage {
+            account: (!terms.account.is_blank()).then_some(terms.account),
+            min_quantity: terms.is_fill_or_kill.then_some(quantity),
+        },
+    };
+    Ok((enter, instructions))
+}
+
+/// `order` as a G wants it.
+pub fn changed(message: &Message<'_>, order: &Order) -> Result<Order, Refusal> {
+    check_names(message, order)?;
+    let wanted = overlay(message, order.clone())?;
+    let is_plain = |tif| matches!(tif, DAY | IMMEDIATE);
+    match wanted.terms == order.terms
+        && (wanted.tif == order.tif || is_plain(wanted.tif) && is_plain(order.tif))
+    {
+        true => Ok(wanted),
+        false => {
+            Err("a replace changes only quantity, price, and day or immediate: cancel the order"
+                .into())
+        }
+    }
+}
+
+/// What a q asks for, without its URN.
+pub fn mass_cancel(message: &Message<'_>, io: &Io<'_>) -> Result<ouch::MassCancel, Refusal> {
+    let mut terms = Terms::default();
+    put_names(message, &mut terms)?;
+    match (message.get(530), message.get(55)) {
+        (Some("1"), Some(_)) => check_symbol(terms.symbol, io)?,
+        (Some("7"), None) => {}
+        _ => return Err("MassCancelRequestType 1 needs a Symbol, and 7 has none".into()),
+    }
+    let side = (terms.side != 0).then_some(terms.side);
+    Ok(ouch::MassCancel { urn: Urn(0), firm: terms.account, symbol: terms.symbol, side })
+}

@@ -1,0 +1,217 @@
+//! The orders of one session, or of one firm for a drop copy, and their reports in a spool.
+//!
+//! Consumes the events of these sessions. The same log always gives the same reports with the same numbers, on any host.
+//! Only open orders are in memory: one that has ended is read from its last report.
+
+mod follow;
+
+pub use follow::Command;
+
+use super::report::{Kind, Order, Report, alias};
+use super::spool::{self, Spool};
+use crate::saved::{decode, encode};
+use rialto::types::*;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
+
+/// An order as the exchange names it.
+type Key = (SessionSlot, Urn);
+
+/// What the spools do not say, for the next start.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Saved {
+    /// Records of the spools.
+    pub reports: u64,
+    lasting: u64,
+    /// Of a drop copy, whose spool has only executions.
+    open: Vec<Order>,
+    mass_cancels: BTreeMap<Urn, String>,
+}
+
+impl Saved {
+    /// Of a login that has only a spool of so many reports.
+    pub fn of_reports(reports: u64) -> Saved {
+        Saved { reports, ..Saved::default() }
+    }
+}
+
+/// The files of a login.
+pub struct Files {
+    /// Today's, without an extension.
+    pub today: PathBuf,
+    /// The same of the last earlier day that has any.
+    pub before: Option<PathBuf>,
+}
+
+/// See the module's head.
+pub struct Orders {
+    is_drop_copy: bool,
+    reports: Spool,
+    /// Each state of the orders that may last several days. The next day finds there what the exchange does not carry.
+    lasting: Spool,
+    /// Such orders of the day before, by their reference; read when the first of them comes.
+    carried: Option<BTreeMap<OrderRef, Order>>,
+    before: Option<PathBuf>,
+    index: Index,
+    /// The client's ids of the mass cancels that run.
+    mass_cancels: BTreeMap<Urn, String>,
+}
+
+/// Finds orders. It follows from the reports.
+#[derive(Default)]
+struct Index {
+    open: BTreeMap<Key, Order>,
+    /// By [`Order::chain`]: the order's name now, and the number of its last report.
+    chains: Vec<(Key, u32)>,
+    /// Chains by every name that they had in a report.
+    keys: BTreeMap<Key, u32>,
+    /// Chains by every id of a request, as its alias; [`NO_ORDER`] for a mass cancel.
+    requests: BTreeMap<ClOrdId, u32>,
+}
+
+const NO_ORDER: u32 = u32::MAX;
+
+impl Index {
+    /// `number`: of the report in the spool, if it is there.
+    fn take(&mut self, report: Report, number: Option<u32>, is_drop_copy: bool) {
+        let key = (report.order.session, report.order.urn);
+        if let Some(request) = report.request().filter(|_| !is_drop_copy) {
+            self.requests.insert(alias(request), report.order.chain.unwrap_or(NO_ORDER));
+        }
+        if let Some(chain) = report.order.chain {
+            match (self.chains.get_mut(chain as usize), number) {
+                (Some(last), _) => *last = (key, number.unwrap_or(last.1)),
+                (None, number) => self.chains.push((key, number.unwrap_or_default())),
+            }
+            if number.is_some() {
+                self.keys.insert(key, chain);
+            }
+        }
+        if let Kind::Replaced { old_urn, .. } = report.kind {
+            self.open.remove(&(key.0, old_urn));
+        }
+        match report.order.leaves {
+            0 => self.open.remove(&key),
+            _ => self.open.insert(key, report.order),
+        };
+    }
+}
+
+impl Orders {
+    /// As they were when `saved` was taken; `None` if the files lack something of that. Cost: reads the reports.
+    pub fn open(files: Files, is_drop_copy: bool, saved: Saved) -> Option<Orders> {
+        let (mut index, mut count) = (Index::default(), 0);
+        let reports = Spool::open(files.today.with_extension("reports"), saved.reports, |record| {
+            if let Some(report) = decode(record) {
+                count += 1;
+                index.take(report, Some(count), is_drop_copy);
+            }
+        });
+        let lasting = Spool::open(files.today.with_extension("lasting"), saved.lasting, |_| {});
+        if u64::from(count) != saved.reports || lasting.last() != saved.lasting {
+            return None;
+        }
+        if is_drop_copy {
+            index.open.clear();
+            for order in saved.open {
+                let key = (order.session, order.urn);
+                if let Some(chain) = order.chain {
+                    index.chains.get_mut(chain as usize)?.0 = key;
+                }
+                index.open.insert(key, order);
+            }
+        }
+        let (before, mass_cancels) = (files.before, saved.mass_cancels);
+        Some(Orders { is_drop_copy, reports, lasting, carried: None, before, index, mass_cancels })
+    }
+
+    /// What [`Orders::open`] needs, once the spools are flushed. O(open orders) for a drop copy.
+    pub fn saved(&self) -> Saved {
+        let open = self.index.open.values().take_while(|_| self.is_drop_copy);
+        Saved {
+            reports: self.reports.last(),
+            lasting: self.lasting.last(),
+            open: open.cloned().collect(),
+            mass_cancels: self.mass_cancels.clone(),
+        }
+    }
+
+    /// Writes what the files lack.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.reports.flush().and(self.lasting.flush())
+    }
+
+    /// The number of the last report; 0 = there is none.
+    pub fn last(&self) -> u64 {
+        self.reports.last()
+    }
+
+    /// The report of a number from 1 to [`Orders::last`]. An error if its file cannot be read.
+    pub fn report(&mut self, number: u64) -> io::Result<Report> {
+        decode(self.reports.get(number)?).ok_or_else(|| io::Error::other("a report is damaged"))
+    }
+
+    /// True if the exchange has had a request with this id today.
+    pub fn knows(&self, client_id: &str) -> bool {
+        self.index.requests.contains_key(&alias(client_id))
+            || self.mass_cancels.values().any(|running| running == client_id)
+    }
+
+    /// The order that a request with this id was about, as it is now.
+    pub fn find(&mut self, client_id: &str) -> io::Result<Option<Order>> {
+        let chain = self.index.requests.get(&alias(client_id)).copied();
+        chain.filter(|chain| *chain != NO_ORDER).map(|chain| self.chain(chain)).transpose()
+    }
+
+    /// The same by any name that the exchange has had for it. A drop copy forgets an order that ends without an execution.
+    fn order(&mut self, key: Key) -> io::Result<Option<Order>> {
+        match self.index.open.get(&key) {
+            Some(order) => Ok(Some(order.clone())),
+            None => self.index.keys.get(&key).copied().map(|chain| self.chain(chain)).transpose(),
+        }
+    }
+
+    fn chain(&mut self, chain: u32) -> io::Result<Order> {
+        let (key, number) = self.index.chains[chain as usize];
+        match self.index.open.get(&key) {
+            Some(order) => Ok(order.clone()),
+            // A drop copy has no report of the cancel.
+            None => self.report(number.into()).map(|report| Order { leaves: 0, ..report.order }),
+        }
+    }
+
+    /// The last state that the day before had of an order that is carried over.
+    fn take_carried(&mut self, reference: OrderRef) -> Option<Order> {
+        let carried = self.carried.get_or_insert_with(|| {
+            let mut orders = BTreeMap::new();
+            if let Some(before) = &self.before {
+                spool::scan(&before.with_extension("lasting"), u64::MAX, |record| {
+                    let Some((old, order)) = decode::<(OrderRef, Order)>(record) else { return };
+                    orders.remove(&old);
+                    orders.extend((order.leaves > 0).then_some((order.reference, order)));
+                });
+            }
+            orders
+        });
+        carried.remove(&reference)
+    }
+
+    /// `old`: the order's reference before this report.
+    fn add(&mut self, mut report: Report, old: OrderRef) {
+        let is_fill = matches!(report.kind, Kind::Executed(_) | Kind::Busted(_));
+        let mut number = None;
+        if is_fill || !self.is_drop_copy {
+            if report.order.urn != Urn(0) {
+                report.order.chain.get_or_insert(self.index.chains.len() as u32);
+            }
+            self.reports.push(&encode(&report));
+            number = Some(self.reports.last() as u32);
+        }
+        if report.order.tif == b'1' {
+            self.lasting.push(&encode(&(old, &report.order)));
+        }
+        self.index.take(report, number, self.is_drop_copy);
+    }
+}

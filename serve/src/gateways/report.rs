@@ -1,0 +1,159 @@
+//! An order with all that has happened to it, and a report that needs no earlier one to be understood.
+//!
+//! OUCH says only what has changed. FIX and a drop copy repeat the whole order each time. Must not know either format.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use rialto::types::*;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+/// What no replace can change. Letters are those of OUCH; a 0 means that the order has no such condition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Terms {
+    /// Blank in a request: the session's default.
+    pub account: AccountName,
+    pub symbol: Symbol,
+    pub side: u8,
+    pub capacity: u8,
+    pub cross: u8,
+    pub is_fill_or_kill: bool,
+    pub is_hidden: bool,
+    pub is_post_only: bool,
+    pub self_match: u8,
+    pub peak: u32,
+    pub stop: u32,
+    pub expires: Nanos,
+    /// Days since 1970.
+    pub last_date: u32,
+}
+
+/// Why an order has no open shares, if they were not all executed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Ended {
+    Canceled,
+    Expired,
+    Rejected,
+}
+
+/// An order through all its replaces.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Order {
+    /// The venue's id; empty for an order that was rejected.
+    pub id: String,
+    /// The client's id of the last request that was accepted.
+    pub client_id: String,
+    /// What the exchange has in place of `client_id`.
+    pub alias: ClOrdId,
+    /// Its index among the orders that have a report in the spool.
+    pub chain: Option<u32>,
+    pub session: SessionSlot,
+    pub urn: Urn,
+    pub reference: OrderRef,
+    pub terms: Terms,
+    /// The client has named `terms.last_date` itself.
+    pub is_dated: bool,
+    pub tif: u8,
+    /// 1/10,000, or [`Price::MARKET`].
+    pub price: u32,
+    /// Shares, with the executed and the busted ones.
+    pub quantity: u32,
+    pub leaves: u32,
+    /// Shares executed and not busted, and what they cost in 1/10,000.
+    pub executed: u32,
+    pub notional: u64,
+    /// Shares of `quantity` that were executed on earlier days. The exchange does not count them.
+    pub earlier: u32,
+    pub ended: Option<Ended>,
+}
+
+/// One side of a match.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Fill {
+    pub number: MatchNumber,
+    /// Of the order at the time of the match.
+    pub urn: Urn,
+    pub quantity: Quantity,
+    pub price: Price,
+    /// OUCH's letter; 0 in a bust.
+    pub liquidity: u8,
+    /// What the account pays, in 1/10,000.
+    pub fee: i64,
+}
+
+/// What has happened. `previous` is the client's id before the request; a `reason` is one of OUCH.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Kind {
+    Accepted,
+    /// It continues from the day before.
+    Carried,
+    Rejected {
+        reason: u16,
+    },
+    Executed(Fill),
+    Busted(Fill),
+    /// `previous` is there if the client asked for this order's cancel.
+    Canceled {
+        previous: Option<String>,
+        reason: u8,
+    },
+    Replaced {
+        previous: String,
+        old_urn: Urn,
+    },
+    /// It lost some shares that its client did not cancel.
+    Reduced {
+        reason: u8,
+    },
+    Triggered,
+    /// The cancel or replace `request` changed nothing. Reason 0: the order had ended.
+    Refused {
+        request: String,
+        is_replace: bool,
+        reason: u16,
+    },
+    /// The report has no order, as with the next one.
+    MassCanceled {
+        request: String,
+        symbol: Symbol,
+        side: u8,
+        count: u32,
+    },
+    MassRefused {
+        request: String,
+        symbol: Symbol,
+        reason: u16,
+    },
+}
+
+/// An event, and its order after it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Report {
+    pub seq: Seq,
+    pub time: Nanos,
+    pub kind: Kind,
+    pub order: Order,
+}
+
+impl Report {
+    /// The client's id of the request that it answers.
+    pub fn request(&self) -> Option<&str> {
+        use Kind::*;
+        match &self.kind {
+            Accepted | Carried | Rejected { .. } | Replaced { .. } => Some(&self.order.client_id),
+            Canceled { previous, .. } => previous.as_ref().map(|_| &self.order.client_id[..]),
+            Refused { request, .. }
+            | MassCanceled { request, .. }
+            | MassRefused { request, .. } => Some(request),
+            Executed(_) | Busted(_) | Reduced { .. } | Triggered => None,
+        }
+    }
+}
+
+/// What stands for a client's id in OUCH: the id itself if it fits, else 84 bits of its SHA-256.
+pub fn alias(client_id: &str) -> ClOrdId {
+    ClOrdId::new(client_id).unwrap_or_else(|| {
+        let digest = URL_SAFE_NO_PAD.encode(Sha256::digest(client_id));
+        ClOrdId::new(&digest[..14]).expect("base64 is printable")
+    })
+}

@@ -1,0 +1,374 @@
+//! One login for one day: its reports, its client while it has one, and that client's session with the exchange.
+//!
+//! Decides when a client is let in, and what follows when it goes. Must not know what a message says.
+
+use super::connection::Connection;
+use super::orders::{Command, Files, Saved};
+use super::reports::Reports;
+use super::uplink::{Uplink, Window};
+use super::venue::Venue;
+use super::{Arrival, Blame, Connected, End, Hello, Io, Refusal, SECOND, Shared, fix, soup};
+use crate::config::Login;
+use crate::events::Entry;
+use mio::unix::SourceFd;
+use mio::{Interest, Registry, Token};
+use rialto::exchange::event::Event;
+use rialto::types::*;
+use rialto::wire::session::services_key;
+use rialto::wire::soup::Packet;
+use std::io;
+
+const MS: u64 = SECOND / 1_000;
+/// How long a new client waits for the one before it to go, and for all else.
+const OCCUPIED_NS: u64 = SECOND;
+const LOGIN_NS: u64 = 5 * SECOND;
+/// How long it is tried to log off. It is longer than a failover takes.
+const LEAVING_NS: u64 = 10 * SECOND;
+
+/// What the thread gives a seat for a turn.
+pub struct Context<'a> {
+    pub now: Nanos,
+    /// The time of day.
+    pub wall: Nanos,
+    pub venue: &'a Venue,
+    pub shared: &'a Shared,
+    pub registry: &'a Registry,
+    /// The log was read to its end since the day was opened.
+    pub is_caught_up: bool,
+    /// Why no client may stay.
+    pub dismissal: Option<&'a str>,
+    /// Takes the connections that are done with.
+    pub closing: &'a mut Vec<Connection>,
+}
+
+enum Session {
+    Soup(soup::Session),
+    Fix(Box<fix::Session>),
+}
+
+struct Client {
+    pass: Connected,
+    connection: Connection,
+    session: Session,
+}
+
+/// The uplink of a client that has gone.
+struct Leaving {
+    since: Nanos,
+    /// Its orders are still to be canceled.
+    cancels: bool,
+}
+
+/// See the module's head.
+pub struct Seat {
+    pub login: Login,
+    pub reports: Reports,
+    numbers: fix::Numbers,
+    /// Its sockets have this token and the next.
+    token: usize,
+    client: Option<Client>,
+    /// The next client, and since when it waits.
+    next: Option<(Arrival, Nanos)>,
+    uplink: Option<Uplink>,
+    leaving: Option<Leaving>,
+    /// When it needs a turn, and its uplink a poll.
+    due: Nanos,
+    uplink_due: Nanos,
+}
+
+impl Seat {
+    /// The seat of this index, as it was when `saved` was taken; `None` if the files lack something of that.
+    pub fn open(index: usize, login: Login, files: Files, saved: Saved) -> Option<Seat> {
+        Some(Seat {
+            numbers: fix::Numbers::open(files.today.with_extension("numbers")),
+            reports: Reports::open(&login, files, saved)?,
+            login,
+            token: 2 * index,
+            client: None,
+            next: None,
+            uplink: None,
+            leaving: None,
+            due: Nanos(0),
+            uplink_due: Nanos(0),
+        })
+    }
+
+    /// True while it has a socket.
+    pub fn is_used(&self) -> bool {
+        self.client.is_some() || self.next.is_some() || self.uplink.is_some()
+    }
+
+    /// True when its client has got all reports, or there is none.
+    pub fn is_delivered(&self) -> bool {
+        self.client.as_ref().is_none_or(|client| match client.session {
+            // It leaves by itself, after End of Session.
+            Session::Soup(_) => false,
+            Session::Fix(_) => self.numbers.reported() >= self.reports.last(),
+        })
+    }
+
+    /// The kernel has news of its socket with this token.
+    pub fn wake(&mut self, token: usize, has_hung_up: bool) {
+        match &mut self.client {
+            _ if token != self.token => self.uplink_due = Nanos(0),
+            Some(client) => client.connection.wake(has_hung_up),
+            None => {}
+        }
+        self.due = Nanos(0);
+    }
+
+    /// Takes the next event of one of its sessions. After an error a report is missing.
+    pub fn take(
+        &mut self,
+        entry: &Entry,
+        event: &Event,
+        command: &Command,
+        venue: &Venue,
+    ) -> io::Result<()> {
+        self.uplink.iter_mut().for_each(|uplink| uplink.take(event));
+        self.due = Nanos(0);
+        self.reports.take(entry, event, command, venue)
+    }
+
+    /// Takes a client whose password is right. Gives it back if another one waits already.
+    pub fn arrive(&mut self, arrival: Arrival, now: Nanos) -> Option<Arrival> {
+        if self.next.is_some() {
+            return Some(arrival);
+        }
+        (self.next, self.due) = (Some((arrival, now)), now);
+        None
+    }
+
+    /// Does a bounded amount of work with its clients, if any is due. True if there is more at once.
+    pub fn turn(&mut self, c: &mut Context<'_>) -> bool {
+        if c.now < self.due && c.dismissal.is_none() || !self.is_used() {
+            return false;
+        }
+        let served = self.serve(c);
+        let has_more = served.unwrap_or_else(|end| self.dismiss(end, c));
+        self.leave(c);
+        let has_more = self.admit(c) || has_more;
+        let is_waiting = self.next.is_some()
+            || self.uplink.as_ref().is_some_and(Uplink::is_busy)
+            || self.client.as_ref().is_some_and(|client| !client.connection.input.is_empty());
+        self.due = c.now.plus(if has_more {
+            0
+        } else if is_waiting {
+            2 * MS
+        } else {
+            20 * MS
+        });
+        has_more
+    }
+
+    /// Polls the uplink, if that is due. No client waits for this, so it comes after the turns of all seats.
+    pub fn poll(&mut self, now: Nanos) -> bool {
+        let Some(uplink) = self.uplink.as_mut().filter(|_| now >= self.uplink_due) else {
+            return false;
+        };
+        let has_more = uplink.poll();
+        self.uplink_due = now.plus(if has_more {
+            0
+        } else if uplink.is_busy() {
+            2 * MS
+        } else {
+            50 * MS
+        });
+        has_more
+    }
+
+    fn serve(&mut self, c: &mut Context<'_>) -> Result<bool, End> {
+        let Some(Client { pass, connection, session }) = &mut self.client else { return Ok(false) };
+        if c.venue.is_over {
+            self.uplink = None;
+        }
+        if let Some(why) = c.dismissal {
+            return Err(End::gateway(why));
+        } else if pass.0.is_withdrawn() {
+            return Err(End::client("the login was changed or removed"));
+        } else if connection.is_stalled(c.now) {
+            return Err(End::client("the client has read nothing for 30 s"));
+        } else if let Some(end) = self.uplink.as_ref().and_then(|uplink| uplink.end.clone()) {
+            return Err(end);
+        }
+        connection.receive();
+        let mut none = Window::default();
+        let window = self.uplink.as_mut().map_or(&mut none, |uplink| &mut uplink.window);
+        let mut io = Io::new(connection, window, c);
+        let has_more = match (session, &mut self.reports) {
+            (Session::Soup(session), reports) => session.turn(reports, &mut io),
+            (Session::Fix(session), Reports::Orders(orders)) => {
+                session.turn(&mut self.numbers, orders, &mut io)
+            }
+            (Session::Fix(_), Reports::Ouch(_)) => unreachable!("a FIX login has orders"),
+        };
+        let left = io.input.len();
+        connection.input.drain(..connection.input.len() - left);
+        if let Some(uplink) = self.uplink.as_mut().filter(|uplink| !uplink.window.queued.is_empty())
+        {
+            uplink.send();
+            self.uplink_due = self.uplink_due.min(c.now.plus(2 * MS));
+        }
+        let was_full = connection.output.len() >= Io::OUTPUT_BYTES;
+        connection.send(c.now);
+        Ok(has_more? || connection.may_receive() || was_full && connection.output.is_empty())
+    }
+
+    /// Always false: nothing more is to be done at once.
+    fn dismiss(&mut self, end: End, c: &mut Context<'_>) -> bool {
+        let Some(Client { pass, mut connection, session }) = self.client.take() else {
+            return false;
+        };
+        tracing::info!("{} from {}: disconnected: {}", self.login.name(), connection.peer, end.why);
+        match session {
+            _ if end.is_silent => {}
+            Session::Soup(_) => {
+                soup::write(Packet::Debug(end.why.as_bytes()), &mut connection.output)
+            }
+            Session::Fix(mut session) => {
+                session.log_out(&end.why, &mut self.numbers, c.wall, &mut connection.output);
+            }
+        }
+        let cancels = pass.0.login.cancel_on_disconnect && end.blame == Blame::Client;
+        self.leaving = self.uplink.is_some().then_some(Leaving { since: c.now, cancels });
+        c.closing.push(connection);
+        false
+    }
+
+    /// Ends the uplink of a client that has gone, after its last messages.
+    fn leave(&mut self, c: &Context<'_>) {
+        let (Some(leaving), Some(uplink)) = (&mut self.leaving, &mut self.uplink) else { return };
+        let is_late = c.now.since(leaving.since) > LEAVING_NS;
+        let mut is_done = c.venue.is_over || is_late;
+        if !leaving.cancels {
+            is_done |= uplink.log_off();
+        } else if !is_done && (uplink.window.is_idle() || uplink.end.is_some()) {
+            leaving.cancels = false;
+            is_done = self.log_in(true, c).is_err();
+        } else {
+            uplink.send();
+        }
+        if is_done {
+            let Some(uplink) = self.uplink.take() else { return };
+            let has_failed = self.leaving.take().is_some_and(|leaving| leaving.cancels);
+            if !c.venue.is_over && (has_failed || uplink.has_missed_cancel()) {
+                tracing::warn!(
+                    "{}: cancel on disconnect did not reach the exchange",
+                    self.login.name()
+                );
+            }
+        }
+    }
+
+    fn log_in(&mut self, cancels: bool, c: &Context<'_>) -> anyhow::Result<()> {
+        let user = self.login.user;
+        let key = c.shared.services_key.map(|key| services_key(&key, &user));
+        let key = key.ok_or_else(|| anyhow::anyhow!("gateway.services_key needs a restart"))?;
+        let name = c.venue.genesis.downstream_name_of(user);
+        let uplink = Uplink::new((user, name), key, &c.shared.gateways, cancels)?;
+        if let Some(fd) = uplink.fd() {
+            c.registry.register(&mut SourceFd(&fd), Token(self.token + 1), Interest::READABLE)?;
+        }
+        (self.uplink, self.uplink_due) = (Some(uplink), Nanos(0));
+        Ok(())
+    }
+
+    /// Lets the next client in, refuses it, or lets it wait. True if it is in.
+    fn admit(&mut self, c: &mut Context<'_>) -> bool {
+        let Some((arrival, since)) = self.next.take() else { return false };
+        match self.may_begin(&arrival, c.now.since(since), c) {
+            Ok(false) => self.next = Some((arrival, since)),
+            Ok(true) => return self.begin(arrival, c),
+            Err(refusal) => {
+                if self.client.is_none() && self.uplink.is_some() && self.leaving.is_none() {
+                    self.leaving = Some(Leaving { since: c.now, cancels: false });
+                }
+                c.closing.push(arrival.refuse(&refusal, c.shared));
+            }
+        }
+        false
+    }
+
+    /// False: not yet.
+    fn may_begin(
+        &mut self,
+        arrival: &Arrival,
+        waited: u64,
+        c: &Context<'_>,
+    ) -> Result<bool, Refusal> {
+        let wait =
+            |limit, why| if waited < limit { Ok(false) } else { Err(Refusal::unavailable(why)) };
+        let (user, firm, roster) = (self.login.user, self.login.firm, &c.venue.roster);
+        let name = c.venue.genesis.downstream_name_of(user);
+        if let Some(why) = c.dismissal {
+            return Err(Refusal::unavailable(why));
+        } else if self.client.is_some() {
+            return wait(OCCUPIED_NS, "the user is connected already");
+        } else if !c.is_caught_up {
+            return wait(LOGIN_NS, "the gateway is still reading the day's log");
+        } else if self.leaving.is_some() {
+            return wait(LOGIN_NS, "the exchange does not answer");
+        } else if let Hello::Soup(login) = &arrival.hello
+            && !login.session.is_blank()
+            && login.session != name
+        {
+            return Err(Refusal::unavailable(format!("today's session is {name}")));
+        } else if self.login.is_drop_copy {
+            let unknown = || Refusal::unauthorised(format!("the exchange has no firm {firm}"));
+            return roster.firm(firm).map(|_| true).ok_or_else(unknown);
+        }
+        let Some(slot) = roster.session(user) else {
+            return Err(Refusal::unauthorised(format!("the exchange has no session {user} today")));
+        };
+        if c.venue.is_over {
+            return Ok(true);
+        } else if roster.firms[usize::from(roster.sessions[usize::from(slot.0)].spec.firm)]
+            .blocked()
+        {
+            return Err(Refusal::unauthorised("the firm is blocked"));
+        } else if c.venue.genesis.core_version < 3 {
+            return Err(Refusal::unavailable("the day began before release 0.3"));
+        }
+        match &self.uplink {
+            None => self.log_in(false, c).map(|()| false).map_err(Refusal::unavailable),
+            Some(Uplink { end: Some(end), .. }) => Err(Refusal::unavailable(&end.why)),
+            Some(uplink) if uplink.is_ready() => Ok(true),
+            Some(_) => wait(LOGIN_NS, "the exchange does not answer"),
+        }
+    }
+
+    fn begin(
+        &mut self,
+        Arrival { pass, hello, mut connection }: Arrival,
+        c: &mut Context<'_>,
+    ) -> bool {
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        if let Err(error) =
+            c.registry.register(&mut SourceFd(&connection.fd()), Token(self.token), interest)
+        {
+            self.leaving =
+                self.uplink.is_some().then_some(Leaving { since: c.now, cancels: false });
+            c.closing.push(
+                Arrival { pass, hello, connection }.refuse(&Refusal::unavailable(error), c.shared),
+            );
+            return false;
+        }
+        tracing::info!("{} from {}: logged in", self.login.name(), connection.peer);
+        let session = match hello {
+            Hello::Soup(login) => {
+                let name = c.venue.genesis.downstream_name_of(self.login.user);
+                let mut none = Window::default();
+                let mut io = Io::new(&mut connection, &mut none, c);
+                Session::Soup(soup::Session::begin(
+                    name,
+                    login.sequence,
+                    self.reports.last(),
+                    &mut io,
+                ))
+            }
+            Hello::Fix(logon) => Session::Fix(fix::Session::new(logon, &pass.login, c.now).into()),
+        };
+        self.client = Some(Client { pass: Connected::new(pass), connection, session });
+        true
+    }
+}

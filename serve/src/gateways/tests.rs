@@ -1,0 +1,111 @@
+//! Orders against a real exchange's events, and both protocols against mutants. Sockets and crashes are for the suites
+//! `gateways` and `fix`.
+
+#[allow(dead_code)]
+#[path = "../../../tests/it/mutate/bytes.rs"]
+mod bytes;
+mod mutants;
+
+use super::orders::{Command, Files, Orders, Saved};
+use super::report::{Kind, Report};
+use super::venue::{Changes, Venue};
+use crate::events::Entry;
+use crate::records::tests::Day;
+use crate::saved::{decode, encode};
+use rialto::exchange::event::{ClientId, EventBody};
+use rialto::types::*;
+use std::path::Path;
+
+const SESSION: SessionSlot = SessionSlot(0);
+
+/// A day of random orders, replaces and cancels, at whose end the first session has open orders.
+fn random_day(seed: u64, steps: usize) -> (Day, Venue) {
+    let mut day = Day::new(seed);
+    (0..steps).for_each(|_| day.step());
+    while day.exchange.open_views().iter().filter(|view| view.session == SESSION).count() < 3 {
+        day.step();
+    }
+    let genesis = day.exchange.stored_genesis().genesis().clone();
+    let mut venue = Venue::new("2026-03-06", genesis, Changes::default()).unwrap();
+    day.log.iter().for_each(|(_, time, event)| venue.take(*time, &event.body));
+    (day, venue)
+}
+
+fn open(dir: &Path, is_drop_copy: bool, saved: Saved) -> Option<Orders> {
+    Orders::open(Files { today: dir.join("login"), before: None }, is_drop_copy, saved)
+}
+
+/// Gives `orders` these events of the first session. Its order with URN 7 gets the id `o7`.
+fn follow(orders: &mut Orders, day: &Day, venue: &Venue, events: std::ops::Range<usize>) {
+    for &(seq, time, event) in day.log[events].iter().filter(|(.., e)| e.head.session == SESSION) {
+        let named = |urn: Urn| ClientId {
+            urn,
+            session: SESSION,
+            letter: b'O',
+            text: LongText::new(&format!("o{}", urn.0)).unwrap(),
+            ..ClientId::get(&[0; ClientId::SIZE]).unwrap()
+        };
+        let request = match event.body {
+            EventBody::Accepted(m) => Some(named(m.urn)),
+            _ => None,
+        };
+        let entry = Entry { seq, time, event: Some(event) };
+        orders.take(&entry, &event, &Command { request, conditioned: None }, venue).unwrap();
+    }
+}
+
+fn all(orders: &mut Orders) -> Vec<Report> {
+    (1..=orders.last()).map(|number| orders.report(number).unwrap()).collect()
+}
+
+#[test]
+fn orders_have_the_shares_that_the_exchange_has() {
+    let ((day, venue), dir) = (random_day(1, 4_000), tempfile::tempdir().unwrap());
+    let mut orders = open(dir.path(), false, Saved::default()).unwrap();
+    follow(&mut orders, &day, &venue, 0..day.log.len());
+    let reports = all(&mut orders);
+    let mut found: Vec<_> = reports
+        .iter()
+        .filter(|report| report.kind == Kind::Accepted)
+        .map(|report| orders.find(&report.order.client_id).unwrap().unwrap())
+        .collect();
+    let executed = day.log.iter().filter_map(|(.., event)| match event.body {
+        EventBody::Executed(m) if event.head.session == SESSION => {
+            Some(m.price.times(m.quantity).0)
+        }
+        _ => None,
+    });
+    assert_eq!(found.iter().map(|order| order.notional).sum::<u64>(), executed.sum::<u64>());
+    found.retain(|order| order.leaves > 0);
+    found.sort_by_key(|order| order.reference);
+    assert!(found.iter().all(|order| order.quantity == order.leaves + order.executed));
+    let open = day.exchange.open_views().into_iter().filter(|view| view.session == SESSION);
+    let open: Vec<_> = open.map(|view| (view.order_ref, view.open.0)).collect();
+    assert!(reports.iter().any(|report| matches!(report.kind, Kind::Replaced { .. })));
+    assert_eq!(found.iter().map(|order| (order.reference, order.leaves)).collect::<Vec<_>>(), open);
+}
+
+#[test]
+fn a_restart_changes_no_report() {
+    let (day, venue) = random_day(2, 3_000);
+    for is_drop_copy in [false, true] {
+        let [straight, restarted] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let mut whole = open(straight.path(), is_drop_copy, Saved::default()).unwrap();
+        follow(&mut whole, &day, &venue, 0..day.log.len());
+        let mut orders = open(restarted.path(), is_drop_copy, Saved::default()).unwrap();
+        for start in (0..day.log.len()).step_by(500) {
+            let events = start..day.log.len().min(start + 500);
+            orders.flush().unwrap();
+            let saved = encode(&orders.saved());
+            // A killed process has written more than its saved state says.
+            follow(&mut orders, &day, &venue, events.clone());
+            orders.flush().unwrap();
+            orders = open(restarted.path(), is_drop_copy, decode(&saved).unwrap()).unwrap();
+            follow(&mut orders, &day, &venue, events);
+        }
+        assert!(whole.last() > 20, "{}", whole.last());
+        assert_eq!(all(&mut orders), all(&mut whole));
+        let empty = tempfile::tempdir().unwrap();
+        assert!(open(empty.path(), is_drop_copy, orders.saved()).is_none(), "its files are lost");
+    }
+}

@@ -1,0 +1,202 @@
+//! A client's session with the exchange, for the time of one connection.
+//!
+//! It only sends. What became of a message is read in the event log, so a report that comes over UDP does no more than wake
+//! the thread. The exchange is never asked to cancel on disconnect while the client is there, because that would act when
+//! the gateway is killed. When the client goes, the uplink logs in again, asks for it, and logs off.
+
+use super::{End, SECOND};
+use rialto::broker::{self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State};
+use rialto::clock::{Clock, SystemClock};
+use rialto::exchange::event::{EndedBy, Event, EventBody};
+use rialto::net::UdpPort;
+use rialto::types::*;
+use rialto::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
+use rialto::wire::session::RefusedCode;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::fd::RawFd;
+
+/// How long the log may lack the answer to a datagram.
+const ANSWER_NS: u64 = 10 * SECOND;
+
+/// The messages of a client on their way to the exchange.
+///
+/// One datagram is under way at a time. So a lost one is sent again before any later message, and the exchange never sees a
+/// gap, which TCP clients could not be told of.
+#[derive(Default)]
+pub struct Window {
+    /// The next datagram.
+    pub queued: Vec<Vec<u8>>,
+    /// Client sequence of the last message that was sent, and of the last that the log has.
+    sent: u64,
+    pub applied: u64,
+    /// For a client that does not choose its own; 0 = they are used up.
+    pub next_urn: u32,
+}
+
+impl Window {
+    /// True if one more message may be pushed now.
+    pub fn has_room(&self) -> bool {
+        let used: usize = self.queued.iter().map(|message| LENGTH_BYTES + message.len()).sum();
+        let needed = HEADER_BYTES + used + LENGTH_BYTES + FORWARD_BYTES_MAX;
+        self.applied >= self.sent && needed <= PAYLOAD_BYTES_MAX
+    }
+
+    /// Takes an OUCH message of at most [`FORWARD_BYTES_MAX`]. It is answered when `applied` reaches the result.
+    pub fn push(&mut self, message: &[u8]) -> u64 {
+        self.queued.push(message.into());
+        self.sent + self.queued.len() as u64
+    }
+
+    /// True when the log has the answers to all messages.
+    pub fn is_idle(&self) -> bool {
+        self.queued.is_empty() && self.applied >= self.sent
+    }
+}
+
+/// See the module's head.
+pub struct Uplink {
+    broker: Broker<UdpPort>,
+    /// Its own: a login needs the time of day as it is set now.
+    clock: SystemClock,
+    /// Of our login, as the exchange has answered it, and of the last login in the log.
+    generation: Option<u32>,
+    logged: u32,
+    sent_at: Nanos,
+    cancels: bool,
+    /// The day that the log is in.
+    name: SessionName,
+    pub window: Window,
+    /// Why it can send no more.
+    pub end: Option<End>,
+}
+
+impl Uplink {
+    /// Begins to log in as `user`. With `cancels`, the session's orders are canceled when it ends. An error if there is no
+    /// socket for it.
+    pub fn new(
+        (user, name): (User, SessionName),
+        key: [u8; 32],
+        gateways: &[SocketAddrV4],
+        cancels: bool,
+    ) -> anyhow::Result<Uplink> {
+        let config = BrokerConfig {
+            cancel_on_disconnect: cancels,
+            keep_unsettled: false,
+            start_at: StartAt::Live,
+            ..BrokerConfig::new(user, key, gateways.into())
+        };
+        let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
+        Ok(Uplink {
+            broker: Broker::new(config, port)?,
+            clock: SystemClock::new(),
+            generation: None,
+            logged: 0,
+            sent_at: Nanos(0),
+            cancels,
+            name,
+            window: Window::default(),
+            end: None,
+        })
+    }
+
+    /// The socket to wait on.
+    pub fn fd(&self) -> Option<RawFd> {
+        self.broker.poll_fd()
+    }
+
+    /// True once the log has our login. It then has all that will ever become of earlier messages of this session.
+    pub fn is_ready(&self) -> bool {
+        self.generation == Some(self.logged) && self.end.is_none()
+    }
+
+    /// True if it was to cancel the session's orders, and has not logged in. After a login the exchange does that in any case.
+    pub fn has_missed_cancel(&self) -> bool {
+        self.cancels && self.generation.is_none()
+    }
+
+    /// True while it should be polled every few ms.
+    pub fn is_busy(&self) -> bool {
+        self.broker.state() != State::Bound || self.broker.unsettled() > 0
+    }
+
+    /// Takes the next event of its session.
+    pub fn take(&mut self, event: &Event) {
+        self.window.applied = self.window.applied.max(event.head.applied);
+        let end = match event.body {
+            EventBody::LoggedIn(m) => {
+                self.logged = m.generation;
+                let is_later = self.generation.is_some_and(|own| own < m.generation);
+                is_later.then(|| End::gateway("the session has logged in on another host"))
+            }
+            EventBody::SessionEnded(m) if Some(m.generation) == self.generation => {
+                Some(match m.by {
+                    by if by == EndedBy::Operator as u8 => {
+                        End::client("an operator has ended the session")
+                    }
+                    by if by == EndedBy::Block as u8 => End::gateway("the firm is blocked"),
+                    _ => End::gateway("the exchange has ended the session"),
+                })
+            }
+            _ => None,
+        };
+        // The log knows the cause better than the socket.
+        self.end = end.or(self.end.take());
+    }
+
+    /// Sends the queued messages, in one datagram.
+    pub fn send(&mut self) {
+        let Window { queued, sent, .. } = &mut self.window;
+        if queued.is_empty() || !self.broker.is_bound() || self.broker.free() < queued.len() {
+            return;
+        }
+        for message in queued.drain(..) {
+            *sent = self.broker.forward(&message).expect("it is bound, and has room").sequence;
+        }
+        self.sent_at = self.clock.now();
+        self.broker.flush(self.sent_at);
+    }
+
+    /// Receives, and sends what is due. True if more may wait in the socket.
+    pub fn poll(&mut self) -> bool {
+        let now = self.clock.now();
+        let mut why = None;
+        self.broker.poll(now, |event| match event {
+            BrokerEvent::LoggedIn(login)
+                if login.name == self.name && self.generation.is_none() =>
+            {
+                self.generation = Some(login.generation);
+                (self.window.sent, self.window.next_urn) = (login.applied, login.next_urn);
+            }
+            BrokerEvent::LoggedIn(_) => {
+                why = Some("the exchange is in another day than this host".into())
+            }
+            BrokerEvent::Refused { why: code, .. } if code != RefusedCode::NotLeader => {
+                why = Some(format!(
+                    "the exchange refuses the gateway: {}",
+                    broker::refusal_text(code)
+                ));
+            }
+            BrokerEvent::Disconnected(_) | BrokerEvent::LoggedOff => {
+                why = Some("the gateway has lost its session with the exchange".into());
+            }
+            _ => {}
+        });
+        if self.window.applied < self.window.sent
+            && self.sent_at.0 > 0
+            && now.since(self.sent_at) > ANSWER_NS
+        {
+            why = Some("the exchange does not answer".into());
+        }
+        self.end = self.end.take().or(why.map(End::gateway));
+        !self.broker.port().is_drained()
+    }
+
+    /// Logs off, once it is logged in and all is sent. True when nothing is left to do.
+    pub fn log_off(&mut self) -> bool {
+        self.send();
+        if self.generation.is_some() && self.window.queued.is_empty() {
+            self.broker.logoff();
+        }
+        self.end.is_some() || self.broker.state() == State::Stopped
+    }
+}

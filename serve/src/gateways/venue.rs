@@ -1,0 +1,84 @@
+//! What all logins share of a day: its names, and the state of the market and of each symbol. Made from events alone.
+
+use rialto::exchange::act::Packed;
+use rialto::exchange::event::EventBody;
+use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
+use rialto::types::*;
+use serde::{Deserialize, Serialize};
+
+/// The part of a [`Venue`] that Genesis does not say.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Changes {
+    /// The deeds that took effect, packed.
+    deeds: Vec<u8>,
+    /// By locate - 1: the letter and the reason of the feed's last trading action.
+    pub states: Vec<(u8, Alpha<4>)>,
+    /// The code of the feed's last system event.
+    pub phase: u8,
+    /// The time of the day's first event.
+    pub began: Nanos,
+    /// Counts the changes of `states` and `phase`.
+    pub count: u64,
+}
+
+/// See the module's head.
+pub struct Venue {
+    /// The day's name without hyphens. Ids begin with it.
+    pub day: String,
+    /// How the day began.
+    pub genesis: Genesis,
+    /// Symbols, firms, accounts and sessions.
+    pub roster: Roster,
+    /// What a saved state keeps.
+    pub changes: Changes,
+    /// No further report will come.
+    pub is_over: bool,
+}
+
+impl Venue {
+    /// The day of this name after `changes`; `None` if these are damaged.
+    pub fn new(day: &str, genesis: Genesis, changes: Changes) -> Option<Venue> {
+        let mut roster = Roster::of(&genesis);
+        for deed in changes.deeds.as_chunks().0 {
+            roster.apply(&Packed(*deed).deed()?);
+        }
+        let is_over = changes.phase == b'C';
+        Some(Venue { day: day.replace('-', ""), genesis, roster, changes, is_over })
+    }
+
+    /// Takes the next event, of any kind.
+    pub fn take(&mut self, time: Nanos, event: &EventBody) {
+        let changes = &mut self.changes;
+        match event {
+            EventBody::Enacted(m) => {
+                let Some(deed) = m.deed.deed() else { return };
+                self.roster.apply(&deed);
+                changes.deeds.extend(m.deed.0);
+            }
+            EventBody::System(m) => {
+                if m.code == b'O' {
+                    changes.began = time;
+                }
+                (changes.phase, self.is_over) = (m.code, m.code == b'C');
+                changes.count += 1;
+            }
+            EventBody::TradingAction(m) => {
+                changes.states.resize(self.roster.symbols.len(), (b'T', Alpha::BLANK));
+                changes.states[usize::from(m.locate.0) - 1] = (m.state, m.reason);
+                changes.count += 1;
+            }
+            _ => {}
+        }
+    }
+
+    /// The user of a session that exists.
+    pub fn user(&self, session: SessionSlot) -> User {
+        self.roster.sessions[usize::from(session.0)].spec.user
+    }
+
+    /// A time as OUCH writes it: ns since the day's midnight.
+    pub fn timestamp(&self, time: Nanos) -> u64 {
+        time.since(self.genesis.midnight)
+    }
+}

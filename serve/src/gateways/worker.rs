@@ -1,0 +1,343 @@
+//! A thread that follows the event log for some logins, and serves their clients in turns.
+//!
+//! Everything that touches one login is on this thread, so nothing is locked. It sleeps in the kernel until a client writes or
+//! the exchange sends a report, and never waits for one peer.
+
+use super::connection::Connection;
+use super::orders::{Command, Files, Saved};
+use super::reports::Reports;
+use super::seat::{Context, Seat};
+use super::venue::{Changes, Venue};
+use super::{Arrival, Refusal, SECOND, Shared};
+use crate::config::Login;
+use crate::database::private_directory;
+use crate::driver::{Driver, Leave, Service};
+use crate::events::Entry;
+use crate::saved::{decode, encode};
+use mio::{Events, Poll, Token, Waker};
+use rialto::clock::{Clock, SystemClock};
+use rialto::exchange::event::EventBody;
+use rialto::exchange::genesis::Genesis;
+use rialto::store::Bookmark;
+use rialto::types::*;
+use std::collections::BTreeMap;
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, mpsc};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+/// How long clients may still fetch a day's last reports when the next day has begun.
+const LAST_REPORTS_NS: u64 = 5 * SECOND;
+/// The token of a [`Handle`].
+const ARRIVALS: Token = Token(usize::MAX);
+
+/// Gives clients to a thread.
+#[derive(Clone)]
+pub struct Handle {
+    arrivals: mpsc::Sender<Arrival>,
+    waker: Arc<Waker>,
+}
+
+impl Handle {
+    /// A thread that has ended closes the connection.
+    pub fn send(&self, arrival: Arrival) {
+        if self.arrivals.send(arrival).is_ok() {
+            // The thread also looks every 50 ms.
+            let _ = self.waker.wake();
+        }
+    }
+}
+
+/// Starts the thread `name` for `logins`. With `saves`, it keeps a state of that name for the next start. It ends soon after
+/// [`Shared::stop`] is set.
+pub fn start(
+    name: &'static str,
+    saves: bool,
+    logins: Vec<Login>,
+    shared: Arc<Shared>,
+) -> io::Result<(Handle, JoinHandle<()>)> {
+    let mut poll = Poll::new()?;
+    let (sender, arrivals) = mpsc::channel();
+    let handle = Handle { arrivals: sender, waker: Waker::new(poll.registry(), ARRIVALS)?.into() };
+    let thread = std::thread::Builder::new().name(name.into()).spawn(move || {
+        let mut trusts_state = saves;
+        let mut run = || {
+            let worker = Worker::new(logins.clone(), saves, shared.clone());
+            let mut driver = Driver::new(name, worker, &shared.exchange_data, &shared.own_data);
+            if std::mem::take(&mut trusts_state) {
+                driver.resume();
+            }
+            serve(&mut driver, &mut poll, &arrivals)
+        };
+        loop {
+            match catch_unwind(AssertUnwindSafe(&mut run)) {
+                Ok(Ok(())) => break,
+                Ok(Err(error)) => tracing::error!("{name}: {error}; reading the day again"),
+                Err(_) => tracing::error!("{name}: stopped (error above); reading the day again"),
+            }
+            std::thread::sleep(Duration::from_secs(1));
+        }
+    })?;
+    Ok((handle, thread))
+}
+
+/// Until the services stop. After an error all connections are closed, and the reports are made again.
+fn serve(
+    driver: &mut Driver<Worker>,
+    poll: &mut Poll,
+    arrivals: &mpsc::Receiver<Arrival>,
+) -> io::Result<()> {
+    let (clock, mut events) = (SystemClock::new(), Events::with_capacity(1_024));
+    let shared = driver.service.shared.clone();
+    while !shared.stop.load(Ordering::Acquire) {
+        let has_events = driver.poll(clock.now());
+        let (worker, now) = (&mut driver.service, clock.now());
+        worker.fault.take().map_or(Ok(()), Err)?;
+        arrivals.try_iter().for_each(|arrival| worker.arrive(arrival, now));
+        let standby =
+            shared.node.turn().is_none().then_some("this host does not lead: use another one");
+        let has_more = worker.turn(&clock, poll, standby) || has_events;
+        let pause = if has_more { Duration::ZERO } else { worker.pause() };
+        match poll.poll(&mut events, Some(pause)) {
+            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
+            _ => {}
+        }
+        let seats = worker.day.as_mut().map_or(&mut [][..], |day| &mut day.seats);
+        for event in &events {
+            if let Some(seat) = seats.get_mut(event.token().0 / 2) {
+                seat.wake(event.token().0, event.is_read_closed() || event.is_error());
+            }
+        }
+    }
+    driver.service.turn(&clock, poll, Some("the gateway stops"));
+    driver.save_last();
+    Ok(())
+}
+
+struct Day {
+    venue: Venue,
+    seats: Vec<Seat>,
+    /// By session: the seats that get its events.
+    routes: Vec<Vec<usize>>,
+}
+
+impl Day {
+    /// Sessions are only ever added.
+    fn route_new_sessions(&mut self) {
+        let roster = &self.venue.roster;
+        for session in &roster.sessions[self.routes.len()..] {
+            let firm = roster.firms[usize::from(session.spec.firm)].name;
+            let gets = |index: &usize| match &self.seats[*index].login {
+                login if login.is_drop_copy => login.firm == firm,
+                login => login.user == session.spec.user,
+            };
+            self.routes.push((0..self.seats.len()).filter(gets).collect());
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.seats.iter_mut().map(|seat| seat.reports.flush()).fold(Ok(()), Result::and)
+    }
+}
+
+/// The saved state: that of the venue, and of each login by its name.
+type State<C> = (C, BTreeMap<String, Saved>);
+
+struct Worker {
+    logins: Vec<Login>,
+    saves: bool,
+    shared: Arc<Shared>,
+    day: Option<Day>,
+    /// The day before while its clients get their last reports, and since when.
+    past: Option<(Day, Option<Nanos>)>,
+    closing: Vec<Connection>,
+    closed_at: Nanos,
+    flushed_at: Nanos,
+    cannot_write: bool,
+    is_caught_up: bool,
+    /// A report is missing.
+    fault: Option<io::Error>,
+}
+
+impl Worker {
+    fn new(logins: Vec<Login>, saves: bool, shared: Arc<Shared>) -> Worker {
+        Worker {
+            logins,
+            saves,
+            shared,
+            day: None,
+            past: None,
+            closing: Vec::new(),
+            closed_at: Nanos(0),
+            flushed_at: Nanos(0),
+            cannot_write: false,
+            is_caught_up: false,
+            fault: None,
+        }
+    }
+
+    fn arrive(&mut self, arrival: Arrival, now: Nanos) {
+        let name = arrival.pass.login.name();
+        let mut seats = self.day.iter_mut().flat_map(|day| &mut day.seats);
+        let (refused, why) = match seats.find(|seat| seat.login.name() == name) {
+            Some(seat) => (seat.arrive(arrival, now), "the user is logging in already"),
+            None => (Some(arrival), "the exchange has no day yet"),
+        };
+        let refuse = |arrival: Arrival| arrival.refuse(&Refusal::unavailable(why), &self.shared);
+        self.closing.extend(refused.map(refuse));
+    }
+
+    /// Gives each seat a turn. With a `dismissal`, all clients have to go. True if there is more to do at once.
+    fn turn(&mut self, clock: &SystemClock, poll: &Poll, dismissal: Option<&str>) -> bool {
+        let (now, wall, mut has_more) = (clock.now(), clock.wall(), false);
+        let past = self.past.as_mut().map(|(day, since)| (day, Some(*since.get_or_insert(now))));
+        for (day, since) in self.day.iter_mut().map(|day| (day, None)).chain(past) {
+            let mut context = Context {
+                now,
+                wall,
+                venue: &day.venue,
+                shared: &self.shared,
+                registry: poll.registry(),
+                is_caught_up: self.is_caught_up,
+                dismissal,
+                closing: &mut self.closing,
+            };
+            for seat in &mut day.seats {
+                let is_done = |since| seat.is_delivered() || now.since(since) > LAST_REPORTS_NS;
+                let next_day = "the next trading day has begun, and numbers begin at 1";
+                context.dismissal = dismissal.or(since.is_some_and(is_done).then_some(next_day));
+                has_more |= seat.turn(&mut context);
+            }
+            day.seats.iter_mut().for_each(|seat| has_more |= seat.poll(now));
+        }
+        self.past.take_if(|(day, _)| !day.seats.iter().any(Seat::is_used));
+        if now.since(self.closed_at) >= SECOND / 1_000 || dismissal.is_some() {
+            self.closed_at = now;
+            self.closing.retain_mut(|connection| !connection.close(now));
+        }
+        if now.since(self.flushed_at) >= SECOND {
+            self.flushed_at = now;
+            self.flush();
+        }
+        has_more
+    }
+
+    /// How long the thread may sleep. Nothing wakes it for the events of a drop copy.
+    fn pause(&self) -> Duration {
+        let is_used = |day: &Day| day.seats.iter().any(Seat::is_used);
+        Duration::from_millis(match &self.day {
+            _ if self.past.is_some() || !self.closing.is_empty() => 1,
+            Some(day) if is_used(day) && !day.venue.is_over => 1,
+            _ => 50,
+        })
+    }
+
+    /// False if a file lacks something.
+    fn flush(&mut self) -> bool {
+        let written = self.day.as_mut().map_or(Ok(()), Day::flush);
+        if let (Err(error), false) = (&written, self.cannot_write) {
+            tracing::warn!("gateways: reports wait in memory: {error}");
+        }
+        self.cannot_write = written.is_err();
+        written.is_ok()
+    }
+
+    fn open(&self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> Option<Day> {
+        let (changes, mut states) = saved.map_or(Some(State::<Changes>::default()), decode)?;
+        let own = &self.shared.own_data;
+        let home = private_directory(own).unwrap_or(own.join("private")).join("gateways");
+        let today = home.join(format!("{}_{:016x}", place.day, place.log_id));
+        let before = keep_day_before(&home, &place.day);
+        let mut seats = Vec::new();
+        for (index, login) in self.logins.iter().enumerate() {
+            let name = login.name();
+            let state = states.remove(&name).or(saved.is_none().then(Saved::default))?;
+            let files = Files {
+                today: today.join(&name),
+                before: before.as_ref().map(|dir| dir.join(&name)),
+            };
+            seats.push(Seat::open(index, login.clone(), files, state)?);
+        }
+        let mut day =
+            Day { venue: Venue::new(&place.day, genesis, changes)?, seats, routes: Vec::new() };
+        day.route_new_sessions();
+        Some(day)
+    }
+}
+
+/// The directory of the last day before `today`. Earlier ones are removed.
+fn keep_day_before(home: &Path, today: &str) -> Option<PathBuf> {
+    let day_of =
+        |path: PathBuf| Some((path.file_name()?.to_str()?.rsplit_once('_')?.0.to_string(), path));
+    let days = std::fs::read_dir(home).ok()?.flatten().filter_map(|entry| day_of(entry.path()));
+    let mut earlier: Vec<_> = days.filter(|(day, _)| &day[..] < today).collect();
+    earlier.sort();
+    let (_, before) = earlier.pop()?;
+    for (_, path) in earlier {
+        // Another thread does the same.
+        let _ = std::fs::remove_dir_all(path);
+    }
+    Some(before)
+}
+
+impl Service for Worker {
+    fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
+        (self.day, self.is_caught_up) = (self.open(place, genesis, saved), false);
+        self.day.is_some()
+    }
+
+    fn command(&mut self, events: &[Entry]) {
+        let Some(day) = self.day.as_mut().filter(|_| self.fault.is_none()) else { return };
+        let mut command = Command::default();
+        for (entry, event) in events.iter().filter_map(|entry| Some((entry, entry.event.as_ref()?)))
+        {
+            let mut session = event.head.session;
+            match &event.body {
+                EventBody::ClientId(m) => (command.request, session) = (Some(*m), m.session),
+                EventBody::Conditioned(m) => command.conditioned = Some(*m),
+                body => day.venue.take(entry.time, body),
+            }
+            day.route_new_sessions();
+            for &index in day.routes.get(usize::from(session.0)).into_iter().flatten() {
+                let seat = &mut day.seats[index];
+                match (&event.body, &mut seat.reports) {
+                    (EventBody::ClientId(m), Reports::Orders(orders)) => orders.take_request(m),
+                    _ => {
+                        self.fault = self
+                            .fault
+                            .take()
+                            .or(seat.take(entry, event, &command, &day.venue).err())
+                    }
+                }
+            }
+        }
+    }
+
+    fn caught_up(&mut self, _is_whole: bool) {
+        self.is_caught_up = true;
+    }
+
+    fn end_day(&mut self) {
+        self.day.iter_mut().for_each(|day| day.venue.is_over = true);
+        self.flush();
+    }
+
+    fn leave_day(&mut self, why: Leave) {
+        self.end_day();
+        // In any other case its reports may be wrong: its connections just close.
+        if let Some(day) = self.day.take().filter(|_| why == Leave::NextDay) {
+            self.past = Some((day, None));
+        }
+    }
+
+    fn save(&mut self, _is_last: bool) -> Option<Vec<u8>> {
+        let is_whole = self.saves && self.fault.is_none() && self.flush();
+        let day = self.day.as_ref().filter(|_| is_whole)?;
+        let states = day.seats.iter().map(|seat| (seat.login.name(), seat.reports.saved()));
+        let state: State<&Changes> = (&day.venue.changes, states.collect());
+        Some(encode(&state))
+    }
+}
