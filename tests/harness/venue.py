@@ -147,9 +147,9 @@ class Services:
     def __init__(self, node: Node) -> None:
         self._node = node
 
-    def start(self) -> None:
+    def start(self, *arguments: Word) -> None:
         """Starts them, and waits until they listen."""
-        self.process = self._node.spawn("services", "serve")
+        self.process = self._node.spawn("services", "serve", *arguments)
         self.process.expect("^ready")
 
     def url(self, listener: str = "market data") -> str:

@@ -17,13 +17,14 @@ from .venue import Node, Venue
 class Witnesses:
     """The witnesses of a venue on one host. They take addresses and sessions from its first node."""
 
-    def __init__(self, venue: Venue, host: Host = LOOPBACK) -> None:
+    def __init__(self, venue: Venue, host: Host = LOOPBACK, users: Sequence[str] = ()) -> None:
+        """Brokers use the sessions of `users`; without any, all."""
         self._venue, self._host = venue, host
         self._evidence = venue.directory / "evidence"
         self._processes: list[Process] = []
         config = copy.deepcopy(venue.nodes[0].config)
         config.pop("network", None)  # they use sockets
-        self._users = [session["user"] for session in config["session"]]
+        self._users = list(users) or [session["user"] for session in config["session"]]
         self._file = configs.write(venue.directory / "witness.toml", config)
 
     def _start(self, name: str, kind: str, *arguments: Word) -> Process:
@@ -32,7 +33,7 @@ class Witnesses:
         return self._processes[-1]
 
     def brokers(self, processes: int, rate: int, seed: int, *arguments: Word) -> list[Process]:
-        """Starts brokers for all sessions. Together they send `rate` orders a second."""
+        """Starts brokers for the sessions. Together they send `rate` orders a second."""
         started = []
         for n in range(processes):
             own = "--users", ",".join(self._users[n::processes]), "--rate", rate // processes, "--seed", seed * 100 + n

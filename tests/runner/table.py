@@ -130,6 +130,8 @@ GROUPS = {
               "pytest tests/suites/test_past_days.py", seconds=45, programs=SERVICES, pypi="ccxt alpaca-py"),
         Suite("serve_kill", "kill -9 of the services between orders and answers: each order is placed exactly once",
               "pytest tests/suites/test_serve_kill.py", seconds=20, programs=SERVICES),
+        Suite("gateways", "FIX, SoupBinTCP and drop copies while the services are killed 20 times and the leader 5 times; bad clients",
+              "pytest tests/suites/test_gateways*.py", seconds=60, programs=f"{SERVICES} rialto-bench", debian="openssl"),
         Suite("serve_ops", "services in processes of their own; 12,000 unfinished requests in limited memory; SIGHUP",
               "pytest tests/suites/test_serve_operation.py", seconds=25, programs=SERVICES, debian="faketime openssl"),
         Suite("proxy", "page, API and streams behind nginx with the block of the docs, also under a path prefix",

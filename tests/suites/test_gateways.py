@@ -1,0 +1,360 @@
+"""What docs/gateways.md promises operators and members, on one machine."""
+
+import os
+import resource
+import shutil
+import signal
+import socket
+import ssl
+import struct
+
+import pytest
+from harness import Venue, Witnesses, config, gateways, program, run, until
+from harness.gateways import Fix, Soup, frame, logged, login, order
+
+ONLY = ("--only", "gateways")
+
+
+@pytest.fixture
+def node():
+    """Nothing runs yet."""
+    settings = gateways.settings()
+    config.operated(settings)
+    with Venue(settings) as venue:
+        yield venue.nodes[0]
+
+
+def start(node):
+    """Returns the two brokers, logged in."""
+    node.start()
+    node.services.start(*ONLY)
+    return Fix().log_in(), Soup().log_in()
+
+
+def trade(fix, soup, name):
+    """One match between the two."""
+    assert fix.ask("D", name, order("B", 10, 1000))[150] == "0"
+    soup.enter("S", 10, 1000)
+    soup.settle()
+    fix.wait("the execution", lambda: any(r[11] == name and r[39] == "2" for r in fix.reports.values()))
+
+
+def kinds(node, session):
+    return [report["kind"] for report in logged(node.days()[-1])[session]]
+
+
+def test_soup_has_the_reports_of_udp_from_any_number_on(node):
+    fix, soup = start(node)
+    trade(fix, soup, "first")
+    node.rialto("admin", "bust", 1)
+    soup.enter("B", 0, 900)
+    urn = soup.enter("B", 50, 900)
+    soup.urn += 2
+    soup.send(struct.pack(">cIIIQ", b"U", urn, urn + 1, 60, 91_000) + b"0YN" + b"replaced      \0\0")
+    soup.send(struct.pack(">cI", b"C", urn + 2) + b" " * 12 + b"\0\0")
+    soup.wait("the end of the mass cancel", lambda: "X" in soup.kinds())
+    soup.settle()
+    assert soup.kinds() == "SAEQBJAUCXQ"
+
+    second = Soup()
+    assert not second.try_login() and second.last_words() == "JS", "the user is connected"
+    soup.close()
+    for first in (1, 2, 7, 11):
+        late = Soup("alfasb", first).log_in()
+        late.wait("the last report", lambda late=late: late.first + len(late.reports) > 11)
+        assert (late.first, late.reports) == (first, soup.reports[first - 1 :])
+        late.close()
+    for first in (0, 12, 10**19):
+        assert Soup(first=first).log_in().first == 12
+    second.session = b"ANOTHER"
+    assert not second.try_login() and second.last_words() == "JS"
+
+    copy = Soup("ALFADC").log_in()
+    copy.wait("both sides of the match and of its bust", lambda: len(copy.reports) == 4)
+    assert [record[:36] for record in copy.reports if record[36:42] == b"ALFASB"] == [soup.reports[2], soup.reports[4]]
+    copy.enter("B", 1, 100)
+    copy.is_closed()
+
+    node.services.process.stop()
+    witness = Witnesses(node.venue, users=["ALFASB"])
+    witness.brokers(1, 1, 1, "--messages", 0)[0].expect("^idle")
+    witness.stop()
+    assert [body[8:] for _, body in witness.records("ALFASB", b"R")] == soup.reports
+
+
+def test_cancel_on_disconnect_acts_when_the_client_goes_and_not_when_the_gateway_does(node):
+    for table in node.config["serve"]["login"][:2]:
+        table["cancel_on_disconnect"] = True
+    fix, soup = start(node)
+
+    def enter(tif="0"):
+        assert fix.ask("D", f"{tif}-{soup.urn}", order("B", 1, 100, tif))[150] == "0"
+        soup.enter("B", 1, 100, tif)
+        soup.settle()
+
+    def canceled():
+        return [kinds(node, session).count("Canceled") for session in (1, 2)]
+
+    def both_return():
+        for client in (fix, soup):
+            client.is_closed()
+            client.log_in().settle()
+
+    enter(tif="1")
+    for end in ("kill", "stop"):
+        enter()
+        getattr(node.services.process, end)()
+        node.services.start(*ONLY)
+        both_return()
+    enter()
+    node.kill()
+    fix.request("D", "without-an-exchange", order("B", 1, 100))
+    soup.enter("B", 1, 100)
+    node.start()
+    for client in (fix, soup):
+        client.wait("its answer", lambda client=client: (client.is_in or client.log_in()) and not client.unanswered)
+    assert canceled() == [0, 0]
+
+    ways = [
+        (fix.close, soup.close),
+        (lambda: fix.send({35: 5}), lambda: soup.send(b"", b"O")),
+        (lambda: fix.send({35: 0, 34: 1}), lambda: soup.send(b"", b"?")),
+        tuple(lambda user=user: node.rialto("admin", "disconnect", user) for user in ("ALFAFX", "ALFASB")),
+    ]
+    for count, (fix_goes, soup_goes) in enumerate(ways, 5):
+        enter()
+        fix_goes(), soup_goes()
+        until(f"{count} orders of each are canceled", lambda count=count: canceled() == [count, count])
+        both_return()
+    assert fix.ask("H", "1-0", {})[39] == "0" and canceled() == [8, 8]
+    assert sum(report[150] == "4" for report in fix.reports.values()) == 8
+
+
+def test_tls_passwords_addresses_and_the_rate(node):
+    options = "req -x509 -newkey ed25519 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost"
+    run("openssl", *options.split(), "-keyout", "tls.key", "-out", "tls.crt", cwd=node.directory)
+    node.config["serve"] |= {"tls_certificate": "tls.crt", "tls_key": "tls.key"}
+    for session in node.config["session"]:
+        session |= {"rate": 50, "burst": 10}
+    node.start()
+    node.services.start(*ONLY)
+    fix, soup = Fix(version="FIX.4.2"), Soup()
+    for client, refusal in ((fix, "35=5"), (soup, "JA")):
+        client.tls = ssl.create_default_context(cafile=node.directory / "tls.crt")
+        client.log_in()
+        for key, wrong in (("password", "wrong"), ("password", ""), ("source", "127.0.0.9"), ("user", "NOBODY")):
+            stranger = Soup() if client is soup else Fix(version="FIX.4.2")
+            stranger.tls = client.tls
+            setattr(stranger, key, wrong)
+            assert not stranger.try_login(), key
+            assert refusal in stranger.last_words() or key == "source", key
+    assert not Fix("ALFADC").try_login(), "without TLS"
+    node.services.process.expect("127.0.0.9")
+    assert gateways.PASSWORD not in node.services.process.output()
+
+    # Above twice the rate the exchange drops datagrams. The gateway must send those again, in order.
+    for n in range(150):
+        fix.request("D", f"{n}", order("B", 1, 100))
+        soup.enter("B", 1, 100)
+    fix.settle()
+    soup.wait("all answers", lambda: not soup.unanswered)
+    for session, accepted in ((1, sum(a[150] == "0" for a in fix.answers.values())), (2, soup.kinds().count("A"))):
+        assert 10 <= accepted == kinds(node, session).count("Accepted") < 150
+    assert {report[13:15] for report in soup.reports if report[:1] == b"J"} == {b"\0\x29"}
+    assert all("rate" in answer[58] for answer in fix.answers.values() if answer[150] != "0")
+
+
+def test_an_operator_adds_disconnects_and_blocks(node):
+    fix, soup = start(node)
+    copy, logins = Fix("ALFADC").log_in(), node.config["serve"]["login"]
+
+    def reload():
+        node.file()
+        node.services.process.signal(signal.SIGHUP)
+
+    def add(user):
+        node.rialto("admin", "add", "session", user, "--firm=ALFA", "--account=A001", "--allow=127.0.0.1", "--services")
+
+    add("NEW1")
+    logins += [login("NEW1", "fix", firm="ALFA"), login("NEW2", "ouch", firm="ALFA")]
+    reload()
+    new = Fix("NEW1").log_in()
+    assert not Soup("NEW2").try_login()
+    add("NEW2")
+    trade(new, Soup("NEW2").log_in(), "new")
+    trade(fix, soup, "old")
+    copy.wait("four executions", lambda: len(copy.reports) == 4)
+    assert [report[57] for report in copy.reports.values()] == ["NEW1", "NEW2", "ALFAFX", "ALFASB"]
+
+    logins[-2]["password"] = "another"
+    reload()
+    new.is_closed()
+    assert not new.try_login()
+    new.password = "another"
+    assert new.log_in().ask("H", "new", {})[39] == "2"
+
+    for client in (fix, soup):
+        node.rialto("admin", "disconnect", client.user)
+        client.is_closed()
+        client.log_in()
+    fix.ask("D", "stays", order("B", 10, 1000))
+    node.rialto("admin", "block", "ALFA")
+    for client in (fix, soup, new):
+        client.is_closed()
+        assert not client.try_login()
+    assert soup.last_words() == "JA"
+    node.rialto("order", "sell", "ALPH", 10, "10.00")
+    copy.wait("the execution of a blocked firm", lambda: len(copy.reports) == 5)
+    node.rialto("admin", "unblock", "ALFA")
+    trade(fix.log_in(), soup.log_in(), "again")
+    assert sum(report[150] == "F" for report in fix.reports.values()) == 3
+
+
+def test_bad_clients_hold_up_nobody(node):
+    for user, protocol in (("BAD1", "fix"), ("BAD2", "ouch")):
+        node.config["session"].append(node.config["session"][1] | {"user": user})
+        node.config["serve"]["login"].append(login(user, protocol))
+    fix, soup = start(node)
+    bad_fix, bad_soup = Fix("BAD1").log_in(), Soup("BAD2").log_in()
+    names = map(str, range(1000))
+
+    def others_trade():
+        trade(fix, soup, next(names))
+
+    silent = [socket.create_connection(address) for address in (gateways.FIX, gateways.OUCH) for _ in range(50)]
+    for client in (Fix(), Soup()):
+        client.connect()
+        client.write(b"GET / HTTP/1.1\r\n\r\n" * 500)
+        client.is_closed()
+
+    # A garbled message does not use up its number.
+    good = bad_fix.encode({35: "D", 11: "slow", **order("B", 1, 100)})
+    bad_fix.write(good[:-4] + b"999\x01" + good.replace(b"9=", b"9=x", 1) + b"\0\xff" * 100)
+    slow = struct.pack(">Hc", 2, b"U") + b"Q"
+    for client, message in ((bad_fix, good), (bad_soup, slow)):
+        for at in range(len(message)):
+            client.write(message[at : at + 1])
+            if at % 40 == 1:
+                others_trade()
+    assert bad_fix.wait("its order", lambda: bad_fix.answers.get("slow"))[150] == "0"
+    bad_soup.wait("the answer to Q", lambda: bad_soup.kinds() == "SQ")
+
+    bad_fix.write(frame(b"35=0\x0158=" + b"x" * 4096 + b"\x01"))
+    assert "35=5" in bad_fix.is_closed()
+    for packet in (b"\0\0", b"\0\1?", b"\0\2UZ", struct.pack(">Hc", 60_000, b"U")):
+        bad_soup.log_in().write(packet)
+        assert bad_soup.is_closed().startswith("+"), packet
+    others_trade()
+
+    # It asks for far more than the kernel keeps for a connection, and reads nothing.
+    for n in range(200):
+        bad_fix.request("D", f"{n}", order("B", 1, 100))
+    bad_fix.log_in().settle()
+    bad_fix.write(b"".join(bad_fix.encode({35: 2, 7: 1, 16: 0}) for _ in range(300)))
+    for _ in range(20):
+        others_trade()
+    assert bad_fix.log_in().ask("D", "afterwards", order("B", 1, 100))[150] == "0"
+    assert kinds(node, 3).count("Accepted") == 202
+    for connection in silent:
+        connection.close()
+
+
+def cut(files):
+    for file in filter(lambda path: path.is_file(), files.rglob("*")):
+        os.truncate(file, file.stat().st_size * 2 // 3)
+
+
+@pytest.mark.parametrize("damage", [None, cut, shutil.rmtree])
+def test_a_start_continues_whatever_became_of_the_files(node, damage):
+    fix, soup = start(node)
+    fix.ask("D", "an-order-that-stays-over-the-restart", order("B", 30, 900))
+    for n in range(5):
+        trade(fix, soup, f"{n}")
+    node.services.process.stop()
+    fix.is_closed()
+    node.rialto("order", "sell", "ALPH", 10, "9.00")
+    if damage:
+        damage(node.directory / "serve/private/gateways")
+        fix.numbered_by = None
+    node.services.start(*ONLY)
+    trade(fix.log_in(), soup.log_in(), "after")
+    assert fix.ask("D", "3", order("B", 1, 100))[103] == "6"
+    canceled = fix.ask("F", "cancel", {41: "an-order-that-stays-over-the-restart"})
+    assert (canceled[150], canceled[14]) == ("4", "10")
+    assert [report[150] for report in fix.reports.values()] == list("0" + "0F" * 5 + "F0F84")
+
+    fix.send({35: 2, 7: 1, 16: 0})  # the engine compares each message with the first one of that number
+    fix.settle()
+    soup.close()
+    whole, copy = Soup().log_in(), Soup("ALFADC").log_in()
+    whole.wait("all reports", lambda: whole.reports == soup.reports)
+    copy.wait("all executions", lambda: len(copy.reports) == 13)
+    assert len({record[:36] for record in copy.reports}) == 13
+
+
+def test_a_disk_that_takes_nothing_loses_nothing(node):
+    node.start()
+    # Beyond the limit of a file's size, a write fails as on a full disk.
+    command = ["env", "--ignore-signal=XFSZ", program("rialto-serve"), "--config", node.file(), *ONLY]
+    services = node.venue.spawn("services", command)
+    services.expect("^ready")
+    fix, soup = Fix().log_in(), Soup().log_in()
+    trade(fix, soup, "before")
+    resource.prlimit(services.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+    for n in range(10):
+        fix.request("D", f"{n}", order("B", 1, 100))
+        soup.enter("S", 1, 100)
+    fix.is_closed()
+    resource.prlimit(services.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+    fix.log_in().settle(), soup.log_in().settle()
+    trade(fix, soup, "after")
+    services.kill()
+    node.services.start(*ONLY)
+    fix.log_in().send({35: 2, 7: 1, 16: 0})
+    fix.settle()
+    assert sorted(report[150] for report in fix.reports.values()) == sorted("0F" * 12)
+    assert [soup.kinds().count(kind) for kind in "AE"] == [12, 12]
+    assert [kinds(node, session).count("Accepted") for session in (1, 2)] == [12, 12]
+
+
+def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
+    node.config["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 2}
+    fix, soup = start(node)
+    name = "good-till-canceled-with-a-long-name"
+    first = fix.ask("D", name, order("B", 100, 1000, "1"))
+    fix.ask("D", "for-the-day", order("B", 1, 100))
+    soup.enter("S", 30, 1000)
+    soup.settle()
+
+    # A start with days of one second ends the open day. The next day reads the file again.
+    node.stop()
+    node.config["venue"]["trial_day_seconds"] = 1
+    node.start()
+    node.config["venue"]["trial_day_seconds"] = 3600
+    node.file()
+    until("End of Session", lambda: soup.log_in().is_closed() == "Z")
+    assert soup.reports[-1][::9] == b"SE"
+    until("the next day", lambda: len(node.days()) == 2)
+    fix.is_closed()
+
+    yesterday = soup
+    soup = until("another session", lambda: (new := Soup()).try_login() and new.session != yesterday.session and new)
+    soup.settle()
+    assert soup.kinds() == "SQ"
+    assert not yesterday.try_login() and yesterday.last_words() == "JS"
+    fix = Fix().log_in()
+    assert fix.received[1][35] == "A"
+    restated = fix.wait("the order of yesterday", lambda: fix.answers.get(name))
+    assert [restated[tag] for tag in (150, 378, 37, 38, 14, 151, 39)] == ["D", "1", first[37], "100", "30", "70", "1"]
+    assert fix.ask("D", name, order("B", 1, 100))[103] == "6"
+    assert fix.ask("D", "for-the-day", order("B", 1, 100))[150] == "0", "the ids of yesterday are free"
+    replaced = fix.ask("G", "replaced", {41: name, 38: "120", 44: "10.01"})
+    assert [replaced[tag] for tag in (150, 37, 38, 14, 151)] == ["5", first[37], "120", "30", "90"]
+    soup.enter("S", 10, 1000)
+    soup.settle()
+    canceled = fix.ask("F", "canceled", {41: "replaced"})
+    assert [canceled[tag] for tag in (150, 37, 14, 151, 6)] == ["4", first[37], "40", "0", "10.0025"]
+
+
+def test_the_benchmark_gets_every_answer():
+    run(program("rialto-bench"), "gateways", "--quick")
