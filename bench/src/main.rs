@@ -3,6 +3,7 @@
 //! Feeds a deterministic stream to a layer of the exchange, compares what it came to with a plain
 //! reference book, and says how long it took, under which conditions.
 
+mod abuse;
 mod auction;
 mod compare;
 mod flood;
@@ -92,6 +93,8 @@ enum Command {
     Gateways(wire::gateways::GatewaysArgs),
     /// Measures the closing auction of 100 symbols with a million orders, and its longest command
     Auction(auction::AuctionArgs),
+    /// Writes a day of honest trading with planted cases of market abuse, to judge surveillance with
+    Abuse(abuse::AbuseArgs),
     /// Measures how long a subscriber who joins late takes to have the exact books
     Join(join::JoinArgs),
     /// One attacker of `flood`
@@ -178,6 +181,7 @@ fn main() -> ExitCode {
         Command::Subscribers(args) => wire::subscribers::run(&args),
         Command::Cluster(args) => wire::cluster::run(&args),
         Command::Auction(args) => auction::run(&args),
+        Command::Abuse(args) => abuse::run(&args),
         Command::Bounded(args) => wire::bounded::run(&args),
         Command::Gateways(args) => wire::gateways::run(&args),
         Command::Join(args) => join::run(&args),
