@@ -22,7 +22,7 @@ LONGEST = 1200 if LONG else 200
 """Seconds for a step that reads the whole day."""
 KILLS, RESTARTS = 20, (6, 13)
 ROWS = {"orders": "seq", "executions": "seq", "busts": "seq", "acts": "number", "transfers": "number"}
-FILES = ("summary", "positions", "cash", "fees", "adjustments")
+FILES = ("summary", "positions", "cash", "fees", "adjustments", "obligations", "settlement")
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def server():
 def small():
     """A node with an ended day of two batches, and its report."""
     with Venue() as venue:
-        yield filled(venue, 40_000)
+        yield filled(venue, 50_000)
 
 
 def market():
@@ -200,6 +200,8 @@ def test_two_hosts_follow_a_day_with_every_kind_of_row(server):
         node.start()
         hosts = [beside(venue, node, server.settings("live") | {"live": True}) for _ in range(2)]
         hosts[0].config["serve"]["postgres"]["sqlite"] = False
+        for host in hosts:
+            host.config["serve"]["owner"] = [{"name": "Meyer", "accounts": ["A001", "B001"]}]
         reporters = [serve(host, "postgres,report") for host in hosts]
 
         def trade(count):
@@ -230,9 +232,11 @@ def test_two_hosts_follow_a_day_with_every_kind_of_row(server):
 
         manual = (REPOSITORY / "docs/postgres.md").read_text().split("```sql\n")[1].split("```")[0]
         assert server.sql(manual, "live") == f"{own.name}|A001|ALPH|2|20.0000"
-        rules = sorted((REPOSITORY / "serve/src/report/surveillance").glob("*.sql"))
-        for rule in rules:
-            server.sql(rule.read_text(), "live")
+        rules = (REPOSITORY / "serve/src/report/surveillance").glob("*.sql")
+        found = {rule.stem: server.sql(rule.read_text(), "live") for rule in rules}
+        # Both sides of the two matches that stand.
+        assert found.pop("same-owner").count("|Meyer|") == 4
+        assert found == {"layering": "", "closing-price": ""}
 
 
 def test_two_hosts_at_once_and_one_hangs_with_the_lock(server, small):

@@ -58,12 +58,11 @@ pub fn start(
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let work = move || {
         keep_running(&backlog.health, &stop, || {
-            let owners = BTreeMap::new();
             let mut reporter = Reporter {
                 config: &config,
                 live: postgres.live,
                 backlog: &backlog,
-                server: Server::new(&postgres, &owners, &backlog.health, &stop),
+                server: Server::new(&postgres, &config.back_office.owners, &backlog.health, &stop),
                 clock: SystemClock::new(),
                 stored: BTreeMap::new(),
                 days: BTreeMap::new(),
