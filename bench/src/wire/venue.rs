@@ -22,7 +22,7 @@ use super::login::{key, user};
 use super::place::{Cpus, HOT_BYTES, Place, check_interrupt};
 
 /// Its configuration, in the directory of the run.
-const CONFIG: &str = "rialto.toml";
+pub const CONFIG: &str = "rialto.toml";
 /// Longest start.
 const START_MAX_NS: u64 = 60_000_000_000;
 /// Longest end before it is killed.

@@ -11,12 +11,14 @@ use std::process::{Command, Stdio};
 
 use clap::{Args, value_parser};
 use rialto::clock::SystemClock;
+use rialto::config::Config;
+use rialto::host::aside::step_back;
 use rialto::net::{Port, UdpPort, xdp::PathWish};
 
 use super::client::{Client, Outcome, PATIENCE_NS, Seat, name};
 use super::cluster::{Yielding, free_ports};
 use super::place::{Cpus, Place, take_cpu};
-use super::venue::{Setting, Venue, configure_with};
+use super::venue::{CONFIG, Setting, Venue, configure_with};
 use super::{echo, flow::Flow, login, program, rows::GROUPS, venue_program};
 use {protocol::Protocol, tcp::Connections};
 
@@ -55,7 +57,7 @@ pub fn run(args: &GatewaysArgs) -> Result<(), String> {
         groups: GROUPS,
         apart: false,
         snapshots: false,
-        yields: std::thread::available_parallelism().map_or(true, |cpus| cpus.get() < 4),
+        yields: false,
         services: true,
         cluster: None,
     };
@@ -73,22 +75,29 @@ pub fn run(args: &GatewaysArgs) -> Result<(), String> {
     let log = place.dir.join("services.log");
     let file = std::fs::File::create(&log).map_err(|e| format!("create {}: {e}", log.display()))?;
     let mut services = Venue::run(serve.args(["--only", "gateways"]), &place.dir, file.into())?;
-    let measured = services.wait_ready().and_then(|()| measure(args, &setting, &services.printed));
+    let yields = std::thread::available_parallelism().map_or(true, |cpus| cpus.get() < 4);
+    // The echo gets the CPUs and the priority that the services take. So does the client, or it would starve them.
+    step_back(&Config::load(&place.dir.join(CONFIG)).map_err(|e| e.to_string())?);
+    let measured = services.wait_ready().and_then(|()| measure(args, &setting, &services, yields));
     measured.inspect_err(|_| eprint!("{}", std::fs::read_to_string(&log).unwrap_or_default()))?;
     services.stop().and(venue.stop())
 }
 
-/// `printed` are the lines of the services' start.
-fn measure(args: &GatewaysArgs, setting: &Setting, printed: &[String]) -> Result<(), String> {
+/// With `yields` the client gives way whenever it has no work.
+fn measure(
+    args: &GatewaysArgs,
+    setting: &Setting,
+    serve: &Venue,
+    yields: bool,
+) -> Result<(), String> {
     let address = |label: &str| {
-        let found = printed.iter().find_map(|line| line.strip_prefix(label)?.parse().ok());
+        let found = serve.printed.iter().find_map(|line| line.strip_prefix(label)?.parse().ok());
         found.ok_or_else(|| format!("rialto-serve did not print {label:?} and an address"))
     };
     let (soup, fix) = (address("OUCH over SoupBinTCP: ")?, address("FIX: ")?);
-    // Before this thread pins itself: the echo may use any CPU, as the gateways may.
     let echo = start_echo().map_err(|e| format!("TCP echo: {e}"))?;
     take_cpu(setting.cpus.client, None)?;
-    let (clock, yields, gateway) = (SystemClock::new(), setting.yields, setting.gateway);
+    let (clock, gateway) = (SystemClock::new(), setting.gateway);
     let connect = |protocol, to, first: u32, count: u32| {
         let port = Connections::log_in(protocol, to, first..first + count);
         let port = Yielding(port.map_err(|e| format!("log in at {to}: {e}"))?, yields);
