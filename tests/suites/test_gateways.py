@@ -9,7 +9,7 @@ import ssl
 import struct
 
 import pytest
-from harness import Venue, Witnesses, config, gateways, program, run, until
+from harness import LONG, Venue, Witnesses, config, gateways, program, run, until
 from harness.gateways import Fix, Soup, frame, logged, login, order
 
 ONLY = ("--only", "gateways")
@@ -221,7 +221,7 @@ def test_bad_clients_hold_up_nobody(node):
     def others_trade():
         trade(fix, soup, next(names))
 
-    silent = [socket.create_connection(address) for address in (gateways.FIX, gateways.OUCH) for _ in range(50)]
+    silent = [socket.create_connection(address, 60) for address in (gateways.FIX, gateways.OUCH) for _ in range(50)]
     for client in (Fix(), Soup()):
         client.connect()
         client.write(b"GET / HTTP/1.1\r\n\r\n" * 500)
@@ -250,9 +250,13 @@ def test_bad_clients_hold_up_nobody(node):
     for n in range(200):
         bad_fix.request("D", f"{n}", order("B", 1, 100))
     bad_fix.log_in().settle()
-    bad_fix.write(b"".join(bad_fix.encode({35: 2, 7: 1, 16: 0}) for _ in range(300)))
-    for _ in range(20):
+    for _ in range(120):
+        bad_fix.send({35: 2, 7: 1, 16: 0})
         others_trade()
+    if LONG:
+        node.services.process.expect("BAD1.*the client has read nothing")
+        node.services.process.expect("ALFASB.*disconnected")
+        assert all(connection.recv(1) == b"" for connection in silent)
     assert bad_fix.log_in().ask("D", "afterwards", order("B", 1, 100))[150] == "0"
     assert kinds(node, 3).count("Accepted") == 202
     for connection in silent:
