@@ -30,7 +30,7 @@ impl Random {
 }
 
 /// Values at the ends of fields.
-const EXTREMES: [u64; 14] = [
+pub const EXTREMES: [u64; 14] = [
     0,
     1,
     2,
