@@ -24,6 +24,12 @@ pub fn read(input: &[u8]) -> Result<Option<(Packet<'_>, usize)>, String> {
     if size > PACKET_BYTES_MAX {
         return Err(format!("a packet has {size} bytes, and the limit is {PACKET_BYTES_MAX}"));
     }
+    // The login of version 4.1 has 5 more bytes, for a heartbeat timeout.
+    if let Some([0, 52, b'L', fields @ .., _, _, _, _, _]) = input.get(..54)
+        && let Ok(Some((Packet::LoginRequest(login), _))) = Packet::read(&[&[0, 47, b'L'], fields].concat())
+    {
+        return Ok(Some((Packet::LoginRequest(login), size)));
+    }
     Packet::read(input)
         .map_err(|fault| format!("a packet is not one of SoupBinTCP 3.00: {fault:?}"))
 }
