@@ -427,8 +427,9 @@
    <value enum='1' description='ORDERS_OF_A_SECURITY'/>
    <value enum='7' description='ALL_ORDERS'/>
   </field>
-  <field number='532' name='MassCancelRejectReason' type='INT'>
-   <value enum='99' description='OTHER'/>
+  <field number='532' name='MassCancelRejectReason' type='CHAR'>
+   <value enum='0' description='OTHER'/>
+   <value enum='1' description='UNKNOWN_SECURITY'/>
   </field>
   <field number='533' name='TotalAffectedOrders' type='INT'/>
   <field number='553' name='Username' type='STRING'/>

@@ -163,6 +163,12 @@ impl<P: Port> Broker<P> {
         })
     }
 
+    /// For a program that reads the event log: the exchange has applied all messages up to `sequence`. They are not
+    /// repeated any more, as after a K. Their `Settled` still comes with the next K. O(1).
+    pub fn note_applied(&mut self, sequence: u64, now: Nanos) {
+        self.core.settle(sequence, now);
+    }
+
     /// Asks for the next URN; answered by a `QueryResponse` report. O(1).
     pub fn query(&mut self) -> Result<Sent, SendError> {
         self.core.take(b'Q', Urn(0), &ouch::Inbound::Query)

@@ -30,6 +30,8 @@ pub struct Context<'a> {
     pub now: Nanos,
     /// The time of day.
     pub wall: Nanos,
+    /// Since when the thread has run without a long pause.
+    pub awake_since: Nanos,
     pub venue: &'a Venue,
     pub shared: &'a Shared,
     pub registry: &'a Registry,
@@ -179,20 +181,23 @@ impl Seat {
 
     fn serve(&mut self, c: &mut Context<'_>) -> Result<bool, End> {
         let Some(Client { pass, connection, session }) = &mut self.client else { return Ok(false) };
-        if c.venue.is_over {
-            self.uplink = None;
-        }
-        if let Some(why) = c.dismissal {
+        // After its last report the exchange answers nothing. A FIX client sends such a request again, and is refused.
+        let ended = self.uplink.take_if(|_| c.venue.is_over);
+        if ended.is_some_and(|uplink| !uplink.window.is_idle())
+            && matches!(session, Session::Fix(_))
+        {
+            return Err(End::gateway("the trading day has ended before an answer: log on again"));
+        } else if let Some(why) = c.dismissal {
             return Err(End::gateway(why));
         } else if pass.0.is_withdrawn() {
-            return Err(End::client("the login was changed or removed"));
+            return Err(End::gateway("the login was changed or removed"));
         } else if connection.is_stalled(c.now) {
             return Err(End::client("the client has read nothing for 30 s"));
         } else if let Some(end) = self.uplink.as_ref().and_then(|uplink| uplink.end.clone()) {
             return Err(end);
         }
         connection.receive();
-        let mut none = Window::default();
+        let mut none = Window::none();
         let window = self.uplink.as_mut().map_or(&mut none, |uplink| &mut uplink.window);
         let mut io = Io::new(connection, window, c);
         let has_more = match (session, &mut self.reports) {
@@ -238,6 +243,8 @@ impl Seat {
     /// Ends the uplink of a client that has gone, after its last messages.
     fn leave(&mut self, c: &Context<'_>) {
         let (Some(leaving), Some(uplink)) = (&mut self.leaving, &mut self.uplink) else { return };
+        // Its orders are those of a client on another host by now.
+        leaving.cancels &= !uplink.is_displaced();
         let is_late = c.now.since(leaving.since) > LEAVING_NS;
         let mut is_done = c.venue.is_over || is_late;
         if !leaving.cancels {
@@ -357,7 +364,7 @@ impl Seat {
         let session = match hello {
             Hello::Soup(login) => {
                 let name = c.venue.genesis.downstream_name_of(self.login.user);
-                let mut none = Window::default();
+                let mut none = Window::none();
                 let mut io = Io::new(&mut connection, &mut none, c);
                 Session::Soup(soup::Session::begin(
                     name,

@@ -26,7 +26,8 @@ pub fn read(input: &[u8]) -> Result<Option<(Packet<'_>, usize)>, String> {
     }
     // The login of version 4.1 has 5 more bytes, for a heartbeat timeout.
     if let Some([0, 52, b'L', fields @ .., _, _, _, _, _]) = input.get(..54)
-        && let Ok(Some((Packet::LoginRequest(login), _))) = Packet::read(&[&[0, 47, b'L'], fields].concat())
+        && let Ok(Some((Packet::LoginRequest(login), _))) =
+            Packet::read(&[&[0, 47, b'L'], fields].concat())
     {
         return Ok(Some((Packet::LoginRequest(login), size)));
     }
@@ -135,7 +136,7 @@ impl Session {
             return Err(End::silent("the day has ended"));
         }
         let has_packets = self.take_packets(matches!(reports, Reports::Ouch(_)), io)?;
-        if io.now.since(self.heard) > SILENCE_NS {
+        if io.silence_ns(self.heard) > SILENCE_NS {
             return Err(End::client("the client was silent for 15 s"));
         }
         if io.output.len() == before && io.now.since(self.said) >= SECOND {

@@ -12,19 +12,18 @@ use super::venue::{Changes, Venue};
 use crate::events::Entry;
 use crate::records::tests::Day;
 use crate::saved::{decode, encode};
+use rialto::exchange::command::{Command as ExchangeCommand, Phase};
 use rialto::exchange::event::{ClientId, EventBody};
 use rialto::types::*;
 use std::path::Path;
 
 const SESSION: SessionSlot = SessionSlot(0);
 
-/// A day of random orders, replaces and cancels, at whose end the first session has open orders.
+/// A day of random orders, replaces and cancels.
 fn random_day(seed: u64, steps: usize) -> (Day, Venue) {
     let mut day = Day::new(seed);
+    day.apply(&ExchangeCommand::Phase(Phase::Open));
     (0..steps).for_each(|_| day.step());
-    while day.exchange.open_views().iter().filter(|view| view.session == SESSION).count() < 3 {
-        day.step();
-    }
     let genesis = day.exchange.stored_genesis().genesis().clone();
     let mut venue = Venue::new("2026-03-06", genesis, Changes::default()).unwrap();
     day.log.iter().for_each(|(_, time, event)| venue.take(*time, &event.body));
@@ -81,6 +80,7 @@ fn orders_have_the_shares_that_the_exchange_has() {
     assert!(found.iter().all(|order| order.quantity == order.leaves + order.executed));
     let open = day.exchange.open_views().into_iter().filter(|view| view.session == SESSION);
     let open: Vec<_> = open.map(|view| (view.order_ref, view.open.0)).collect();
+    assert!(open.len() > 5);
     assert!(reports.iter().any(|report| matches!(report.kind, Kind::Replaced { .. })));
     assert_eq!(found.iter().map(|order| (order.reference, order.leaves)).collect::<Vec<_>>(), open);
 }

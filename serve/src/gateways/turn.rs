@@ -61,6 +61,8 @@ pub struct Io<'a> {
     pub now: Nanos,
     /// The time of day.
     pub wall: Nanos,
+    /// Since when the gateway has listened without a pause.
+    pub awake_since: Nanos,
     pub venue: &'a Venue,
     /// From the client. The session cuts off what it has taken.
     pub input: &'a [u8],
@@ -82,12 +84,18 @@ impl<'a> Io<'a> {
         Io {
             now: c.now,
             wall: c.wall,
+            awake_since: c.awake_since,
             venue: c.venue,
             input,
             is_closed: *is_closed,
             output,
             window,
         }
+    }
+
+    /// How long a client that was last `heard` then has been silent. A pause of the gateway is not its silence.
+    pub fn silence_ns(&self, heard: Nanos) -> u64 {
+        self.now.since(heard.max(self.awake_since))
     }
 
     /// True while more reports may be added to the output.

@@ -7,7 +7,7 @@
 use super::{End, SECOND};
 use rialto::broker::{self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State};
 use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::event::{EndedBy, Event, EventBody};
+use rialto::exchange::event::{EndedBy, Event, EventBody, NotApplied};
 use rialto::net::UdpPort;
 use rialto::types::*;
 use rialto::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
@@ -17,6 +17,8 @@ use std::os::fd::RawFd;
 
 /// How long the log may lack the answer to a datagram.
 const ANSWER_NS: u64 = 10 * SECOND;
+/// How long it may lack the end of a session.
+const CAUSE_NS: u64 = 2 * SECOND;
 
 /// The messages of a client on their way to the exchange.
 ///
@@ -29,11 +31,25 @@ pub struct Window {
     /// Client sequence of the last message that was sent, and of the last that the log has.
     sent: u64,
     pub applied: u64,
+    /// The letters of the datagram that was sent last.
+    letters: Vec<u8>,
     /// For a client that does not choose its own; 0 = they are used up.
     pub next_urn: u32,
 }
 
 impl Window {
+    /// For a client without an uplink, which has nothing unanswered.
+    pub fn none() -> Window {
+        Window { applied: u64::MAX, ..Window::default() }
+    }
+
+    /// True if an N names an order, a replace or a cancel. The exchange gives these none unless their datagram was lost.
+    fn has_lost(&self, not_applied: &NotApplied) -> bool {
+        let numbers = not_applied.from..not_applied.from + u64::from(not_applied.count);
+        let mut sent = (0..=self.sent).rev().zip(self.letters.iter().rev());
+        sent.any(|(number, letter)| numbers.contains(&number) && b"OUX".contains(letter))
+    }
+
     /// True if one more message may be pushed now.
     pub fn has_room(&self) -> bool {
         let used: usize = self.queued.iter().map(|message| LENGTH_BYTES + message.len()).sum();
@@ -62,6 +78,8 @@ pub struct Uplink {
     generation: Option<u32>,
     logged: u32,
     sent_at: Nanos,
+    /// When the exchange's datagrams said that the session has ended. Only the log says why.
+    lost_at: Option<Nanos>,
     cancels: bool,
     /// The day that the log is in.
     name: SessionName,
@@ -92,6 +110,7 @@ impl Uplink {
             generation: None,
             logged: 0,
             sent_at: Nanos(0),
+            lost_at: None,
             cancels,
             name,
             window: Window::default(),
@@ -114,6 +133,11 @@ impl Uplink {
         self.cancels && self.generation.is_none()
     }
 
+    /// True when the log has a later login than ours.
+    pub fn is_displaced(&self) -> bool {
+        self.generation.is_some_and(|own| own < self.logged)
+    }
+
     /// True while it should be polled every few ms.
     pub fn is_busy(&self) -> bool {
         self.broker.state() != State::Bound || self.broker.unsettled() > 0
@@ -125,8 +149,8 @@ impl Uplink {
         let end = match event.body {
             EventBody::LoggedIn(m) => {
                 self.logged = m.generation;
-                let is_later = self.generation.is_some_and(|own| own < m.generation);
-                is_later.then(|| End::gateway("the session has logged in on another host"))
+                self.is_displaced()
+                    .then(|| End::gateway("the session has logged in on another host"))
             }
             EventBody::SessionEnded(m) if Some(m.generation) == self.generation => {
                 Some(match m.by {
@@ -137,28 +161,43 @@ impl Uplink {
                     _ => End::gateway("the exchange has ended the session"),
                 })
             }
+            EventBody::NotApplied(m) if self.window.has_lost(&m) => {
+                Some(End::gateway("a message was lost on its way to the exchange"))
+            }
             _ => None,
         };
-        // The log knows the cause better than the socket.
-        self.end = end.or(self.end.take());
+        self.end = self.end.take().or(end);
     }
 
     /// Sends the queued messages, in one datagram.
     pub fn send(&mut self) {
-        let Window { queued, sent, .. } = &mut self.window;
+        let Window { queued, sent, applied, letters, .. } = &mut self.window;
         if queued.is_empty() || !self.broker.is_bound() || self.broker.free() < queued.len() {
             return;
         }
+        self.sent_at = self.clock.now();
+        // Else it could repeat the messages before, and split these over two datagrams.
+        self.broker.note_applied(*applied, self.sent_at);
+        letters.clear();
         for message in queued.drain(..) {
+            letters.push(message[0]);
             *sent = self.broker.forward(&message).expect("it is bound, and has room").sequence;
         }
-        self.sent_at = self.clock.now();
         self.broker.flush(self.sent_at);
     }
 
     /// Receives, and sends what is due. True if more may wait in the socket.
     pub fn poll(&mut self) -> bool {
         let now = self.clock.now();
+        if let Some(lost_at) = self.lost_at {
+            // The broker is not polled, because it would log in again.
+            if now.since(lost_at) > CAUSE_NS {
+                self.end.get_or_insert(End::gateway(
+                    "the gateway has lost its session with the exchange",
+                ));
+            }
+            return false;
+        }
         let mut why = None;
         self.broker.poll(now, |event| match event {
             BrokerEvent::LoggedIn(login)
@@ -176,9 +215,7 @@ impl Uplink {
                     broker::refusal_text(code)
                 ));
             }
-            BrokerEvent::Disconnected(_) | BrokerEvent::LoggedOff => {
-                why = Some("the gateway has lost its session with the exchange".into());
-            }
+            BrokerEvent::Disconnected(_) => self.lost_at = Some(now),
             _ => {}
         });
         if self.window.applied < self.window.sent
@@ -197,6 +234,6 @@ impl Uplink {
         if self.generation.is_some() && self.window.queued.is_empty() {
             self.broker.logoff();
         }
-        self.end.is_some() || self.broker.state() == State::Stopped
+        self.end.is_some() || self.lost_at.is_some() || self.broker.state() == State::Stopped
     }
 }

@@ -154,6 +154,8 @@ struct Worker {
     /// The day before while its clients get their last reports, and since when.
     past: Option<(Day, Option<Nanos>)>,
     closing: Vec<Connection>,
+    turned_at: Nanos,
+    awake_since: Nanos,
     closed_at: Nanos,
     flushed_at: Nanos,
     cannot_write: bool,
@@ -171,6 +173,8 @@ impl Worker {
             day: None,
             past: None,
             closing: Vec::new(),
+            turned_at: Nanos(0),
+            awake_since: Nanos(0),
             closed_at: Nanos(0),
             flushed_at: Nanos(0),
             cannot_write: false,
@@ -193,11 +197,15 @@ impl Worker {
     /// Gives each seat a turn. With a `dismissal`, all clients have to go. True if there is more to do at once.
     fn turn(&mut self, clock: &SystemClock, poll: &Poll, dismissal: Option<&str>) -> bool {
         let (now, wall, mut has_more) = (clock.now(), clock.wall(), false);
+        if now.since(std::mem::replace(&mut self.turned_at, now)) > SECOND / 2 {
+            self.awake_since = now;
+        }
         let past = self.past.as_mut().map(|(day, since)| (day, Some(*since.get_or_insert(now))));
         for (day, since) in self.day.iter_mut().map(|day| (day, None)).chain(past) {
             let mut context = Context {
                 now,
                 wall,
+                awake_since: self.awake_since,
                 venue: &day.venue,
                 shared: &self.shared,
                 registry: poll.registry(),

@@ -98,7 +98,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (528, "OrderCapacity", "CHAR", "A=AGENCY P=PRINCIPAL R=RISKLESS_PRINCIPAL"),
     (530, "MassCancelRequestType", "CHAR", "1=ORDERS_OF_A_SECURITY 7=ALL_ORDERS"),
     (531, "MassCancelResponse", "CHAR", "0=REJECTED 1=ORDERS_OF_A_SECURITY 7=ALL_ORDERS"),
-    (532, "MassCancelRejectReason", "INT", "99=OTHER"),
+    (532, "MassCancelRejectReason", "CHAR", "0=OTHER 1=UNKNOWN_SECURITY"),
     (533, "TotalAffectedOrders", "INT", ""),
     (553, "Username", "STRING", ""),
     (554, "Password", "STRING", ""),
@@ -106,6 +106,9 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (851, "LastLiquidityInd", "INT", "1=ADDED 2=REMOVED"),
     (2964, "SelfMatchPreventionInstruction", "INT", "0=NONE 1=CANCEL_INCOMING 2=CANCEL_RESTING 3=CANCEL_BOTH 4=DECREMENT"),
 ];
+
+/// The longest value of a client, except for Text. Answers repeat values.
+pub const VALUE_BYTES_MAX: usize = 128;
 
 /// The tags that a message, or the header, must have, and those that it may have.
 #[derive(Clone, Copy)]
@@ -178,7 +181,7 @@ impl Fault {
             Reason::Missing => "is missing",
             Reason::NotForThisType => "is not supported in this message",
             Reason::NoValue => "has no value",
-            Reason::OutOfRange => "has a value that is not supported",
+            Reason::OutOfRange => "has a value that is too long, or not supported",
             Reason::Form => "has a value of the wrong form",
             Reason::CompId => "is not that of this session",
             Reason::SendingTime => "is more than 120 s off, or before OrigSendingTime",
@@ -241,6 +244,7 @@ pub fn check(message: &Message<'_>, version: Version) -> Result<(), Fault> {
                 return fault(Reason::NotForThisType);
             }
             _ if is_header && is_in_body => return fault(Reason::OutOfOrder),
+            _ if value.len() > VALUE_BYTES_MAX && tag != 58 => return fault(Reason::OutOfRange),
             _ if is_repeated() => return fault(Reason::Repeated),
             (_, Some((_, _, form, _))) if !has_form(form, value) => return fault(Reason::Form),
             (_, Some((.., values))) => {

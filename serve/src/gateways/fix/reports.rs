@@ -1,6 +1,7 @@
 //! The venue's application messages about orders, in either version.
 
 use super::Version;
+use super::dictionary::VALUE_BYTES_MAX;
 use super::message::{Body, Date, Message, Time};
 use super::requests::Refusal;
 use crate::gateways::Io;
@@ -234,7 +235,7 @@ pub fn report(report: &Report, header: Header, day: &str, version: Version) -> B
         Kind::MassRefused { request, symbol, reason } => {
             let body =
                 begin('r').with(11, request).with(530, if symbol.is_blank() { 7 } else { 1 });
-            with_mass_reject(body.with(55, symbol), RejectWords(*reason))
+            with_mass_reject(body.with(55, symbol), Cause::of(*reason), RejectWords(*reason))
         }
     };
     body.with(60, Time(*time))
@@ -254,8 +255,8 @@ fn with_cancel_reject(
         .with(58, &refusal.why)
 }
 
-fn with_mass_reject(body: Body, why: impl Display) -> Body {
-    body.with(37, NONE).with(531, 0).with(532, 99).with(58, why)
+fn with_mass_reject(body: Body, cause: Cause, why: impl Display) -> Body {
+    body.with(37, NONE).with(531, 0).with(532, u8::from(cause == Cause::Symbol)).with(58, why)
 }
 
 /// An execution report for a request that names no order, with what the request says.
@@ -296,9 +297,11 @@ pub fn refusal(
             };
             body.with(103, refusal.cause.of_order(version)).with(58, &refusal.why)
         }
-        "q" => {
-            with_mass_reject(Body::new('r').with_copies(message, &[11, 530, 55, 54]), &refusal.why)
-        }
+        "q" => with_mass_reject(
+            Body::new('r').with_copies(message, &[11, 530, 55, 54]),
+            refusal.cause,
+            &refusal.why,
+        ),
         kind => {
             let previous = order.map(|order| &order.client_id[..]).or(message.get(41));
             let body = Body::new('9').with_copies(message, &[11]).with_some(41, previous);
@@ -322,6 +325,8 @@ pub fn status(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>, version
 /// `code`: its BusinessRejectReason.
 pub fn business_reject(message: &Message<'_>, number: u64, code: u8, why: &str) -> Body {
     let id = [11, 324, 335].into_iter().find_map(|tag| message.get(tag));
+    // The dictionary has not checked the body of a type that it does not know.
+    let id = id.filter(|id| id.len() <= VALUE_BYTES_MAX);
     Body::new('j')
         .with(45, number)
         .with(372, message.kind())

@@ -112,6 +112,7 @@ impl Desk {
                 return self.take_change(message, number, is_settled, orders, io);
             }
             _ if !is_settled => return Ok(Decision::Waits),
+            _ if is_routed(message) => vec![reject(0, NOT_ROUTED)],
             "e" | "g" => self
                 .status
                 .take(message, io.venue)
@@ -186,6 +187,12 @@ impl Desk {
     }
 }
 
+const NOT_ROUTED: &str = "the venue routes for nobody: leave out OnBehalfOf and DeliverTo";
+
+fn is_routed(message: &Message<'_>) -> bool {
+    [115, 116, 144, 128, 129, 145].into_iter().any(|tag| message.get(tag).is_some())
+}
+
 /// `order`: the one that an F or a G names.
 fn translate(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>) -> Result<Ouch, Refusal> {
     let client_id = message.get(11).unwrap_or_default();
@@ -196,8 +203,8 @@ fn translate(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>) -> Resul
         return Err(
             "ClOrdID must have 1 to 64 printable ASCII characters, and no blank at its end".into(),
         );
-    } else if [115, 116, 144, 128, 129, 145].into_iter().any(|tag| message.get(tag).is_some()) {
-        return Err("the venue routes for nobody: leave out OnBehalfOf and DeliverTo".into());
+    } else if is_routed(message) {
+        return Err(NOT_ROUTED.into());
     } else if message.time(122).is_some_and(is_stale) {
         return Err("it was first sent before this trading day began".into());
     } else if io.venue.is_over {

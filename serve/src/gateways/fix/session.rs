@@ -18,6 +18,9 @@ use rialto::types::Nanos;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+/// Numbers that may be used for other messages than reports. That bounds what one client can make the gateway write.
+const OWN_MESSAGES_MAX: u64 = 2_000_000;
+
 /// See the module's head.
 pub struct Session {
     header: Header,
@@ -31,6 +34,9 @@ pub struct Session {
     early: BTreeMap<u64, Vec<u8>>,
     /// The last number that we have asked for again, and when we last got nearer to it.
     gap: (u64, Nanos),
+    /// The client has not shown yet that it takes our Logon's number. An engine that expects a higher one logs out, and tries
+    /// again. If reports got numbers meanwhile, it would never ask for them.
+    holds_reports: bool,
     /// Our numbers that the client has asked for again, and the first of those before them that need a gap fill.
     resend: Range<u64>,
     skipped: Option<u64>,
@@ -64,6 +70,7 @@ impl Session {
             expected: 1,
             early: BTreeMap::new(),
             gap: (0, now),
+            holds_reports: false,
             resend: 0..0,
             skipped: None,
             heard: now,
@@ -117,17 +124,25 @@ impl Turn<'_, '_> {
         }
         let has_input = self.take_input()?;
         self.keep_alive()?;
+        if self.numbers.last() - self.numbers.reported() > OWN_MESSAGES_MAX {
+            return Err(End::client(
+                "the gateway has sent 2,000,000 answers of its own: reset the numbers",
+            ));
+        }
         Ok(has_input || self.has_reports() && self.io.has_room())
     }
 
     fn has_reports(&self) -> bool {
-        !self.s.resend.is_empty() || self.numbers.counts.reported < self.orders.last()
+        !self.s.resend.is_empty() || self.has_new_reports()
+    }
+
+    fn has_new_reports(&self) -> bool {
+        !self.s.holds_reports && self.numbers.counts.reported < self.orders.last()
     }
 
     /// True when an answer of the gateway's own may be sent.
     fn is_settled(&self) -> bool {
-        self.s.desk.oldest_unanswered().is_none()
-            && self.numbers.counts.reported >= self.orders.last()
+        self.s.desk.oldest_unanswered().is_none() && !self.has_new_reports()
     }
 
     fn count_received(&mut self) {
@@ -149,6 +164,7 @@ impl Turn<'_, '_> {
         } else if logon.number == self.s.expected {
             self.count(logon.number);
         }
+        self.s.holds_reports = logon.number > self.s.expected;
         let body = Body::new('A').with(98, 0).with(108, logon.interval);
         self.say(body.with_some(141, logon.resets.then_some('Y')));
         self.note_early(logon.number, &[]);
@@ -223,7 +239,7 @@ impl Turn<'_, '_> {
 
     fn keep_alive(&mut self) -> Result<(), End> {
         let (now, interval) = (self.io.now, self.s.interval_ns);
-        let silence = now.since(self.s.heard);
+        let silence = self.io.silence_ns(self.s.heard);
         if silence > interval * 12 / 5 {
             return Err(End::client("the client did not answer a TestRequest"));
         } else if self.s.is_tested {

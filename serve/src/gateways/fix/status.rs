@@ -25,7 +25,8 @@ type Status = (u8, Alpha<4>);
 pub struct Subscriptions {
     /// The ids of their requests.
     asked: BTreeMap<Subject, String>,
-    told: BTreeMap<Subject, Status>,
+    /// By subscription, and by each of its parts.
+    told: BTreeMap<(Subject, Subject), Status>,
     /// The venue's count of changes at the last look.
     seen: u64,
 }
@@ -96,7 +97,7 @@ impl Subscriptions {
             }
             Some("1") => {
                 self.asked.insert(subject, id.into());
-                self.told.extend(parts.iter().map(|part| (*part, part.status(venue))));
+                self.told.extend(parts.iter().map(|part| ((subject, *part), part.status(venue))));
             }
             _ => {}
         }
@@ -109,7 +110,9 @@ impl Subscriptions {
         if std::mem::replace(&mut self.seen, venue.changes.count) != self.seen {
             for (subject, id) in &self.asked {
                 for part in subject.parts(venue) {
-                    if self.told.insert(part, part.status(venue)) != Some(part.status(venue)) {
+                    if self.told.insert((*subject, part), part.status(venue))
+                        != Some(part.status(venue))
+                    {
                         news.push(part.message(id, true, venue));
                     }
                 }

@@ -124,6 +124,11 @@ fn put_type(message: &Message<'_>, order: &mut Order) -> Result<(), Refusal> {
 
 fn put_time_in_force(message: &Message<'_>, order: &mut Order) -> Result<(), Refusal> {
     let (terms, date) = (&mut order.terms, message.get(432).and_then(Date::of));
+    // A TimeInForce says all of how long the order lives. Only an OrdType on close adds to it.
+    if message.get(59).is_some() {
+        terms.cross = if matches!(message.get(40), Some("5" | "B")) { b'C' } else { 0 };
+        terms.last_date = if order.is_dated { 0 } else { terms.last_date };
+    }
     order.tif = match (message.get(59), message.time(126), date) {
         (None, None, None) => order.tif,
         (Some("2"), None, None) if terms.cross == b'C' => {

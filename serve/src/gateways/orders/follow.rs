@@ -93,7 +93,10 @@ impl Orders {
                 == (m.cl_ord_id, m.symbol, m.side.letter())
         };
         if let Some(old) = self.take_carried(earlier).filter(is_same) {
-            let Order { id, client_id, is_dated, executed, notional, .. } = old;
+            let Order { id, client_id, is_dated, .. } = old;
+            // Other open shares mean that the gateway has missed the end of that day.
+            let (executed, notional) =
+                if old.leaves == order.leaves { (old.executed, old.notional) } else { (0, 0) };
             let (quantity, earlier) = (order.leaves + executed, executed);
             order =
                 Order { id, client_id, is_dated, executed, notional, quantity, earlier, ..order };

@@ -40,12 +40,13 @@ fn turn(
     (step, input): (usize, &[u8]),
     mut run: impl FnMut(&mut Io<'_>) -> Result<bool, End>,
 ) -> (Result<bool, End>, Vec<u8>, Vec<Vec<u8>>) {
-    let (mut output, mut window) = (Vec::new(), Window::default());
-    (window.next_urn, window.applied) = (1, u64::MAX);
+    let (mut output, mut window) = (Vec::new(), Window::none());
+    window.next_urn = 1;
     let now = Nanos(step as u64 * SECOND / 100);
     let mut io = Io {
         now,
         wall: WALL,
+        awake_since: Nanos(0),
         venue,
         input,
         is_closed: false,

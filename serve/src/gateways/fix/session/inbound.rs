@@ -1,7 +1,7 @@
 //! What the session layer does with each message of its client.
 
 use super::Turn;
-use crate::gateways::fix::dictionary::{Fault, Reason, check};
+use crate::gateways::fix::dictionary::{Fault, Reason, VALUE_BYTES_MAX, check};
 use crate::gateways::fix::logon::is_timely;
 use crate::gateways::fix::message::{BODY_BYTES_MAX, Body, Frame, Message, frame};
 use crate::gateways::fix::requests::Decision;
@@ -114,6 +114,9 @@ impl Turn<'_, '_> {
             self.note_early(number, bytes);
             return Ok(Step::Done);
         }
+        if number == self.s.expected && message.kind() != "5" {
+            self.s.holds_reports = false;
+        }
         let is_old = number < self.s.expected && !is_urgent;
         if is_old && !message.flag(43) {
             return Err(End::client(self.too_low(number)));
@@ -146,12 +149,16 @@ impl Turn<'_, '_> {
     }
 
     fn reject(&mut self, message: &Message<'_>, number: u64, fault: Fault) {
-        let back = |body: Body, (tag, back): &(u32, u32)| body.with_some(*back, message.get(*tag));
+        let is_short = |value: &&str| value.len() <= VALUE_BYTES_MAX;
+        let back = |body: Body, (tag, back): &(u32, u32)| {
+            body.with_some(*back, message.get(*tag).filter(is_short))
+        };
         let has_code = self.s.header.version == Version::Fix44 || fault.reason as u8 <= 11;
         let body = ROUTES.iter().fold(Body::new('3'), back).with(45, number).with(371, fault.tag);
-        let body =
-            body.with(372, message.kind()).with_some(373, has_code.then_some(fault.reason as u8));
-        self.say(body.with(58, fault.text()));
+        let body = body
+            .with_some(372, Some(message.kind()).filter(is_short))
+            .with_some(373, has_code.then_some(fault.reason as u8));
+        self.answer(body.with(58, fault.text()));
     }
 
     fn take_valid(&mut self, message: &Message<'_>, number: u64) -> Result<Step, End> {
