@@ -161,7 +161,8 @@ def test_tls_passwords_addresses_and_the_rate(node):
     for session, accepted in ((1, sum(a[150] == "0" for a in fix.answers.values())), (2, soup.kinds().count("A"))):
         assert 10 <= accepted == kinds(node, session).count("Accepted") < 150
     assert {report[13:15] for report in soup.reports if report[:1] == b"J"} == {b"\0\x29"}
-    assert all("rate" in answer[58] for answer in fix.answers.values() if answer[150] != "0")
+    (why,) = {answer[58] for answer in fix.answers.values() if answer[150] != "0"}
+    assert "too many messages" in why
 
 
 def test_an_operator_adds_disconnects_and_blocks(node):
@@ -322,7 +323,7 @@ def test_a_disk_that_takes_nothing_loses_nothing(node):
 
 
 def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
-    node.config["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 2}
+    node.config["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 3}
     fix, soup = start(node)
     name = "good-till-canceled-with-a-long-name"
     first = fix.ask("D", name, order("B", 100, 1000, "1"))

@@ -101,7 +101,9 @@ def test_no_order_or_report_is_lost_or_doubled():
 
         def trading_continues():
             def counts():
-                assert not any(client.done() and client.result() for client in clients)  # raises a client's failure
+                for client in clients:
+                    if client.done():
+                        client.result()  # raises its failure
                 return len(brokers.fix.answers), len(brokers.soup.reports), len(brokers.fix_copy.reports)
 
             before = counts()
@@ -115,6 +117,9 @@ def test_no_order_or_report_is_lost_or_doubled():
                 time.sleep(random.uniform(0, 0.3))
                 if fault == "leader":
                     node.kill()
+                    if n % 2:  # the whole host
+                        node.services.process.kill()
+                        node.services.start()
                     trading_continues()
                     node.start()
                     cluster.catch_up()
