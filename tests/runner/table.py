@@ -124,7 +124,7 @@ GROUPS = {
               "pytest tests/suites/api", seconds=60,
               programs=SERVICES, pypi="ccxt alpaca-py schemathesis"),
         Suite("fix", "QuickFIX's acceptance scripts; the stock QuickFIX engine and nasdaq-protocols trade; docs/fix.md's first trade",
-              "pytest tests/suites/fix", seconds=45, programs=SERVICES, build="tests/suites/fix/prepare.sh",
+              "pytest tests/suites/fix", seconds=50, programs=SERVICES, build="tests/suites/fix/prepare.sh",
               debian="libquickfix-dev g++ faketime", pypi="quickfix-tls nasdaq-protocols"),
         Suite("past_days", "five days, two nights without the services: each route says what it said then; long lists",
               "pytest tests/suites/test_past_days.py", seconds=45, programs=SERVICES, pypi="ccxt alpaca-py"),

@@ -256,7 +256,8 @@ def test_d14_d15_a_refused_replace_leaves_the_order_and_its_place(venue, alfa):
     order = alfa.enter("11=X 38=100 44=10.00")[37]
     alfa.enter("11=OTHER 38=100 44=10.00")
     # The gateway can refuse the first ones. Only the exchange knows the tick and the account's cash.
-    changes = ["54=2", "55=IDLE", "1=A002", "59=1", "111=10", "18=6", "40=4 99=11", "44=10.001", "38=99000 44=1000"]
+    changes = ["54=2", "55=IDLE", "1=A002", "59=1", "59=7", "111=10", "18=6", "40=4 99=11"]
+    changes += ["44=10.001", "38=99000 44=1000"]
     for number, change in enumerate(changes):
         alfa.send(f"G 11=R{number} 41=X 38=100 44=10.00 {change}")
         alfa.expect(f"9 11=R{number} 41=X 37={order} 39=0 434=2 102=2 58=*")
@@ -408,7 +409,8 @@ def test_d35_bust_of_a_canceled_order(venue, alfa):
     alfa.send("F 11=Y 41=X")
     alfa.expect(f"8 {CANCELED} 14=50")
     venue.bust(execution)
-    alfa.expect(f"8 11=Y 37={execution[37]} 20=1|- 150=4|H 39=4 19={execution[17]} 38=100 14=0 151=0")
+    bust = alfa.expect(f"8 11=Y 37={execution[37]} 20=1|- 150=4|H 39=4 19={execution[17]} 38=100 14=0 151=0")
+    bust[11] = "X"  # What the drop copy must have: it does not know the ids of cancels.
 
 
 def test_an_open_order_continues_after_a_bust(venue, alfa):
@@ -551,7 +553,10 @@ def test_the_drop_copy_has_orders_over_udp_and_cannot_trade(venue):
 
 
 def test_d2_d27_the_close_and_the_next_day(version):
-    with running(with_logins(["ALPH"])) as node:
+    settings = with_logins(["ALPH"])
+    venue = settings["venue"]
+    venue["linger_seconds"] = 1
+    with running(settings) as node:
         with Engine(node, "ALFAFX", version) as alfa:
             alfa.symbol = "ALPH"
             lasting = alfa.enter("11=LASTS-FOR-SEVERAL-DAYS 38=100 44=9.00 59=1")[37]
@@ -573,7 +578,6 @@ def test_d2_d27_the_close_and_the_next_day(version):
             alfa.expect(f"8 11=LATE {REJECTED} 103=2")
 
             node.stop()
-            venue = node.config["venue"]
             venue["end"] = timestamp(60 * venue["zone_offset_minutes"])[9:]
             node.start(wait=False)
             alfa.expect("8 11=DAY 150=C 39=C 151=0")
