@@ -191,3 +191,18 @@ def test_the_services_answer_as_they_did(release, data):
         assert api[key].insist("POST", "/v1/orders", order | {"client_order_id": "new"})[0] == 201
         node.services.process.stop()
         node.stop()
+
+
+@each([release for release in RELEASES if (release / "answers.json").exists()])
+def test_a_report_that_was_not_complete_gets_the_same_rows(release):
+    then = json.loads((release / "answers.json").read_text())["two-days"]["stored"]
+    with stored(release, "two-days") as node:
+        (summary,) = node.directory.glob("serve/private/reports/*/summary.csv")
+        summary.unlink()
+        node.services.start()
+        until("the report", summary.exists)
+        node.services.process.stop()
+        tables = [name for name in then if "/reports/" in name]
+        assert any(name.endswith("report.db orders") for name in tables), tables
+        for name in tables:
+            assert known_part(stored_rows(node.directory, name), then[name]) == then[name], name

@@ -161,6 +161,7 @@ impl DayReport<'_> {
         stop: &AtomicBool,
     ) -> Result<Option<Outcome>, ReportError> {
         let mut making = kept.take().map_or_else(|| self.begin(), Ok)?;
+        making.tables.iter().filter(|_| !open).for_each(Tables::stop_following);
         for _ in 0..WAITS_MAX {
             self.catch_up(&mut making, open, health, stop)?;
             if stop.load(Ordering::Acquire) {
@@ -243,6 +244,7 @@ impl DayReport<'_> {
                     false => work.reach(batch.through.0),
                 }
             }
+            tables.iter_mut().try_for_each(Tables::commit)?;
             reader.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         })
     }
@@ -289,7 +291,7 @@ impl DayReport<'_> {
         let terms = Terms::of(self.config, self.data, self.day);
         let obligations = files.netting.write(&self.dir, self.day, &terms);
         let obligations = obligations.map_err(|error| self.fault(error))?;
-        if let Some(tables) = &tables {
+        if let Some(tables) = &mut tables {
             tables.write_last(&obligations, &self.config.back_office.owners)?;
         }
         let outcome = files.finish(&reading, self.closing().as_ref());

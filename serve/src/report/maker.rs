@@ -1,7 +1,7 @@
 //! Events of a day as rows: one for each order, one for each side of a match or of a bust.
 //!
 //! Consumes all events of a day in order. An order stays here until it has ended, and its row is then made once. So memory
-//! depends on the open orders only: some 250 bytes for each.
+//! depends on the open orders only: some 300 bytes for each.
 
 use super::acts::{Acts, firm_of};
 use super::rows::{Batch, Bust, Execution, Name, Order, Reason, Sender, State, Unusual};

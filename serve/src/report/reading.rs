@@ -13,8 +13,8 @@ use rialto::store::{Follower, ReadError, Start, UpTo};
 use rialto::types::{Nanos, Seq};
 use std::path::Path;
 
-/// Events of a batch at most: some 10 MB of rows.
-const EVENTS: u64 = if cfg!(test) { 100 } else { 1 << 16 };
+/// Events of a batch at most: some 5 MB of rows.
+const EVENTS: u64 = if cfg!(test) { 100 } else { 1 << 15 };
 
 /// Why a day cannot be read.
 #[derive(Debug, thiserror::Error)]

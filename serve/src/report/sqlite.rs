@@ -1,32 +1,40 @@
-//! Writes the rows of a day into its SQLite database, each batch in one transaction with its place in the log.
+//! Writes the rows of a day into its SQLite database, in transactions that also store their place in the log.
 
 use super::files::Outcome;
 use super::rows::{Batch, Row, Value, number};
 use super::schema::{INDEX, STEPS};
 use super::settlement::Obligation;
 use super::step;
-use crate::database::{DatabaseError, Health, Writer, open_reader};
+use crate::database::{DatabaseError, Health, Writer, check_room, open_reader};
 use rialto::store::Bookmark;
 use rialto::types::Seq;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OptionalExtension, ToSql};
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
 
 /// Name of a day's database.
 pub const DATABASE: &str = "report.db";
+/// Events in a transaction, unless the log has no more. Orders end out of turn, so each transaction writes many older pages
+/// again: few large ones write much less.
+const TRANSACTION: u64 = if cfg!(test) { 200 } else { 1 << 19 };
+/// Memory for pages in KiB: as much as such a transaction changes.
+const CACHE_KIB: i64 = 96 << 10;
 /// Instructions of SQLite's machine between two looks at a long statement: some ms.
 const LOOK_EVERY: i32 = 100_000;
 /// Those that the index takes for each order.
-const TO_INDEX: u64 = 11;
+const TO_INDEX: u64 = 14;
 
 /// The tables of one day.
 pub struct Tables {
     db: Writer,
+    dir: PathBuf,
     /// Of the log that is read, and the last event that the tables have.
     mark: Bookmark,
+    /// The last event of the last transaction.
+    committed: Seq,
     /// What the tables said when they were opened.
     found: Option<Bookmark>,
     is_indexed: bool,
@@ -39,8 +47,9 @@ impl Tables {
         let found = db.query_row("SELECT bookmark FROM progress", [], |row| row.get(0));
         let found: Option<String> = found.optional().map_err(|error| db.fault(error))?;
         let found = found.map(|text| text.parse().map_err(|_| db.damaged())).transpose()?;
+        db.pragma_update(None, "cache_size", -CACHE_KIB).map_err(|error| db.fault(error))?;
         let mark = Bookmark { day: day.into(), log_id, seq: Seq(0) };
-        Ok(Tables { db, mark, found, is_indexed: false })
+        Ok(Tables { db, dir: dir.into(), mark, committed: Seq(0), found, is_indexed: false })
     }
 
     /// Of the log whose rows it had when it was opened.
@@ -54,55 +63,70 @@ impl Tables {
         let sql = "SELECT order_id IS NULL FROM orders ORDER BY day, seq LIMIT 1";
         let is_old = self.db.query_row(sql, [], |row| row.get(0)).optional();
         if is_old.map_err(|error| self.db.fault(error))? == Some(true) {
-            self.commit(|db| db.execute_batch("DELETE FROM orders; DELETE FROM executions"))?;
+            let sql = "BEGIN IMMEDIATE; DELETE FROM orders; DELETE FROM executions";
+            self.db.execute_batch(sql).map_err(|error| self.db.fault(error))?;
+            self.commit()?;
         } else if let Some(found) = &self.found {
-            self.mark.seq = found.seq;
+            (self.mark.seq, self.committed) = (found.seq, found.seq);
         }
         Ok(self.mark.seq)
     }
 
-    /// Writes a batch. A row takes the place of an unfinished one with its key.
+    /// Says that the day is over. The database becomes one file, which can be copied and read without the right to write
+    /// beside it, and new pages are written once, not twice. While somebody reads it, it stays as it is, which does no harm.
+    pub fn stop_following(&self) {
+        let _ = self.db.pragma_update(None, "journal_mode", "DELETE");
+    }
+
+    /// Writes a batch, which stays only after [`Tables::commit`]. A row takes the place of an unfinished one with its key.
     pub fn write(&mut self, batch: &Batch) -> Result<(), DatabaseError> {
-        self.mark.seq = batch.through;
-        let day = &self.mark.day;
-        self.commit(|db| {
+        let (db, day) = (&self.db, &self.mark.day);
+        let begins = db.is_autocommit();
+        if begins { db.check() } else { check_room(&self.dir) }?;
+        let write = || {
+            if begins {
+                db.execute_batch("BEGIN IMMEDIATE")?;
+            }
             insert(db, day, &batch.orders)?;
             insert(db, day, &batch.executions)?;
             insert(db, day, &batch.busts)?;
             insert(db, day, &batch.acts)?;
             insert(db, day, &batch.transfers)
-        })
+        };
+        write().map_err(|error| db.fault(error))?;
+        self.mark.seq = batch.through;
+        if self.mark.seq.0 >= self.committed.0 + TRANSACTION { self.commit() } else { Ok(()) }
     }
 
     /// Fills the tables that depend on the configuration, after the last batch. What an earlier attempt wrote is replaced.
     pub fn write_last(
-        &self,
+        &mut self,
         obligations: &[Obligation<'_>],
         owners: &BTreeMap<String, String>,
     ) -> Result<(), DatabaseError> {
-        self.commit(|db| {
-            db.execute_batch("DELETE FROM obligations; DELETE FROM owners")?;
+        let write = |db: &Connection| {
+            db.execute_batch("BEGIN IMMEDIATE; DELETE FROM obligations; DELETE FROM owners")?;
             insert(db, &self.mark.day, obligations)?;
             insert_owners(db, owners)
-        })
+        };
+        self.db.check()?;
+        write(&self.db).map_err(|error| self.db.fault(error))?;
+        self.commit()
     }
 
-    /// Does `write` in one transaction with the place that the rows stand for.
-    fn commit(
-        &self,
-        write: impl FnOnce(&Connection) -> rusqlite::Result<()>,
-    ) -> Result<(), DatabaseError> {
+    /// Ends the transaction, if there is one, with the place that its rows stand for.
+    pub fn commit(&mut self) -> Result<(), DatabaseError> {
+        if self.db.is_autocommit() {
+            return Ok(());
+        }
         let sql = "INSERT INTO progress (one, bookmark) VALUES (1, ?1) \
                    ON CONFLICT DO UPDATE SET bookmark = ?1, result = NULL";
-        self.db.check()?;
-        let commit = || {
-            self.db.execute_batch("BEGIN IMMEDIATE")?;
-            write(&self.db)?;
-            step();
-            self.db.execute(sql, [self.mark.to_string()])?;
-            self.db.execute_batch("COMMIT")
-        };
-        commit().map_err(|error| self.db.fault(error))?;
+        step();
+        let noted = self.db.execute(sql, [self.mark.to_string()]);
+        noted
+            .and_then(|_| self.db.execute_batch("COMMIT"))
+            .map_err(|error| self.db.fault(error))?;
+        self.committed = self.mark.seq;
         step();
         Ok(())
     }
@@ -132,9 +156,7 @@ impl Tables {
                 None => return Ok(false),
             }
         }
-        // One file, which can be copied and read without the right to write beside it, and whose index is written only
-        // once. While somebody reads it, it stays as it is, which does no harm.
-        let _ = self.db.pragma_update(None, "journal_mode", "DELETE");
+        self.stop_following();
         self.index(health, stop)
     }
 
@@ -147,7 +169,8 @@ impl Tables {
         Ok(())
     }
 
-    /// Runs a long statement, and tells `reach` how many instructions it has done. `None` = `stop` was set first.
+    /// Runs a long statement, and tells `reach` how many instructions it has done. `None` = `stop` was set first. It
+    /// fails when the disk has no more room for the services.
     fn watch<T>(
         &self,
         run: impl FnOnce(&Connection) -> rusqlite::Result<T>,
@@ -156,9 +179,11 @@ impl Tables {
     ) -> Result<Option<T>, DatabaseError> {
         // SQLite's handler may borrow nothing, so a thread does its work. The statement ends when that thread does.
         let (look, looks) = sync_channel(1);
+        let dir = &self.dir;
+        let goes_on = move |_: &()| !stop.load(Ordering::Acquire) && check_room(dir).is_ok();
         let result = std::thread::scope(|scope| {
             scope.spawn(move || {
-                let looks = looks.into_iter().take_while(|()| !stop.load(Ordering::Acquire));
+                let looks = looks.into_iter().take_while(goes_on);
                 (1..).zip(looks).for_each(|(count, ())| reach(count * LOOK_EVERY as u64));
             });
             self.db.progress_handler(LOOK_EVERY, Some(move || look.send(()).is_err()))?;
@@ -167,7 +192,10 @@ impl Tables {
         });
         match result {
             Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationInterrupted) => {
-                Ok(None)
+                match stop.load(Ordering::Acquire) {
+                    true => Ok(None),
+                    false => Err(DatabaseError::NoRoom(dir.clone())),
+                }
             }
             result => result.map(Some).map_err(|error| self.db.fault(error)),
         }
@@ -179,11 +207,17 @@ fn insert<R: Row>(db: &Connection, day: &str, rows: &[R]) -> rusqlite::Result<()
     let places = vec!["?"; R::COLUMNS.len()].join(",");
     let sql = format!("INSERT OR REPLACE INTO {} ({names}) VALUES ({places})", R::TABLE);
     let mut insert = db.prepare_cached(&sql)?;
+    // A value stays bound for the next row, and many columns are nearly always null.
+    let mut is_null = vec![false; R::COLUMNS.len()];
     for row in rows {
         row.values(day, |values| {
-            (1..)
-                .zip(values)
-                .try_for_each(|(at, value)| insert.raw_bind_parameter::<usize, _>(at, value))
+            for ((at, value), is_null) in (1_usize..).zip(values).zip(&mut is_null) {
+                let was_null = std::mem::replace(is_null, matches!(value, Value::Null));
+                if !(was_null && *is_null) {
+                    insert.raw_bind_parameter(at, value)?;
+                }
+            }
+            Ok::<_, rusqlite::Error>(())
         })?;
         insert.raw_execute()?;
     }

@@ -245,8 +245,8 @@ fn a_live_report_has_the_open_orders_and_comes_to_the_same() {
     let (health, never) = (Health::new("report"), AtomicBool::new(false));
     let follow = || live.make(&mut None, true, &health, &never).unwrap();
     for _ in 0..2 {
-        // After its second transaction.
-        LEFT.set(3);
+        // After one more transaction.
+        LEFT.set(1);
         assert!(catch_unwind(AssertUnwindSafe(follow)).is_err());
         let mark = rows(&live.dir, "SELECT cast(substr(bookmark, 29) AS INTEGER) FROM progress");
         let through = mark.trim_matches(|c: char| !c.is_ascii_digit());

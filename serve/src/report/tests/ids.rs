@@ -86,7 +86,7 @@ fn each_row_has_its_ids_wherever_the_process_was_killed() {
     store_with_origins(home.path());
     let data = home.path().join("data");
     // After each commit of the tables.
-    for steps in (1..12).step_by(2) {
+    for steps in (1..6).step_by(2) {
         let report = report(&data, &home.path().join(format!("killed-{steps}")));
         LEFT.set(steps);
         assert!(catch_unwind(AssertUnwindSafe(|| make(&report))).is_err());
