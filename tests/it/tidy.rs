@@ -305,6 +305,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "follow",
             "history",
             "http",
+            "progress",
             "records",
             "remote",
             "values",

@@ -1,13 +1,13 @@
 //! A Parquet file that is written row by row.
 //!
-//! Rows wait in memory until a row group is full. The footer is written last, so a file without [`Table::finish`] is no
+//! Rows wait in memory until a row group is full. Another thread then encodes and writes it, while the next one fills. The footer is written last, so a file without [`Table::finish`] is no
 //! Parquet file.
 
 use anyhow::Context;
 use axum::body::Bytes;
 use parquet::basic::{Compression, Encoding, Repetition, ZstdLevel};
 use parquet::data_type::{ByteArray, ByteArrayType, Int64Type};
-use parquet::file::properties::WriterProperties;
+use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::ColumnPath;
@@ -15,13 +15,22 @@ use rialto::types::*;
 use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
+use std::thread::{Builder, JoinHandle};
 
-/// Rows of a row group: of the widest table some 15 MB in memory. A page of a route reads one or two groups.
+/// Rows of a row group: of the widest table some 40 MB in memory. A page of a route reads one or two groups.
 const GROUP_ROWS: usize = 1 << 16;
 /// Columns in which few values repeat, so that a dictionary does not help. Only `seq` is stored as differences: those of
 /// times can be wider than 32 bits, which fastparquet reads wrongly.
-const DISTINCT: [(&str, Encoding); 2] =
-    [("seq", Encoding::DELTA_BINARY_PACKED), ("time", Encoding::PLAIN)];
+const DISTINCT: [(&str, Encoding); 8] = [
+    ("seq", Encoding::DELTA_BINARY_PACKED),
+    ("time", Encoding::PLAIN),
+    ("received", Encoding::PLAIN),
+    ("order_id", Encoding::PLAIN),
+    ("reference", Encoding::PLAIN),
+    ("match_number", Encoding::PLAIN),
+    ("client_order_id", Encoding::PLAIN),
+    ("api_order_id", Encoding::PLAIN),
+];
 
 /// A value of a row.
 #[derive(Clone, Debug)]
@@ -84,20 +93,58 @@ impl<T: Into<Cell>> From<Option<T>> for Cell {
     }
 }
 
+#[derive(Clone)]
 enum Values {
     Numbers(Vec<i64>),
     Texts(Vec<ByteArray>),
 }
 
+#[derive(Clone)]
 struct Column {
     values: Values,
-    /// 1 = there is a value, 0 = null; `None` where there always is one.
+    /// For each row that a group can have: 1 = there is a value, 0 = null; `None` where there always is one.
     there: Option<Vec<i16>>,
+}
+
+impl Column {
+    fn clear(&mut self) {
+        match &mut self.values {
+            Values::Numbers(numbers) => numbers.clear(),
+            Values::Texts(texts) => texts.clear(),
+        }
+        self.there.iter_mut().for_each(|there| there.fill(0));
+    }
+}
+
+/// The file's writer, with the columns of the group that it writes or has written.
+struct Encoder {
+    writer: SerializedFileWriter<File>,
+    columns: Vec<Column>,
+}
+
+impl Encoder {
+    fn write_group(mut self, rows: usize) -> anyhow::Result<Encoder> {
+        let mut group = self.writer.next_row_group()?;
+        for Column { values, there } in &self.columns {
+            let Some(mut out) = group.next_column()? else { break };
+            let there = there.as_ref().map(|there| &there[..rows]);
+            match values {
+                Values::Numbers(all) => out.typed::<Int64Type>().write_batch(all, there, None)?,
+                Values::Texts(all) => out.typed::<ByteArrayType>().write_batch(all, there, None)?,
+            };
+            out.close()?;
+        }
+        group.close()?;
+        Ok(self)
+    }
 }
 
 /// See the module's head.
 pub struct Table {
-    writer: SerializedFileWriter<File>,
+    /// Until the first group is full.
+    unused: Option<Encoder>,
+    /// From then on.
+    writing: Option<JoinHandle<anyhow::Result<Encoder>>>,
     file: File,
     columns: Vec<Column>,
     /// In memory.
@@ -114,11 +161,14 @@ impl Table {
                 _ => Values::Texts(Vec::new()),
             };
             let optional = field.get_basic_info().repetition() == Repetition::OPTIONAL;
-            Column { values, there: optional.then(Vec::new) }
+            Column { values, there: optional.then(|| vec![0; GROUP_ROWS]) }
         });
-        let columns = columns.collect();
+        let columns: Vec<Column> = columns.collect();
         let mut properties = WriterProperties::builder()
             .set_compression(Compression::ZSTD(ZstdLevel::default()))
+            // The writer keeps all that describes a group until the end, and nobody reads it page by page.
+            .set_statistics_enabled(EnabledStatistics::Chunk)
+            .set_offset_index_disabled(true)
             .set_created_by(format!("rialto-serve {}", env!("CARGO_PKG_VERSION")));
         for (name, encoding) in DISTINCT {
             properties = properties
@@ -128,60 +178,65 @@ impl Table {
         let file = File::create(path).with_context(|| path.display().to_string())?;
         let own = file.try_clone()?;
         let writer = SerializedFileWriter::new(own, schema, Arc::new(properties.build()))?;
-        Ok(Table { writer, file, columns, rows: 0 })
+        let unused = Some(Encoder { writer, columns: columns.clone() });
+        Ok(Table { unused, writing: None, file, columns, rows: 0 })
     }
 
     /// Adds a row, with a cell for each column.
-    pub fn push<const N: usize>(&mut self, row: [Cell; N]) -> anyhow::Result<()> {
+    pub fn push<const N: usize>(&mut self, mut row: [Cell; N]) -> anyhow::Result<()> {
         assert_eq!(N, self.columns.len(), "a row has a cell for each column");
-        for (column, cell) in self.columns.iter_mut().zip(row) {
-            if let Some(there) = &mut column.there {
-                there.push(i16::from(!matches!(cell, Cell::Null)));
-            }
+        for (column, cell) in self.columns.iter_mut().zip(&mut row) {
             match (&mut column.values, cell) {
-                (Values::Numbers(numbers), Cell::Number(number)) => numbers.push(number),
-                (Values::Texts(texts), Cell::Text(text)) => texts.push(text),
-                (_, Cell::Null) => assert!(column.there.is_some(), "null in a required column"),
+                (_, Cell::Null) => {
+                    assert!(column.there.is_some(), "null in a required column");
+                    continue;
+                }
+                (Values::Numbers(numbers), Cell::Number(number)) => numbers.push(*number),
+                (Values::Texts(texts), Cell::Text(text)) => texts.push(std::mem::take(text)),
                 _ => panic!("a cell has its column's type"),
+            }
+            if let Some(there) = &mut column.there {
+                there[self.rows] = 1;
             }
         }
         self.rows += 1;
         if self.rows == GROUP_ROWS { self.end_group() } else { Ok(()) }
     }
 
-    /// Writes the rows in memory as a row group, if there are any.
+    /// Begins to write the rows in memory as a row group, if there are any. An error may be one of the group before.
     pub fn end_group(&mut self) -> anyhow::Result<()> {
         if self.rows == 0 {
             return Ok(());
         }
-        let mut group = self.writer.next_row_group()?;
-        for column in &mut self.columns {
-            let Some(mut out) = group.next_column()? else { break };
-            let there = column.there.as_deref();
-            match &mut column.values {
-                Values::Numbers(numbers) => {
-                    out.typed::<Int64Type>().write_batch(numbers, there, None)?;
-                    numbers.clear();
-                }
-                Values::Texts(texts) => {
-                    out.typed::<ByteArrayType>().write_batch(texts, there, None)?;
-                    texts.clear();
-                }
-            }
-            out.close()?;
-            if let Some(there) = &mut column.there {
-                there.clear();
-            }
-        }
-        group.close()?;
-        self.rows = 0;
+        let mut encoder = self.wait()?;
+        // On this thread: cells share their texts, and two processors that count a text's users slow each other down.
+        encoder.columns.iter_mut().for_each(Column::clear);
+        std::mem::swap(&mut encoder.columns, &mut self.columns);
+        let rows = std::mem::take(&mut self.rows);
+        self.writing =
+            Some(Builder::new().name("parquet".into()).spawn(move || encoder.write_group(rows))?);
         Ok(())
+    }
+
+    /// The encoder, when it has written its group.
+    fn wait(&mut self) -> anyhow::Result<Encoder> {
+        match self.writing.take() {
+            Some(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            None => self.unused.take().context("an earlier row group could not be written"),
+        }
     }
 
     /// Writes what is left, and returns when the disk has it.
     pub fn finish(mut self) -> anyhow::Result<()> {
         self.end_group()?;
-        self.writer.close()?;
+        self.wait()?.writer.close()?;
         Ok(self.file.sync_all()?)
+    }
+}
+
+impl Drop for Table {
+    fn drop(&mut self) {
+        // Nothing is written after this.
+        let _ = self.writing.take().map(JoinHandle::join);
     }
 }

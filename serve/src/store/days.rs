@@ -14,6 +14,7 @@ use crate::events::{self, Entry, Item};
 use crate::finished;
 use crate::history::index;
 use crate::history::{actions, costs};
+use crate::progress::Work;
 use crate::records::market::Trade;
 use anyhow::{Context, bail};
 use rialto::exchange::event::{Event, EventBody};
@@ -168,7 +169,8 @@ impl Days {
         let mut mbo = Mbo::create(&public.path, &genesis, times)?;
         let mut orders = Orders::create(&private.path, day, &genesis)?;
         let mut busted = BTreeSet::new();
-        read(&mut follower, &public.path, stop, |seq, time, event| {
+        let work = self.health.begin(format!("day {day}"), follower.lag()?.records);
+        read(&mut follower, &public.path, work, stop, |seq, time, event| {
             busted.extend(bust_of(event).map(|(_, number)| number.0));
             put_on_tape(&mut tape, &busted, seq, time, event)?;
             mbo.take(seq, time, event)?;
@@ -178,7 +180,9 @@ impl Days {
         if !busted.is_empty() {
             drop(tape);
             tape = Tape::create(&public.path, day, &genesis)?;
-            read(&mut self.begin(day)?, &public.path, stop, |seq, time, event| {
+            let mut follower = self.begin(day)?;
+            let work = self.health.begin(format!("busts of day {day}"), follower.lag()?.records);
+            read(&mut follower, &public.path, work, stop, |seq, time, event| {
                 put_on_tape(&mut tape, &busted, seq, time, event)
             })?;
         }
@@ -211,6 +215,7 @@ impl Days {
 fn read(
     follower: &mut Follower,
     dir: &Path,
+    mut work: Work<'_>,
     stop: &AtomicBool,
     mut each: impl FnMut(Seq, Nanos, &Event) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
@@ -220,6 +225,7 @@ fn read(
             Some(Item::Event(Entry { seq, time, event: Some(event) })) => {
                 each(seq, time, &event)?;
                 if seq.0.is_multiple_of(1 << 16) {
+                    work.reach(seq.0);
                     check_room(dir)?;
                     if stop.load(Ordering::Acquire) {
                         bail!("the program ends; the next start makes them");

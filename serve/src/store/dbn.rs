@@ -30,6 +30,8 @@ const NO_PRICE: i64 = i64::MAX;
 const LAST: u8 = 0x80;
 const FLAGS_AT: usize = 36;
 const DAY_NS: u64 = 86_400_000_000_000;
+/// Of zstd: the default, 3, takes several times as long for these records.
+const LEVEL: i32 = 1;
 
 /// An order as it rests.
 #[derive(Clone, Copy, Debug, Default)]
@@ -78,7 +80,7 @@ impl Mbo {
     ) -> anyhow::Result<Mbo> {
         let path = dir.join(MBO);
         let file = File::create(&path).with_context(|| path.display().to_string())?;
-        let mut out = BufWriter::with_capacity(1 << 16, zstd::Encoder::new(file, 0)?);
+        let mut out = BufWriter::with_capacity(1 << 16, zstd::Encoder::new(file, LEVEL)?);
         let symbols: Vec<Symbol> = genesis.symbols.iter().map(|spec| spec.symbol).collect();
         let times = (first, last);
         let header = header(&symbols, times);
@@ -256,7 +258,7 @@ fn replace_header(path: &Path, old_bytes: usize, header: &[u8]) -> io::Result<Fi
     let mut old = zstd::Decoder::new(File::open(path)?)?;
     old.read_exact(&mut vec![0; old_bytes])?;
     std::fs::remove_file(path)?;
-    let mut new = zstd::Encoder::new(File::create(path)?, 0)?;
+    let mut new = zstd::Encoder::new(File::create(path)?, LEVEL)?;
     new.write_all(header)?;
     io::copy(&mut old, &mut new)?;
     new.finish()

@@ -362,7 +362,7 @@ impl Orders {
             row.fee.map_or(Cell::Null, Cell::Number),
             row.reason.into(),
             long(&row.origin.client_id),
-            Cell::Text(id.to_string().into_bytes().into()),
+            Cell::Text(id.text().as_str().into()),
             long(&row.origin.key),
             row.min_shares.into(),
             row.replace_refused.into(),
@@ -408,10 +408,13 @@ fn long(text: &LongText) -> Cell {
 
 /// A letter of OUCH; 0 = not known.
 fn letter(letter: u8) -> Cell {
-    match letter {
-        b'A'..=b'Z' | b'0'..=b'9' => Cell::Text(ByteArray::from(vec![letter])),
-        _ => Cell::Null,
-    }
+    const ALL: &str = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    let at = match letter {
+        b'0'..=b'9' => usize::from(letter - b'0'),
+        b'A'..=b'Z' => usize::from(letter - b'A') + 10,
+        _ => return Cell::Null,
+    };
+    ALL[at..=at].into()
 }
 
 #[cfg(test)]
