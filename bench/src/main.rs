@@ -14,6 +14,7 @@ mod measure;
 mod mutate;
 mod replay;
 mod peers;
+mod records;
 mod report;
 mod scope;
 mod status;
@@ -58,6 +59,8 @@ enum Command {
     Path(wire::path::PathArgs),
     /// Times `rialto replay` and the shadow on a day with a million resting orders, also beside another release
     Replay(replay::ReplayArgs),
+    /// Times the report and the files of days with 1 and 10 million commands, beside a bare reading of the log
+    Records(records::RecordsArgs),
     /// Writes a stream file
     Stream(StreamArgs),
     /// Sends mutated datagrams through every decoder and a whole venue; fails if one breaks a rule
@@ -169,6 +172,7 @@ fn main() -> ExitCode {
         Command::Core(args) => core(&args),
         Command::Path(args) => wire::path::run(&args),
         Command::Replay(args) => replay::run(&args),
+        Command::Records(args) => records::run(&args),
         Command::Stream(args) => write_stream(&args),
         Command::Mutate(args) => mutate::run(&args),
         Command::Flood(args) => flood::run(&args),

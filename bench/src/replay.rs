@@ -171,7 +171,7 @@ fn output(program: &Path, words: [&str; 2], day: &Path) -> Result<Vec<u8>, Strin
 
 /// Processor time of all children that have ended: unlike the clock on the wall it does not count the time that
 /// others had the processor.
-fn children_time() -> Duration {
+pub fn children_time() -> Duration {
     // SAFETY: an all-zero rusage is a valid value of the plain C structure, and the call writes one.
     let usage = unsafe {
         let mut usage: libc::rusage = std::mem::zeroed();

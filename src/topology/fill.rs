@@ -5,6 +5,7 @@
 //! was killed. Accounts get more than they can spend and no limits: what is measured is a day on which
 //! orders rest and trade. Not for days that anybody needs.
 
+use super::day::close::close_day;
 use super::day::open_day;
 use super::node::{GATEWAY_RING_SLOTS, Node, StartTimes};
 use super::{StartError, host};
@@ -154,6 +155,19 @@ impl Filler {
     pub fn end(self) -> Result<(), AgentPanic> {
         self.stop.store(true, Ordering::Release);
         join_all(self.runners)
+    }
+
+    /// Ends the day as a venue does: open orders expire, and the closing balances are noted. False when the archive lacks
+    /// something, or a thread had a panic.
+    pub fn close(mut self) -> Result<bool, StartError> {
+        self.put(&Command::EndOfDay);
+        while self.status.day_over().is_none() {
+            self.put(&Command::Continue);
+        }
+        let Filler { day, inbound, engine, status, stop, runners, .. } = self;
+        drop((inbound, engine));
+        stop.store(true, Ordering::Release);
+        Ok(join_all(runners).is_ok() && close_day(day, Some(&status))?)
     }
 
     fn turn(&mut self) -> usize {

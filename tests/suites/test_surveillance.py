@@ -49,3 +49,9 @@ def test_a_report_of_release_0_2_is_read(tmp_path):
     found = rialto("serve", "surveil", "2026-12-21", "--config", config.write(tmp_path / "rialto.toml", settings))
     executions = (tmp_path / "serve/private/reports/2026-12-21/executions.csv").read_text().splitlines()[1:]
     assert found.count("\nsame-owner,") == len(executions) > 0
+
+
+def test_the_benchmark_of_records_runs():
+    """It fails unless the report of its day reconciles."""
+    rows = run(program("rialto-bench"), "records", "--commands", 20_000).splitlines()
+    assert [row[:14].strip() for row in rows[-4:]] == ["bare reading", "report", "files", "both"]
