@@ -1,12 +1,17 @@
 """What docs/gateways.md promises operators and members, on one machine."""
 
 import os
+import random
 import resource
+import select
 import shutil
 import signal
 import socket
 import ssl
 import struct
+import threading
+import time
+from contextlib import contextmanager
 
 import pytest
 from harness import LONG, Venue, Witnesses, config, gateways, program, run, until
@@ -128,6 +133,83 @@ def test_cancel_on_disconnect_acts_when_the_client_goes_and_not_when_the_gateway
         both_return()
     assert fix.ask("H", "1-0", {})[39] == "0" and canceled() == [8, 8]
     assert sum(report[150] == "4" for report in fix.reports.values()) == 8
+
+
+def test_a_pause_of_the_gateway_is_no_silence_of_its_client(node):
+    node.config["serve"]["login"][0]["cancel_on_disconnect"] = True
+    node.start()
+    node.services.start(*ONLY)
+    fix = Fix()
+    fix.heartbeat_seconds = 1
+    fix.log_in().ask("D", "stays", order("B", 1, 100))
+    node.services.process.signal(signal.SIGSTOP)
+    for _ in range(6):
+        time.sleep(0.5)
+        fix.send({35: 0})
+    node.services.process.signal(signal.SIGCONT)
+    assert fix.ask("H", "stays", {})[39] == "0"
+
+
+def test_an_engine_that_comes_without_its_reset_uses_up_no_report(node):
+    fix, soup = start(node)
+    trade(fix, soup, "before")
+    node.services.process.kill()
+    shutil.rmtree(node.directory / "serve/private/gateways")  # as on another host
+    node.services.start(*ONLY)
+    # An engine that expects a higher number than the Logon has logs out at once.
+    fix.connect()
+    fix.send({35: "A", 98: 0, 108: 30, 554: fix.password})
+    fix.send({35: 5})
+    answers = b"".join(iter(lambda: fix.socket.recv(1 << 16), b""))
+    assert [kind for kind in "A258" if f"\x0135={kind}\x01".encode() in answers] == list("A25")
+
+
+@contextmanager
+def lossy_way(entrance, exchange):
+    """Passes datagrams between clients and the exchange, and drops a fifth of those that have orders."""
+    ways, chance, done, dropped = {}, random.Random(1), threading.Event(), []
+
+    def relay(front):
+        while not done.is_set():
+            for ready in select.select([front, *ways.values()], [], [], 0.05)[0]:
+                data, source = ready.recvfrom(2000)
+                if ready is not front:
+                    front.sendto(data, next(client for client, way in ways.items() if way is ready))
+                elif b"ALPH" in data and chance.random() < 0.2:
+                    dropped.append(data)
+                else:
+                    if source not in ways:
+                        ways[source] = socket.socket(type=socket.SOCK_DGRAM)
+                    ways[source].sendto(data, exchange)
+
+    with socket.socket(type=socket.SOCK_DGRAM) as front:
+        front.bind(entrance)
+        thread = threading.Thread(target=relay, args=[front])
+        thread.start()
+        try:
+            yield dropped
+        finally:
+            done.set()
+            thread.join()
+            for way in ways.values():
+                way.close()
+
+
+def test_no_order_is_lost_with_a_datagram_to_the_exchange(node):
+    host, port = node.config["gateway"]["listen"].split(":")
+    node.config["gateway"]["public"] = node.config["serve"]["gateway"] = f"{host}:9002"
+    with lossy_way((host, 9002), (host, int(port))) as dropped:
+        fix, soup = start(node)
+        for n in range(1500):
+            fix.request("D", f"{n}", order("B", 1, 100))
+            soup.enter("B", 1, 100)
+        fix.settle()
+        soup.settle()
+    assert len(dropped) > 10
+    assert [kinds(node, session) for session in (1, 2)] == [
+        ["SessionMark", *["Accepted"] * 1500],
+        ["SessionMark", *["Accepted"] * 1500, "QueryResponse"],
+    ]
 
 
 def test_tls_passwords_addresses_and_the_rate(node):
