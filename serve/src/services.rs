@@ -184,11 +184,14 @@ impl Running {
         }
     }
 
-    /// Store and reports. Only the process that has one of them changes its note of finished days.
+    /// Store and reports. Only the process that has one of them changes its note of finished days. That of `report`
+    /// also begins the note of `postgres`, so that the days are kept even if no process has that service.
     fn start_writers(&mut self, config: &Config, selection: &Selection) -> io::Result<()> {
         let (exchange, own) = (&config.exchange.data, &config.data);
         let writers = [Service::Store, Service::Report, Service::Postgres];
-        for service in writers.into_iter().filter(|s| selection.has(*s)) {
+        let reports = selection.has(Service::Report);
+        let is_ours = |s: &Service| selection.has(*s) || *s == Service::Postgres && reports;
+        for service in writers.into_iter().filter(is_ours) {
             let name = service.name();
             if service.why_off(config).is_some() {
                 finished::forget(own, name);

@@ -314,6 +314,38 @@ def test_another_log_and_a_newer_schema_are_refused(server, small):
         assert server.sql("SELECT count(*) FROM days", "other") == "0"
 
 
+def test_the_service_report_keeps_the_days_for_postgres(server, small):
+    with Venue() as venue:
+        host = beside(venue, small, server.settings("unsent"))
+        note = host.directory / "serve/read/postgres"
+        serve(host, "report").stop()
+        assert note.read_text() == "\n"
+        del host.config["serve"]["postgres"]
+        serve(host, "report").stop()
+        assert not note.exists()
+
+
+def test_a_report_that_was_made_again_replaces_the_older_one(server, small):
+    with Venue() as venue:
+        old, new = (beside(venue, small, server.settings("again")) for _ in range(2))
+        first = serve(old, "postgres")
+        arrives(server, "again")
+        dates = server.sql("SELECT DISTINCT settlement_date FROM settlement", "again")
+        shutil.rmtree(new.directory / report(small).relative_to(small.directory))
+        new.config["serve"]["settlement"] = {"days": 5}
+        second = serve(new, "postgres,report")
+        second.expect("is in the database")
+        later = server.sql("SELECT DISTINCT settlement_date FROM settlement", "again")
+        assert later > dates
+        # The host with the older files has looked at the day when it writes its note.
+        first.stop()
+        note = old.directory / "serve/read/postgres"
+        note.unlink()
+        serve(old, "postgres")
+        until("the note", lambda: note.read_text().strip())
+        assert server.sql("SELECT DISTINCT settlement_date FROM settlement", "again") == later
+
+
 def test_days_of_released_versions_arrive(server):
     for release in sorted((REPOSITORY / "tests/released").iterdir()):
         with Venue(config.read(release / "two-days.toml")) as venue:

@@ -316,7 +316,7 @@ impl DayReport<'_> {
     }
 
     /// What the summary says.
-    fn summary(&self) -> Option<Outcome> {
+    pub(super) fn summary(&self) -> Option<Outcome> {
         let line = csv::Reader::from_path(self.dir.join(SUMMARY)).ok()?.records().next()?.ok()?;
         Some(Outcome::of(line.get(1)?, line.get(6)?.parse().ok()?))
     }

@@ -10,6 +10,7 @@ mod tables;
 
 pub use connect::Credentials;
 
+use super::day::DayReport;
 use super::files::{Outcome, SUMMARY};
 use super::reading::ReadingError;
 use super::{LOOK, rest};
@@ -24,6 +25,7 @@ use rialto::store::{DayView, FoundDay, LogIndex, all_days, files as disk};
 use rialto::types::Nanos;
 use server::{Server, explain};
 use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -193,20 +195,25 @@ impl Reporter<'_> {
             return day.load.insert(load).step(&mut self.server, stored).await;
         }
         day.load = None;
-        // The closing balances may be restored later, or be on another host.
-        if self.config.reports == Reports::Off
-            || stored.result.as_ref().is_some_and(|result| result != Outcome::NotCompared.text())
-        {
+        let config = self.config;
+        if config.reports == Reports::Off {
             return Ok(false);
         }
-        let dir = private_directory(&self.config.data)?.join("reports").join(name);
-        let Some(result) = result_in(&dir).filter(|result| Some(result) != stored.result.as_ref())
-        else {
+        let dir = private_directory(&config.data)?.join("reports").join(name);
+        let report =
+            DayReport { data: &config.exchange.data, day: name, dir, sqlite: false, config };
+        // The time first: a report that is made again meanwhile is then sent again.
+        let (Some(made_ns), Some(outcome)) = (made_ns(&report.dir), report.summary()) else {
             return Ok(false);
         };
+        let result = outcome.text();
+        let is_as_good = |theirs| rank(theirs, stored.report_ns) >= rank(result, made_ns);
+        if stored.result.as_deref().is_some_and(is_as_good) {
+            return Ok(false);
+        }
         let send = async |client: &mut _| {
             if let Some(transaction) = tables::lock(client, name, stored).await? {
-                tables::commit_files(transaction, name, &dir).await?;
+                tables::commit_files(transaction, name, &report.dir, made_ns).await?;
                 tracing::info!("{NAME}: the report of day {name} is in the database: {result}");
             }
             Ok(true)
@@ -249,10 +256,16 @@ impl Reporter<'_> {
     }
 }
 
-/// The result in a report's summary; `None` = the report is not complete.
-fn result_in(dir: &Path) -> Option<String> {
-    let text = std::fs::read_to_string(dir.join(SUMMARY)).ok()?;
-    Some(text.lines().nth(1)?.split(',').nth(1)?.into())
+/// When the report in `dir` was completed, ns since 1970; `None` = it is not complete.
+fn made_ns(dir: &Path) -> Option<i64> {
+    let file = std::fs::metadata(dir.join(SUMMARY)).ok()?;
+    Some(file.mtime().saturating_mul(1_000_000_000).saturating_add(file.mtime_nsec()))
+}
+
+/// Of two reports of a day, the database gets the one with the better result, or else the newer one. All hosts agree on
+/// this order, so they do not replace each other's files for ever.
+fn rank(result: &str, made_ns: i64) -> (bool, bool, i64) {
+    (result == Outcome::Reconciled.text(), result != Outcome::NotCompared.text(), made_ns)
 }
 
 /// True if other days may still be written: the error is in this day's files, rows or partitions.

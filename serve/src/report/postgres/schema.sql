@@ -7,7 +7,8 @@ CREATE TABLE days (
     log_id text NOT NULL,
     seq bigint NOT NULL DEFAULT 0,
     time_ns bigint NOT NULL DEFAULT 0,
-    complete boolean NOT NULL DEFAULT false
+    complete boolean NOT NULL DEFAULT false,
+    report_ns bigint NOT NULL DEFAULT 0
 );
 CREATE TABLE owners (account text PRIMARY KEY, owner text NOT NULL);
 

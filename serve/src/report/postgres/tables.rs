@@ -40,6 +40,8 @@ pub struct Stored {
     pub complete: bool,
     /// Of the day's summary; `None` = the files are not there.
     pub result: Option<String>,
+    /// When the report with those files was made, ns since 1970.
+    pub report_ns: i64,
 }
 
 /// Prepares a new session, and makes or migrates the tables. `stale_seconds`: ends transactions of other reporters that
@@ -106,12 +108,13 @@ async fn version(transaction: &Transaction<'_>) -> anyhow::Result<usize> {
 
 /// The days of these names that the database has.
 pub async fn stored(client: &Client, days: &[&str]) -> anyhow::Result<BTreeMap<String, Stored>> {
-    let sql = "SELECT day, log_id, seq, time_ns, complete, (SELECT result FROM summary WHERE day = days.day) \
-               FROM days WHERE day = ANY ($1)";
+    let sql = "SELECT day, log_id, seq, time_ns, complete, (SELECT result FROM summary WHERE day = days.day), \
+               report_ns FROM days WHERE day = ANY ($1)";
     let day = |row: &tokio_postgres::Row| {
         let position = Position { seq: row.try_get(2)?, time_ns: row.try_get(3)? };
         let (log_id, complete, result) = (row.try_get(1)?, row.try_get(4)?, row.try_get(5)?);
-        Ok((row.try_get(0)?, Stored { log_id, position, complete, result }))
+        let report_ns = row.try_get(6)?;
+        Ok((row.try_get(0)?, Stored { log_id, position, complete, result, report_ns }))
     };
     client.query(sql, &[&days]).await?.iter().map(day).collect()
 }
@@ -148,10 +151,11 @@ pub async fn lock<'a>(
 ) -> anyhow::Result<Option<Transaction<'a>>> {
     let transaction = client.transaction().await?;
     version(&transaction).await?;
-    let sql = "SELECT FROM days WHERE (day, log_id, seq, time_ns, complete) = ($1, $2, $3, $4, $5) FOR UPDATE";
-    let Stored { log_id, position, complete, .. } = expected;
+    let sql = "SELECT FROM days WHERE (day, log_id, seq, time_ns, complete, report_ns) = ($1, $2, $3, $4, $5, $6) \
+               FOR UPDATE";
+    let Stored { log_id, position, complete, report_ns, .. } = expected;
     let found = transaction
-        .execute(sql, &[&day, log_id, &position.seq, &position.time_ns, complete])
+        .execute(sql, &[&day, log_id, &position.seq, &position.time_ns, complete, report_ns])
         .await?;
     Ok((found == 1).then_some(transaction))
 }
@@ -222,7 +226,9 @@ pub async fn commit_files(
     transaction: Transaction<'_>,
     day: &str,
     dir: &Path,
+    made_ns: i64,
 ) -> anyhow::Result<()> {
+    transaction.execute("UPDATE days SET report_ns = $2 WHERE day = $1", &[&day, &made_ns]).await?;
     for table in FILES {
         let (path, part) = (dir.join(format!("{table}.csv")), partition(table, day));
         let name = || path.display().to_string();
