@@ -5,9 +5,11 @@
 
 pub mod gregorian;
 mod origin;
+mod spreadsheet;
 mod text;
 
 pub use origin::{LongText, Origin};
+pub use spreadsheet::spreadsheet_text;
 pub(crate) use text::money_text;
 pub use text::{parse_decimal, parse_hex, parse_price};
 

@@ -42,14 +42,15 @@ pub struct Sealer {
 
 impl Sealer {
     /// Continues after the stored seal of `day`, whose logs are recovered. `link` is that of its Genesis. `has_ended`:
-    /// its log has the end of the day. `None`: the day must not be sealed, and the reason is logged.
+    /// its log has the end of the day. `None`: the day must not be sealed, and the reason is logged. Err: the
+    /// disk does not give the stored seal, which may be good and must stay.
     pub fn open(
         day: &Day,
         key: Key,
         link: Option<Link>,
         voids: &Voids,
         has_ended: bool,
-    ) -> Option<Sealer> {
+    ) -> Result<Option<Sealer>, StoreError> {
         let name = day.dir().file_name().unwrap_or_default().to_string_lossy().into_owned();
         let found = day.control().written(LogIndex::Command).seq.0;
         let statement = Statement {
@@ -70,7 +71,12 @@ impl Sealer {
             due: None,
             waiting: None,
         };
-        match sealer.stored(found) {
+        let stored = match Seal::read(day.storage(), day.dir()) {
+            Ok(seal) => sealer.fitting(seal, found),
+            Err(error @ StoreError::Io { .. }) => return Err(error),
+            Err(error) => Err(error.to_string()),
+        };
+        match stored {
             Ok(seal) => sealer.resume(&seal, found, has_ended),
             // A day with a link has had a seal since its first start.
             Err(why) if has_ended && link.is_some() => {
@@ -78,7 +84,7 @@ impl Sealer {
                     "day {name} has ended, but {why}. Its commands may have been changed, so it \
                      is not sealed: `rialto days verify` will report this day"
                 );
-                return None;
+                return Ok(None);
             }
             Err(why) => {
                 if !sealer.has_only_genesis() {
@@ -90,13 +96,11 @@ impl Sealer {
                 sealer.write_open(Progress::default());
             }
         }
-        Some(sealer)
+        Ok(Some(sealer))
     }
 
     /// The stored seal, if it can be about this log of `found` commands; else what is wrong.
-    fn stored(&self, found: u64) -> Result<Seal, String> {
-        let seal =
-            Seal::read(&*self.log.options().storage, &self.dir).map_err(|e| e.to_string())?;
+    fn fitting(&self, seal: Option<Seal>, found: u64) -> Result<Seal, String> {
         let seal = seal.ok_or(format!("it has no file {SEAL_FILE}"))?;
         let Statement { day, previous, progress, .. } = &seal.statement;
         if (day, previous) != (&self.statement.day, &self.statement.previous) {
@@ -176,7 +180,12 @@ impl Sealer {
 
     fn write(&self, state: SealState, progress: Progress) -> Result<(), StoreError> {
         let storage = &*self.log.options().storage;
-        self.key.publish(storage, self.dir.parent().unwrap_or(&self.dir))?;
+        if let Err(error) = self.key.publish(storage, self.dir.parent().unwrap_or(&self.dir)) {
+            tracing::warn!(
+                "{error}. That list may lack the public key {}",
+                hex(&self.key.public())
+            );
+        }
         let seal = Seal::new(Statement { state, progress, ..self.statement.clone() }, &self.key);
         let path = self.dir.join(SEAL_FILE);
         storage

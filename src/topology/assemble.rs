@@ -315,7 +315,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
 
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
     let sealer = config.audit.seals.then(|| keys::audit_key(config, &key));
-    let sealer = sealer.and_then(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));
+    let sealer = sealer.map(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));
+    let sealer = sealer.transpose()?.flatten();
     let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
     let options = front_options(config, &genesis, key, day_times, begun);
     let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());

@@ -25,7 +25,7 @@ def settings():
 
 
 def trade(node):
-    node.rialto("order", "buy", "ALPH", 100, "10.00", "--user", "ALFA01")
+    node.rialto("order", "buy", "ALPH", 100, "10.00", "--user", "ALFA01", "--id", "=1+1;@A1")
     node.rialto("order", "sell", "ALPH", 40, "10.00", "--user", "BRVO01")
 
 
@@ -83,6 +83,24 @@ def change_command(*directories):
         data[at + 30] ^= 1
         struct.pack_into("<I", data, at + 4, crc32c(data[at + 8 : at + header[0]]))
         file.write_bytes(data)
+
+
+def change_events(directory, how):
+    """Removes the last event, or adds a copy of it that belongs to a later command."""
+    file = directory / "event-0000000000.seg"
+    data, last, end = bytearray(file.read_bytes()), 4096, 4096
+    while length := int.from_bytes(data[end : end + 4], "little"):
+        last, end = end, end + (length + 31) // 32 * 32
+    record = data[last:end]
+    if how == "cut":
+        data[last:end] = bytes(len(record))
+    else:
+        length, seq = struct.unpack_from("<I4xQ", record)
+        struct.pack_into("<Q", record, 8, seq + 1)
+        struct.pack_into("<Q", record, 32, 1 << 40)
+        struct.pack_into("<I", record, 4, crc32c(record[8:length]))
+        data[end : end + len(record)] = record
+    file.write_bytes(data)
 
 
 @pytest.fixture(scope="module")
@@ -190,6 +208,39 @@ def test_seals_that_were_changed_or_removed(copy):
     assert all("audit.seal is missing" in failures(data)[name] for name in names[:3])
 
 
+def test_the_newest_day_cannot_pass_for_an_open_one(copy):
+    data, (*_, newest, still_open) = copy
+    assert f"{still_open}: has not ended; the first " in days(data, "verify")[1]
+    shutil.rmtree(data / still_open)
+    (data / newest / "ended").unlink()
+    code, output, _ = days(data, "verify")
+    assert code == 0 and re.search(f"{newest}: good: .*`ended` is missing; sealed, digest", output), output
+    change_events(data / newest, "cut")
+    assert list(failures(data)) == [newest]
+    (data / newest / "audit.seal").unlink()
+    assert failures(data) == failures(data, newest) == {newest: "it has commands, but its file audit.seal is missing"}
+
+
+def test_a_seal_and_a_list_of_keys_that_cannot_be_read():
+    with Venue(settings()) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.stop()
+        (day,) = node.days()
+        seal, keys = day / "audit.seal", day.parent / "audit.pub"
+        key, good = keys.read_text().strip(), seal.rename(node.directory / "good")
+        # A link to itself gives an I/O error, also to root.
+        seal.symlink_to(seal)
+        refused = node.spawn("exchange", "run")
+        refused.wait(*range(1, 128))
+        assert "audit.seal" in refused.output() and seal.is_symlink()
+        good.replace(seal)
+        keys.unlink()
+        keys.symlink_to(keys)
+        assert f"may lack the public key {key}" in end_day(node)
+        assert "state ended\n" in seal.read_text() and failures(day.parent, "--key", key) == {}
+
+
 @pytest.mark.parametrize("done", ["nothing", "changed", "changed without its seal"])
 def test_a_day_that_is_over_while_the_venue_is_down(done):
     with Venue(settings()) as venue:
@@ -212,7 +263,7 @@ def test_a_day_that_is_over_while_the_venue_is_down(done):
         assert (day.name in failures(day.parent)) == (done != "nothing")
 
 
-def test_a_day_that_was_given_up_is_in_the_chain():
+def test_a_day_that_was_given_up_is_in_the_chain(tmp_path):
     with Venue(settings()) as venue:
         (node,) = venue.nodes
         node.start()
@@ -225,6 +276,10 @@ def test_a_day_that_was_given_up_is_in_the_chain():
         assert "state given up\n" in (first / "audit.seal").read_text()
         assert failures(first.parent) == {}
         assert script(first.parent, first.parent / "audit.pub", first.name, second.name).returncode == 0
+        for how, error in (("cut", "the event log lacks 1 of"), ("extended", "which no command makes")):
+            shutil.copytree(first, tmp_path / how / first.name)
+            change_events(tmp_path / how / first.name, how)
+            assert error in failures(tmp_path / how)[first.name]
 
 
 def export(data, firm, *arguments):
@@ -248,6 +303,7 @@ def test_an_export_has_one_firm_and_nothing_of_another(copy):
         ("cancel", "150", "", False),
     ]
     assert all(row["received"] <= row["sequenced"] for row in rows)
+    assert rows[0]["client_order_id"] == "'=1+1;'@A1"
     assert rows[5]["details"].startswith("Deposit 111.00 to account A001")
 
     text, rows = export(data, "brvo")

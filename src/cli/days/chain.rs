@@ -54,6 +54,12 @@ impl<'a> Checker<'a> {
         let link = link_of(day)?;
         let Some(seal) = Seal::read(&*files(), &day.dir)? else {
             if !day.state.is_over() {
+                // A start writes the first seal after Genesis, and before it takes or fetches any command.
+                let is_due = link.is_some() && day.state == State::Open && has_commands(day)?;
+                ensure!(
+                    !is_due || has_seal(day),
+                    "it has commands, but its file {SEAL_FILE} is missing"
+                );
                 let note = link.map(|link| follows(&link, before)).transpose()?;
                 return Ok(format!("no seal yet{}", note.unwrap_or_default()));
             }
@@ -111,7 +117,29 @@ fn link_of(day: &FoundDay) -> anyhow::Result<Option<Link>> {
     Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0.link())
 }
 
-fn has_seal(day: &FoundDay) -> bool {
+/// True if a command follows Genesis.
+fn has_commands(day: &FoundDay) -> anyhow::Result<bool> {
+    let mut commands = DayView::open(&day.dir)?.log(LogIndex::Command).reader()?;
+    read_genesis(&mut commands)?;
+    Ok(commands.next()?.is_some())
+}
+
+/// `day`, but over if nobody writes it and it has its last seal. Anybody can remove the file `ended`.
+pub fn as_sealed(mut day: FoundDay) -> FoundDay {
+    if day.state == State::Open
+        && let Ok(Some(seal)) = Seal::read(&*files(), &day.dir)
+    {
+        day.state = match seal.statement.state {
+            SealState::Open => State::Open,
+            SealState::Ended => State::Ended,
+            SealState::GivenUp => State::GivenUp,
+        };
+    }
+    day
+}
+
+/// True if the day has the file of a seal, whatever that says.
+pub fn has_seal(day: &FoundDay) -> bool {
     day.dir.join(SEAL_FILE).exists()
 }
 

@@ -162,8 +162,8 @@ fn list(data: &Path, json: bool) -> anyhow::Result<ExitCode> {
 fn verify_days(data: &Path, names: &[String], keys: &[String]) -> anyhow::Result<ExitCode> {
     let all = found::all(data)?;
     let (days, open): (Vec<_>, Vec<_>) = match names {
-        [] => all.iter().cloned().partition(|day| day.state.is_over()),
-        _ => (named(data, names)?, Vec::new()),
+        [] => all.iter().cloned().map(chain::as_sealed).partition(|day| day.state.is_over()),
+        _ => (named(data, names)?.into_iter().map(chain::as_sealed).collect(), Vec::new()),
     };
     let mut chain = chain::Checker::new(data, &all, keys)?;
     let mut code = each(&days, |day| {
@@ -172,11 +172,15 @@ fn verify_days(data: &Path, names: &[String], keys: &[String]) -> anyhow::Result
     })?;
     // Only the open day shows that the day before it is missing.
     for day in &open {
-        if let Err(error) = chain.check(day)
-            && !matches!(error.downcast_ref(), Some(NoExchange::NotBegun))
-        {
-            say!("{}: FAILED: {}", day.name, with_causes(&error));
-            code = ExitCode::FAILURE;
+        match chain.check(day) {
+            Ok(sealed) => say!("{}: has not ended; {sealed}", day.name),
+            Err(error) if matches!(error.downcast_ref(), Some(NoExchange::NotBegun)) => {
+                say!("{}: has not begun", day.name);
+            }
+            Err(error) => {
+                say!("{}: FAILED: {}", day.name, with_causes(&error));
+                code = ExitCode::FAILURE;
+            }
         }
     }
     chain.summary().iter().for_each(|line| say!("{line}"));

@@ -3,7 +3,8 @@
 //! Executes its commands again under its own rules. Every record of both logs is read, so a damaged one is found; the
 //! events, the closing balances and the state hash must come out the same.
 
-use super::FoundDay;
+use super::chain::has_seal;
+use super::found::{FoundDay, State};
 use crate::cli::text::grouped;
 use anyhow::{Context, bail, ensure};
 use rialto::exchange::Exchange;
@@ -25,8 +26,8 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
     if !day.state.is_over() {
         return Ok(format!("{counts} so far; the day has not ended"));
     }
-    // What a given up day lacks was lost with the memory.
-    if let Some(expected) = day.state_hash {
+    // A given up day may lack events that were lost with the memory. It is sealed after they were made again.
+    if day.state == State::Ended || has_seal(day) {
         ensure!(
             done.verified == done.events,
             "the event log lacks {} of {} events",
@@ -38,6 +39,8 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
         if let Some(record) = events.next()? {
             bail!("the event log has event {}, which no command makes", record.seq.0);
         }
+    }
+    if let Some(expected) = day.state_hash {
         let hash = done.exchange.state_hash();
         ensure!(
             hash == expected,
@@ -69,6 +72,9 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
     };
     Ok(match day.state_hash {
         Some(hash) => format!("good: {counts}, {balances}, state hash {hash:016x}"),
+        None if day.state == State::Ended => {
+            format!("good: {counts}, {balances}; note: its file `ended` is missing")
+        }
         None => format!("good: {counts}, {balances}; the day was given up"),
     })
 }

@@ -59,7 +59,7 @@ pub(in crate::topology) fn complete(
         let mut entropy = Entropy::system()
             .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
         let key = keys::audit_key(config, &keys::gateway_key(config, day.storage(), &mut entropy)?);
-        if let Some(mut sealer) = Sealer::open(&day, key, link, &voids, false) {
+        if let Some(mut sealer) = Sealer::open(&day, key, link, &voids, false)? {
             sealer.finish(SealState::GivenUp)?;
         }
     }

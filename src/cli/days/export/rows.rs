@@ -29,7 +29,7 @@ struct Row {
     user: String,
     account: String,
     symbol: String,
-    side: Option<char>,
+    side: String,
     order: Option<u64>,
     urn: Option<u32>,
     client_order_id: String,
@@ -92,6 +92,10 @@ impl<W: Write> Rows<W> {
             row.details += &details;
             if !client_order_id.is_empty() {
                 row.client_order_id = client_order_id;
+            }
+            let Row { user, account, symbol, side, client_order_id, details, .. } = &mut row;
+            for text in [user, account, symbol, side, client_order_id, details] {
+                *text = spreadsheet_text(text);
             }
             let received = sent.map(|(head, _)| head.received).filter(|time| time.0 > 0);
             self.begin()?;
@@ -196,7 +200,7 @@ impl Firm {
                 .map(|a| a.name.text())
                 .unwrap_or_default(),
             symbol: symbol(locate),
-            side: Some(side.letter().into()),
+            side: letter(side.letter()),
             shares: Some(shares.0),
             ..only(kind, Some(urn))
         };
@@ -235,7 +239,7 @@ impl Firm {
             EventBody::Rejected(e) => Row {
                 account: e.account.text(),
                 symbol: e.symbol.text(),
-                side: e.side.is_ascii_graphic().then_some(e.side.into()),
+                side: letter(e.side),
                 client_order_id: e.cl_ord_id.text(),
                 shares: Some(e.quantity.0),
                 price: price(e.price),
@@ -249,7 +253,7 @@ impl Firm {
             },
             EventBody::MassCanceled(e) => Row {
                 symbol: e.symbol.text(),
-                side: e.side.is_ascii_graphic().then_some(e.side.into()),
+                side: letter(e.side),
                 ..only("mass_cancel", Some(e.urn))
             },
             EventBody::CancelRefused(e) => only("cancel_refused", Some(e.urn)),
@@ -292,6 +296,11 @@ impl Firm {
             ..Row::default()
         })
     }
+}
+
+/// A byte of a client as text; empty unless it can be printed.
+fn letter(byte: u8) -> String {
+    if byte.is_ascii_graphic() { char::from(byte).into() } else { String::new() }
 }
 
 /// The fields of an event that have no column, as `rialto log` prints them.
