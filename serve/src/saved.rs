@@ -27,7 +27,8 @@ const VERSION: &str = "5";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(state).expect("the length of every list in a state is known")
+    postcard::to_extend(state, Vec::with_capacity(256))
+        .expect("the length of every list in a state is known")
 }
 
 /// The state that [`encode`] made; `None` when bytes are missing, left over or invalid. Memory is allocated for the values

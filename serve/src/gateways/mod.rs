@@ -48,7 +48,8 @@ use std::thread::JoinHandle;
 use tokio::sync::watch;
 use turn::{Blame, End, Io, MESSAGES_PER_TURN, own_pace};
 
-const SECOND: u64 = 1_000_000_000;
+const MS: u64 = 1_000_000;
+const SECOND: u64 = 1_000 * MS;
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)

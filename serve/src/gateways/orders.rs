@@ -62,23 +62,32 @@ pub struct Orders {
 /// Finds orders. It follows from the reports.
 #[derive(Default)]
 struct Index {
-    open: BTreeMap<Key, Order>,
+    open: BTreeMap<Key, Box<Order>>,
     /// By [`Order::chain`]: the order's name now, and the number of its last report.
     chains: Vec<(Key, u32)>,
     /// Chains by every name that they had in a report.
     keys: BTreeMap<Key, u32>,
-    /// Chains by every id of a request, as its alias; [`NO_ORDER`] for a mass cancel.
-    requests: BTreeMap<ClOrdId, u32>,
+    /// Chains by every id of a request; [`NO_ORDER`] for a mass cancel.
+    requests: BTreeMap<RequestKey, u32>,
 }
 
 const NO_ORDER: u32 = u32::MAX;
+
+/// The alias of a client's id as numbers, which compare faster than bytes.
+type RequestKey = (u64, u64);
+
+fn request_key(client_id: &str) -> RequestKey {
+    let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
+    let alias = alias(client_id);
+    (number(&alias.0[..8]), number(&alias.0[8..]))
+}
 
 impl Index {
     /// `number`: of the report in the spool, if it is there.
     fn take(&mut self, report: Report, number: Option<u32>, is_drop_copy: bool) {
         let key = (report.order.session, report.order.urn);
         if let Some(request) = report.request().filter(|_| !is_drop_copy) {
-            self.requests.insert(alias(request), report.order.chain.unwrap_or(NO_ORDER));
+            self.requests.insert(request_key(request), report.order.chain.unwrap_or(NO_ORDER));
         }
         if let Some(chain) = report.order.chain {
             match (self.chains.get_mut(chain as usize), number) {
@@ -94,7 +103,7 @@ impl Index {
         }
         match report.order.leaves {
             0 => self.open.remove(&key),
-            _ => self.open.insert(key, report.order),
+            _ => self.open.insert(key, report.order.into()),
         };
     }
 }
@@ -120,7 +129,7 @@ impl Orders {
                 if let Some(chain) = order.chain {
                     index.chains.get_mut(chain as usize)?.0 = key;
                 }
-                index.open.insert(key, order);
+                index.open.insert(key, order.into());
             }
         }
         let (before, mass_cancels) = (files.before, saved.mass_cancels);
@@ -133,7 +142,7 @@ impl Orders {
         Saved {
             reports: self.reports.last(),
             lasting: self.lasting.last(),
-            open: open.cloned().collect(),
+            open: open.map(|order| Order::clone(order)).collect(),
             mass_cancels: self.mass_cancels.clone(),
         }
     }
@@ -155,20 +164,20 @@ impl Orders {
 
     /// True if the exchange has had a request with this id today.
     pub fn knows(&self, client_id: &str) -> bool {
-        self.index.requests.contains_key(&alias(client_id))
+        self.index.requests.contains_key(&request_key(client_id))
             || self.mass_cancels.values().any(|running| running == client_id)
     }
 
     /// The order that a request with this id was about, as it is now.
     pub fn find(&mut self, client_id: &str) -> io::Result<Option<Order>> {
-        let chain = self.index.requests.get(&alias(client_id)).copied();
+        let chain = self.index.requests.get(&request_key(client_id)).copied();
         chain.filter(|chain| *chain != NO_ORDER).map(|chain| self.chain(chain)).transpose()
     }
 
     /// The same by any name that the exchange has had for it. A drop copy forgets an order that ends without an execution.
     fn order(&mut self, key: Key) -> io::Result<Option<Order>> {
         match self.index.open.get(&key) {
-            Some(order) => Ok(Some(order.clone())),
+            Some(order) => Ok(Some(Order::clone(order))),
             None => self.index.keys.get(&key).copied().map(|chain| self.chain(chain)).transpose(),
         }
     }
@@ -176,7 +185,7 @@ impl Orders {
     fn chain(&mut self, chain: u32) -> io::Result<Order> {
         let (key, number) = self.index.chains[chain as usize];
         match self.index.open.get(&key) {
-            Some(order) => Ok(order.clone()),
+            Some(order) => Ok(Order::clone(order)),
             // A drop copy has no report of the cancel.
             None => self.report(number.into()).map(|report| Order { leaves: 0, ..report.order }),
         }

@@ -7,7 +7,7 @@ use super::orders::{Command, Files, Saved};
 use super::reports::Reports;
 use super::uplink::{Uplink, Window};
 use super::venue::Venue;
-use super::{Arrival, Blame, Connected, End, Hello, Io, Refusal, SECOND, Shared, fix, soup};
+use super::{Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, soup};
 use crate::config::Login;
 use crate::events::Entry;
 use mio::unix::SourceFd;
@@ -18,7 +18,8 @@ use rialto::wire::session::services_key;
 use rialto::wire::soup::Packet;
 use std::io;
 
-const MS: u64 = SECOND / 1_000;
+/// When a seat without a socket needs its next turn.
+pub const NEVER: Nanos = Nanos(u64::MAX);
 /// How long a new client waits for the one before it to go, and for all else.
 const OCCUPIED_NS: u64 = SECOND;
 const LOGIN_NS: u64 = 5 * SECOND;
@@ -73,9 +74,6 @@ pub struct Seat {
     next: Option<(Arrival, Nanos)>,
     uplink: Option<Uplink>,
     leaving: Option<Leaving>,
-    /// When it needs a turn, and its uplink a poll.
-    due: Nanos,
-    uplink_due: Nanos,
 }
 
 impl Seat {
@@ -90,13 +88,11 @@ impl Seat {
             next: None,
             uplink: None,
             leaving: None,
-            due: Nanos(0),
-            uplink_due: Nanos(0),
         })
     }
 
     /// True while it has a socket.
-    pub fn is_used(&self) -> bool {
+    fn is_used(&self) -> bool {
         self.client.is_some() || self.next.is_some() || self.uplink.is_some()
     }
 
@@ -111,12 +107,11 @@ impl Seat {
 
     /// The kernel has news of its socket with this token.
     pub fn wake(&mut self, token: usize, has_hung_up: bool) {
-        match &mut self.client {
-            _ if token != self.token => self.uplink_due = Nanos(0),
-            Some(client) => client.connection.wake(has_hung_up),
-            None => {}
+        match (&mut self.client, &mut self.uplink) {
+            (Some(client), _) if token == self.token => client.connection.wake(has_hung_up),
+            (_, Some(uplink)) => uplink.wakes += 1,
+            _ => {}
         }
-        self.due = Nanos(0);
     }
 
     /// Takes the next event of one of its sessions. After an error a report is missing.
@@ -128,7 +123,6 @@ impl Seat {
         venue: &Venue,
     ) -> io::Result<()> {
         self.uplink.iter_mut().for_each(|uplink| uplink.take(event));
-        self.due = Nanos(0);
         self.reports.take(entry, event, command, venue)
     }
 
@@ -137,46 +131,24 @@ impl Seat {
         if self.next.is_some() {
             return Some(arrival);
         }
-        (self.next, self.due) = (Some((arrival, now)), now);
+        self.next = Some((arrival, now));
         None
     }
 
-    /// Does a bounded amount of work with its clients, if any is due. True if there is more at once.
-    pub fn turn(&mut self, c: &mut Context<'_>) -> bool {
-        if c.now < self.due && c.dismissal.is_none() || !self.is_used() {
-            return false;
-        }
-        let served = self.serve(c);
-        let has_more = served.unwrap_or_else(|end| self.dismiss(end, c));
+    /// Does a bounded amount of work with its clients. Returns when it needs the next turn, if nothing comes for it before.
+    pub fn turn(&mut self, c: &mut Context<'_>) -> Nanos {
+        let served = self.serve(c).unwrap_or_else(|end| self.dismiss(end, c));
         self.leave(c);
-        let has_more = self.admit(c) || has_more;
+        let has_more = self.admit(c) | self.uplink.as_mut().is_some_and(Uplink::poll) | served;
         let is_waiting = self.next.is_some()
             || self.uplink.as_ref().is_some_and(Uplink::is_busy)
             || self.client.as_ref().is_some_and(|client| !client.connection.input.is_empty());
-        self.due = c.now.plus(if has_more {
-            0
-        } else if is_waiting {
-            2 * MS
-        } else {
-            20 * MS
-        });
-        has_more
-    }
-
-    /// Polls the uplink, if that is due. No client waits for this, so it comes after the turns of all seats.
-    pub fn poll(&mut self, now: Nanos) -> bool {
-        let Some(uplink) = self.uplink.as_mut().filter(|_| now >= self.uplink_due) else {
-            return false;
-        };
-        let has_more = uplink.poll();
-        self.uplink_due = now.plus(if has_more {
-            0
-        } else if uplink.is_busy() {
-            2 * MS
-        } else {
-            50 * MS
-        });
-        has_more
+        match (has_more, is_waiting, self.is_used()) {
+            (true, ..) => c.now,
+            (_, true, _) => c.now.plus(2 * MS),
+            (.., true) => c.now.plus(20 * MS),
+            _ => NEVER,
+        }
     }
 
     fn serve(&mut self, c: &mut Context<'_>) -> Result<bool, End> {
@@ -209,11 +181,7 @@ impl Seat {
         };
         let left = io.input.len();
         connection.input.drain(..connection.input.len() - left);
-        if let Some(uplink) = self.uplink.as_mut().filter(|uplink| !uplink.window.queued.is_empty())
-        {
-            uplink.send();
-            self.uplink_due = self.uplink_due.min(c.now.plus(2 * MS));
-        }
+        self.uplink.iter_mut().for_each(Uplink::send);
         let was_full = connection.output.len() >= Io::OUTPUT_BYTES;
         connection.send(c.now);
         Ok(has_more? || connection.may_receive() || was_full && connection.output.is_empty())
@@ -276,7 +244,7 @@ impl Seat {
         if let Some(fd) = uplink.fd() {
             c.registry.register(&mut SourceFd(&fd), Token(self.token + 1), Interest::READABLE)?;
         }
-        (self.uplink, self.uplink_due) = (Some(uplink), Nanos(0));
+        self.uplink = Some(uplink);
         Ok(())
     }
 

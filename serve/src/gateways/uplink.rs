@@ -4,8 +4,10 @@
 //! the thread. The exchange is never asked to cancel on disconnect while the client is there, because that would act when
 //! the gateway is killed. When the client goes, the uplink logs in again, asks for it, and logs off.
 
-use super::{End, SECOND};
-use rialto::broker::{self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State};
+use super::{End, MS, SECOND};
+use rialto::broker::{
+    self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW,
+};
 use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::event::{EndedBy, Event, EventBody, NotApplied};
 use rialto::net::UdpPort;
@@ -17,6 +19,9 @@ use std::os::fd::RawFd;
 
 /// How long the log may lack the answer to a datagram.
 const ANSWER_NS: u64 = 10 * SECOND;
+/// The socket is read after so long, or after so many datagrams. Reading each at once would only delay the clients.
+const POLL_NS: u64 = 20 * MS;
+const WAKES_MAX: u32 = 32;
 /// How long it may lack the end of a session.
 const CAUSE_NS: u64 = 2 * SECOND;
 
@@ -78,6 +83,9 @@ pub struct Uplink {
     generation: Option<u32>,
     logged: u32,
     sent_at: Nanos,
+    polled_at: Nanos,
+    /// How often the kernel has told of datagrams since then.
+    pub wakes: u32,
     /// When the exchange's datagrams said that the session has ended. Only the log says why.
     lost_at: Option<Nanos>,
     cancels: bool,
@@ -110,6 +118,8 @@ impl Uplink {
             generation: None,
             logged: 0,
             sent_at: Nanos(0),
+            polled_at: Nanos(0),
+            wakes: 1,
             lost_at: None,
             cancels,
             name,
@@ -145,7 +155,11 @@ impl Uplink {
 
     /// Takes the next event of its session.
     pub fn take(&mut self, event: &Event) {
-        self.window.applied = self.window.applied.max(event.head.applied);
+        if event.head.applied > self.window.applied {
+            self.window.applied = event.head.applied;
+            // Else it could repeat these messages, and split the next ones over two datagrams.
+            self.broker.note_applied(event.head.applied, self.clock.now());
+        }
         let end = match event.body {
             EventBody::LoggedIn(m) => {
                 self.logged = m.generation;
@@ -171,13 +185,11 @@ impl Uplink {
 
     /// Sends the queued messages, in one datagram.
     pub fn send(&mut self) {
-        let Window { queued, sent, applied, letters, .. } = &mut self.window;
+        let Window { queued, sent, letters, .. } = &mut self.window;
         if queued.is_empty() || !self.broker.is_bound() || self.broker.free() < queued.len() {
             return;
         }
         self.sent_at = self.clock.now();
-        // Else it could repeat the messages before, and split these over two datagrams.
-        self.broker.note_applied(*applied, self.sent_at);
         letters.clear();
         for message in queued.drain(..) {
             letters.push(message[0]);
@@ -186,9 +198,17 @@ impl Uplink {
         self.broker.flush(self.sent_at);
     }
 
-    /// Receives, and sends what is due. True if more may wait in the socket.
+    /// Receives, and sends what is due, unless that can wait. True if more may wait in the socket.
     pub fn poll(&mut self) -> bool {
         let now = self.clock.now();
+        let is_overdue = self.broker.unsettled() > 0 && now.since(self.sent_at) >= 2 * MS;
+        let is_urgent =
+            self.broker.state() != State::Bound || is_overdue || self.broker.free() < WINDOW / 2;
+        let (pause, wakes) = if is_urgent { (MS, 1) } else { (POLL_NS, WAKES_MAX) };
+        if now.since(self.polled_at) < pause && self.wakes < wakes {
+            return false;
+        }
+        (self.polled_at, self.wakes) = (now, 0);
         if let Some(lost_at) = self.lost_at {
             // The broker is not polled, because it would log in again.
             if now.since(lost_at) > CAUSE_NS {
@@ -225,7 +245,10 @@ impl Uplink {
             why = Some("the exchange does not answer".into());
         }
         self.end = self.end.take().or(why.map(End::gateway));
-        !self.broker.port().is_drained()
+        if !self.broker.port().is_drained() {
+            self.wakes = WAKES_MAX;
+        }
+        self.wakes > 0
     }
 
     /// Logs off, once it is logged in and all is sent. True when nothing is left to do.

@@ -6,9 +6,9 @@
 use super::connection::Connection;
 use super::orders::{Command, Files, Saved};
 use super::reports::Reports;
-use super::seat::{Context, Seat};
+use super::seat::{Context, NEVER, Seat};
 use super::venue::{Changes, Venue};
-use super::{Arrival, Refusal, SECOND, Shared};
+use super::{Arrival, MS, Refusal, SECOND, Shared};
 use crate::config::Login;
 use crate::database::private_directory;
 use crate::driver::{Driver, Leave, Service};
@@ -105,10 +105,11 @@ fn serve(
             Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
             _ => {}
         }
-        let seats = worker.day.as_mut().map_or(&mut [][..], |day| &mut day.seats);
         for event in &events {
-            if let Some(seat) = seats.get_mut(event.token().0 / 2) {
-                seat.wake(event.token().0, event.is_read_closed() || event.is_error());
+            let (token, index) = (event.token().0, event.token().0 / 2);
+            if let Some(day) = worker.day.as_mut().filter(|day| index < day.seats.len()) {
+                day.seats[index].wake(token, event.is_read_closed() || event.is_error());
+                day.due[index] = Nanos(0);
             }
         }
     }
@@ -120,6 +121,8 @@ fn serve(
 struct Day {
     venue: Venue,
     seats: Vec<Seat>,
+    /// By seat: when it needs a turn. A list of its own, so that a look at all seats reads little memory.
+    due: Vec<Nanos>,
     /// By session: the seats that get its events.
     routes: Vec<Vec<usize>>,
 }
@@ -136,6 +139,10 @@ impl Day {
             };
             self.routes.push((0..self.seats.len()).filter(gets).collect());
         }
+    }
+
+    fn is_used(&self) -> bool {
+        self.due.iter().any(|due| *due != NEVER)
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -185,9 +192,12 @@ impl Worker {
 
     fn arrive(&mut self, arrival: Arrival, now: Nanos) {
         let name = arrival.pass.login.name();
-        let mut seats = self.day.iter_mut().flat_map(|day| &mut day.seats);
-        let (refused, why) = match seats.find(|seat| seat.login.name() == name) {
-            Some(seat) => (seat.arrive(arrival, now), "the user is logging in already"),
+        let mut seats = self.day.iter_mut().flat_map(|day| day.seats.iter_mut().zip(&mut day.due));
+        let (refused, why) = match seats.find(|(seat, _)| seat.login.name() == name) {
+            Some((seat, due)) => {
+                *due = now;
+                (seat.arrive(arrival, now), "the user is logging in already")
+            }
             None => (Some(arrival), "the exchange has no day yet"),
         };
         let refuse = |arrival: Arrival| arrival.refuse(&Refusal::unavailable(why), &self.shared);
@@ -213,16 +223,19 @@ impl Worker {
                 dismissal,
                 closing: &mut self.closing,
             };
-            for seat in &mut day.seats {
+            for (seat, due) in day.seats.iter_mut().zip(&mut day.due) {
+                if *due > now && dismissal.is_none() {
+                    continue;
+                }
                 let is_done = |since| seat.is_delivered() || now.since(since) > LAST_REPORTS_NS;
                 let next_day = "the next trading day has begun, and numbers begin at 1";
                 context.dismissal = dismissal.or(since.is_some_and(is_done).then_some(next_day));
-                has_more |= seat.turn(&mut context);
+                *due = seat.turn(&mut context);
+                has_more |= *due == now;
             }
-            day.seats.iter_mut().for_each(|seat| has_more |= seat.poll(now));
         }
-        self.past.take_if(|(day, _)| !day.seats.iter().any(Seat::is_used));
-        if now.since(self.closed_at) >= SECOND / 1_000 || dismissal.is_some() {
+        self.past.take_if(|(day, _)| !day.is_used());
+        if now.since(self.closed_at) >= MS || dismissal.is_some() {
             self.closed_at = now;
             self.closing.retain_mut(|connection| !connection.close(now));
         }
@@ -235,10 +248,9 @@ impl Worker {
 
     /// How long the thread may sleep. Nothing wakes it for the events of a drop copy.
     fn pause(&self) -> Duration {
-        let is_used = |day: &Day| day.seats.iter().any(Seat::is_used);
         Duration::from_millis(match &self.day {
             _ if self.past.is_some() || !self.closing.is_empty() => 1,
-            Some(day) if is_used(day) && !day.venue.is_over => 1,
+            Some(day) if day.is_used() && !day.venue.is_over => 1,
             _ => 50,
         })
     }
@@ -269,8 +281,8 @@ impl Worker {
             };
             seats.push(Seat::open(index, login.clone(), files, state)?);
         }
-        let mut day =
-            Day { venue: Venue::new(&place.day, genesis, changes)?, seats, routes: Vec::new() };
+        let (venue, due) = (Venue::new(&place.day, genesis, changes)?, vec![NEVER; seats.len()]);
+        let mut day = Day { venue, seats, due, routes: Vec::new() };
         day.route_new_sessions();
         Some(day)
     }
@@ -311,6 +323,7 @@ impl Service for Worker {
             day.route_new_sessions();
             for &index in day.routes.get(usize::from(session.0)).into_iter().flatten() {
                 let seat = &mut day.seats[index];
+                day.due[index] = Nanos(0);
                 match (&event.body, &mut seat.reports) {
                     (EventBody::ClientId(m), Reports::Orders(orders)) => orders.take_request(m),
                     _ => {

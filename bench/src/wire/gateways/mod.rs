@@ -172,6 +172,6 @@ fn print(name: &str, rounds: &[Outcome]) {
     rounds.iter().for_each(|round| all.add(round));
     let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|share| all.latency.value_at_quantile(share));
     let times = [p50, p99, p999, all.lateness.value_at_quantile(0.99)];
-    let us = times.map(|ns| format!("{:>10.1}", ns as f64 / 1e3)).concat();
+    let us = times.map(|ns| format!(" {:>9.1}", ns as f64 / 1e3)).concat();
     eprintln!("{name:<14}{:>10}{:>10.0}{us}", all.sent, all.rate());
 }

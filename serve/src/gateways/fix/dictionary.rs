@@ -248,9 +248,10 @@ pub fn check(message: &Message<'_>, version: Version) -> Result<(), Fault> {
             _ if is_repeated() => return fault(Reason::Repeated),
             (_, Some((_, _, form, _))) if !has_form(form, value) => return fault(Reason::Form),
             (_, Some((.., values))) => {
-                let is_it =
-                    |entry: &str| entry.split_once('=').is_some_and(|(own, _)| own == value);
-                if !values.is_empty() && !values.split(' ').any(is_it) {
+                let is_it = |entry: &[u8]| {
+                    entry.strip_prefix(value.as_bytes()).is_some_and(|name| name.starts_with(b"="))
+                };
+                if !values.is_empty() && !values.as_bytes().split(|byte| *byte == b' ').any(is_it) {
                     return fault(Reason::OutOfRange);
                 }
             }

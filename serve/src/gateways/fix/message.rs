@@ -1,5 +1,6 @@
 //! Messages in a stream of bytes, and the forms of their values. The codec is `ironfix-tagvalue`.
 
+use ironfix_tagvalue::checksum::format_checksum;
 use ironfix_tagvalue::{Decoder, SOH, calculate_checksum};
 use memchr::memmem::find;
 use rialto::types::{Nanos, gregorian};
@@ -51,8 +52,9 @@ pub fn frame(input: &[u8]) -> Frame<'_> {
     let Some(size) = size else {
         return if most.len() == input.len() { Frame::Partial } else { Frame::Garbled(body) };
     };
-    let checksum = format!("10={:03}\x01", calculate_checksum(&input[..end]));
-    let fields = (input[end..size] == *checksum.as_bytes()).then(|| fields(&input[body..end]));
+    let [a, b, c] = format_checksum(calculate_checksum(&input[..end]));
+    let fields =
+        (input[end..size] == [b'1', b'0', b'=', a, b, c, SOH]).then(|| fields(&input[body..end]));
     match fields.flatten().filter(|fields| fields.first().is_some_and(|(tag, _)| *tag == 35)) {
         Some(fields) => Frame::Whole(Message { begin_string: &begin[2..], fields }, size),
         None => Frame::Garbled(size),
@@ -71,7 +73,9 @@ fn fields(body: &[u8]) -> Option<Vec<(i64, Cow<'_, str>)>> {
             decoder = Decoder::new(rest);
         }
         let Some(field) = decoder.next_field().ok()? else { return Some(fields) };
-        fields.push((sign * i64::from(field.tag), String::from_utf8_lossy(field.value)));
+        let value = str::from_utf8(field.value)
+            .map_or_else(|_| String::from_utf8_lossy(field.value), Cow::from);
+        fields.push((sign * i64::from(field.tag), value));
         rest = &rest[rest.len() - decoder.remaining().len()..];
     }
 }
@@ -200,6 +204,14 @@ impl Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (seconds, ms) = (self.0.0 / SECOND, self.0.0 / 1_000_000 % 1_000);
         let (date, clock) = (Date(seconds / DAY_SECONDS), seconds % DAY_SECONDS);
-        write!(f, "{date}-{:02}:{:02}:{:02}.{ms:03}", clock / 3_600, clock / 60 % 60, clock % 60)
+        let [hour, minute, second] = [clock / 3_600, clock / 60 % 60, clock % 60];
+        let mut text = *b"-00:00:00.000";
+        for (at, digits) in [(1, hour), (4, minute), (7, second), (10, ms / 10)] {
+            text[at] += (digits / 10) as u8;
+            text[at + 1] += (digits % 10) as u8;
+        }
+        text[12] += (ms % 10) as u8;
+        date.fmt(f)?;
+        f.write_str(str::from_utf8(&text).map_err(|_| fmt::Error)?)
     }
 }

@@ -20,12 +20,16 @@ pub fn display(terms: &Terms) -> u8 {
 /// The value of a tag in units of so many `decimals`, if the message has it.
 fn amount(message: &Message<'_>, tag: u32, decimals: u8, most: u32) -> Result<Option<u32>, ()> {
     let units = |text: &str| {
-        // FIX allows `.5` and `5.`.
-        let units = parse_decimal(
-            &format!("0{text}{}", if text.ends_with('.') { "0" } else { "" }),
-            decimals,
-        );
-        units.and_then(|units| u32::try_from(units).ok()).filter(|units| *units <= most).ok_or(())
+        // The dictionary has checked the form. It allows `.5` and `5.`.
+        let (whole, part) = text.split_once('.').unwrap_or((text, ""));
+        let part = part.trim_end_matches('0');
+        let missing = u32::from(decimals).checked_sub(part.len() as u32).ok_or(())?;
+        let add = |units: u32, digit: char| units.checked_mul(10)?.checked_add(digit.to_digit(10)?);
+        let units = whole.chars().chain(part.chars()).try_fold(0, add);
+        units
+            .and_then(|units| units.checked_mul(10u32.pow(missing)))
+            .filter(|units| *units <= most)
+            .ok_or(())
     };
     message.get(tag).map(units).transpose()
 }
