@@ -169,7 +169,7 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
     let is_drop_copy = s.flag("drop_copy", false);
     let session = |user| exchange.sessions.iter().find(|session| session.spec.user == user);
     let allowed = match is_drop_copy {
-        true => "must have 1 to 6 characters, and a drop copy needs `firm`",
+        true => "must be a name of 1 to 6 characters, with a good `firm` beside it",
         false => "must be the user of a [[session]] of this file",
     };
     let named =

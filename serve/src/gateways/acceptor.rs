@@ -26,7 +26,7 @@ const LOGIN: Duration = Duration::from_secs(10);
 /// A [`Gate`] lets four times as many connections wait.
 const PLACES: u32 = 256;
 /// All that a client is told of its credentials.
-const WRONG: &str = "user, password or address is wrong";
+const WRONG: &str = "user or SenderCompID, password or address is wrong";
 
 /// A bound listener that does not answer yet.
 pub struct Listener {
@@ -154,6 +154,10 @@ impl Caller {
         let (why, told) = match (self.authenticate(&hello), &hello) {
             (Err(why), _) => (why, WRONG.into()),
             (Ok(_), Hello::Fix(fix::Logon { fault: Some(why), .. })) => (why.clone(), why.clone()),
+            (Ok(_), Hello::Fix(logon)) if logon.venue != self.shared.comp_id => {
+                let why = format!("TargetCompID must be {}", self.shared.comp_id);
+                (format!("{}: {why} (serve.fix_comp_id)", logon.client), why)
+            }
             (Ok(pass), _) => return Ok((pass, hello)),
         };
         // The refusal counts even if the client does not listen.
@@ -204,13 +208,11 @@ impl Caller {
         let is_user = |text: &String| *text == name || User::new(text) == Some(login.user);
         let why = match hello {
             _ if !pass.allows(self.peer) => "`allow` does not have this address",
-            Hello::Fix(logon) if logon.venue != self.shared.comp_id => {
-                "TargetCompID is not serve.fix_comp_id"
-            }
             Hello::Fix(logon) if !logon.user.iter().all(is_user) => {
                 "Username is not its user or CompID"
             }
             _ if login.password.is_empty() => return Ok(pass),
+            _ if password.is_empty() => "there is no password",
             _ => match pass.guess(digest(&password) == digest(&login.password)) {
                 Ok(()) => return Ok(pass),
                 Err(why) => why,

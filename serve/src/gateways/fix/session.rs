@@ -159,8 +159,11 @@ impl Turn<'_, '_> {
         self.s.interval_ns = logon.interval * SECOND;
         self.s.expected = self.numbers.counts.received + 1;
         if logon.number < self.s.expected {
-            // A second client with the same password has not shown that the first one has gone.
-            return Err(End::gateway(self.too_low(logon.number)));
+            // No session has begun, so cancel on disconnect does not act.
+            let why = self.too_low(logon.number);
+            return Err(End::gateway(format!(
+                "{why}. If you have lost your numbers, log on with 141=Y"
+            )));
         } else if logon.number == self.s.expected {
             self.count(logon.number);
         }
