@@ -108,7 +108,8 @@ def main() -> str | int:
     settings = fix.SessionSettings("initiator.cfg")
     broker = Broker(settings.get().getString("Password"))
     store = fix.MemoryStoreFactory()
-    initiator = fix.SocketInitiator(broker, store, settings)
+    # The one without threads does not connect again after a Logout of the venue.
+    initiator = fix.ThreadedSocketInitiator(broker, store, settings)
     initiator.start()
     try:
         if not broker.logged_on.wait(TIMEOUT_SECONDS):

@@ -12,6 +12,7 @@ import struct
 import threading
 import time
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from harness import LONG, Venue, Witnesses, config, gateways, program, run, until
@@ -434,6 +435,9 @@ def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
     restated = fix.wait("the order of yesterday", lambda: fix.answers.get(name))
     assert [restated[tag] for tag in (150, 378, 37, 38, 14, 151, 39)] == ["D", "1", first[37], "100", "30", "70", "1"]
     assert fix.ask("D", name, order("B", 1, 100))[103] == "6"
+    minute_ago = (datetime.now(UTC) - timedelta(seconds=60)).strftime("%Y%m%d-%H:%M:%S")
+    stale = fix.ask("D", "of-yesterday", order("B", 1, 100) | {43: "Y", 122: minute_ago})
+    assert "before this trading day" in stale[58]
     assert fix.ask("D", "for-the-day", order("B", 1, 100))[150] == "0", "the ids of yesterday are free"
     replaced = fix.ask("G", "replaced", {41: name, 38: "120", 44: "10.01"})
     assert [replaced[tag] for tag in (150, 37, 38, 14, 151)] == ["5", first[37], "120", "30", "90"]

@@ -295,11 +295,14 @@ impl Seat {
         let Some(slot) = roster.session(user) else {
             return Err(Refusal::unauthorised(format!("the exchange has no session {user} today")));
         };
-        if c.venue.is_over {
+        let own = roster.firms[usize::from(roster.sessions[usize::from(slot.0)].spec.firm)];
+        if own.name != firm {
+            return Err(Refusal::unauthorised(format!(
+                "the session {user} is not of the login's firm, {firm}"
+            )));
+        } else if c.venue.is_over {
             return Ok(true);
-        } else if roster.firms[usize::from(roster.sessions[usize::from(slot.0)].spec.firm)]
-            .blocked()
-        {
+        } else if own.blocked() {
             return Err(Refusal::unauthorised("the firm is blocked"));
         } else if c.venue.genesis.core_version < 3 {
             return Err(Refusal::unavailable("the day began before release 0.3"));

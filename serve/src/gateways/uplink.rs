@@ -24,6 +24,8 @@ const POLL_NS: u64 = 20 * MS;
 const WAKES_MAX: u32 = 32;
 /// How long it may lack the end of a session.
 const CAUSE_NS: u64 = 2 * SECOND;
+const NOT_AUTHORISED: &str = "the exchange refuses the gateway. Its operator has to check that the session has `services = true` \
+                              and allows the services' host, and that both programs have the same gateway.services_key";
 
 /// The messages of a client on their way to the exchange.
 ///
@@ -228,6 +230,9 @@ impl Uplink {
             }
             BrokerEvent::LoggedIn(_) => {
                 why = Some("the exchange is in another day than this host".into())
+            }
+            BrokerEvent::Refused { why: RefusedCode::NotAuthorised, .. } => {
+                why = Some(NOT_AUTHORISED.into())
             }
             BrokerEvent::Refused { why: code, .. } if code != RefusedCode::NotLeader => {
                 why = Some(format!(

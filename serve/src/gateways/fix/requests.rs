@@ -7,9 +7,9 @@ use super::message::{Body, Message};
 use super::reports::{self, Cause};
 use super::status::Subscriptions;
 use super::{Version, terms};
+use crate::gateways::Io;
 use crate::gateways::orders::Orders;
 use crate::gateways::report::{Order, alias};
-use crate::gateways::{Io, SECOND};
 use rialto::broker::FORWARD_BYTES_MAX;
 use rialto::types::*;
 use rialto::wire::ouch::{self, Inbound, Request};
@@ -198,14 +198,15 @@ fn translate(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>) -> Resul
     let client_id = message.get(11).unwrap_or_default();
     let is_printable = client_id.bytes().all(|byte| (0x20..0x7f).contains(&byte));
     let (urn, cl_ord_id) = (Urn(io.window.next_urn), alias(client_id));
-    let is_stale = |first: Nanos| first.plus(120 * SECOND) < io.venue.changes.began;
+    // By its age, so that the client's clock may be wrong.
+    let age = message.time(122).zip(message.time(52)).map(|(first, sent)| sent.since(first));
     if !is_printable || client_id.len() > LongText::BYTES_MAX || client_id.ends_with(' ') {
         return Err(
             "ClOrdID must have 1 to 64 printable ASCII characters, and no blank at its end".into(),
         );
     } else if is_routed(message) {
         return Err(NOT_ROUTED.into());
-    } else if message.time(122).is_some_and(is_stale) {
+    } else if age.is_some_and(|age| age > io.wall.since(io.venue.changes.began)) {
         return Err("it was first sent before this trading day began".into());
     } else if io.venue.is_over {
         return Err(Refusal::of(Cause::Closed, "the trading day has ended"));

@@ -8,7 +8,7 @@ use crate::cli::text::{money, signed_money, utc_text};
 use anyhow::Context;
 use rialto::exchange::act::{Deed, FirmName, Record, Recorder, Target};
 use rialto::exchange::command::{Command, MessageBody, MessageHead};
-use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::event::{Event, EventBody, FLAGS_ECHO};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
 use rialto::store::{DayView, LogIndex, Reader};
@@ -307,6 +307,10 @@ fn letter(byte: u8) -> String {
 fn details(event: &EventBody) -> String {
     let mut fields = event.fields();
     fields.values.retain(|(name, _)| !IN_COLUMNS.split(' ').any(|column| column == *name));
+    // That field then repeats a condition, which the row has under its own name.
+    if matches!(event, EventBody::Accepted(e) if e.flags & FLAGS_ECHO != 0) {
+        fields.values.retain(|(name, _)| *name != "min_quantity");
+    }
     plain(fields)
 }
 

@@ -166,7 +166,11 @@ impl Turn<'_, '_> {
             "5" | "A" if !self.is_settled() => return Ok(Step::Waits),
             "5" => {
                 self.count(number);
-                return Err(End::client("the client has logged out"));
+                let why = message.get(58).map(|why| format!(": {:?}", format!("{why:.100}")));
+                return Err(End::client(format!(
+                    "the client has logged out{}",
+                    why.unwrap_or_default()
+                )));
             }
             "A" if message.flag(141) => {
                 let logon = Logon::of(message, self.io.wall).map_err(End::client)?;
