@@ -67,9 +67,11 @@ class Handler(BaseHTTPRequestHandler):
             return self.refuse(f"Code: 115. DB::Exception: Unknown setting {unknown}. (UNKNOWN_SETTING)")
         self.server.statements.append(sql)
         fault, full = self.server.fault(sql), "Code: 243. DB::Exception: Cannot reserve 1 MiB. (NOT_ENOUGH_SPACE)"
-        if fault == "early error":
-            return self.refuse(full)
         length = int(self.headers["Content-Length"])
+        if fault == "early error":
+            self.refuse(full)
+            # Closing with unread bytes resets the connection, and drops what is not sent of the answer.
+            return self.rfile.read(length)
         if len(data := self.rfile.read(length)) < length:
             return None
         try:
