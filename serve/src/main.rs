@@ -97,6 +97,8 @@ fn run(a: Arguments) -> anyhow::Result<()> {
         .with_writer(std::io::stderr)
         .with_ansi(colours)
         .with_target(false)
+        // It would tell a failed write on standard error again, and panic.
+        .log_internal_errors(false)
         .init();
     // Before any thread: they inherit it.
     step_back(&config.exchange);

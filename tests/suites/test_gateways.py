@@ -393,8 +393,9 @@ def test_a_disk_that_takes_nothing_loses_nothing(node):
         fix.request("D", f"{n}", order("B", 1, 100))
         soup.enter("S", 1, 100)
     fix.is_closed()
+    soup.settle()  # its connection stays, although not even the log can be written
     resource.prlimit(services.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
-    fix.log_in().settle(), soup.log_in().settle()
+    fix.log_in().settle(), soup.settle()
     trade(fix, soup, "after")
     services.kill()
     node.services.start(*ONLY)
