@@ -171,7 +171,13 @@ def check_fix(brokers, log, day):
     assert kinds["Accepted"] == len(orders)
     ids = Counter(event["cl_ord_id"] for event in log if event["kind"] in ("Accepted", "Replaced"))
     assert max(ids.values()) == 1 and all(id in ids for id in orders if len(id) <= 14)
-    assert kinds["Replaced"] + kinds["Canceled"] == len(reports["4"]) + len(reports["5"])
+    # A replace that changes only the ClOrdID is confirmed, and is neither event.
+    terms, renamed = {}, 0
+    for report in fix.reports.values():
+        renamed += report[150] == "5" and terms[report[37]] == (report[38], report[44])
+        terms[report[37]] = report[38], report[44]
+    assert kinds["Replaced"] + kinds["Canceled"] + renamed == len(reports["4"]) + len(reports["5"])
+    print(f"{renamed} replaces changed only the ClOrdID")
     assert max(Counter(report[11] for report in reports["5"]).values()) == 1
     assert [(r[17], r[32], Decimal(r[31])) for r in reports["F"]] == [
         (f"{day}-{e['match_number']}{e['side'][0]}", e["quantity"], Decimal(e["price"])) for e in executions(log)
