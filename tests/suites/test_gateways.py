@@ -333,7 +333,8 @@ def test_bad_clients_hold_up_nobody(node):
     # It asks for far more than the kernel keeps for a connection, and reads nothing.
     for n in range(200):
         bad_fix.request("D", f"{n}", order("B", 1, 100))
-    bad_fix.log_in().settle()
+    bad_fix.log_in().socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)  # else it may grow to hold all
+    bad_fix.settle()
     for _ in range(120):
         bad_fix.send({35: 2, 7: 1, 16: 0})
         others_trade()
