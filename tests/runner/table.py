@@ -50,7 +50,7 @@ GROUPS = {
               "tests/sim_cluster.sh", BACKGROUND, 45),
         Suite("sim_planted", "the simulator finds each planted bug of the cluster within 200 seeds, from seed 1",
               f"nice -n 19 cargo run {PLANTED_DEV} -- sim --cluster --bugs --jobs 2", BACKGROUND, 90, programs="",
-              build=f"cargo build {PLANTED_DEV}", long=True),
+              build=f"cargo build {PLANTED_DEV}"),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
               "nice -n 19 cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs 2",
               BACKGROUND, 420, programs="", long=True, isolated=False),
