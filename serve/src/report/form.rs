@@ -4,6 +4,7 @@
 
 use super::rows::{Kind, Row, Value};
 use super::step;
+use crate::database::check_room;
 use crate::values::Time;
 use csv::ByteRecord;
 use rialto::types::Nanos;
@@ -14,6 +15,9 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 pub use rialto::types::spreadsheet_text as plain;
+
+/// Lines that are written again between two looks at the disk: about 1 MB.
+const LINES_PER_LOOK: u64 = 4_096;
 
 /// Writes CSV in the form of all these files.
 pub fn writer<W: io::Write>(out: W) -> csv::Writer<W> {
@@ -74,7 +78,8 @@ impl Draft {
         Ok(())
     }
 
-    /// Writes the file again, with what `change` makes of each line below the header. Cost: reads and writes all of it.
+    /// Writes the file again, with what `change` makes of each line below the header. Cost: reads and writes all of it,
+    /// and the disk has it twice meanwhile. An error if that would take the exchange's share of the disk.
     pub fn rewrite(&mut self, mut change: impl FnMut(&mut ByteRecord)) -> io::Result<()> {
         self.out.flush()?;
         let mut old = csv::Reader::from_path(&self.draft)?;
@@ -83,6 +88,9 @@ impl Draft {
             writer(File::options().write(true).create_new(true).mode(0o600).open(&self.draft)?);
         self.out.write_byte_record(old.byte_headers()?)?;
         while old.read_byte_record(&mut self.line)? {
+            if old.position().record().is_multiple_of(LINES_PER_LOOK) {
+                check_room(&self.draft).map_err(io::Error::other)?;
+            }
             change(&mut self.line);
             self.end_line()?;
         }
@@ -164,6 +172,20 @@ mod tests {
         out.finish().unwrap();
         let text = std::fs::read_to_string(dir.path().join("x.csv")).unwrap();
         assert_eq!(text, "a,b,c,d,e,f\r\n, '#,\"1,2\",\"\"\"\",\"\r\",\"\n\"\r\n");
+    }
+
+    /// A test cannot fill a disk, so it takes away the file by which the disk is asked.
+    #[test]
+    fn a_rewrite_asks_for_room_while_it_writes() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut out = Draft::new(dir.path(), "x.csv", "a").unwrap();
+        (0..2 * LINES_PER_LOOK).for_each(|n| out.line(&[n.to_string()]).unwrap());
+        let mut lines = 0;
+        let done = out.rewrite(|_| {
+            lines += 1;
+            let _ = std::fs::remove_file(dir.path().join("x.csv.tmp"));
+        });
+        assert!(done.is_err() && (1..=LINES_PER_LOOK).contains(&lines));
     }
 
     #[test]
