@@ -429,7 +429,7 @@ impl Section {
     }
 
     /// True while nobody has taken `key`, and it is there.
-    pub(super) fn has(&self, key: &str) -> bool {
+    pub fn has(&self, key: &str) -> bool {
         self.table.contains_key(key)
     }
 

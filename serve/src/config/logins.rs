@@ -110,8 +110,12 @@ pub(super) fn read(
     mut taken: Vec<SocketAddr>,
 ) -> GatewaysConfig {
     let logins = read_logins(s, exchange);
+    let is_said = s.has("gateways_tls");
     let says_tls = s.flag("gateways_tls", true);
     let has_tls = says_tls && has_certificate;
+    if is_said && says_tls && !has_certificate {
+        s.fault("gateways_tls", Some("true".into()), "needs tls_certificate and tls_key");
+    }
     let mut listen = Vec::new();
     for protocol in Protocol::ALL {
         let named = address(s, protocol.name());
@@ -226,4 +230,40 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
         comp_id: comp_id.unwrap_or(user.text()),
         reset_on_logon,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::config::tests::parse;
+
+    #[test]
+    fn passwords_leave_the_host_without_tls_only_on_request() {
+        let tls = |keys: &str| parse(&format!("[serve]\n{keys}")).map(|config| config.tcp.has_tls);
+        assert_eq!(tls(""), Ok(false));
+        assert_eq!(tls("tls_certificate = 'a'\ntls_key = 'b'"), Ok(true));
+        assert_eq!(tls("fix = '10.0.0.1:1'\ngateways_tls = false"), Ok(false));
+        assert!(tls("fix = '10.0.0.1:1'").unwrap_err().contains("takes passwords without TLS"));
+        assert!(tls("gateways_tls = true").unwrap_err().contains("needs tls_certificate"));
+    }
+
+    #[test]
+    fn a_bad_login_is_named_with_its_cause() {
+        let good = "user = 'COPY'\nfirm = 'ALFA'\ndrop_copy = true\nprotocol = 'ouch'\n\
+                    password = 'a'\nallow = ['127.0.0.1']\n";
+        let read = |login: &str| parse(&format!("[[serve.login]]\n{login}"));
+        assert!(read(good).is_ok());
+        for (old, new, cause) in [
+            ("'COPY'", "'ALFADC'", "has a login already"),
+            ("'COPY'", "'../a'", "1 to 6 of A-Z and 0-9"),
+            ("'COPY'\nfirm = 'ALFA'\ndrop_copy = true", "'ALFA01'", "`services = true`"),
+            ("'a'", "'elevenchars'", "at most 10 printable"),
+            ("['127.0.0.1']", "[]", "must name the addresses"),
+            ("password", "cancel_on_disconnect = true\npassword", "a drop copy has no orders"),
+            ("password", "reset_on_logon = true\npassword", "is only for FIX"),
+            ("'ouch'", "'fix'\ncomp_id = 'ALFAFX'", "is already that of ALFAFX"),
+        ] {
+            let error = read(&good.replace(old, new)).err().unwrap_or_default();
+            assert!(error.contains(cause) && !error.contains("elevenchars"), "{new}: {error}");
+        }
+    }
 }
