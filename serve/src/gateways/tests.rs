@@ -8,6 +8,7 @@ mod mutants;
 
 use super::orders::{Command, Files, Orders, Saved};
 use super::report::{Kind, Report};
+use super::uplink::Uplink;
 use super::venue::{Changes, Venue};
 use crate::events::Entry;
 use crate::records::tests::Day;
@@ -107,5 +108,17 @@ fn a_restart_changes_no_report() {
         assert_eq!(all(&mut orders), all(&mut whole));
         let empty = tempfile::tempdir().unwrap();
         assert!(open(empty.path(), is_drop_copy, orders.saved()).is_none(), "its files are lost");
+    }
+}
+
+#[test]
+fn only_a_cancel_keeps_trying_to_log_in_after_its_client_has_gone() {
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let exchange = [silent.local_addr().unwrap().to_string().parse().unwrap()];
+    for cancels in [false, true] {
+        let names = (User::new("ALFAFX").unwrap(), SessionName::BLANK);
+        let mut uplink = Uplink::new(names, [1; 32], &exchange, cancels).unwrap();
+        uplink.poll();
+        assert_eq!(uplink.log_off(), !cancels);
     }
 }

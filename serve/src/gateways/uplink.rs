@@ -258,6 +258,10 @@ impl Uplink {
 
     /// Logs off, once it is logged in and all is sent. True when nothing is left to do.
     pub fn log_off(&mut self) -> bool {
+        // A login that came through later would displace the client, which may be on another host by then.
+        if self.generation.is_none() && !self.cancels {
+            return true;
+        }
         self.send();
         if self.generation.is_some() && self.window.queued.is_empty() {
             self.broker.logoff();
