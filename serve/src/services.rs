@@ -215,9 +215,7 @@ impl Running {
             self.threads.extend(started.threads);
         }
         if selection.runs(Service::Report, config) {
-            let stop = self.stop_follow.clone();
-            let sqlite = config.postgres.as_ref().is_none_or(|postgres| postgres.sqlite);
-            let (standing, threads) = report::start(config.clone(), sqlite, stop)?;
+            let (standing, threads) = report::start(config.clone(), self.stop_follow.clone())?;
             self.parts.push(Part::report(standing));
             self.threads.extend(threads);
         }
@@ -352,8 +350,8 @@ impl Running {
         Ok(())
     }
 
-    /// Takes the API keys, the gateways' logins, the sessions for orders and the certificate of `config`, and logs the result. A certificate that cannot be used leaves
-    /// the one before. Open connections stay.
+    /// Takes the API keys, the gateways' logins, the sessions for orders and the certificate of `config`, and logs the result.
+    /// A certificate that cannot be used leaves the one before. Open connections stay, unless their login has changed.
     pub fn reload(&self, config: &Config) {
         match self.gateways.as_ref().map(|gateways| gateways.configure(config)) {
             Some(Ok(())) => tracing::info!("reload: {} logins were read", config.tcp.logins.len()),

@@ -114,7 +114,7 @@ impl DayReport<'_> {
     pub fn finished(&self) -> Option<Outcome> {
         let (log_id, outcome, steps) = match self.has_database() {
             true => sqlite::result(&self.dir)?,
-            false => (self.noted_log_id()?, self.summary()?, STEPS.len() as i64),
+            false => (self.noted_log_id()?, Outcome::in_summary(&self.dir)?, STEPS.len() as i64),
         };
         // The balances may have come meanwhile.
         let compared = !matches!(outcome, Outcome::NotCompared | Outcome::NoBalances)
@@ -313,12 +313,6 @@ impl DayReport<'_> {
 
     fn noted_log_id(&self) -> Option<u64> {
         u64::from_str_radix(std::fs::read_to_string(self.dir.join(LOG)).ok()?.trim(), 16).ok()
-    }
-
-    /// What the summary says.
-    pub(super) fn summary(&self) -> Option<Outcome> {
-        let line = csv::Reader::from_path(self.dir.join(SUMMARY)).ok()?.records().next()?.ok()?;
-        Some(Outcome::of(line.get(1)?, line.get(6)?.parse().ok()?))
     }
 
     fn fault(&self, error: io::Error) -> ReportError {

@@ -63,6 +63,12 @@ impl Outcome {
         }
     }
 
+    /// What the summary in `dir` says; `None` if it is missing or damaged.
+    pub fn in_summary(dir: &Path) -> Option<Outcome> {
+        let line = csv::Reader::from_path(dir.join(SUMMARY)).ok()?.records().next()?.ok()?;
+        Some(Outcome::of(line.get(1)?, line.get(6)?.parse().ok()?))
+    }
+
     /// Reads what the tables say.
     pub fn of(text: &str, differences: u64) -> Outcome {
         match text {
@@ -220,12 +226,7 @@ fn write_sums(
 }
 
 /// Tells what is wrong; the files have all of it.
-pub fn judge(
-    day: &str,
-    genesis: &Genesis,
-    balances: &Balances,
-    closing: Option<&Closing>,
-) -> Outcome {
+fn judge(day: &str, genesis: &Genesis, balances: &Balances, closing: Option<&Closing>) -> Outcome {
     /// Differences in the log.
     const TOLD: usize = 5;
     if closing.is_none() && genesis.core_version < LEAVES_BALANCES {

@@ -3,20 +3,20 @@
 //! Consumes the exchange's data directory; produces a directory for each day in the services' private data, with a
 //! database and CSV files. Works on a thread of its own, one day after the other, the newest first; also days that ended
 //! while it was down. An error or a panic of one day keeps none of the others. A second thread reads the databases of
-//! older reports again (`check`). [`reading`] makes the rows of a day for any database. Must not know the other services.
+//! older reports again (`check`). `reading` makes the rows of a day for any database. Must not know the other services.
 
-pub mod acts;
-pub mod balances;
+mod acts;
+mod balances;
 mod check;
 mod day;
-pub mod files;
-pub mod form;
+mod files;
+mod form;
 mod maker;
 pub mod postgres;
-pub mod reading;
-pub mod rows;
+mod reading;
+mod rows;
 mod schema;
-pub mod settlement;
+mod settlement;
 mod sqlite;
 pub mod statement;
 pub mod surveillance;
@@ -97,10 +97,9 @@ impl Standing {
     }
 }
 
-/// Starts both threads. `sqlite`: reports have a database beside their files. They end soon after `stop` is set.
+/// Starts both threads. They end soon after `stop` is set.
 pub fn start(
     config: Config,
-    sqlite: bool,
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<(Arc<Standing>, [JoinHandle<()>; 2])> {
     let (data, own) = (config.exchange.data.clone(), config.data.clone());
@@ -109,7 +108,7 @@ pub fn start(
     let shared = standing.clone();
     let makes = move || {
         keep_running(&shared.health, &stop, || {
-            let mut reporter = Reporter { sqlite, ..Reporter::new(&config, &data, &own, &shared) };
+            let mut reporter = Reporter::new(&config, &data, &own, &shared);
             while !stop.load(Ordering::Acquire) {
                 reporter.round(&stop);
                 rest(LOOK, &stop);
@@ -152,7 +151,6 @@ struct Fault {
 
 struct Reporter<'a> {
     config: &'a Config,
-    sqlite: bool,
     data: &'a Path,
     own: &'a Path,
     standing: &'a Standing,
@@ -174,7 +172,7 @@ impl<'a> Reporter<'a> {
     ) -> Reporter<'a> {
         let clock = SystemClock::new();
         let (faults, begun) = (BTreeMap::new(), BTreeMap::new());
-        Reporter { config, sqlite: true, data, own, standing, clock, faults, begun, noted: None }
+        Reporter { config, data, own, standing, clock, faults, begun, noted: None }
     }
 
     /// Looks at all days once, and makes the reports that are missing.
@@ -275,8 +273,8 @@ impl<'a> Reporter<'a> {
         stop: &AtomicBool,
     ) -> Result<Option<Outcome>, ReportError> {
         let dir = private_directory(self.own)?.join("reports").join(day);
-        let report =
-            DayReport { data: self.data, day, dir, sqlite: self.sqlite, config: self.config };
+        let sqlite = self.config.postgres.as_ref().is_none_or(|postgres| postgres.sqlite);
+        let report = DayReport { data: self.data, day, dir, sqlite, config: self.config };
         if let Some(outcome) = report.finished() {
             if report.has_database() && !is_checked(&report.dir, self.clock.wall()) {
                 self.standing.unread().insert(day.into());

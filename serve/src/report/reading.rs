@@ -40,7 +40,6 @@ pub enum ReadingError {
 pub struct Reading {
     follower: Follower,
     genesis: Genesis,
-    log_id: u64,
     maker: Maker,
     stored: Seq,
     through: Seq,
@@ -60,15 +59,9 @@ impl Reading {
             _ => return Err(ReadingError::Gone),
         }
         let genesis = genesis(follower.day().ok_or(ReadingError::Gone)?)?;
-        let log_id = follower.bookmark().ok_or(ReadingError::Gone)?.log_id;
         let (maker, through, time) = (Maker::new(day, &genesis), Seq(0), Nanos(0));
         let (waits, has_ended) = (false, false);
-        Ok(Reading { follower, genesis, log_id, maker, stored, through, time, waits, has_ended })
-    }
-
-    /// Random number of the event log, the same in every copy of the day.
-    pub fn log_id(&self) -> u64 {
-        self.log_id
+        Ok(Reading { follower, genesis, maker, stored, through, time, waits, has_ended })
     }
 
     /// What the day began with.
@@ -98,7 +91,6 @@ impl Reading {
 
     /// The next rows. `None`: the day has ended, or all that it has so far was read, and it is time for a pause. After an
     /// error the reading is of no use.
-    #[expect(clippy::should_implement_trait, reason = "it may have more after `None`")]
     pub fn next(&mut self) -> Result<Option<Batch>, ReadingError> {
         if std::mem::take(&mut self.waits) || self.has_ended {
             return Ok(None);

@@ -45,7 +45,7 @@ pub enum Kind {
     Money,
     /// A number of nanoseconds since 1970, UTC.
     Time,
-    /// A [`Value::Text`], without zero bytes.
+    /// A [`Value::Text`]. It may have zero bytes.
     Text,
     /// A [`Value::Bytes`].
     Bytes,

@@ -1,7 +1,7 @@
 //! A Parquet file that is written row by row.
 //!
-//! Rows wait in memory until a row group is full. Another thread then encodes and writes it, while the next one fills. The footer is written last, so a file without [`Table::finish`] is no
-//! Parquet file.
+//! Rows wait in memory until a row group is full. Another thread then encodes and writes it, while the next one fills.
+//! The footer is written last, so a file without [`Table::finish`] is no Parquet file.
 
 use anyhow::Context;
 use axum::body::Bytes;

@@ -10,7 +10,6 @@ mod tables;
 
 pub use connect::Credentials;
 
-use super::day::DayReport;
 use super::files::{Outcome, SUMMARY};
 use super::reading::ReadingError;
 use super::{LOOK, rest};
@@ -200,10 +199,8 @@ impl Reporter<'_> {
             return Ok(false);
         }
         let dir = private_directory(&config.data)?.join("reports").join(name);
-        let report =
-            DayReport { data: &config.exchange.data, day: name, dir, sqlite: false, config };
         // The time first: a report that is made again meanwhile is then sent again.
-        let (Some(made_ns), Some(outcome)) = (made_ns(&report.dir), report.summary()) else {
+        let (Some(made_ns), Some(outcome)) = (made_ns(&dir), Outcome::in_summary(&dir)) else {
             return Ok(false);
         };
         let result = outcome.text();
@@ -213,7 +210,7 @@ impl Reporter<'_> {
         }
         let send = async |client: &mut _| {
             if let Some(transaction) = tables::lock(client, name, stored).await? {
-                tables::commit_files(transaction, name, &report.dir, made_ns).await?;
+                tables::commit_files(transaction, name, &dir, made_ns).await?;
                 tracing::info!("{NAME}: the report of day {name} is in the database: {result}");
             }
             Ok(true)
