@@ -88,6 +88,16 @@ def test_soup_has_the_reports_of_udp_from_any_number_on(node):
     assert [body[8:] for _, body in witness.records("ALFASB", b"R")] == soup.reports
 
 
+def test_a_drop_copy_follows_a_replace_that_changes_only_the_id(node):
+    fix, soup = start(node)
+    fix.ask("D", "old", order("B", 10, 1000))
+    assert fix.ask("G", "new", {41: "old"})[150] == "5"
+    soup.enter("S", 10, 1000)
+    copy = Fix("ALFADC").log_in()
+    copy.wait("both sides", lambda: len(copy.reports) == 2)
+    assert [report[11] for report in copy.reports.values() if report[57] == "ALFAFX"] == ["new"]
+
+
 def test_cancel_on_disconnect_acts_when_the_client_goes_and_not_when_the_gateway_does(node):
     for table in node.config["serve"]["login"][:2]:
         table["cancel_on_disconnect"] = True

@@ -57,12 +57,12 @@ class Brokers:
         time.sleep(random.uniform(0, 0.02))
         for _ in range(min(random.randrange(4), UNANSWERED_MAX - len(self.fix.unanswered))):
             id = f"{len(self.requests)}{random.choice(['', '-of-a-customer-with-a-long-name'])}"
-            kind = random.choice("DDDFG") if self.orders else "D"
+            kind = random.choice("DDDFGG") if self.orders else "D"
             if kind == "D":
                 fields = order(*self.terms(), tif=random.choice("0003"))
             else:
                 fields = {41: self.orders.pop(random.randrange(len(self.orders)))}
-            if kind == "G":
+            if kind == "G" and random.random() < 0.5:  # else it changes only the ClOrdID
                 _, shares, cents = self.terms()
                 fields |= {38: str(shares)} | random.choice([{}, {44: f"{cents / 100:.2f}"}])
             self.orders = self.orders[-8:] + [id] * (kind != "F")
@@ -177,6 +177,7 @@ def check_fix(brokers, log, day):
         renamed += report[150] == "5" and terms[report[37]] == (report[38], report[44])
         terms[report[37]] = report[38], report[44]
     assert kinds["Replaced"] + kinds["Canceled"] + renamed == len(reports["4"]) + len(reports["5"])
+    assert renamed, "the run has shown too little"
     print(f"{renamed} replaces changed only the ClOrdID")
     assert max(Counter(report[11] for report in reports["5"]).values()) == 1
     assert [(r[17], r[32], Decimal(r[31])) for r in reports["F"]] == [

@@ -44,6 +44,8 @@ impl Orders {
             EventBody::Replaced(m) => {
                 self.order((session, m.old_urn))?.map(|order| replaced(order, m, request))
             }
+            // It may give an order a new id, which later executions have in a drop copy too.
+            body @ EventBody::Applied(_) => self.answer(body, session, request)?,
             _ if self.is_drop_copy => None,
             EventBody::Restated(m) if m.reason == b'T' => {
                 self.order((session, m.urn))?.map(|order| (Kind::Triggered, order))
