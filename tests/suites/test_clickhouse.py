@@ -11,6 +11,7 @@ from decimal import Decimal
 import pytest
 from chdb_server import Server
 from harness import LONG, REPOSITORY, Venue, config, program, rialto, run, until
+from test_postgres import filled
 
 DAY = "2026-03-06"
 ORDERS = 1_000_000 if LONG else 300_000
@@ -164,6 +165,36 @@ def test_a_loaded_day_is_not_sent_again_and_not_replaced_by_another_one(world):
     one.process.stop()
     assert not any(sql.startswith("INSERT") for sql in server.statements)
     check(server, log)
+
+
+def test_the_day_of_the_suite_postgres_is_interrupted_and_repeated(world):
+    """With --long it has the same million executions."""
+    server, one, _, _ = world
+    home, executions = one.venue.directory, 1_000_000 if LONG else 50_000
+    with Venue() as venue:
+        node = filled(venue, executions)
+        (day,) = node.days()
+        files = {"password_file": str(home / "password"), "ca_file": str(home / "server.crt")}
+        node.config["serve"]["clickhouse"] = {"url": server.url, "user": "rialto", "database": "filled"} | files
+        trades = csv.DictReader(rialto("log", day, "--trades", "--csv").splitlines())
+        rows = [(1, int(trade["shares"]), int(trade["shares"]) * Decimal(trade["price"])) for trade in trades]
+        sums, reached = list(map(sum, zip(*rows, strict=True))), threading.Event()
+        assert 2 * sums[0] >= executions
+
+        server.fault = lambda sql: "no answer" if re.match("ALTER TABLE orders", sql) and not reached.set() else None
+        loader = node.spawn("store", "serve", "--only", "store")
+        until("the trades are there, and the orders not", reached.is_set, 600)
+        loader.kill()
+        server.fault = lambda _: None
+        for _ in range(2):
+            loader = node.spawn("store", "serve", "--only", "store")
+            until("the day", lambda loader=loader: f"day {day.name} is loaded" in loader.output(), 600)
+            loader.stop()
+            for table in ("trades", "orders WHERE event = 'executed' AND side = 'buy'"):
+                (row,) = server.rows(f"SELECT count(), sum(shares), sum(shares * price) FROM filled.{table}")
+                assert list(map(Decimal, row)) == sums
+            server.run(f"ALTER TABLE filled.days DROP PARTITION '{day.name}'")
+    print(f"\n{2 * sums[0]:,} executions of both sides, {2 * sums[1]:,} shares, amount {2 * sums[2]:,}: as in the log")
 
 
 def test_a_wrong_user_and_a_wrong_certificate_are_named(world):
