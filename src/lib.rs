@@ -48,7 +48,7 @@
 //!
 //! # Compatibility
 //!
-//! Source code that uses the modules for clients, or what the examples use, keeps compiling with later releases. Modules
+//! Source code that uses the modules on this page, or what the examples use, keeps compiling with later releases. Modules
 //! that this page does not list are public only because rialto's own programs need them. `ARCHITECTURE.md` describes them.
 
 // Modules are hidden except from clippy, because rustc does not ask for the documentation of hidden items.

@@ -28,7 +28,7 @@ use source::{Bytes, Source, Xorshift};
 use trading::MARKET;
 
 /// Core versions of days: half of them have the newest.
-const ANY: &[u16] = &[CORE_VERSION, 2, CORE_VERSION, 1];
+const ANY: &[u16] = &[CORE_VERSION, 3, CORE_VERSION, 2, CORE_VERSION, 1];
 const KINDS: [Kind; 4] = [Kind::Ample, Kind::Scarce, Kind::Wide, Kind::Crowded];
 
 /// Commands of one seeded day; orders pile up over twice as many.

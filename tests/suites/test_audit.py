@@ -337,15 +337,16 @@ def test_the_range_of_an_export(stored, copy):
 
 
 @pytest.mark.parametrize("release", sorted((REPOSITORY / "tests/released").iterdir()), ids=lambda path: path.name)
-def test_days_of_a_release_are_exported_and_the_chain_begins_after_them(release):
+def test_days_of_a_release_are_exported_and_the_chain_begins_or_continues(release):
     with Venue(config.read(release / "two-days.toml")) as venue:
         (node,) = venue.nodes
         run("tar", "-xf", release / "two-days.tar.xz", "-C", node.directory)
         ended, following = node.days()
-        data = ended.parent
+        data, is_sealed = ended.parent, (ended / "audit.seal").exists()
         text, rows = export(data, "ALFA", "--from", ended.name, "--to", ended.name)
         assert not re.search("BRVO|B001", text)
-        trades = list(csv.DictReader(rialto("log", ended, "--trades", "--csv").splitlines()))
+        tape = csv.DictReader(rialto("log", ended, "--trades", "--csv").splitlines())
+        trades = [trade for trade in tape if trade["kind"] != "bust"]
         sides = [trade["match"] for trade in trades for side in ("buyer", "seller") if trade[side] == "A001"]
         assert [row["match"] for row in rows if row["kind"] == "execution"] == sides != []
         assert all(row["received"] for row in rows if row["kind"] == "order")
@@ -357,6 +358,7 @@ def test_days_of_a_release_are_exported_and_the_chain_begins_after_them(release)
         node.start()
         node.stop()
         code, output, _ = days(data, "verify")
-        assert code == 0 and re.search("older than the audit chain\n.*the audit chain begins here", output), output
+        begins = re.search("older than the audit chain\n.*the audit chain begins here", output)
+        assert code == 0 and bool(begins) != is_sealed, output
         (following / "audit.seal").unlink()
         assert following.name in failures(data, following.name)

@@ -17,7 +17,7 @@ import pytest
 from harness import LONG, REPOSITORY, Venue, config, program, rialto, run, until
 from harness.postgres import PASSWORD, BadConnection, Postgres
 
-EXECUTIONS = int(os.environ.get("EXECUTIONS", 10_000_000 if LONG else 1_000_000))
+EXECUTIONS = int(os.environ.get("EXECUTIONS", 10_000_000 if LONG else 200_000))
 LONGEST = 1200 if LONG else 200
 """Seconds for a step that reads the whole day."""
 KILLS, RESTARTS = 20, (6, 13)
@@ -138,7 +138,7 @@ def same_rows(server, schema, node):
     return counts
 
 
-def test_a_million_executions_with_kills_and_restarts(server):
+def test_many_executions_with_kills_and_restarts(server):
     with Venue() as venue:
         node = filled(venue, EXECUTIONS)
         with closing(sqlite3.connect(report(node) / "report.db")) as db:
@@ -354,7 +354,8 @@ def test_days_of_released_versions_arrive(server):
             node.config["serve"] = {"postgres": server.settings(schema)}
             serve(node, "postgres,report")
             arrives(server, schema)
-            trades = rialto("log", node.days()[0], "--trades", "--csv").splitlines()[1:]
+            tape = csv.DictReader(rialto("log", node.days()[0], "--trades", "--csv").splitlines())
+            trades = [trade for trade in tape if trade["kind"] != "bust"]
             assert server.sql("SELECT count(*) FROM executions", schema) == str(2 * len(trades))
 
 

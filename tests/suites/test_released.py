@@ -59,6 +59,10 @@ def send_order(node, display, tags):
     return run(sys.executable, "-c", *arguments, cwd=REPOSITORY / "examples", env=node.env, seconds=60).strip()
 
 
+def core_version(day):
+    return int(re.search(r"Genesis version (\d+)", rialto("log", day, "--count", 1))[1])
+
+
 def hidden_order(node):
     return send_order(node, "N", b"")
 
@@ -96,7 +100,8 @@ def test_days_are_read_as_they_were(release):
         check_replay(ended, release / "ended-day.txt")
         check_replay(following, release / "next-day.txt")
         trades = list(csv.DictReader(rialto("log", ended, "--trades", "--csv").splitlines()))
-        assert 2 * len(trades) == rialto("log", ended, "--log", "event").count("Executed") > 0
+        matches = [trade for trade in trades if trade["kind"] != "bust"]
+        assert 2 * len(matches) == rialto("log", ended, "--log", "event").count("Executed") > 0
         assert {trade["buyer"] for trade in trades} == {"A001", "B001"}
         assert all(trade["time"].startswith(ended.name) for trade in trades)
 
@@ -109,7 +114,8 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
         set_clock(node, last, 21)
         node.start()
         # The first release accepted hidden orders, and its days keep that rule.
-        assert hidden_order(node) == ("accepted" if release.name == "e519da3" else "refused 0003")
+        hidden = "accepted" if node.config.get("orders", {}).get("hidden") else "refused 0003"
+        assert hidden_order(node) == ("accepted" if core_version(last) == 1 else hidden)
         assert order_with_origin(node) == "accepted"
         assert "accepted: order" in node.rialto("order", "sell", "BETA", 10, "20.40")
         node.stop()
@@ -125,7 +131,8 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
         node.start()
         following = node.days()[-1]
         assert following.name == str(datetime.fromisoformat(last.name).date() + timedelta(days=1))
-        assert hidden_order(node) == "refused 0003"
+        assert core_version(last) < core_version(following) == 4
+        assert hidden_order(node) == hidden
         assert order_with_origin(node) == "accepted"
         assert "accepted: order" in node.rialto("order", "buy", "ALPH", 100, "1.00")
         node.stop()
@@ -133,9 +140,48 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
             rialto("replay", day, "--verify")
             # The logs of an older day have nothing that its release does not know.
             for log in ("command", "event"):
-                assert rialto("log", day, "--log", log).count('"long-id"') == (day == following)
+                assert rialto("log", day, "--log", log).count('"long-id"') == (core_version(day) >= 3)
         for account in ("A001", "B001"):
             assert holdings(following, account) == holdings(last, account)
+
+
+@each([release for release in RELEASES if (release / "cluster.tar.xz").exists()])
+def test_a_cluster_continues_its_day_and_begins_the_next_one(release):
+    with Venue() as venue:
+        run("tar", "-xf", release / "cluster.tar.xz", "-C", venue.directory)
+        for id in (1, 2, 3):
+            node = venue.add(config.read(venue.directory / f"node{id}.toml"))
+            (venue.directory / f"data-{id}").rename(node.directory / f"data-{id}")
+        (day,) = node.days()
+
+        def start(hours, days):
+            def is_full():
+                asked = node.spawn("status", "cluster", "status", "--json")
+                status = json.loads(asked.output()) if asked.wait(0, 1) == 0 else {}
+                return status.get("level") == "full" and all(len(one.days()) == days for one in venue.nodes) and status
+
+            set_clock(node, day, hours)
+            for one in venue.nodes:
+                one.env, one.config["venue"]["linger_seconds"] = node.env, 1
+                one.start(wait=False)
+            # Voters that could not use their Raft files would begin another generation, or none.
+            assert until("level full", is_full)["generation"] == 1
+
+        start(21, days=1)
+        for id in (1, 2, 3):
+            until(f"node {id} leads", lambda id=id: node.spawn("promote", "cluster", "promote", id).wait(0, 1) == 0)
+            listed = re.findall(r"\d+ ALPH at [\d.]+", node.rialto("order", "list"))
+            assert listed == (venue.directory / "orders.txt").read_text().splitlines()
+        assert "executed" in node.rialto("order", "sell", "ALPH", 10, "9.00", "--user", "BRVO01")
+        for one in venue.nodes:
+            one.stop()
+        start(32, days=2)
+        assert "accepted: order" in node.rialto("order", "buy", "ALPH", 100, "1.00")
+        for one in venue.nodes:
+            one.stop()
+            one.rialto("days", "verify")
+            assert rialto("replay", one.days()[0], "--verify") == rialto("replay", day, "--verify")
+            assert holdings(one.days()[1], "A001") == holdings(day, "A001")
 
 
 def known_part(now, then):
