@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 import pytest
-from harness import Venue, config, faketime, rialto, until
+from harness import Venue, Witnesses, clients, config, faketime, rialto, until
 
 EQUAL = ("opening_equal", "closing_equal", "limits_equal", "numbers_anew", "reports_equal", "feed_equal")
 
@@ -42,6 +42,24 @@ def test_days_of_the_demo(count, loss, tmp_path):
     followed = rialto("log", directories[0], "--follow", "--trades", "--csv", "--count", len(trades))
     assert followed.splitlines()[1:] == trades
     shutil.rmtree(memory)
+
+
+def test_orders_that_meet_the_end_of_the_day_have_no_effect_and_brokers_are_told_so():
+    def messages_after_the_end():
+        # At level disk the gateway goes on sequencing while the day's end waits for its sync.
+        with Venue(clients.settings(trial_day_seconds=2, linger_seconds=600, durability="disk")) as venue:
+            (node,), witnesses = venue.nodes, Witnesses(venue)
+            node.start()
+            witnesses.brokers(1, 20_000, 1)
+            node.process.expect("over: day")
+            witnesses.stop()
+            node.stop()
+            late = rialto("log", node.days()[0]).partition("EndOfDay")[2].count("  session")
+            if late:
+                assert witnesses.audit(node)["not_applied"] > 0
+            return late
+
+    print(until("a day's log has messages after its end", messages_after_the_end), "messages came after the end")
 
 
 def seconds(time_of_day):

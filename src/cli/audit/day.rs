@@ -255,6 +255,10 @@ impl Auditor {
             };
             let mut may_act = true;
             let command = Command::decode(record.kind, record.payload);
+            // The events that end the sessions come later, when all orders have expired.
+            if matches!(command, Some(Command::EndOfDay)) {
+                self.sessions.iter_mut().for_each(|session| session.binding.end());
+            }
             if let Some((head, body)) = command.as_ref().and_then(Command::message)
                 && let Some(session) = self.sessions.get_mut(head.session.0 as usize)
             {

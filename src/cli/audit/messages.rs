@@ -30,9 +30,14 @@ impl Binding {
     pub(super) fn follow(&mut self, event: &EventBody) {
         match event {
             EventBody::LoggedIn(login) => self.generation = login.generation,
-            EventBody::SessionEnded(_) => self.generation = NOT_BOUND,
+            EventBody::SessionEnded(_) => self.end(),
             _ => {}
         }
+    }
+
+    /// No block is applied until the next login.
+    pub(super) fn end(&mut self) {
+        self.generation = NOT_BOUND;
     }
 
     /// Whether a block is applied: of the live generation, and not below the next number.
