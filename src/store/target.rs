@@ -136,17 +136,19 @@ impl Target {
         seq: u64,
     ) -> Result<(), StoreError> {
         let newest = self.marks[0].max(self.marks[1]);
+        let offset = |slot: usize| options.segment_bytes + slot as u64 * MARK_STRIDE;
+        let io = |error| StoreError::io("write", &self.path, error);
         if position <= newest {
-            return Ok(()); // a restart goes over what was archived and not confirmed once more
+            // A restart goes over what was archived and not confirmed once more. The run before may have failed to sync
+            // its last mark: then the mark can be read, but reaches the disk only if it is written again.
+            let (mut bytes, at) = ([0; MARK_BYTES], offset(usize::from(self.marks[0] < newest)));
+            self.file.read_exact_at(&mut bytes, at).map_err(io)?;
+            return self.file.write_all_at(&bytes, at).map_err(io);
         }
-        let at = usize::from(self.marks[0] == newest && newest > 0);
-        self.file
-            .write_all_at(
-                &encode(options, self.index, position, seq),
-                options.segment_bytes + at as u64 * MARK_STRIDE,
-            )
-            .map_err(|e| StoreError::io("write", &self.path, e))?;
-        self.marks[at] = position;
+        let slot = usize::from(self.marks[0] == newest && newest > 0);
+        let bytes = encode(options, self.index, position, seq);
+        self.file.write_all_at(&bytes, offset(slot)).map_err(io)?;
+        self.marks[slot] = position;
         Ok(())
     }
 }
@@ -251,6 +253,25 @@ mod tests {
         assert!(storage.list(dir).unwrap().is_empty());
         storage.set_faults(Tier::Disk, Faults::default());
         Target::open(dir, &options, 0).unwrap();
+    }
+
+    #[test]
+    fn a_mark_whose_sync_failed_reaches_the_disk_in_the_next_run() {
+        let dir = Path::new("/day");
+        let (storage, options) = archive(dir);
+        // A failed sync loses pages at random.
+        for position in (4096..8192).step_by(256) {
+            for sync_eio_ppm in [1_000_000, 0] {
+                let mut target = Target::open(dir, &options, 0).unwrap();
+                target.mark(&options, position, 1).unwrap();
+                storage.set_faults(Tier::Disk, Faults { sync_eio_ppm, ..Faults::default() });
+                assert_eq!(target.file.sync_data().is_ok(), sync_eio_ppm == 0);
+            }
+            let path = dir.join(file_name(LogIndex::Command, 0));
+            let (read, mut durable) = storage.look(&path).zip(storage.look_durable(&path)).unwrap();
+            durable.resize(read.len(), 0);
+            assert!(durable == read, "{position}");
+        }
     }
 
     #[test]
