@@ -74,7 +74,9 @@ impl Group {
     pub(super) fn next(&self, origin: u64, voters: Voters, start: Place) -> Group {
         let cluster = if self.cluster == 0 { origin } else { self.cluster };
         let (generation, voters) = (self.generation + 1, Voters { index: 0, ..voters });
-        Group { cluster, origin, generation, voters, start, ..Group::default() }
+        // Until a day has begun after a loss, the incarnations that were given up are still to be skipped.
+        let after_loss = if start == self.start { self.after_loss } else { 0 };
+        Group { cluster, origin, generation, voters, start, after_loss, ..Group::default() }
     }
 
     /// True if the two belong to different clusters, or if two nodes were forced into the same generation.

@@ -191,8 +191,8 @@ fn follow(
         return true; // an earlier start did it
     }
     let newest = Group { cluster: force.cluster, generation: force.after, ..state.group };
-    let group =
-        Group { after_loss: force.with_loss, ..newest.next(origin, Voters::of([own]), place) };
+    let mut group = newest.next(origin, Voters::of([own]), place);
+    group.after_loss = group.after_loss.max(force.with_loss);
     match content {
         _ if force.with_loss != 0 => *content = Err(state.founding(group)),
         // The entries stay, and so does the term: the day continues.

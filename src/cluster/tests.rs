@@ -204,6 +204,18 @@ fn a_voter_without_its_file_waits_for_every_other_voter() {
 }
 
 #[test]
+fn an_accepted_loss_outlasts_a_generation_that_began_no_day() {
+    let start = Place { state: DayState::Ended, ..place(5) };
+    let group = Group { start, after_loss: 2, ..group(&[1]) };
+    for (place, skipped) in [(start, 2), (Place { day: day_number("2026-12-24"), ..start }, 0)] {
+        let own = Report { id: 1, group, place, ..Report::default() };
+        let change = review(&State::default().emptied(group, 77), &own, &[], true, 1);
+        let Some(Change::Restart(founded)) = change else { panic!() };
+        assert_eq!(founded.group.after_loss, skipped);
+    }
+}
+
+#[test]
 fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
     let ended = Place { state: DayState::Ended, ..place(32) };
     let mut fetcher = fetch::Fetcher::default();
