@@ -161,12 +161,13 @@ impl Member {
         self.opening = entry::opening(head, genesis, time).into();
     }
 
-    /// True if a majority of the voters can apply a day of this release.
+    /// True if a majority of the voters can apply a day of this release. During an upgrade a voter that is not heard
+    /// does not count: it may have the older release too.
     pub fn is_core_known(&self) -> bool {
         let (voters, own) = (self.group().voters, self.report.core_version);
-        let older =
-            self.others.iter().filter(|other| voters.has(other.id) && other.core_version < own);
-        voters.count() - older.count() >= voters.majority()
+        let heard = || self.others.iter().filter(|other| voters.has(other.id));
+        let upgraded = heard().filter(|other| other.core_version >= own).count();
+        upgraded == heard().count() || 1 + upgraded >= voters.majority()
     }
 
     /// Whether the last attempt to make or write the next day has failed. Such a node should not lead.
