@@ -312,7 +312,12 @@ impl Core {
         } else {
             self.failures = self.failures.saturating_add(1);
             let rounds = self.failures as usize / self.config.gateways.len();
-            let until = now.plus((REFUSED_NS << rounds.min(8)).min(REFUSED_NS_MAX));
+            let mut wait = REFUSED_NS << rounds.min(8);
+            if wait > REFUSED_NS_MAX {
+                // The end of a day refuses all brokers at once. Without jitter they would stay in step until the next one.
+                wait = REFUSED_NS_MAX - self.entropy.next() % (REFUSED_NS_MAX / 4);
+            }
+            let until = now.plus(wait);
             self.next_gateway();
             self.phase = Phase::Waiting { until };
             until

@@ -491,6 +491,19 @@ fn refusals_are_told_and_tried_again() {
 }
 
 #[test]
+fn brokers_that_are_refused_together_do_not_stay_in_step() {
+    let last_refusal = |seed| {
+        let mut bench = Bench::new(BrokerConfig { seed: Some(seed), ..config() });
+        bench.fake.refuses = Some(RefusedCode::NoSession);
+        bench.run(30_000);
+        let Some(&BrokerEvent::Refused { retry_at, .. }) = bench.events.last() else { panic!() };
+        assert!(retry_at.since(bench.now) <= 5_000_000_000);
+        retry_at
+    };
+    assert_ne!(last_refusal(1), last_refusal(2));
+}
+
+#[test]
 fn a_wrong_key_is_refused_by_either_side() {
     let mut bench = Bench::new(BrokerConfig { key: [2; 32], ..config() });
     bench.run(300);
