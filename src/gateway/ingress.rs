@@ -306,6 +306,11 @@ impl<C: Commands> IngressState<C> {
                 .then(|| packet_keys(key, &binding.client_nonce, &binding.server_nonce));
             session.pending.restart(self.board.applied(slot));
         }
+        // After a restart the key of a login that has ended is not known, if an act has replaced it. Its token gets only J.
+        let has_ended = !(binding.bound || binding.served || binding.withdrawn);
+        if has_ended && self.auth.credentials.of(slot).grant.key_number != 0 {
+            session.keys = None;
+        }
         session.binding = binding;
         session.version = version;
     }

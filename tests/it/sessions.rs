@@ -228,6 +228,23 @@ fn who_is_thrown_out_learns_it_at_once_and_nobody_else_notices() {
 }
 
 #[test]
+fn a_client_with_macs_that_missed_a_new_key_is_told_after_a_restart() {
+    let mut venue = venue();
+    let mut client = venue.client(0);
+    client.flags = FLAG_PACKET_MAC;
+    client.login(&mut venue);
+    let mut venue = venue.restart(MS);
+    act(&mut venue, Deed::NewKey { user: user(0), key: 0 });
+    venue.settle();
+    client.take();
+    client.heartbeat();
+    venue.settle();
+    let got = client.take();
+    let [Received::Own(Block::Refused(refused))] = &got[..] else { panic!("{got:?}") };
+    assert_eq!(refused.code, RefusedCode::NoSession);
+}
+
+#[test]
 fn a_login_that_an_act_overtakes_does_not_stay() {
     let firm = Alpha(*b"F00 ");
     for deed in
