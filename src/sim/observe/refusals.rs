@@ -219,12 +219,13 @@ impl Refusals {
             }
         }
         let peer = self.peers.entry(to).or_default();
-        // H answers who has no nonce, else one of another user; J who has one.
+        // H answers who has no nonce, else one of another user; J who has one. The gateway answers in the poll that
+        // receives an L, so this is for the newest one. An older one may have met silence.
         let challenge = block.starts_with(b"H");
         let owed = |o: &(Nanos, bool)| o.0 <= sent.at && o.1 == challenge;
         let other = |o: &(Nanos, bool)| o.0 <= sent.at && challenge;
-        let place = peer.owed.iter().position(owed);
-        if let Some(place) = place.or_else(|| peer.owed.iter().position(other))
+        let place = peer.owed.iter().rposition(owed);
+        if let Some(place) = place.or_else(|| peer.owed.iter().rposition(other))
             && !block.starts_with(b"JB")
         {
             peer.owed.remove(place);

@@ -90,6 +90,11 @@ impl Replays {
         let alone = self.recent.is_empty();
         let few = self.recent.len() < RECENT_MAX && spent + PACKET_BYTES <= AT_ONCE_BYTES / 2;
         self.recent.push_back((at, cost));
+        if spent + cost > AT_ONCE_BYTES {
+            // The client is above its rate. An answer from the log is paid when it is requested, one from memory when it
+            // is sent: so this request can take the bytes of an earlier one that still waits.
+            self.owed.retain(|owed| !owed.from_memory || at > owed.since.plus(SLACK_NS));
+        }
         let there = last.is_some_and(|last| (1..=last).contains(&head.sequence));
         if there && few && (1..0xFFFF).contains(&head.count) {
             // All of it comes when it can be paid at once, else the first packet.
