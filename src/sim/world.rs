@@ -447,14 +447,20 @@ impl<'p> World<'p> {
         let mut at = |time: u64| next = next.min(time);
         arrives.into_iter().for_each(&mut at);
         self.endings.iter().for_each(|(time, _)| at(*time));
-        if let Some(incident) = self.plan.incidents.get(self.next_incident) {
+        if self.healing_since.is_none()
+            && let Some(incident) = self.plan.incidents.get(self.next_incident)
+        {
             at(self.plan.start + incident.at_ns);
         }
         if self.exchange.is_none() {
             at(self.start_at);
         }
         for life in &self.actors {
-            at(if life.up { life.actor.wake().0 } else { life.restart_at });
+            let wake = if life.up { life.actor.wake().0 } else { life.restart_at };
+            // An actor that was due and did nothing waits for a datagram.
+            if wake > self.now {
+                at(wake);
+            }
         }
         self.now = next.max(self.now + 1_000);
     }

@@ -193,10 +193,16 @@ impl World<'_> {
         }));
         let stall = self.host.take_stall_ns();
         if stall > 0 {
-            thread.frozen_until = now + stall;
+            // The cycle has made all its syncs at this instant. Those that would begin after the fault's end take no time.
+            let ends = self.endings.iter().filter(|(_, ending)| *ending == super::Ending::SlowDisk);
+            let slow_until = ends.map(|(at, _)| *at).min().unwrap_or(now);
+            thread.frozen_until = (now + stall).min(slow_until + self.host.sync_ns);
         }
         let archived = exchange.day.control().archived(LogIndex::Command).seq;
         self.show_datagrams(archived);
+        if index == self.archiver_thread() {
+            self.note_archived();
+        }
         match result {
             Ok(Some(work)) => return work,
             Ok(None) => {

@@ -74,8 +74,8 @@ pub(super) struct Host {
     /// The hot directory, and what it lies on.
     hot: PathBuf,
     hot_tier: Tier,
-    /// The disk is slow: whoever waited for it is asked for.
-    slow: bool,
+    /// The longest time that a sync takes; 0 while the disk is not slow.
+    pub(super) sync_ns: u64,
 }
 
 /// True for the panic by which a planned death inside storage unwinds.
@@ -89,7 +89,7 @@ impl Host {
         let shadow = Arc::new(exchange.process());
         let outside = Arc::new(exchange.process());
         let (hot, hot_tier) = (plan.hot_dir().into(), plan.hot_tier());
-        Host { exchange, shadow, outside, hot, hot_tier, slow: false }
+        Host { exchange, shadow, outside, hot, hot_tier, sync_ns: 0 }
     }
 
     pub(super) fn data(&self) -> PathBuf {
@@ -152,7 +152,7 @@ impl Host {
 
     /// How long the last caller waited for the disk.
     pub(super) fn take_stall_ns(&self) -> u64 {
-        if self.slow { self.exchange.take_stall_ns() } else { 0 }
+        if self.sync_ns > 0 { self.exchange.take_stall_ns() } else { 0 }
     }
 
     /// The exchange's process dies inside this sync of a file on the disk, counted from the next.
@@ -197,7 +197,7 @@ impl Host {
     }
 
     pub(super) fn set_sync_ns(&mut self, ns: u64) {
-        self.slow = ns > 0;
+        self.sync_ns = ns;
         self.change(Tier::Disk, |f| f.sync_ns = (ns / 2, ns));
     }
 

@@ -46,6 +46,8 @@ pub(super) struct Ladder {
     most: u64,
     /// The largest since the last look, bytes.
     lately: u64,
+    /// The smallest after a turn of the archiver in this round, percent.
+    lowest: Option<u64>,
     /// Since when the mode is not what it should be.
     since: Option<u64>,
     /// The last command in the log a while after that.
@@ -60,6 +62,12 @@ impl World<'_> {
         self.ladder.lately = self.ladder.lately.max(behind);
     }
 
+    /// The archiver has had its turn. The timer may see this backlog, and the engine add to it, within the round.
+    pub(super) fn note_archived(&mut self) {
+        let percent = self.exchange.as_ref().map(|exchange| self.backlog(exchange));
+        self.ladder.lowest = self.ladder.lowest.into_iter().chain(percent).min();
+    }
+
     /// Looks at marks and mode.
     pub(super) fn check_ladder(&mut self) {
         let mode = self.exchange.as_ref().map(|exchange| exchange.status().mode());
@@ -67,7 +75,8 @@ impl World<'_> {
         // Only who has to come back is held against the least.
         let low = self.exchange.as_ref().filter(|_| mode != Some(Mode::Normal));
         let percent = low.map_or(0, |exchange| self.backlog(exchange));
-        let least = self.ladder.least;
+        let lowest = self.ladder.lowest.take().unwrap_or(u64::MAX);
+        let least = self.ladder.least.min(lowest);
         if mode != before {
             self.check_beginning(before, mode);
             self.ladder.mode = mode.map(|mode| (mode, self.now));
@@ -76,7 +85,7 @@ impl World<'_> {
             self.ladder.most = 0;
         }
         self.ladder.most = self.ladder.most.max(std::mem::take(&mut self.ladder.lately));
-        self.ladder.least = self.ladder.least.min(percent);
+        self.ladder.least = self.ladder.least.min(percent).min(lowest);
         for (left, begun, most) in LEAVES {
             if before == Some(left) && mode == Some(begun) && least > most {
                 let what = format!("{left:?} ends, {least} percent were not archived or more");

@@ -106,7 +106,9 @@ impl World<'_> {
         }
         self.given_up = false;
         self.power_was_away = false;
-        self.over_looks = 0;
+        // What must happen within some time is asked of one process. No look may have fallen between the two.
+        (self.over_looks, self.cramped_since) = (0, None);
+        self.waits.since = self.now;
         self.exchange = Some(exchange);
         self.check_drill();
         self.mix(0x5EA7 ^ commands << 16);

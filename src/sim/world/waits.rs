@@ -15,7 +15,7 @@ const TOLD_NS: u64 = 500 * MS;
 pub(super) struct Waits {
     archived: [u64; 2],
     /// Since when it has stood there, without a word.
-    since: u64,
+    pub since: u64,
 }
 
 impl World<'_> {
