@@ -178,6 +178,11 @@ impl Survivor {
         self.state.group
     }
 
+    /// The voters after the file's last entry, which need not be committed.
+    pub(crate) fn last_voters(&self) -> Voters {
+        self.points.last().unwrap_or(&self.state.base).voters
+    }
+
     /// True if node `own`, whose command log ends at `place`, has every committed command: no entry was committed
     /// without it.
     pub fn has_everything(&self, own: u8, place: &Place) -> bool {

@@ -303,6 +303,19 @@ impl Node {
         Ok(force.ok().map(|force| (force, place)))
     }
 
+    /// The entry of the newest change of voters in the node's Raft file, if it has a file.
+    pub(super) fn last_change(&self) -> Option<u64> {
+        let (files, data) = (&*self.outside, &self.config.data);
+        let survivor = Identity::read(files, data).ok()??.survivor(files, data, Path::new(HOT));
+        Some(survivor.ok()??.last_voters().index)
+    }
+
+    /// True if the node's disk has a day, and that day is not open.
+    pub(super) fn is_between_days(&self) -> bool {
+        let files: Arc<dyn Storage> = self.outside.clone();
+        home::place(&files, &self.config.data).is_ok_and(|place| place.day != 0 && !place.is_open())
+    }
+
     /// Leaves the request for the next process.
     pub(super) fn force(&self, force: Force) -> Checked {
         force.write(&*self.outside, &self.config.data).map_err(failed)

@@ -70,6 +70,8 @@ struct World {
     /// The generation that the last `force` has asked for, and the last one that has accepted a loss.
     forced: u32,
     forced_with_loss: u32,
+    /// The first voter before that loss, and the forced node, until the former knows of it.
+    replaced: Option<(u8, u8)>,
     /// The end of the log when the faults ended, and when all clients had their answers.
     healed: Option<Place>,
     answered: Option<Place>,
@@ -126,6 +128,7 @@ impl World {
             changed_at: 0,
             forced: 0,
             forced_with_loss: 0,
+            replaced: None,
             healed: None,
             answered: None,
             counts: Counts::default(),
@@ -196,7 +199,9 @@ impl World {
                 let down_ns = self.dice.magnitude(MS, 50 * MS);
                 self.take_down(index, "ends", Loss::Nothing, down_ns);
             }
-            Step::Refuses(Stop::Foreign { .. }) if self.is_fenced(index) => self.replace(index),
+            Step::Refuses(Stop::Foreign { .. }) if self.is_fenced(index) => {
+                self.replace(index, "has lost commands and stops")
+            }
             Step::Refuses(why) => return Err(("a node stops", why.to_string())),
         }
         Ok(1)

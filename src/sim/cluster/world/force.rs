@@ -1,8 +1,8 @@
 //! `rialto cluster force`, and what an operator must do around it. Only in reckless plans.
 
 use super::strikes::clients;
-use super::{LOOK_NS, World, of};
-use crate::cluster::{DayState, day_name, day_number};
+use super::{LOOK_NS, Machine, World, of};
+use crate::cluster::{DayState, Role, day_name, day_number};
 use crate::sim::cluster::faults::Loss;
 use crate::sim::cluster::plan::host;
 use crate::sim::cluster::{Checked, MS};
@@ -49,6 +49,9 @@ impl World {
         if force.with_loss != 0 {
             self.forced_with_loss = self.forced;
             self.ledger.on_loss(&last);
+            self.replaced =
+                Some((self.group.voters.ids[0], index as u8 + 1)).filter(|(old, new)| old != new);
+            self.prevent_rival();
         }
         self.counts.add(if force.with_loss != 0 { "forces with loss" } else { "forces" }, 1);
         Ok(())
@@ -61,6 +64,7 @@ impl World {
 
     /// Keeps such nodes from the clients until the next look.
     pub(super) fn fence(&mut self) {
+        self.prevent_rival();
         for id in 1..=self.plan.nodes {
             if self.is_fenced(usize::from(id) - 1) {
                 clients().for_each(|client| self.cut((host(id), client), self.now + 2 * LOOK_NS));
@@ -68,9 +72,24 @@ impl World {
         }
     }
 
-    /// The node has stopped, because it has commands that the cluster gave up. It starts again with an empty disk.
-    pub(super) fn replace(&mut self, index: usize) {
-        self.lose(index, "has lost commands and stops", Loss::Everything, 50 * MS);
+    /// An old first voter that has lost its memory between two days would begin a generation beside the forced one. The
+    /// operator must not let it run by itself (docs/cluster.md, "A second site"): this one empties it.
+    fn prevent_rival(&mut self) {
+        let Some((old, new)) = self.replaced else { return };
+        let index = usize::from(old) - 1;
+        let Machine { node, report, .. } = &self.machines[index];
+        if !self.is_fenced(index) {
+            self.replaced = None;
+        } else if report.is_none_or(|own| own.role == Role::Recovering) && node.is_between_days() {
+            self.replaced = None;
+            self.replace(index, "could begin a generation");
+            self.machines[index].node.config.cluster.iter_mut().for_each(|c| c.voters = vec![new]);
+        }
+    }
+
+    /// A node of a generation that was given up starts again with an empty disk.
+    pub(super) fn replace(&mut self, index: usize, why: &str) {
+        self.lose(index, why, Loss::Everything, 50 * MS);
         self.machines[index].report = None;
     }
 }

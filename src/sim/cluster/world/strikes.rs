@@ -1,6 +1,6 @@
 //! Makes the faults that are due, as far as the cluster promises to survive them.
 
-use super::{World, of};
+use super::{Machine, World, of};
 use crate::cluster::{Instruction, Role, Verb};
 use crate::config::Durability;
 use crate::sim::cluster::faults::{Fault, Loss, Moment, Others};
@@ -96,8 +96,14 @@ impl World {
     /// True if the cluster promises to survive that node `id` forgets everything: the voters are known, and all others
     /// have their Raft files.
     fn can_do_without(&self, id: u8) -> bool {
-        // By then the last change of voters is committed, or it never will be.
-        let are_known = self.ledger.last_time().0 > self.changed_at + SECOND;
+        // A frozen thread can hold an instruction up for longer, and reports come later than the change itself.
+        let is_reported = |m: &Machine| m.node.last_change() <= Some(self.group.voters.index);
+        let are_known = self.ledger.last_time().0 > self.changed_at + SECOND
+            && self
+                .machines
+                .iter()
+                .filter(|m| m.generation == self.group.generation)
+                .all(is_reported);
         let is_whole = |voter: u8| {
             self.machines[usize::from(voter) - 1].report.is_some_and(|report| {
                 report.group.key() == self.group.key()
