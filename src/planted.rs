@@ -2,7 +2,7 @@
 //!
 //! Each has one hook `if planted::is(Bug::X)` where the fault would be made. Without the feature `is`
 //! is a constant `false` and nothing of this is in the binary; with it one bug is chosen per thread.
-//! Names no other module.
+//! Each thread begins with the bug that `RIALTO_PLANT` names, so suites can be tried with one. Names no other module.
 
 macro_rules! bugs {
     ($($(#[$about:meta])* $list:ident { $($name:ident: $text:literal,)* })*) => {
@@ -98,7 +98,14 @@ mod chosen {
     pub const MARKER: &str = "rialto-binary-with-planted-bugs";
 
     thread_local! {
-        static CHOSEN: Cell<Option<Bug>> = const { Cell::new(None) };
+        static CHOSEN: Cell<Option<Bug>> = Cell::new(std::env::var("RIALTO_PLANT").ok().map(|name| {
+            named(&name).unwrap_or_else(|| panic!("RIALTO_PLANT={name}: no known bug has this name"))
+        }));
+    }
+
+    /// The bug with this name, such as `NoSync`.
+    pub fn named(name: &str) -> Option<Bug> {
+        Bug::ALL.iter().chain(Bug::CLUSTER).find(|bug| format!("{bug:?}") == name).copied()
     }
 
     /// Plants `bug` for this thread; `None` = none.
@@ -114,7 +121,7 @@ mod chosen {
 }
 
 #[cfg(feature = "planted-bugs")]
-pub use chosen::{MARKER, is, plant};
+pub use chosen::{MARKER, is, named, plant};
 
 /// False: this binary has no planted bugs.
 #[cfg(not(feature = "planted-bugs"))]

@@ -41,9 +41,9 @@ pub const CLUSTER: World = World {
     },
 };
 
-/// Runs every planted bug; exit code 1 when one was not found.
-pub fn run(world: &World, first: u64, jobs: usize) -> anyhow::Result<ExitCode> {
-    let World { bugs, seeds_max, .. } = world;
+/// Runs the `chosen` bugs, without any all of this world; exit code 1 when one was not found.
+pub fn run(world: &World, chosen: &[Bug], first: u64, jobs: usize) -> anyhow::Result<ExitCode> {
+    let (bugs, seeds_max) = (if chosen.is_empty() { world.bugs } else { chosen }, world.seeds_max);
     println!("{}: {} bugs, at most {seeds_max} seeds each", planted::MARKER, bugs.len());
     let clock = SystemClock::new();
     let begun = clock.now();
@@ -63,13 +63,6 @@ pub fn run(world: &World, first: u64, jobs: usize) -> anyhow::Result<ExitCode> {
     let seconds = clock.now().since(begun) / 1_000_000_000;
     println!("found {} of {}, {seconds} s", bugs.len() - missed, bugs.len());
     Ok(ExitCode::from((missed > 0) as u8))
-}
-
-/// The bug of this name, planted in the calling thread; false when there is none.
-pub fn plant(name: &str) -> bool {
-    let bug = Bug::ALL.iter().chain(Bug::CLUSTER).find(|bug| format!("{bug:?}") == name).copied();
-    planted::plant(bug);
-    bug.is_some()
 }
 
 fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {

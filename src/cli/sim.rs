@@ -55,10 +55,10 @@ pub struct Arguments {
     /// Do not search for smaller plans that also fail.
     #[arg(long)]
     no_shrink: bool,
-    /// Adds known bugs, one after the other; the checks must find each within 500 seeds (a cluster: 200).
+    /// Adds these known bugs, or all, one after the other; the checks must find each within 500 seeds (a cluster: 200).
     #[cfg(feature = "planted-bugs")]
-    #[arg(long)]
-    bugs: bool,
+    #[arg(long, num_args = 0.., value_name = "NAME")]
+    bugs: Option<Vec<String>>,
     /// Adds this known bug while a single seed runs.
     #[cfg(feature = "planted-bugs")]
     #[arg(long, requires = "seed")]
@@ -73,12 +73,17 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     sim::capture_panics();
     #[cfg(feature = "planted-bugs")]
     {
-        if arguments.bugs {
+        use rialto::planted;
+        let named = |name: &String| {
+            planted::named(name).with_context(|| format!("{name}: no known bug has this name"))
+        };
+        if let Some(names) = &arguments.bugs {
+            let chosen = names.iter().map(named).collect::<anyhow::Result<Vec<_>>>()?;
             let world = if arguments.cluster { super::bugs::CLUSTER } else { super::bugs::MACHINE };
-            return super::bugs::run(&world, arguments.first, arguments.jobs);
+            return super::bugs::run(&world, &chosen, arguments.first, arguments.jobs);
         }
         if let Some(name) = &arguments.plant {
-            anyhow::ensure!(super::bugs::plant(name), "{name}: no known bug has this name");
+            planted::plant(Some(named(name)?));
         }
     }
     match arguments.seed {
