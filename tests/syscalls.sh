@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 . tests/venue.sh
 
 rate=${RATE:-10000}
-seconds=${SECONDS_TRACED:-10}
+seconds=${SECONDS_TRACED:-$((RIALTO_LONG ? 10 : 3))}
 
 fail() {
     echo "tests/syscalls.sh: $*" >&2

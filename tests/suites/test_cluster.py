@@ -176,10 +176,11 @@ def test_a_silent_session_with_cancel_on_disconnect_keeps_its_orders():
         assert not [kind for kind, made, _ in clients.reports() if silent < made < frozen]
 
 
-def test_twenty_hand_overs_under_load():
+def test_hand_overs_under_load():
+    count = 20 if LONG else 5
     with trading(rate=20_000) as (cluster, clients):
         leader, first = 1, time.time_ns()
-        for _ in range(20):
+        for _ in range(count):
             leader = random.choice([id for id in (1, 2, 3) if id != leader])
             began = time.time_ns()
             cluster.promote(leader)
@@ -188,9 +189,11 @@ def test_twenty_hand_overs_under_load():
         last = time.time_ns()
         verdict = clients.judge()
         sent = sum(first < at < last for user in USERS for at, _ in clients.records(user, b"M"))
-        print(f"20 hand-overs at {sent * 1e9 / (last - first):.0f} messages/s; not applied {verdict['not_applied']}")
+        print(
+            f"{count} hand-overs at {sent * 1e9 / (last - first):.0f} messages/s; not applied {verdict['not_applied']}"
+        )
         print("pause: p50 {p50} ms, maximum {max} ms (aim: 50 ms)".format(**verdict["pause_ms"]))
-        assert verdict["restart_ms"]["samples"] == 20, "each leader has acknowledged orders"
+        assert verdict["restart_ms"]["samples"] == count, "each leader has acknowledged orders"
 
 
 def test_a_copy_follows_serves_nobody_and_delays_nothing():

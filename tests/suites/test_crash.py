@@ -14,7 +14,7 @@ import subprocess
 import time
 
 import pytest
-from harness import LOOPBACK, Venue, Witnesses, config, rialto, veth_pair
+from harness import LONG, LOOPBACK, Venue, Witnesses, config, rialto, veth_pair
 
 
 def setting(name, default):
@@ -62,7 +62,9 @@ def kill_shadow(node):
             os.kill(int(pid), signal.SIGKILL)
 
 
-@pytest.mark.parametrize(("level", "kills", "seed"), [("memory", 50, 1), ("disk", 20, 2)])
+@pytest.mark.parametrize(
+    ("level", "kills", "seed"), [("memory", 50 if LONG else 10, 1), ("disk", 20 if LONG else 5, 2)]
+)
 def test_over_sockets(level, kills, seed):
     kills = setting("KILLS", kills)
     with trading(kills, setting("SEED", seed), rate=20_000, sessions=16, symbols=20, level=level) as (node, verdict):
@@ -100,7 +102,7 @@ def xdp_program(host):
 
 def test_over_af_xdp():
     """Each kill removes the XDP program at once. Each start finds the queue still being closed, and serves."""
-    kills, programs, slowest = setting("KILLS", 20), {None}, 0
+    kills, programs, slowest = setting("KILLS", 20 if LONG else 4), {None}, 0
     with veth_pair() as hosts:
         load = {"rate": 4000, "sessions": 8, "symbols": 10}
         with trading(kills, setting("SEED", 1), **load, hosts=hosts, path="af_xdp") as (node, verdict):

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from harness import Venue, program
+from harness import LONG, Venue, program
 
 DATA = Path(os.environ["RIALTO_SHARED"], "data/aapl_2012-06-21_0930-1030")
 HOUR = f"--data {DATA}_commands.csv.gz --bbo {DATA}_bbo_oracle.csv.gz"
@@ -60,9 +60,10 @@ def test_hour(loss):
 
 @pytest.mark.parametrize("path", PATHS)
 def test_rate(path):
-    figures = demo(f"{RATE} --seconds 20 --path {path}")
+    seconds = 20 if LONG else 4
+    figures = demo(f"{RATE} --seconds {seconds} --path {path}")
     assert figures["path"] == path
-    assert figures["orders_sent"] >= 860_000
+    assert figures["orders_sent"] >= 43_000 * seconds
     assert figures["rejects"] <= figures["orders_sent"] / 100
     assert figures["executions"] >= figures["orders_sent"] * 0.05
 

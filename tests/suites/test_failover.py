@@ -79,11 +79,11 @@ def alarms(node):
     return re.findall(r"ERROR.* cluster: (.*)", node.process.output())
 
 
-def test_a_frozen_leader_is_replaced_ten_times():
+def test_a_frozen_leader_is_replaced():
     with automatic() as cluster:
         clients = start(cluster)
         leaders = []
-        for _ in range(10):
+        for _ in range(10 if LONG else 3):
             old, *_ = reaches(cluster, "full")
             with measured(cluster):
                 cluster[old].freeze()
@@ -92,7 +92,7 @@ def test_a_frozen_leader_is_replaced_ten_times():
             time.sleep(max(end - time.monotonic(), 0))
             cluster[old].thaw()
         cluster.commits()
-        print(f"the leader was frozen for 2 s, ten times; the next leaders were {leaders}")
+        print(f"the leader was frozen for 2 s, again and again; the next leaders were {leaders}")
         # A subscriber that sees another venue ends with an error. Two contents under one number are a fault of the audit.
         verdict = clients.judge()
         print(f"{verdict['report_copies'] + verdict['feed_copies']} messages came again, each with the same content")

@@ -7,7 +7,7 @@ import signal
 from pathlib import Path
 
 import pytest
-from harness import Venue, config, until
+from harness import LONG, Venue, config, until
 
 
 def trial(seconds):
@@ -33,13 +33,14 @@ def serving(node):
     return int((node.directory / "data/lock").read_text())
 
 
-def test_ten_days_each_in_the_sandbox():
+def test_day_after_day_each_in_the_sandbox():
+    count = 10 if LONG else 3
     with Venue(trial(2)) as venue:
         node = venue.nodes[0]
         node.start()
-        until("eleven days have begun", lambda: len(node.days()) > 10 or not node.process.alive(), 300)
+        until(f"{count} days have ended", lambda: len(node.days()) > count or not node.process.alive(), 300)
         node.stop()
-        for day in node.days()[:10]:
+        for day in node.days()[:count]:
             status = json.loads((day / "status.json").read_text())
             assert status["state"] == "ended"
             assert status["sandbox"]["system_calls"] == status["sandbox"]["capabilities"] == "full"

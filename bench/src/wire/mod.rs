@@ -48,10 +48,10 @@ use rows::{Part, Plan, Row};
 
 #[derive(Args)]
 pub struct WireArgs {
-    /// Rounds; each measures every row [default: 15; with --against 5]
+    /// Rounds; each measures every row [default: 15; with --against 5; with --quick 2]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: Option<u32>,
-    /// Only check in two short rounds that every order is answered; do not judge the latency
+    /// Only check in short rounds that every order is answered; do not judge the latency
     #[arg(long)]
     quick: bool,
     /// File for the chart (SVG)
@@ -84,7 +84,7 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
     let plan = args.common.plan(parts)?;
     let against = args.against.plan(&plan)?;
     let usual = if against.is_some() { AGAINST_ROUNDS } else { 15 };
-    let rounds = if args.quick { 2 } else { args.rounds.unwrap_or(usual) };
+    let rounds = args.rounds.unwrap_or(if args.quick { 2 } else { usual });
     let results = measure(&plan, against.as_ref(), rounds, &args.rows)?;
     let mut verdicts = judge::verdicts(&results);
     if args.quick {
