@@ -62,7 +62,7 @@ class Venue:
 
 
 class Node:
-    """One machine of a venue. Changes of `config` and `env` apply from the next start."""
+    """One machine of a venue. Changes of `config`, `env` and `program` apply from the next start."""
 
     process: Process
     """The exchange's latest process."""
@@ -70,6 +70,7 @@ class Node:
     def __init__(self, venue: Venue, name: str, config: Config, host: Host) -> None:
         self.venue, self.name, self.config, self.host = venue, name, config, host
         self.env: Environment = {}
+        self.program = program("rialto")
         self.directory = venue.directory / name
         self.directory.mkdir()
         self.hot = venue.memory / name
@@ -83,11 +84,11 @@ class Node:
 
     def rialto(self, *arguments: Word) -> str:
         """Runs a command that reads rialto.toml, such as `order`, on this node. It must succeed."""
-        return run(*self.host.command(program("rialto"), *arguments), cwd=self.file().parent, env=self.env)
+        return run(*self.host.command(self.program, *arguments), cwd=self.file().parent, env=self.env)
 
     def spawn(self, log: str, *arguments: Word) -> Process:
         """Starts a command of `rialto` with this node's configuration, in the background."""
-        command = self.host.command(program("rialto"), *arguments, "--config", self.file())
+        command = self.host.command(self.program, *arguments, "--config", self.file())
         return self.venue.spawn(f"{self.name}/{log}", command, self.env)
 
     def start(self, wait: bool = True) -> None:

@@ -1,6 +1,6 @@
 """Brokers on FIX, SoupBinTCP and UDP trade with each other in a cluster, while its services and leaders are killed.
 
-SEED in the environment replaces the random one.
+SEED in the environment gives another order of faults, and other orders.
 """
 
 import itertools
@@ -11,11 +11,13 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from decimal import Decimal
 
 from harness import LONG, LOOPBACK, Cluster, Host, Witnesses, gateways, until
 from harness.gateways import FIX, OUCH, Fix, Soup, content, logged, order
 
+SEED = int(os.environ.get("SEED", 1))
 FAULTS = (["services"] * 20 + ["leader"] * 5) * (5 if LONG else 1)
 HOSTS = [Host(f"127.0.0.{id}", "lo") for id in (1, 2, 3)]
 UNANSWERED_MAX = 20
@@ -78,84 +80,96 @@ class Brokers:
             self.cents = int.from_bytes(self.soup.reports[-1][17:25]) // 100
 
 
-def test_no_order_or_report_is_lost_or_doubled():
-    seed = int(os.environ.get("SEED", random.randrange(10**6)))
-    print(f"SEED={seed}")
-    random.seed(seed)
-    faults = random.sample(FAULTS, len(FAULTS))
-    settings = gateways.settings()
+@contextmanager
+def served(settings):
+    """Three voters on loopback, each with gateways. Nothing is started yet."""
     settings["serve"]["login"].append(gateways.login("BRVODC", "ouch", drop_copy=True, firm="BRVO"))
-    with Cluster(settings, HOSTS, LOOPBACK, [1, 2, 3]) as cluster, ThreadPoolExecutor(5) as threads:
+    with Cluster(settings, HOSTS, LOOPBACK, [1, 2, 3]) as cluster:
         for node in cluster.nodes:
             ports = {"public": 8080, "metrics": 9105, "ouch": OUCH[1], "fix": FIX[1]}
             node.config["serve"] |= {key: f"{node.host.address}:{port}" for key, port in ports.items()}
             node.config["cluster"] |= {"failover": "auto", "election_ms": 300}
-            node.services.start()
-        cluster.start()
-        witness = Witnesses(cluster, users=["BRVO01"])
-        witness.brokers(1, 100, seed)
-        day = cluster[cluster.leader()].days()[0]
-        price = until("an order over UDP", lambda: [r["price"] for r in logged(day)[0] if r["kind"] == "Accepted"])[0]
-        brokers = Brokers(int(Decimal(price) * 100))
+        yield cluster
+
+
+@contextmanager
+def trading(cluster, rate):
+    """Starts nodes, services and brokers; the one on UDP sends `rate` messages a second. Yields the brokers over TCP, and a
+    function that waits until they get new reports. In the end what each broker was told is compared with the log."""
+    for node in cluster.nodes:
+        node.services.start()
+    cluster.start()
+    witness = Witnesses(cluster, users=["BRVO01"])
+    witness.brokers(1, rate, SEED)
+    day = cluster[cluster.leader()].days()[0]
+    price = until("an order over UDP", lambda: [r["price"] for r in logged(day)[0] if r["kind"] == "Accepted"])[0]
+    brokers = Brokers(int(Decimal(price) * 100))
+
+    def counts():
+        for client in clients:
+            if client.done():
+                client.result()  # raises its failure
+        return len(brokers.fix.answers), len(brokers.soup.reports), len(brokers.fix_copy.reports)
+
+    def trading_continues():
+        before = counts()
+        until("trading continues", lambda: all(now > then for now, then in zip(counts(), before, strict=True)))
+
+    with ThreadPoolExecutor(5) as threads:
         clients = [threads.submit(brokers.run, client) for client in brokers.steps]
-
-        def trading_continues():
-            def counts():
-                for client in clients:
-                    if client.done():
-                        client.result()  # raises its failure
-                return len(brokers.fix.answers), len(brokers.soup.reports), len(brokers.fix_copy.reports)
-
-            before = counts()
-            until("trading continues", lambda: all(now > then for now, then in zip(counts(), before, strict=True)))
-
         try:
-            for n, fault in enumerate(faults):
-                if n % 4 != 3:  # else the fault comes during the logins and resends after the last one
-                    trading_continues()
-                node = cluster[cluster.leader()]
-                time.sleep(random.uniform(0, 0.3))
-                if fault == "leader":
-                    node.kill()
-                    if n % 2:  # the whole host
-                        node.services.process.kill()
-                        node.services.start()
-                    trading_continues()
-                    node.start()
-                    cluster.catch_up()
-                else:
-                    assert node.services.process.alive(), "the services ended by themselves"
-                    node.services.process.kill()
-                    node.services.start()
+            yield brokers, trading_continues
             trading_continues()
         finally:
             brokers.done.set()
-        for client in clients:
-            client.result()
+    for client in clients:
+        client.result()
 
-        witness.stop()
-        brokers.soup.settle()
-        brokers.fix.settle()
-        assert brokers.fix.ask("q", "the-rest", {530: "7"})[531] == "7"
-        brokers.soup.settle()
-        leader = cluster[cluster.leader()]
-        day = leader.days()[0]
-        log = logged(day)
-        check_fix(brokers, log[1], day.name.replace("-", ""))
-        check_soup(brokers.soup, log[2])
-        check_copies(brokers, log, [body[8:] for _, body in witness.records("BRVO01", b"R")])
-        command = cluster.catch_up()
-        cluster.stop()
-        print("The audit has only the records of the broker on UDP, so it must name the other two:")
-        witness.audit(leader, others=["ALFAFX", "ALFASB"])
-        cluster.same_state(command)
-
+    witness.stop()
+    brokers.soup.settle()
+    brokers.fix.settle()
+    assert brokers.fix.ask("q", "the-rest", {530: "7"})[531] == "7"
+    brokers.soup.settle()
+    leader = cluster[cluster.leader()]
+    log = logged(leader.days()[0])
+    check_fix(brokers, log[1], day.name.replace("-", ""))
+    check_soup(brokers.soup, log[2])
+    check_copies(brokers, log, [body[8:] for _, body in witness.records("BRVO01", b"R")])
+    command = cluster.catch_up()
+    cluster.stop()
+    print("The audit has only the records of the broker on UDP, so it must name the other two:")
+    witness.audit(leader, others=["ALFAFX", "ALFASB"])
+    cluster.same_state(command)
     udp, fix = ({report["match_number"] for report in executions(log[session])} for session in (0, 1))
-    repeated = brokers.fix.repeated
-    assert udp & fix and repeated[43] and repeated[97], "the run has shown too little"
-    print(f"killed: {dict(Counter(faults))}; FIX requests: {dict(Counter(brokers.requests.values()))}")
-    print(f"sent again: {repeated[43]} with PossDup, {repeated[97]} with PossResend")
+    assert udp & fix, "the run has shown too little"
     print(f"{len(udp & fix)} matches of FIX with UDP; {len(brokers.soup_copy.reports)} executions in the drop copy")
+
+
+def test_no_order_or_report_is_lost_or_doubled():
+    random.seed(SEED)
+    faults = random.sample(FAULTS, len(FAULTS))
+    with served(gateways.settings()) as cluster, trading(cluster, rate=100) as (brokers, trading_continues):
+        for n, fault in enumerate(faults):
+            if n % 4 != 3:  # else the fault comes during the logins and resends after the last one
+                trading_continues()
+            node = cluster[cluster.leader()]
+            time.sleep(random.uniform(0, 0.3))
+            if fault == "leader":
+                node.kill()
+                if n % 2:  # the whole host
+                    node.services.process.kill()
+                    node.services.start()
+                trading_continues()
+                node.start()
+                cluster.catch_up()
+            else:
+                assert node.services.process.alive(), "the services ended by themselves"
+                node.services.process.kill()
+                node.services.start()
+    repeated = brokers.fix.repeated
+    assert repeated[43] and repeated[97], "the run has shown too little"
+    print(f"killed: {dict(Counter(FAULTS))}; FIX requests: {dict(Counter(brokers.requests.values()))}")
+    print(f"sent again: {repeated[43]} with PossDup, {repeated[97]} with PossResend")
 
 
 def executions(reports):

@@ -1,0 +1,139 @@
+"""This version beside the last release, which tests/last_release.sh builds: in one cluster, and as a library."""
+
+import shutil
+import subprocess
+import time
+
+import pytest
+from harness import REPOSITORY, gateways, program, rialto, run, until
+from harness.gateways import FIX, Fix, order
+from runner.suite import TARGET
+from test_gateways_kill import HOSTS, served, trading
+from test_released import core_version, holdings
+
+RELEASE = TARGET / "suites/release"
+
+
+@pytest.fixture
+def cluster():
+    """Three voters and their services, with the release's programs. None is started."""
+    settings = gateways.settings()
+    settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1}
+    settings["session"][0] |= {"rate": 100_000, "burst": 100_000}
+    settings["snapshot"]["every_seconds"] = 1
+    with served(settings) as cluster:
+        for node in cluster.nodes:
+            node.program = RELEASE / "release/rialto"
+        yield cluster
+
+
+def promote(cluster, id):
+    until(f"node {id} leads", lambda: cluster.command("cluster", "promote", id)[0] == 0)
+
+
+def start_with_days_of(seconds, node):
+    node.config["venue"]["trial_day_seconds"] = seconds
+    node.start(wait=False)
+
+
+def log_on(fix):
+    def at(host):
+        fix.address = host.address, FIX[1]
+        return fix.try_login()
+
+    until("the FIX client is logged on", lambda: any(map(at, HOSTS)))
+    return fix
+
+
+def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
+    began = time.time()
+    with trading(cluster, rate=5000) as (brokers, trading_continues):
+        for id in (3, 2, 1):
+            promote(cluster, 1 if id != 1 else 2)
+            trading_continues()
+            cluster.commits(10_000)
+            node = cluster[id]
+            until("a snapshot of the release", lambda node=node: list(node.days()[0].glob("snapshot*")))
+            node.services.process.stop()
+            node.stop()
+            node.program = program("rialto")
+            node.start()
+            node.services.start()
+            assert "snapshot" in node.process.output()
+            until("level full", lambda: cluster.status()["level"] == "full")
+            # So each release leads followers of the other one, and each new gateway gets the clients.
+            promote(cluster, id)
+            trading_continues()
+            cluster.commits(10_000)
+
+    (day,) = cluster[1].days()
+    # The release reads what this version has added to its day.
+    assert run(RELEASE / "release/rialto", "replay", day, "--verify") == rialto("replay", day, "--verify")
+    seconds = int(time.time() - began) + 20
+    for node in cluster.nodes:
+        start_with_days_of(seconds, node)
+    promote(cluster, 1)
+    lasting = log_on(brokers.fix).ask("D", "lasting", order("B", 1, 100, tif="1"))
+    assert lasting[150] == "0" and len(cluster[1].days()) == 1, lasting
+    brokers.fix.is_closed()
+    until("the next day", lambda: all(len(node.days()) > 1 for node in cluster.nodes))
+    canceled = log_on(Fix()).ask("F", "next-day", {41: "lasting"})
+    assert (canceled[150], canceled[37]) == ("4", lasting[37]), canceled
+    for node in cluster.nodes:
+        until("the day's report", (node.directory / f"serve/private/reports/{day.name}/summary.csv").exists)
+    cluster.stop()
+    for node in cluster.nodes:
+        node.rialto("days", "verify")
+        assert core_version(node.days()[1]) == core_version(day) + 1
+        assert holdings(node.days()[1], "A001") == holdings(day, "A001")
+
+
+def test_new_rules_wait_for_a_majority_and_a_late_voter_follows_after_its_upgrade(cluster):
+    for node in cluster.nodes:
+        node.config["cluster"]["failover"] = "manual"
+    cluster.start()
+    cluster.stop()
+    first, second, third = cluster.nodes
+    first.program = program("rialto")
+    start_with_days_of(5, first)
+    start_with_days_of(5, second)
+    first.process.expect("run an older release")
+    assert len(first.days()) == 1
+
+    third.program = first.program
+    start_with_days_of(5, third)
+    second.process.expect(r"Use rialto [\d.]+ or a later release")
+    second.process.stop(0, 1, 2)
+    second.program = first.program
+    second.start()
+    until("the late voter ends a day with the new rules", lambda: len(second.days()) > 2)
+    cluster.stop()
+    assert rialto("replay", second.days()[1], "--verify") == rialto("replay", first.days()[1], "--verify")
+
+
+def interface(source, crate, file):
+    """Writes rustdoc's description of a library to `file`."""
+    flags = {"RUSTC_BOOTSTRAP": "1", "RUSTDOCFLAGS": "-Zunstable-options --output-format=json --cap-lints=allow"}
+    flags["RUSTDOCFLAGS"] += " --document-private-items --document-hidden-items"
+    (made := RELEASE / f"doc/{crate}.json").unlink(missing_ok=True)
+    run(*f"cargo doc --frozen --no-deps --lib -p {crate} --target-dir".split(), RELEASE, cwd=source, env=flags)
+    return shutil.move(made, file)
+
+
+def breaks(old, new):
+    """The changes that can keep a program from compiling. By default the tool allows any between 0.3 and 0.4."""
+    tool = RELEASE / "bin/cargo-semver-checks", "semver-checks", "--release-type=minor"
+    done = subprocess.run([*tool, "--baseline-rustdoc", old, "--current-rustdoc", new], capture_output=True, text=True)
+    print(done.stderr)
+    return done.stdout + done.stderr if done.returncode else ""
+
+
+@pytest.mark.parametrize("crate", ["rialto", "af_xdp"])
+def test_programs_that_use_the_library_still_compile(crate, tmp_path):
+    old = interface(RELEASE / "source", crate, tmp_path / "old.json")
+    new = interface(REPOSITORY, crate, tmp_path / "new.json")
+    assert not (found := breaks(old, new)), found
+    if crate == "rialto":
+        # The comparison sees the core: it finds a field of Genesis that the release lacks.
+        new.write_text(new.read_text().replace('"name":"openings"', '"name":"planted"'))
+        assert "Genesis.planted" in breaks(old, new)
