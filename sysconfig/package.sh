@@ -2,16 +2,16 @@
 # Builds the Debian packages in target/package: rialto, rialto-serve for the same host, and rialto-engines for brokers'
 # hosts. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
 # here: manual pages, completions, the documentation, the configuration with the package's data directory. `--tool` only
-# installs the tool that it is built with.
+# installs the tool that it is built with. Other arguments go to `cargo build`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=3.8.0 # of cargo-deb; MIT; 90 s to build on two cores
+version=3.8.0 # of cargo-deb; MIT; optimising it takes longer than it runs
 
 if ! cargo deb --version 2>/dev/null | grep -qF "$version"; then
-    cargo install cargo-deb --version "$version" --locked --no-default-features
+    cargo install cargo-deb --version "$version" --locked --debug --no-default-features
 fi
 [ "${1:-}" != --tool ] || exit 0
-cargo build --release -p rialto -p rialto-serve --bins --example market_maker --example slicer
+cargo build --release -p rialto -p rialto-serve --bins --example market_maker --example slicer "$@"
 rialto=${CARGO_TARGET_DIR:-target}/release/rialto
 made=target/package
 rm -rf "$made"

@@ -27,11 +27,11 @@ shellcheck --external-sources "${shell[@]}"
 ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
-    examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner tests/booted/{image,guest,flow,appliance}.py
+    examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner tests/sim.py \
+    tests/booted/{image,guest,flow,appliance}.py
 
 cargo fmt --all --check
-# Two packages would change the features of shared crates, which the tests would then compile again. The suite `peers`
-# lints the second one.
-cargo clippy --workspace --exclude rialto-interop --exclude rialto-peers --all-targets -- -D warnings
+# Two packages would change the features of shared crates, which the tests would then compile again. The first one has the
+# library without any feature. The suite `peers` lints the second one.
+cargo clippy --workspace --exclude rialto-interop --exclude rialto-peers --all-targets --features rialto/planted-bugs -- -D warnings
 cargo clippy -p rialto-interop --all-targets -- -D warnings
-cargo clippy --features planted-bugs -- -D warnings

@@ -30,7 +30,7 @@ ZERO_COPY = "(af_xdp:native:zero-copy)"
 def made():
     """The guest's image and the packages. Afterwards this process has no network but the guest's cables."""
     if "RIALTO_PACKAGES" not in os.environ:
-        run(REPOSITORY / "sysconfig/package.sh", seconds=3600)
+        run(REPOSITORY / "sysconfig/package.sh", "--config=tests/cargo.toml", seconds=3600)
     directory = Path(os.environ.get("RIALTO_PACKAGES", TARGET / "package"))
     packages = [next(directory.glob(f"{name}_*.deb")) for name in ("rialto", "rialto-serve", "rialto-engines")]
     disk = image(TARGET / "booted")

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from . import prepare, schedule
 from .suite import LOGS
-from .table import GROUPS
+from .table import GROUPS, QUICK
 
 SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
 EPILOG = """Arguments after -- go to the suite: tests/run crash -- -k af_xdp.
@@ -28,7 +28,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="tests/run", description="Builds and runs suites.", epilog=EPILOG)
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all suites that are not marked --long")
     parser.add_argument("--list", action="store_true", help="name each suite, what it shows and what it needs")
-    parser.add_argument("--long", action="store_true", help="full lengths; without NAME, also the long suites")
+    length = parser.add_mutually_exclusive_group()
+    length.add_argument("--quick", action="store_true", help=f"before a commit: {' '.join(QUICK)}, and each NAME")
+    length.add_argument("--long", action="store_true", help="full lengths; without NAME, also the long suites")
     parser.add_argument("--prepare", action="store_true", help="install and build, and run nothing")
     parser.add_argument("--jobs", type=int, default=3, help="suites that run side by side (default: 3)")
     end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
@@ -36,6 +38,7 @@ def main() -> int:
     if given.list:
         print_list()
         return 0
+    given.names += QUICK * given.quick
     if unknown := [name for name in given.names if name not in SUITES]:
         parser.error(f"no suite is named {', '.join(unknown)}. The suites: {' '.join(SUITES)}")
     if arguments and len(given.names) != 1:
@@ -69,11 +72,12 @@ def main() -> int:
     jobs = given.jobs if namespaces else 1
     results = schedule.run(suites, schedule.Options(programs, given.long, jobs, arguments, namespaces))
 
-    print(f"{'suite':<13} {'seconds':>7} {'of CPU':>7}\n{'(preparation)':<13} {prepared:7.0f}")
+    print(f"{'seconds':<13} {'build':>7} {'run':>7} {'CPU':>7}\n{'(preparation)':<13} {prepared:7.0f}")
     for result in results:
         verdict = f"FAILED: {result.fault}" if result.fault else "passed"
-        print(f"{result.name:<13} {result.seconds:7.0f} {result.cpu_seconds:7.0f}  {verdict}")
-    print(f"{'(all)':<13} {time.monotonic() - began:7.0f}\nThe output of each suite is in {LOGS}.")
+        times = (f"{seconds:7.0f}" for seconds in (result.build_seconds, result.seconds, result.cpu_seconds))
+        print(f"{result.name:<13} {' '.join(times)}  {verdict}")
+    print(f"{'(all)':<13} {time.monotonic() - began:15.0f}\nThe output of each suite is in {LOGS}.")
     failed = sum(result.fault is not None for result in results)
     print(f"suites: {len(results) - failed} passed, {failed} failed")
     return 1 if failed else 0

@@ -93,7 +93,7 @@ def build_programs(suites: list[Suite]) -> Path:
         # Cargo chooses features by the packages, and by whether an example is built. Both are the same for all suites.
         packages = ["--package=rialto", "--package=rialto-serve", "--package=rialto-bench", "--example=first_order"]
         targets = [f"--example={Path(name).name}" if "/" in name else f"--bin={name}" for name in names]
-        call("cargo", "build", "--release", "--locked", *packages, *targets)
+        call("cargo", "build", "--release", "--locked", "--config=tests/cargo.toml", *packages, *targets)
     for name in names:
         (directory / name).unlink(missing_ok=True)  # another run may be executing it
         shutil.copy(TARGET / "release" / name, directory / name)

@@ -1,6 +1,7 @@
 """Runs suites: each in its own namespaces, as many at once as their lanes allow."""
 
 import contextlib
+import math
 import os
 import shlex
 import shutil
@@ -34,8 +35,11 @@ class Options:
 class Result:
     name: str
     fault: str | None
+    build_seconds: float
     seconds: float
+    """Without the build."""
     cpu_seconds: float
+    """With the build."""
 
 
 def namespaces() -> list[str]:
@@ -53,6 +57,9 @@ class Job:
         self.suite, self.began = suite, time.monotonic()
         # Only a suite that hangs reaches it, also on a slow and busy host.
         self.deadline = self.began + max(1800, suite.seconds * 10) * (4 if options.long else 1)
+        if options.arguments:  # they may ask for any length
+            self.deadline = math.inf
+        self.built = self.began
         self.interrupted: str | None = None
         self.directory = Path(tempfile.mkdtemp(prefix=f"rialto-{suite.name}-"))
         self.directory.chmod(0o1777)  # some suites start programs as other users
@@ -74,7 +81,8 @@ class Job:
             isolation = [*isolation, *UNPRIVILEGED.split()]
         line = shlex.join([*isolation, *bash, f"{suite.command} {shlex.join(options.arguments)}"])
         if suite.build:
-            line = f"{shlex.join(['nice', '-n', '19', *bash, suite.build])}\nexec {line}"
+            (self.directory / "building").touch()
+            line = f'{shlex.join(["nice", "-n", "19", *bash, suite.build])}\nrm "$TMPDIR/building"\nexec {line}'
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
                 [*bash, line],
@@ -109,6 +117,8 @@ class Job:
             if self.interrupted:
                 self.signal(signal.SIGKILL)
             self.interrupt("over its time limit")
+        if (self.directory / "building").exists():
+            self.built = time.monotonic()
         pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
         if not pid:
             return None
@@ -120,14 +130,15 @@ class Job:
             shutil.rmtree(self.directory, ignore_errors=True)
         skipped = (line.strip() for line in self.log.read_text(errors="replace").splitlines() if "SKIPPED" in line)
         fault = self.interrupted or next(skipped, None) or (f"exit code {code}" if code else None)
-        return Result(self.suite.name, fault, time.monotonic() - self.began, usage.ru_utime + usage.ru_stime)
+        cpu_seconds = usage.ru_utime + usage.ru_stime
+        return Result(self.suite.name, fault, self.built - self.began, time.monotonic() - self.built, cpu_seconds)
 
 
 def may_start(suite: Suite, running: list[Job], jobs: int) -> bool:
     lanes = Counter(job.suite.lane for job in running)
     if jobs == 1 or suite.lane is Lane.ALONE or lanes[Lane.ALONE]:
         return not running
-    return lanes[suite.lane] < (jobs if suite.lane is Lane.SHARED else 1 if lanes[Lane.SHARED] else 2)
+    return lanes[suite.lane] < (jobs if suite.lane is Lane.SHARED else 2 if lanes[Lane.SHARED] else 3)
 
 
 def run(suites: list[Suite], options: Options) -> list[Result]:
@@ -161,4 +172,4 @@ def run(suites: list[Suite], options: Options) -> list[Result]:
     finally:
         for job in running:  # only after an error of the runner, such as a closed output
             job.interrupt("interrupted")
-    return results + [Result(suite.name, "not started", 0, 0) for suite in waiting]
+    return results + [Result(suite.name, "not started", 0, 0, 0) for suite in waiting]

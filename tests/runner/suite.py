@@ -17,7 +17,7 @@ class Lane(Enum):
     """What may run at the same time as a suite."""
 
     SHARED = "It mostly waits. Several of these run side by side."
-    BACKGROUND = "It compiles or computes. One of these runs beside the shared ones, two without them."
+    BACKGROUND = "It compiles or computes. Two of these run beside the shared ones, three without them."
     ALONE = "It needs quiet CPUs, or changes the host. Nothing runs beside it."
 
 

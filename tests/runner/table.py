@@ -5,9 +5,18 @@ from .suite import UNPRIVILEGED, Lane, Suite
 ALONE, BACKGROUND = Lane.ALONE, Lane.BACKGROUND
 SERVICES = "rialto rialto-serve"
 BENCH = "rialto rialto-bench"
-LOOM = "RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom"
-# Not optimised: the bugs show within a few seeds, and a release build takes minutes.
-PLANTED_DEV = "--features planted-bugs --target-dir target/planted"
+NEED_ROOT = "nic:: interface:: over_af_xdp store::tests::archiver"
+QUICK = ["lint", "rust", "rust-serve", "sim", "sim_cluster", "instructions", "released", "crash", "gateways"]
+"""What `tests/run --quick` runs."""
+# The tests spend their time in loom, and optimising rialto takes longer than they run.
+LOOM = """RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom \
+    --config profile.release.package.rialto.opt-level=0"""
+# From Rust 1.91 on, this shares its dependencies with the other builds.
+PLANTED = (
+    "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
+)
+# Of one machine: in core, snapshot, store, gateway and feed. They show within a few seeds, so the build is not optimised.
+SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart"
 
 
 def unpack(package: str, program: str) -> str:
@@ -27,8 +36,11 @@ GROUPS = {
               long=True, isolated=False),
         Suite("build", "adding the services does not compile rialto again; few dependencies; no warnings of rustdoc",
               "nice -n 19 pytest tests/suites/test_build.py", BACKGROUND, 60, isolated=False),
+        Suite("rust", "`cargo test`, without the tests of rust-root",
+              f"cargo test -- {' '.join(f'--skip {name}' for name in NEED_ROOT.split())}", BACKGROUND, 150, programs="",
+              build="cargo test --no-run", unprivileged=True, long=True),
         Suite("rust-root", "the Rust tests that need root: AF_XDP over veth, a full disk",
-              "cargo test -- nic:: interface:: over_af_xdp store::tests::archiver", BACKGROUND, 15, programs="",
+              f"cargo test -- {NEED_ROOT}", BACKGROUND, 15, programs="",
               build="cargo test --no-run", root=True),
         Suite("rust-long", "the long Rust tests at full length: naive model, attacks, a crash at every step",
               "cargo test --release --test it -- --skip nic:: --skip interface:: --skip over_af_xdp", BACKGROUND, 180, programs="",
@@ -44,16 +56,18 @@ GROUPS = {
               "cargo test -p rialto-bench", BACKGROUND, 30, programs="", build="cargo test -p rialto-bench --no-run"),
         Suite("loom", "rings, lanes and the publishing of log records, in every order of the threads' steps",
               f"nice -n 19 env {LOOM}", BACKGROUND, 100, programs="", build=f"{LOOM} --no-run"),
-        Suite("sim", "whole venues simulated under faults: 150 fixed seeds, 100 from the commit's hash",
-              "tests/sim.sh", BACKGROUND, 90),
-        Suite("sim_cluster", "clusters simulated under faults: 300 fixed seeds; the same trace for the same seed",
-              "tests/sim_cluster.sh", BACKGROUND, 45),
-        Suite("sim_planted", "the simulator finds each planted bug of the cluster within 200 seeds, from seed 1",
-              f"nice -n 19 cargo run {PLANTED_DEV} -- sim --cluster --bugs --jobs 2", BACKGROUND, 90, programs="",
-              build=f"cargo build {PLANTED_DEV}"),
+        Suite("sim", "whole venues simulated under faults: 60 fixed seeds (--long: 1,000), and all that have ever failed",
+              "nice -n 19 python3 tests/sim.py machine", BACKGROUND, 45),
+        Suite("sim_cluster", "the same for clusters, with 150 seeds (--long: 3,000); the same trace for the same seed",
+              "nice -n 19 python3 tests/sim.py cluster", BACKGROUND, 30),
+        Suite("fresh", "2,000 new seeds of each simulator; prints those that fail for tests/seeds.txt",
+              "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True),
+        Suite("sim_planted", "the simulators find each planted bug of the cluster, and five of one machine",
+              f"for bugs in '--cluster --bugs' '--bugs {SOME_BUGS}'; do "
+              "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done", BACKGROUND, 200, programs="", build=PLANTED),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
-              "nice -n 19 cargo run --release --features planted-bugs --target-dir target/planted -- sim --bugs --jobs 2",
-              BACKGROUND, 420, programs="", long=True, isolated=False),
+              "nice -n 19 target/planted/release/rialto sim --bugs --jobs 2", BACKGROUND, 420, programs="", long=True,
+              build=f"{PLANTED} --release"),
         Suite("mutate", "1 million mutants for each decoder, through a venue, repair and a cluster (--long: 10 million)",
               'nice -n 19 "$RIALTO_PROGRAMS/rialto-bench" mutate --count 1000000${RIALTO_LONG:+0}', BACKGROUND, 30,
               programs=BENCH),
@@ -65,12 +79,15 @@ GROUPS = {
               "pytest tests/suites/test_demo.py::test_rate", ALONE, 50, root=True),
         Suite("days", "a whole day with its auctions; days one after the other; a venue that runs over a weekend",
               "pytest tests/suites/test_days.py", seconds=90, debian="faketime"),
-        Suite("run", "rialto run by hand: ten days, each in the sandbox; signals; kill -9 of either process",
+        Suite("run", "rialto run by hand: day after day, each in the sandbox; signals; kill -9 of either process",
               "pytest tests/suites/test_run.py", seconds=70),
         Suite("size", "60,000 accounts with shares in 100 symbols: checked, started, traded, carried over",
               "tests/size.sh"),
-        Suite("released", "days, answers and reports that released versions stored: read, continued, followed",
+        Suite("released", "days, answers, reports and a cluster that released versions stored: read, continued, followed",
               "pytest tests/suites/test_released.py", seconds=40, programs=SERVICES, debian="faketime xz-utils"),
+        Suite("upgrade", "a cluster of the last release is upgraded under load; programs that use its library still compile",
+              "pytest tests/suites/test_upgrade.py", ALONE, 600, programs=SERVICES, build="tests/last_release.sh",
+              debian="git", long=True),
         Suite("audit", "changed, missing and swapped days are found, also by a regulator's script; the export of a firm",
               "pytest tests/suites/test_audit.py", seconds=35, debian="faketime openssl xz-utils"),
         Suite("statements", "reports have the ids of orders over HTTP; each firm fetches its own rows",
@@ -92,8 +109,8 @@ GROUPS = {
               pypi="itchfeed", root=True),
     ],
     "Faults": [
-        Suite("crash", "kill -9 under load, 70 times over sockets and 20 times over AF_XDP: nothing is lost or doubled",
-              "pytest tests/suites/test_crash.py", seconds=200, root=True),
+        Suite("crash", "kill -9 under load, 15 times over sockets and 4 over AF_XDP (--long: 70, 20): nothing is lost or doubled",
+              "pytest tests/suites/test_crash.py", seconds=50, root=True),
         Suite("demo_cluster", "the demo's cluster: the leader is killed five times under load; one state on all nodes",
               "pytest tests/suites/test_demo.py -k test_cluster", ALONE, 50),
         Suite("cluster", "three nodes are cut off, frozen, killed, erased and promoted: nothing is lost or doubled",
@@ -148,7 +165,7 @@ GROUPS = {
               "pytest tests/suites/test_surveillance.py", seconds=35, programs=f"{SERVICES} rialto-bench"),
         Suite("report", "reports of the recorded hour, also after kill -9, a full disk and a damaged database",
               "tests/report.sh", seconds=60, programs=SERVICES, debian="faketime", root=True, recording=True),
-        Suite("postgres", "a million executions into PostgreSQL, with 20 kills and 2 restarts; two hosts; a bad or full server; TLS",
+        Suite("postgres", "200,000 executions into PostgreSQL (--long: 10 million), with 20 kills and 2 restarts; two hosts; a bad or full server; TLS",
               "pytest tests/suites/test_postgres.py", seconds=45, programs=SERVICES, debian="postgresql openssl xz-utils", root=True),
         Suite("metrics", "metrics, alerts and dashboard with a real Prometheus, while programs are killed",
               "tests/metrics.sh", programs=SERVICES, build=unpack("prometheus", "usr/bin/promtool"), debian="curl"),
@@ -162,7 +179,7 @@ GROUPS = {
         Suite("capture", "packet capture as tshark reads it, also with a frozen and a full disk",
               "tests/capture.sh", seconds=50, debian="tshark e2fsprogs", root=True),
         Suite("package", "the Debian packages: installed, run as their own users, removed, purged",
-              "tests/package.sh", BACKGROUND, 150, programs="", build="sysconfig/package.sh",
+              "tests/package.sh", BACKGROUND, 150, programs="", build="sysconfig/package.sh --config=tests/cargo.toml",
               debian="systemd man-db dpkg-dev python3", root=True),
         Suite("host", "doctor and configure on this machine, killed during a change; all settings are restored",
               "tests/host.sh", ALONE, 40, root=True, isolated=False),
@@ -173,7 +190,8 @@ GROUPS = {
         Suite("syscalls", "the order path makes no system call but the kick of the NIC",
               "tests/syscalls.sh", ALONE, debian="strace", root=True),
         Suite("wire", "an order's path over veth, also to a cluster: every order is answered; times are not judged",
-              'for name in wire cluster; do "$RIALTO_PROGRAMS/rialto-bench" $name --quick || exit; done', ALONE, 120,
+              'for name in "wire --rounds $((RIALTO_LONG + 1))" cluster; do "$RIALTO_PROGRAMS/rialto-bench" $name --quick; done',
+              ALONE, 60,
               programs=BENCH, root=True),
         Suite("subscribers", "1,000 subscribers, 50 of them in repair, while orders are answered",
               '"$RIALTO_PROGRAMS/rialto-bench" subscribers --quick', ALONE, 40, programs=BENCH, root=True),

@@ -22,15 +22,12 @@ def files_of_rialto(selection):
 def test_adding_the_services_does_not_compile_rialto_again():
     # Features follow from the packages. With --bin, cargo leaves out the services themselves, which take minutes.
     alone, with_services = files_of_rialto(""), files_of_rialto("-p rialto -p rialto-serve --bin rialto")
+    assert alone & files_of_rialto("--config=tests/cargo.toml"), "tests/cargo.toml names a crate that rialto links"
     assert alone & with_services, "rialto-serve changes features of a shared crate: see features-of-serve in Cargo.toml"
 
 
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
     assert len(cargo("tree --no-default-features -e normal").splitlines()) <= 60
-
-
-def test_the_library_builds_without_its_default_features():
-    cargo("check --no-default-features")
 
 
 def test_the_documentation_has_no_warnings():
