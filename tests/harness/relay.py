@@ -37,5 +37,6 @@ def relay(a: int, b: int, delay_seconds: float, loss: float) -> None:
 
 if __name__ == "__main__":
     taps = attach(sys.argv[1]), attach(sys.argv[2])
+    random.seed(1)
     print("ready", flush=True)
     relay(*taps, float(sys.argv[3]) / 1000, float(sys.argv[4]) / 100)

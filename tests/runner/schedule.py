@@ -57,7 +57,7 @@ class Job:
         self.suite, self.began = suite, time.monotonic()
         # Only a suite that hangs reaches it, also on a slow and busy host.
         self.deadline = self.began + max(1800, suite.seconds * 10) * (4 if options.long else 1)
-        if options.arguments:  # they may ask for any length
+        if suite.long and options.arguments:  # they may ask for any length
             self.deadline = math.inf
         self.built = self.began
         self.interrupted: str | None = None

@@ -146,6 +146,7 @@ def test_many_executions_with_kills_and_restarts(server):
         node.config["serve"]["postgres"] = server.settings("million")
         copies = "SELECT 1 FROM pg_stat_progress_copy"
         stopped_at = []
+        random.seed(1)
         for kill in range(KILLS):
             reporter = serve(node, "postgres")
             if kill == 0:
