@@ -87,6 +87,10 @@ bugs! {
         HiddenOnFeed: "exchange: a hidden order that rests is added on the feed",
         OlderGeneration: "cluster: a node that hears of an older generation joins it",
     }
+    /// Those that a test of the library must find.
+    TESTED {
+        TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
+    }
 }
 
 #[cfg(feature = "planted-bugs")]
@@ -105,7 +109,10 @@ mod chosen {
 
     /// The bug with this name, such as `NoSync`.
     pub fn named(name: &str) -> Option<Bug> {
-        Bug::ALL.iter().chain(Bug::CLUSTER).find(|bug| format!("{bug:?}") == name).copied()
+        [Bug::ALL, Bug::CLUSTER, Bug::TESTED]
+            .concat()
+            .into_iter()
+            .find(|bug| format!("{bug:?}") == name)
     }
 
     /// Plants `bug` for this thread; `None` = none.

@@ -105,7 +105,7 @@ impl Transport for Socket {
 }
 
 /// What `status.json` of the newest day in `data` says about the port of a venue that runs.
-pub(super) fn running(data: &Path) -> Result<status::Admin, Error> {
+pub fn running(data: &Path) -> Result<status::Admin, Error> {
     let fail = |why: &str| Error::NoPort(format!("{}: {why}", data.display()));
     let (newest, _) = newest_days(&FileStorage, data).map_err(|e| Error::NoPort(e.to_string()))?;
     let day = newest.ok_or_else(|| fail("no venue has run here. Start it with `rialto run`"))?;

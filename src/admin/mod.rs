@@ -11,6 +11,7 @@
 mod access;
 mod bust;
 mod client;
+mod keys;
 mod line;
 mod relay;
 mod rows;
@@ -22,7 +23,7 @@ pub mod wire;
 pub use access::AdminCounters;
 pub use bust::{Match, NoMatch};
 pub use client::{Answer, Client, Sweep, new_id};
-pub use line::{Error, Socket, Transport};
+pub use line::{Error, Socket, Transport, running};
 pub use relay::{Prepared, Relay};
 pub use rows::{AccountRow, FirmRow, SessionRow, SymbolRow, Venue};
 pub use server::{Links, RING_SLOTS, Server, Service, Summary};

@@ -5,13 +5,14 @@
 //! the exchange ignores an id that it has. Must not know why the front serves or not.
 
 use super::access::{Access, AdminCounters, Signer, Stopped};
+use super::keys::Keys;
 use super::rows::{Page, Row, Venue};
 use super::state::{Answered, State, from};
 use super::wire::*;
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
-use crate::config::{AdminConfig, Config};
-use crate::exchange::act::{Act, Deed, Outcome, Record, Refusal};
+use crate::config::{AdminConfig, Config, key_mark};
+use crate::exchange::act::{Act, Deed, OldKeys, Outcome, Record, Refusal, Why};
 use crate::exchange::command::Command;
 use crate::exchange::event::{Event, EventBody};
 use crate::exchange::genesis::Genesis;
@@ -91,6 +92,8 @@ pub struct Service {
     no_acts: Option<Denial>,
     rates: BTreeMap<User, Rate>,
     has_services_key: bool,
+    /// `None` in a day of core version 3.
+    keys: Option<Keys>,
     /// By operator and id.
     pending: BTreeMap<(usize, u64), Pending>,
     /// By operator: ids and their answers, oldest first.
@@ -125,7 +128,9 @@ impl Service {
             carried_until: carried.max().unwrap_or(Nanos(0)),
         };
         let rates = config.sessions.iter();
+        let revokes = genesis.rules().is_ok_and(|rules| rules.revokes_keys());
         Service {
+            keys: revokes.then(|| Keys::new(config, links.gateway_key)),
             links,
             state,
             access: Access::new(&admin.operators),
@@ -166,6 +171,8 @@ impl Service {
         status::Admin {
             listen,
             day: format!("{:016x}", self.links.day),
+            operators: (self.config.operators.iter())
+                .fold(0, |sum, operator| sum ^ key_mark(User::BLANK, &operator.key)),
             market_halted: roster.halt.is_some(),
             symbols_halted: halted.map(|listing| listing.spec.symbol.text()).collect(),
             firms_blocked: blocked.map(|firm| firm.name.text()).collect(),
@@ -329,8 +336,9 @@ impl Service {
             let lapse_seconds =
                 if self.config.two_people { self.config.request_seconds } else { 0 };
             let (by, member) = (operator.name, operator.firm.unwrap_or_default());
-            let act = Act { id, by, member, lapse_seconds, deed, why }.bytes();
-            match submit(&mut self.links.commands, &Command::Act(&act)) {
+            let acts = self.commands_of(Act { id, by, member, lapse_seconds, deed, why }, now);
+            let put = |act: &Act| submit(&mut self.links.commands, &Command::Act(&act.bytes()));
+            match acts.iter().try_for_each(put) {
                 Ok(()) => self.counters.sequenced.add(1),
                 Err(_) => self.counters.ring_full.add(1),
             }
@@ -338,6 +346,37 @@ impl Service {
         let (request, sequenced) = (request.head, recently.unwrap_or(now));
         self.pending.insert((signer.index, id), Pending { request, from, asked: now, sequenced });
         Ok(None)
+    }
+
+    /// What the exchange gets for `act`, with what only the port knows: the keys, and who is an operator.
+    fn commands_of(&self, act: Act, now: Nanos) -> Vec<Act> {
+        match (act.deed.deed(), &self.keys) {
+            (Some(Deed::NewKey { user, .. }), Some(keys)) => {
+                let with = |id, replaced: OldKeys| Act {
+                    id,
+                    deed: Deed::NewKey { user, key: replaced.key() }.pack(),
+                    ..act
+                };
+                let replaced = keys.replaced(user, &self.state.roster);
+                let request = OldKeys { in_force: 0, needs_second: true, ..replaced };
+                match keys.need_two {
+                    // The first act ends the old key at once. Nobody is told the key that it makes.
+                    true => vec![with(!act.id, replaced), with(act.id, request)],
+                    false => vec![with(act.id, replaced)],
+                }
+            }
+            (Some(Deed::Approve { request }), _) => {
+                let asked = self.state.journal.waiting(now).find(|r| r.acted.number == request);
+                let asker = asked.map(|asked| asked.acted.by.text());
+                let Some(gone) = asker.filter(|name| self.config.operator(name).is_none()) else {
+                    return vec![act];
+                };
+                // The request ends first, so the approval finds none.
+                let why = Why::new(&format!("{gone} is no longer an operator")).unwrap_or_default();
+                vec![Act { id: !act.id, deed: Deed::Decline { request }.pack(), why, ..act }, act]
+            }
+            _ => vec![act],
+        }
     }
 
     /// The answer to act `id` of the operator with this index, once the exchange has applied it.
@@ -361,7 +400,10 @@ impl Service {
             None if self.links.engine.day_ended() => (b'U', 0),
             None => (b'R', 0),
         };
-        let key = self.state.key_of(record).filter(|_| now.since(record.acted.time) <= KEY_TOLD_NS);
+        let needs_two = self.keys.as_ref().is_some_and(|keys| keys.need_two);
+        let is_told = now.since(record.acted.time) <= KEY_TOLD_NS
+            && !(needs_two && record.acted.asked_by.is_blank());
+        let key = self.state.key_of(record).filter(|_| is_told);
         let key = key.map(|(user, number)| derived_key(&self.links.gateway_key, &user, number));
         let (has_key, masked) =
             (key.is_some(), key.map(|key| mask(key, &operator.key, self.links.day, id)));

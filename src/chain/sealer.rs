@@ -4,7 +4,7 @@
 //! noted as ended. A start continues after the stored seal. So the last seal is about the commands as they were made,
 //! and a log that was changed while the venue was down does not match it. Nobody waits for the sealer.
 
-use super::{Key, Progress, SEAL_FILE, Seal, SealState, Statement, hex};
+use super::{Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState, Statement, hex};
 use crate::agent::Agent;
 use crate::exchange::command::kind;
 use crate::exchange::genesis::Link;
@@ -72,6 +72,7 @@ impl Sealer {
             waiting: None,
         };
         let stored = match Seal::read(day.storage(), day.dir()) {
+            Ok(Some(seal)) if sealer.must_stay(&seal, has_ended) => return Ok(None),
             Ok(seal) => sealer.fitting(seal, found),
             Err(error @ StoreError::Io { .. }) => return Err(error),
             Err(error) => Err(error.to_string()),
@@ -97,6 +98,23 @@ impl Sealer {
             }
         }
         Ok(Some(sealer))
+    }
+
+    /// True for a last seal, and for one whose key this venue does not know. Whoever can write the day can also write
+    /// the list of keys, so a day that has ended must have the present key.
+    fn must_stay(&self, seal: &Seal, has_ended: bool) -> bool {
+        let list = || self.log.options().storage.read(&self.dir.with_file_name(PUBLIC_KEYS_FILE));
+        let is_listed = |list: Vec<u8>| String::from_utf8_lossy(&list).contains(&hex(&seal.key));
+        let is_known = seal.key == self.key.public() || !has_ended && list().is_ok_and(is_listed);
+        if !is_known {
+            tracing::error!(
+                "day {} has a seal of another key, {}. The venue does not sign this day: `rialto days \
+                 verify` will report it",
+                self.statement.day,
+                hex(&seal.key)
+            );
+        }
+        !is_known || seal.statement.state != SealState::Open
     }
 
     /// The stored seal, if it can be about this log of `found` commands; else what is wrong.

@@ -93,7 +93,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         say!("  cluster: {}", cluster_text(cluster));
     }
     if let Some(admin) = &config.admin {
-        admin_lines(admin).iter().for_each(|line| say!("  {line}"));
+        say!("  {}", admin_line(admin));
     }
     if config.trading.rules.any() {
         say!("  offers: {}", offers(&config.trading.rules));
@@ -122,7 +122,8 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         let most = capture.file_bytes_max * capture.files_max as u64;
         say!("    disk    {:>9}  files of the capture, at most", size(most));
     }
-    for note in config.calendar_warnings(now) {
+    let keys = config.weak_keys().into_iter().chain(config.two_people_warning().map(Into::into));
+    for note in keys.chain(config.calendar_warnings(now)) {
         say!("  warning: {note}");
     }
     if let Some(note) = repair_note(&config) {
@@ -161,24 +162,14 @@ fn offers(rules: &Trading) -> String {
     offered.join(", ")
 }
 
-/// The admin port, and a warning if other hosts can use it with a key that anybody can guess.
-fn admin_lines(admin: &rialto::config::AdminConfig) -> Vec<String> {
+fn admin_line(admin: &rialto::config::AdminConfig) -> String {
     let officers = admin.operators.iter().filter(|operator| operator.firm.is_some()).count();
-    let mut lines = vec![format!(
+    format!(
         "acts on {}: operators {}, risk officers {officers}, two_people {}",
         admin.listen,
         admin.operators.len() - officers,
         admin.two_people
-    )];
-    for operator in admin.operators.iter().filter(|_| !admin.listen.ip().is_loopback()) {
-        if operator.key.iter().all(|byte| *byte == operator.key[0]) {
-            let name = operator.name;
-            lines.push(format!(
-                "warning: operator {name} has a test key. Make one with `openssl rand -hex 32`"
-            ));
-        }
-    }
-    lines
+    )
 }
 
 /// The differences between the file and what acts have set.

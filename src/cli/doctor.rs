@@ -64,12 +64,21 @@ impl HostArguments {
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let (_, needs) = a.host.needs()?;
+    let (config, needs) = a.host.needs()?;
     let (surface, machine) = (Live::host(), Machine::here(&needs.hot, &needs.data));
     // The measurement takes the CPUs of the order path.
     let default = || if Host::new(&surface, &machine, &needs).venue_runs() { 0 } else { SECONDS };
     let seconds = a.seconds.unwrap_or_else(default);
-    let report = examine(&surface, &machine, &needs, seconds * 1_000_000_000);
+    let mut report = examine(&surface, &machine, &needs, seconds * 1_000_000_000);
+    report.rows.extend(config.weak_keys().into_iter().map(|fault| Row {
+        group: "keys",
+        name: "key".into(),
+        state: if config.test_keys { State::Warn } else { State::Fail },
+        seen: "known to others".into(),
+        wanted: "secret".into(),
+        why: "other hosts reach this venue, and can use the key".into(),
+        mend: fault,
+    }));
     match a.json {
         true => say!("{}", serde_json::to_string_pretty(&report)?),
         false => print(&report),

@@ -109,6 +109,7 @@ pub(super) fn read_admin(
     table: Option<Table>,
     operators: Vec<OperatorConfig>,
     beside: Option<Beside>,
+    later: &mut super::Later,
     faults: &mut Vec<Fault>,
 ) -> Option<AdminConfig> {
     let own = beside.as_ref().and_then(|beside| beside.cluster?.member(beside.cluster?.node));
@@ -127,6 +128,11 @@ pub(super) fn read_admin(
         (!address.ip().is_multicast() && !address.ip().is_broadcast()).then_some(address)
     });
     let two_people = s.flag("two_people", true);
+    later.two_people_keys = s.flag("two_people_keys", false);
+    if later.two_people_keys && !two_people {
+        let allowed = "needs two_people = true: one operator could add a session instead";
+        s.fault("two_people_keys", Some("true".into()), allowed);
+    }
     let request_seconds = s.number_or("request_seconds", 900, 1..=86_400, "seconds");
     if let Some(Beside { ports, .. }) = &beside {
         let count = of_venue(&operators).len();

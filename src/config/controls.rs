@@ -9,7 +9,6 @@ use super::{Config, SessionConfig};
 use crate::exchange::act::{Bounds, Deed, Limit, Prevention, Record, Target, WHOLE};
 use crate::exchange::genesis::*;
 use crate::types::*;
-use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
 /// The room of a venue with an admin port, where nothing else is said.
@@ -87,9 +86,7 @@ pub(super) fn read_matches(s: &mut Section) -> Option<Deed> {
 impl SessionConfig {
     /// What tells on a later day whether somebody has edited these values.
     pub(crate) fn marks(&self) -> SessionMarks {
-        let hash = Sha256::new().chain_update("rialto key mark").chain_update(self.spec.user.0);
-        let hash = hash.chain_update(self.key).finalize();
-        let key = u32::from_le_bytes([hash[0], hash[1], hash[2], hash[3]]).max(1);
+        let key = super::key_mark(self.spec.user, &self.key);
         SessionMarks { rate: self.rate, burst: self.burst, key }
     }
 }

@@ -31,7 +31,11 @@ pub fn read_text(path: &Path) -> Result<String, ConfigError> {
 /// The values of a text; `path` is only named in faults.
 pub fn values_of(path: &Path, text: &str) -> Result<Table, ConfigError> {
     value::parse(text).map_err(|e| {
-        let allowed = format!("is not valid TOML: {e}");
+        // The error's own text shows the line, which may have a key.
+        let before = e.span().and_then(|span| text.get(..span.start)).unwrap_or(text);
+        let line = 1 + before.matches('\n').count();
+        let column = 1 + before.chars().rev().take_while(|c| *c != '\n').count();
+        let allowed = format!("is not valid TOML: line {line}, column {column}: {}", e.message());
         let faults = vec![Fault { key: "text".into(), value: None, allowed }];
         ConfigError { path: path.to_path_buf(), faults }
     })

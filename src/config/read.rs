@@ -119,6 +119,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
             allowed: format!("needs another port than gateway.listen, {}", gateway.listen),
         });
     }
+    let mut later = Later::default();
     let ports = || feed.as_ref().filter(|_| reads_feed).map(|f| UsedPorts::new(&addresses, f));
     let cluster = has_cluster.then_some(cluster).and_then(|cluster| {
         let node = Node {
@@ -187,7 +188,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let operators = of_venue(&signers);
     let beside = (purpose == Purpose::Exchange)
         .then(|| Beside { cluster: cluster.as_ref(), ports: ports() });
-    let admin = read_admin(has_admin.then_some(admin), signers, beside, faults);
+    let admin = read_admin(has_admin.then_some(admin), signers, beside, &mut later, faults);
+    trading.tiers.later = later;
     let (venue, capacity) = (venue?, capacity?);
     Some(Config {
         path: path.to_path_buf(),

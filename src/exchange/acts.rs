@@ -45,7 +45,9 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
     {
         *own = !act.member.is_blank();
     }
-    deed.set_key(0);
+    if !(matches!(deed, Deed::NewKey { .. }) && out.rules.revokes_keys()) {
+        deed.set_key(0);
+    }
     let (number, time) = (out.command(), out.time());
     let acted = Acted { number, time, id: act.id, by: act.by, member: act.member, ..Acted::NONE };
     let mut record = Record { acted, deed, why: act.why };
@@ -56,7 +58,8 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
         out.note(ActReason { text });
     }
     if record.is_done() {
-        record.deed.set_key(time.0);
+        let sent = if let Deed::NewKey { key, .. } = record.deed { key } else { 0 };
+        record.deed.set_key(time.0 ^ sent);
         out.note(Enacted { deed: record.deed.pack() });
     } else {
         out.note(Proposed { deed: record.deed.pack() });
@@ -129,7 +132,8 @@ fn decide<S: EventSink>(
         None => {}
     }
     is_possible(state, out, record)?;
-    if second || act.lapse_seconds == 0 || !deed.needs_second() {
+    let asks_for_second = matches!(deed, Deed::NewKey { key, .. } if OldKeys::of(key).needs_second);
+    if second || act.lapse_seconds == 0 || !(deed.needs_second() || asks_for_second) {
         return Ok(Outcome::Done);
     }
     if let Some(same) = journal.waiting(now).find(|asked| asked.deed == deed) {

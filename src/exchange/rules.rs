@@ -89,6 +89,11 @@ impl Rules {
         self.at_least(3)
     }
 
+    /// A `NewKey` keeps what its sender says about the replaced keys, and the closing file revokes them for good.
+    pub(crate) fn revokes_keys(self) -> bool {
+        self.at_least(4)
+    }
+
     /// The state hash's chain takes the words of an event one pair after the other, all with one key. Before, each
     /// word had a key of its own, and the products were combined in further steps.
     #[inline(always)]

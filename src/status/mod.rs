@@ -130,6 +130,9 @@ pub struct Admin {
     pub listen: std::net::SocketAddrV4,
     /// The id of the day in requests, as 16 hexadecimal digits.
     pub day: String,
+    /// A digest of the operators' keys. Since 0.4.0.
+    #[serde(default)]
+    pub operators: u32,
     pub market_halted: bool,
     /// Those that are halted themselves.
     pub symbols_halted: Vec<String>,

@@ -112,10 +112,19 @@ impl Day {
     /// Notes that the day is over and its archive has everything: after [`Day::seal`] said so.
     /// `state_hash`: the exchange's, last of all. On return it is on disk.
     pub fn note_ended(&self, state_hash: u64) -> Result<(), StoreError> {
+        Day::note_ended_in(self.storage(), self.dir(), state_hash)
+    }
+
+    /// The same for the day in `dir`, which nobody has open.
+    pub(crate) fn note_ended_in(
+        storage: &dyn Storage,
+        dir: &Path,
+        state_hash: u64,
+    ) -> Result<(), StoreError> {
         // Half of a shadow's last snapshot, say: no start will look here again. What stays only takes room.
-        let _ = hot::remove_drafts(self.storage(), self.dir());
-        let path = self.dir().join(FILE);
-        self.storage()
+        let _ = hot::remove_drafts(storage, dir);
+        let path = dir.join(FILE);
+        storage
             .write_durably(&path, format!("{state_hash:016x}\n").as_bytes())
             .map_err(|e| StoreError::io("write", &path, e))
     }

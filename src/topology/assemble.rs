@@ -314,6 +314,11 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     }
 
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
+    if genesis.admin.room.acts > 0 {
+        keys::note_use(config, &*storage, day.dir(), &key, clock.now());
+    }
+    let acts = [&genesis.admin.standing, engine.exchange().journal().records()].concat();
+    keys::locked_out(config, &*storage, &acts).iter().for_each(|fault| tracing::error!("{fault}"));
     let sealer = config.audit.seals.then(|| keys::audit_key(config, &key));
     let sealer = sealer.map(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));
     let sealer = sealer.transpose()?.flatten();
@@ -508,6 +513,7 @@ fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway:
     out.conditions = genesis.trading.any();
     out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
     out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
+    let revoked = keys::revoked_sessions(config, &genesis.admin.standing);
     for (i, spec) in genesis.sessions.iter().enumerate() {
         let name = genesis.downstream_name(SessionSlot(i as u16)).unwrap_or_default();
         // Sessions are the day's (Genesis); keys and rates are the configuration's. A user that the
@@ -525,7 +531,11 @@ fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway:
         out.sessions.push(gateway::SessionConfig {
             user: spec.user,
             name,
-            key: known.map_or([0; 32], |s| s.key),
+            key: match revoked.contains(&spec.user) {
+                // No act has this number, so nobody was told this key.
+                true => gateway::derived_key(&key, &spec.user, 0),
+                false => known.map_or([0; 32], |s| s.key),
+            },
             allow: known
                 .map(|s| s.allow.iter().map(|&(address, prefix)| Network { address, prefix }))
                 .into_iter()

@@ -75,6 +75,9 @@ impl Joining {
         if let Some(found) = hot.ancestors().find_map(|dir| storage.file_system(dir).ok()) {
             day::refuse_degraded(config, found.medium, hot)?;
         }
+        if config.audit.seals {
+            day::close::finish_sealed(&storage, &config.data)?;
+        }
         let force = Force::read(&*storage, &config.data, clock.wall())?;
         if let Some(name) = day_names(&*storage, &config.data)?.pop()
             && Mark::read(&*storage, &config.data.join(&name))? == Some(Mark::Begins)

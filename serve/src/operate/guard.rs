@@ -1,7 +1,7 @@
 //! Who may use the routes: only this address's own page or a program, and only with a pass.
 //!
 //! A pass is its expiry with an HMAC under a secret of this process. So nothing is stored for a client, and a restart ends
-//! all passes.
+//! all passes. So does a change of the exchange's operators.
 
 use crate::http::Problem;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -9,6 +9,7 @@ use hmac::{Hmac, Mac};
 use rialto::types::{Nanos, parse_hex};
 use sha2::Sha256;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 /// A pass is valid for so long. The page renews it every few seconds; the rest is for a time in which the exchange is down.
 const PASS_NS: u64 = 15 * 60 * 1_000_000_000;
@@ -16,6 +17,8 @@ const PASS_NS: u64 = 15 * 60 * 1_000_000_000;
 /// See the module's head.
 pub struct Guard {
     secret: [u8; 32],
+    /// The digest of the operators that the exchange has stated last.
+    operators: AtomicU32,
     /// Neither a certificate nor a proxy gives this address a name.
     is_nameless: bool,
 }
@@ -31,7 +34,7 @@ impl Guard {
         let mut secret = [0; 32];
         getrandom::fill(&mut secret)
             .map_err(|error| anyhow::anyhow!("no random numbers: {error}"))?;
-        Ok(Guard { secret, is_nameless })
+        Ok(Guard { secret, operators: 0.into(), is_nameless })
     }
 
     /// 403 for a page of another site, also if that site has made its name point at this host.
@@ -68,7 +71,13 @@ impl Guard {
     fn mac(&self, until: &str) -> Hmac<Sha256> {
         Hmac::<Sha256>::new_from_slice(&self.secret)
             .expect("HMAC takes any key")
+            .chain_update(self.operators.load(Ordering::Relaxed).to_le_bytes())
             .chain_update(until)
+    }
+
+    /// Passes that were given under another digest of the operators are no longer valid.
+    pub fn set_operators(&self, digest: u32) {
+        self.operators.store(digest, Ordering::Relaxed);
     }
 
     /// For somebody whose signature the exchange has accepted at `now`.
@@ -114,6 +123,8 @@ mod tests {
         let pass = guard.pass(Nanos(5));
         assert!(passes(&pass, PASS_NS) && !passes(&pass, PASS_NS + 5));
         assert!(!passes(&format!("9{pass}"), 5) && !passes(&other.pass(Nanos(5)), 5));
+        guard.set_operators(7);
+        assert!(!passes(&pass, 5) && passes(&guard.pass(Nanos(5)), 5));
     }
 
     #[test]

@@ -54,6 +54,14 @@ impl Desk {
         })
     }
 
+    /// The guard, for a pass. It knows the operators of the exchange that has run last. Reads `status.json`.
+    fn passes(&self) -> &Guard {
+        if let Ok(admin) = rialto::admin::running(&self.exchange.data) {
+            self.guard.set_operators(admin.operators);
+        }
+        &self.guard
+    }
+
     fn sample(&self) {
         let ms = |time: Nanos| time.0 / 1_000_000;
         let recent = state::status(&self.live, &self.exchange.data)
@@ -106,7 +114,7 @@ async fn state(
     headers: HeaderMap,
     Strict(wanted): Strict<state::Wanted>,
 ) -> Result<Json<Value>, Problem> {
-    desk.guard.check_pass(&headers, desk.clock.now())?;
+    desk.passes().check_pass(&headers, desk.clock.now())?;
     let data = &desk.exchange.data;
     Ok(Json(state::all(&desk.live, data, &locked(&desk.trends), wanted, desk.clock.wall())))
 }

@@ -184,7 +184,7 @@ fn ask(
                 let detail = "this page shows all firms, so it is for the venue's operators. A risk officer uses `rialto admin`";
                 return Err(Problem::new(StatusCode::FORBIDDEN, "risk_officer", detail));
             }
-            json!({"pass": desk.guard.pass(desk.clock.now()), "two_people": venue.two_people})
+            json!({"pass": desk.passes().pass(desk.clock.now()), "two_people": venue.two_people})
         }
         Topic::Sessions => {
             let (rows, next) = relay.sessions(request, signature).map_err(problem)?;

@@ -113,6 +113,9 @@ fn sentences(answer: &Answer) -> String {
         (Some(key), ..) => {
             text += &format!("\nThe session's key is shown only this once:\n{}", hex(&key))
         }
+        (None, Deed::NewKey { .. }, Outcome::Requested) => {
+            text += " That operator gets the new key. The old key no longer works."
+        }
         (None, Deed::AddSession { .. }, Outcome::Requested) if !deed.adds_services_session() => {
             text += " That operator gets the session's key."
         }

@@ -85,6 +85,10 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     for note in facts.changes.iter().chain(&facts.ignored) {
         tracing::warn!("{note}");
     }
+    for fault in config.weak_keys().iter().filter(|_| !config.test_keys) {
+        tracing::error!("{fault}");
+    }
+    config.two_people_warning().inspect(|warning| tracing::warn!("{warning}"));
     let now = venue.clock().wall();
     for note in config.calendar_warnings(now) {
         tracing::warn!("{note}");

@@ -14,7 +14,7 @@ pub struct Packed(pub [u8; Packed::BYTES]);
 macro_rules! deeds {
     ($($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* })*) => {
         /// What an act asks for. `own` is true in the deeds of a member's risk officer. The exchange sets it and `key`,
-        /// whatever the sender wrote; only [`SERVICES_KEY_NUMBER`] in `AddSession` stays.
+        /// whatever the sender wrote; [`SERVICES_KEY_NUMBER`] in `AddSession` stays, and `NewKey` has its own rule.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
         pub enum Deed {
             $( $(#[$meta])* $name { $( $(#[$about])* $field: $ty, )* }, )*
@@ -187,7 +187,8 @@ deeds! {
     14 NewKey {
         /// The session.
         user: User,
-        /// The number from which gateways derive the key: the time of the act, so that none is used twice.
+        /// The number from which gateways derive the key: the time of the act, so that none is used twice. From core
+        /// version 4 on it is combined with what the sender wrote (`acts.md`, Keys). Send 0.
         key: u64,
     }
     /// Ends the login of a session. It may log in again.

@@ -6,11 +6,13 @@
 
 mod deed;
 mod journal;
+mod keys;
 mod values;
 mod words;
 
 pub use deed::{Deed, Packed, Party, SERVICES_KEY_NUMBER};
 pub use journal::{Journal, Recorder, WAITING_MAX, transfer_marks};
+pub(crate) use keys::OldKeys;
 pub use values::*;
 
 use super::event::Acted;

@@ -124,6 +124,7 @@ impl Display for Deed {
             }
             Deed::Unblock { firm, .. } => write!(f, "Unblock firm {firm}"),
             Deed::Cancel { target } => write!(f, "Cancel the orders of {target}"),
+            Deed::NewKey { .. } if self.is_revocation() => write!(f, "Refuse a replaced key"),
             Deed::NewKey { user, .. } => write!(f, "Replace the key of session {user}"),
             Deed::Disconnect { user } => write!(f, "Disconnect session {user}"),
             Deed::SetLimit { target, limit, value, own } => {

@@ -143,16 +143,33 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
     let configured = Configured::of(genesis);
     let earlier = genesis.admin.standing.iter().filter(|record| !record.is_configured());
     let today = exchange.journal().records().iter().filter(|record| record.is_done());
+    let carried = earlier.clone().count();
     let all: Vec<Record> = earlier.copied().chain(today.flat_map(single_values)).collect();
     let mut seen = BTreeSet::new();
-    let newest = all.into_iter().rev().filter_map(|record| {
+    let newest = all.iter().enumerate().rev().filter_map(|(at, &record)| {
         let (setting, value) = Setting::of(&record.deed)?;
-        let configured = configured.value(roster, setting);
+        // A start during the day may have brought another key than Genesis knows.
+        let replaced = record.replaced().filter(|keys| keys.configured != 0 && at >= carried);
+        let configured =
+            replaced.map_or(configured.value(roster, setting), |keys| keys.configured.into());
         let lasts = seen.insert(setting) && matters(exchange, setting, value, configured)?;
         lasts.then_some(Lasting { record, configured })
     });
     let mut lasting: Vec<Lasting> = newest.collect();
     lasting.reverse();
+    if genesis.rules().is_ok_and(|rules| rules.revokes_keys()) {
+        let marks = all[carried..].iter().filter_map(|record| {
+            let (keys, (setting, _)) = (record.replaced()?, Setting::of(&record.deed)?);
+            Some([keys.in_force, keys.configured, configured.value(roster, setting) as u32])
+        });
+        let new = marks.flatten().filter(|mark| *mark != 0).map(Deed::revocation);
+        let old = genesis.admin.standing.iter().map(|r| r.deed).filter(Deed::is_revocation);
+        let mut seen = BTreeSet::new();
+        let revoked = old.chain(new).filter(|deed| seen.insert(Setting::of(deed)));
+        lasting.extend(
+            revoked.map(|deed| Lasting { record: Record::configured(deed), configured: 0 }),
+        );
+    }
     lasting
 }
 

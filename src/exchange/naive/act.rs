@@ -35,7 +35,8 @@ fn needs_two(deed: &Deed) -> bool {
     let adds =
         matches!(deed, AddFirm { .. } | AddAccount { .. } | AddSession { .. } | AddSymbol { .. });
     let is_final = matches!(deed, Close {} | Split { .. } | Dividend { .. } | Bust { .. });
-    adds || is_final || transfer_id(deed).is_some()
+    let asks = matches!(deed, NewKey { key, .. } if *key >= 1 << 63);
+    adds || is_final || asks || transfer_id(deed).is_some()
 }
 
 impl Naive {
@@ -51,6 +52,7 @@ impl Naive {
                 }
                 return self.say(looked(refusal.map_or(0, |refusal| refusal as u8)));
             }
+            Some(deed @ Deed::NewKey { .. }) if self.genesis.core_version >= 4 => deed,
             Some(deed) => with_key(deed, 0),
         };
         if self.records.iter().any(|record| (record.acted.id, record.acted.by) == (id, by)) {
@@ -74,7 +76,10 @@ impl Naive {
             self.say(ActReason { text });
         }
         if outcome == Outcome::Done {
-            record.deed = with_key(record.deed, time.0);
+            record.deed = match record.deed {
+                Deed::NewKey { user, key } => Deed::NewKey { user, key: key ^ time.0 },
+                deed => with_key(deed, time.0),
+            };
             self.say(Enacted { deed: record.deed.pack() });
         } else {
             self.say(Proposed { deed: record.deed.pack() });

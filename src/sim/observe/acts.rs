@@ -37,11 +37,18 @@ impl Acts {
 
     /// Command `seq` is this act.
     pub fn sequenced(&self, seq: u64, bytes: &[u8], faults: &mut Faults) {
-        let act = Act::get(bytes);
-        if !self.allowed.iter().rev().any(|allowed| Some(*allowed) == act) {
+        // The port says which keys a new one replaces.
+        let act = Act::get(bytes).map(without_marks);
+        if !self.allowed.iter().rev().any(|allowed| Some(without_marks(*allowed)) == act) {
             faults.add("an act that no operator sent", format!("command {seq}: {act:?}"));
         }
     }
+}
+
+fn without_marks(act: Act) -> Act {
+    use crate::exchange::act::Deed::NewKey;
+    let Some(NewKey { user, .. }) = act.deed.deed() else { return act };
+    Act { deed: NewKey { user, key: 0 }.pack(), ..act }
 }
 
 /// The port sent this. A record in it is one of the log, and at level disk of its archive.

@@ -21,7 +21,7 @@ pub struct ActNotes {
     pub ended: Vec<String>,
     /// Orders of the day before that end without a report, with the cause.
     pub orders: Vec<String>,
-    /// Splits and dividends after which a symbol cannot trade at its price.
+    /// Splits and dividends after which a symbol cannot trade at its price, and sessions whose keys do not work.
     pub warnings: Vec<String>,
 }
 
@@ -137,8 +137,16 @@ pub(super) fn keep(
     // Also without an admin port: removing the port must not undo a block or bring back a key.
     config.prepare_for_acts(&mut genesis.admin);
     let (mut roster, values) = (Roster::of(genesis), Configured::of(genesis));
-    let mut kept = Vec::new();
-    for &Lasting { record, configured } in &closing.acts {
+    let (revocations, acts): (Vec<Lasting>, Vec<_>) =
+        closing.acts.iter().partition(|act| act.record.deed.is_revocation());
+    let mut kept: Vec<Record> = revocations.iter().map(|act| act.record).collect();
+    if closing.core_version < 4 {
+        // Such a day has revoked nothing, but its acts name the configured keys that they replaced.
+        let keys = acts.iter().filter(|act| act.record.replaced().is_some() && act.configured != 0);
+        kept.extend(keys.map(|act| Record::configured(Deed::revocation(act.configured as u32))));
+    }
+    let revoked = crate::topology::keys::revoked_sessions(config, &kept);
+    for Lasting { record, configured } in acts {
         let Some((setting, value)) = Setting::of(&record.deed) else { continue };
         let now = values.value(&roster, setting);
         let action = |symbol| closing.actions.iter().find(|action| action.symbol == symbol);
@@ -154,6 +162,7 @@ pub(super) fn keep(
             }
             // Who verified the account stays on record when the configuration follows.
             (Setting::Verified(_), _) if now == value => true,
+            (Setting::Key(user), _) if revoked.contains(&user) => true,
             _ if now != configured => {
                 let now =
                     value_text(setting, now).map_or(String::new(), |now| format!(" to {now}"));

@@ -5,8 +5,11 @@
 
 use super::closing;
 use crate::board::EngineStatus;
-use crate::chain::{SealState, Sealer};
-use crate::store::{Day, StoreError};
+use crate::chain::{Seal, SealState, Sealer};
+use crate::store::{Day, Storage, StoreError, newest_days};
+use crate::topology::StartError;
+use std::path::Path;
+use std::sync::Arc;
 
 /// Ends work on a day after its agents are gone: archives what is left and says so; when the day is
 /// over (`over`: where its engine stood), notes its balances and that it ended, and gives its hot tier
@@ -38,4 +41,25 @@ pub fn close_sealed_day(
         tracing::warn!("the hot tier of an ended day cannot be removed: {error}");
     }
     Ok(true)
+}
+
+/// Notes the newest day in `data` as ended if it has its last seal. A start must not open that day: it would add commands.
+pub(in crate::topology) fn finish_sealed(
+    storage: &Arc<dyn Storage>,
+    data: &Path,
+) -> Result<(), StartError> {
+    if let Some(day) = newest_days(&**storage, data)?.0.filter(|day| day.ended.is_none())
+        && let Ok(Some(Seal { statement, .. })) = Seal::read(&**storage, &day.dir)
+        && (statement.state, &statement.day) == (SealState::Ended, &day.date)
+    {
+        let left = closing::of_day(storage, &day, true)?;
+        if left.close == crate::exchange::closing::Close::Over {
+            tracing::warn!(
+                "day {} has its last seal, and lacked the file `ended`. Check it with `rialto days verify`",
+                day.date
+            );
+            Day::note_ended_in(&**storage, &day.dir, left.state_hash)?;
+        }
+    }
+    Ok(())
 }

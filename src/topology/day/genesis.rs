@@ -14,7 +14,7 @@ use crate::config::{Config, civil_date, date_days};
 use crate::exchange::closing::{Close, Closing};
 use crate::exchange::genesis::{Administration, Genesis, Link, StoredGenesis};
 use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
-use crate::topology::{CarryError, Next, StartError};
+use crate::topology::{CarryError, Next, StartError, keys};
 use crate::types::*;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -153,6 +153,8 @@ pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes
     let mut left = closing::of_day(storage, &day, false)?;
     key_changes::correct(&**storage, &day.dir, &mut left)?;
     // `rehearse` reports balances that have no place.
-    let _ = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes);
+    if let Ok(next) = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes) {
+        notes.warnings.extend(keys::locked_out(config, &**storage, &next.admin.standing));
+    }
     Ok(notes)
 }

@@ -2,11 +2,12 @@
 //!
 //! A key that an operator has replaced stays replaced until somebody configures another one. Genesis has a mark of each
 //! key with which the day began. Without this file, a key that was configured at noon and replaced in the afternoon would
-//! look like an edit on the next day, and be valid again. Must not know keys, only their marks.
+//! look like an edit on the next day, and be valid again. The admin port of core version 4 puts the mark into the act, so
+//! the file counts for other acts only. Must not know keys, only their marks.
 
 use crate::config::Config;
 use crate::exchange::act::Deed;
-use crate::exchange::closing::Closing;
+use crate::exchange::closing::{Closing, Lasting};
 use crate::exchange::genesis::Genesis;
 use crate::store::{Storage, StoreError};
 use crate::types::*;
@@ -56,7 +57,9 @@ pub(super) fn correct(
         return Ok(());
     }
     let changes = read(storage, dir)?;
-    for act in &mut closing.acts {
+    let lacks_mark =
+        |act: &&mut Lasting| act.record.replaced().is_some_and(|old| old.configured == 0);
+    for act in closing.acts.iter_mut().filter(lacks_mark) {
         let Deed::NewKey { user, .. } = act.record.deed else { continue };
         let before = |change: &&Change| change.1 == user && change.0 <= act.record.acted.time;
         if let Some(&(.., mark)) = changes.iter().rfind(before) {

@@ -70,6 +70,9 @@ pub(super) fn open_day(
     before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     let now = clock.wall();
+    if config.audit.seals && !is_joined {
+        close::finish_sealed(&storage, &config.data)?;
+    }
     let plan = match next_day(config, &*storage, now)? {
         Next::Open(plan) => plan,
         Next::Wait { until, plan } => {

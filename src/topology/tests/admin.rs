@@ -1,5 +1,7 @@
 //! The admin port of a whole venue, with its real client: acts, lists, restarts, a failover, and requests that are not taken.
 
+mod keys;
+
 use super::cluster::Cluster;
 use super::*;
 use crate::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
@@ -311,7 +313,8 @@ fn a_new_key_is_told_to_its_operator_while_it_is_fresh() {
     let (user, head) = (name("ALFA01"), b.head(Topic::Act));
     let new_key = Deed::NewKey { user, key: 0 };
     let answer = b.act(ANNA, 1, new_key);
-    let key = crate::gateway::derived_key(&[5; 32], &user, answer.record.acted.time.0);
+    let Deed::NewKey { key: number, .. } = answer.record.deed else { panic!("{answer:?}") };
+    let key = crate::gateway::derived_key(&[5; 32], &user, number);
     assert_eq!(answer.key, Some(key));
     let sent = b.link().answers(&[head.signed(&wish(1, new_key), &[ANNA.1; 32])]);
     assert!(sent.len() == 1 && !sent[0].windows(8).any(|bytes| bytes == &key[..8]));

@@ -202,3 +202,20 @@ fn the_closing_balances_name_the_command_that_ended_the_day() {
         crate::topology::day::closing::replayed(commands, commands.reader().unwrap(), None);
     assert_eq!(replayed.unwrap(), closing);
 }
+
+#[test]
+fn a_day_with_its_last_seal_is_neither_served_nor_signed_again() {
+    use crate::store::Storage;
+    let mut sealed = config("", "/memory/hot");
+    sealed.audit.seals = true;
+    let mut world = World::started(sealed);
+    world.end_day();
+    let file = |world: &World, name| world.storage.look(&Path::new(DAY).join(name)).unwrap();
+    let names = ["ended", "closing", "audit.seal", "command.confirmed"];
+    let before = names.map(|name| file(&world, name));
+    names[..2].iter().for_each(|name| world.storage.unlink(&Path::new(DAY).join(name)).unwrap());
+    world.config.audit.key = Some([9; 32]);
+    world.start().unwrap();
+    assert!(world.venue().facts.carried_from.is_some());
+    assert_eq!(names.map(|name| file(&world, name)), before);
+}

@@ -131,6 +131,22 @@ impl World {
         Ok(())
     }
 
+    /// The venue is away for a day, and then ends the open one.
+    fn end_day(&mut self) {
+        self.kill();
+        self.clock.advance(86_400 * S);
+        self.start().unwrap();
+        self.run_until(S, |world| world.venue().status.day_over().is_some());
+        let Assembly { agents, preparer, sealer, day, status, .. } = self.venue.take().unwrap();
+        drop((agents, preparer));
+        assert!(super::close_sealed_day(day, Some(&status), sealer).unwrap());
+    }
+
+    fn next_day(&mut self) {
+        self.end_day();
+        self.start().unwrap();
+    }
+
     fn config_hot(&self) -> std::path::PathBuf {
         match &self.config.hot {
             crate::config::HotTier::Directory(path) => path.clone(),

@@ -1,0 +1,28 @@
+//! The keys of the file that came after 0.3.0.
+//!
+//! Programs may build a [`Config`] and its tables field by field, so these types cannot grow. New values are kept in the
+//! one part of it that has private fields. Every copy of a configuration therefore has them.
+
+use super::Config;
+
+/// Values for which the released types have no field. Each default is what a file without the key means.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct Later {
+    /// `admin.two_people_keys`: one operator ends a key, and a new one needs a second person.
+    pub two_people_keys: bool,
+}
+
+/// Shows no value, as some are secrets.
+impl std::fmt::Debug for Later {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Later").finish_non_exhaustive()
+    }
+}
+
+impl Config {
+    /// The keys of the file that came after 0.3.0.
+    pub fn later(&self) -> &Later {
+        &self.trading.tiers.later
+    }
+}

@@ -1,0 +1,97 @@
+//! Keys that acts replace, and operators who leave.
+
+use super::*;
+
+fn new_key() -> Deed {
+    Deed::NewKey { user: name("ALFA01"), key: 0 }
+}
+
+fn with_tables(tables: &str) -> Bench<World> {
+    Bench::new(World::started(config(tables, "/memory/hot")))
+}
+
+impl World {
+    /// Whether a new program of `user` gets in with `key`.
+    fn logs_in(&mut self, user: &str, key: [u8; 32]) -> bool {
+        self.firms.clear();
+        let port = self.network.bind("10.0.1.9:5000".parse().unwrap()).unwrap();
+        let mut broker =
+            Broker::new(BrokerConfig::new(name(user), key, vec![GATEWAY]), port).unwrap();
+        for _ in 0..20 {
+            self.run(MS);
+            broker.poll(self.clock.now(), |_| {});
+        }
+        broker.is_bound()
+    }
+}
+
+#[test]
+fn a_replaced_key_never_works_again() {
+    let b = with_tables(TABLES);
+    let (first, at_noon, fresh) = ([1; 32], [7; 32], [8; 32]);
+    b.world().config.sessions[0].key = at_noon;
+    b.restart();
+    let [given, last] = [1, 2].map(|id| b.act(ANNA, id, new_key()).key.unwrap());
+    let mut world = b.world();
+    for dead in [at_noon, first, given] {
+        world.config.sessions[0].key = dead;
+        world.next_day();
+        assert!(!world.logs_in("ALFA01", dead) && world.logs_in("ALFA01", last));
+    }
+    // A new key in the file ends the act. Then an old file comes back, on that day and on a later one.
+    world.config.sessions[0].key = fresh;
+    world.next_day();
+    assert!(world.logs_in("ALFA01", fresh));
+    world.config.sessions[0].key = at_noon;
+    world.kill();
+    world.start().unwrap();
+    assert!(!world.logs_in("ALFA01", at_noon));
+    for user in ["ALFA09", "ALFA01"] {
+        world.config.sessions[0].spec.user = name(user);
+        world.next_day();
+        assert!(!world.logs_in(user, at_noon) && world.logs_in("BRVO01", [2; 32]));
+    }
+}
+
+#[test]
+fn one_person_ends_a_key_and_a_new_one_needs_two() {
+    let b = with_tables(&TABLES.must_replace("[admin]", "[admin]\ntwo_people_keys = true"));
+    let asked = b.act(ANNA, 1, new_key());
+    assert_eq!((asked.record.acted.outcome(), asked.key), (Outcome::Requested, None));
+    assert!(!b.world().logs_in("ALFA01", [1; 32]));
+    assert_eq!(b.act(ANNA, !1, new_key()).key, None, "the act that has ended the key");
+    let approve = Deed::Approve { request: asked.record.acted.number };
+    assert_eq!(b.act(ANNA, 2, approve).key, None);
+    b.restart();
+    let key = b.act(BERT, 1, approve).key.unwrap();
+    b.world().next_day();
+    assert!(b.world().logs_in("ALFA01", key));
+}
+
+#[test]
+fn another_common_key_is_reported_until_the_sessions_have_new_keys() {
+    let b = with_tables(TABLES);
+    let warnings = || {
+        let world = b.world();
+        crate::topology::act_notes(&world.config, &(world.storage.clone() as _)).unwrap().warnings
+    };
+    b.act(ANNA, 1, new_key());
+    assert_eq!(warnings(), [""; 0]);
+    b.world().config.gateway.key = Some([5; 32]);
+    for _ in 0..2 {
+        assert!(warnings()[0].contains("do not work: ALFA01."));
+        b.world().next_day();
+    }
+    b.act(ANNA, 1, new_key());
+    assert_eq!(warnings(), [""; 0]);
+}
+
+#[test]
+fn a_request_ends_with_its_operator() {
+    let b = with_tables(TABLES);
+    let request = b.act(ANNA, 1, deposit()).record.acted.number;
+    b.world().config.admin.as_mut().unwrap().operators.retain(|o| o.name != name("ANNA"));
+    b.restart();
+    let outcome = b.act(BERT, 1, Deed::Approve { request }).record.acted.outcome();
+    assert_eq!(outcome, Outcome::Refused(Refusal::NoRequest));
+}
