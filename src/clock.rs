@@ -52,6 +52,14 @@ impl SystemClock {
         SystemClock { anchor: Instant::now(), wall_at_anchor_ns: wall_ns() }
     }
 
+    /// Anchors to the present wall time if that is within a second of `time`, and otherwise to `time`.
+    #[doc(hidden)]
+    pub fn near(time: Nanos) -> SystemClock {
+        let clock = SystemClock::new();
+        let is_near = clock.wall_at_anchor_ns.abs_diff(time.0) < 1_000_000_000;
+        if is_near { clock } else { SystemClock { wall_at_anchor_ns: time.0, ..clock } }
+    }
+
     /// How far the wall clock has moved against this one since the anchor, in ns (positive: wall
     /// is ahead). Small values are slewing; beyond 100 ms somebody stepped the clock. Cold.
     pub fn wall_step_ns(&self) -> i64 {

@@ -115,6 +115,9 @@ pub mod chain;
 pub mod config;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]
+pub mod timekeeper;
+#[cfg(feature = "cli")]
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod admin;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]

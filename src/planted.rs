@@ -89,6 +89,7 @@ bugs! {
     }
     /// Those that a test of the library must find.
     TESTED {
+        TrustsClock: "clock: every reading of the host's clock is believed",
         TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
     }
 }

@@ -49,8 +49,6 @@ const SCAN_SESSION_NS: u64 = 256;
 /// A command whose effect does not show after this long is pushed again; of Mode and Continue the next one
 /// waits for the last, however long.
 const RETRY_NS: u64 = 200_000_000;
-/// A day ends by a clock that was set forward when it has stood there for so long.
-const END_BY_SET_CLOCK_NS: u64 = 300_000_000_000;
 /// The timer did not run or nobody read the network for so long: suspended process, stopped machine,
 /// full command ring. A fifth of the shortest dead time, which is the longest pause of a client: that
 /// and its own pause together are no dead time yet.
@@ -83,8 +81,6 @@ pub struct Timer {
     /// End of the day; `None` = it has none.
     end: Option<Nanos>,
     end_pushed: Option<Nanos>,
-    /// Since when the wall clock has been past the day's end.
-    end_reached: Option<Nanos>,
     next_tick: Nanos,
     next_scan: Nanos,
     /// Slots that the scan under way has still to look at.
@@ -123,7 +119,6 @@ impl Timer {
             schedule,
             end: None,
             end_pushed: None,
-            end_reached: None,
             next_tick: Nanos(0),
             next_scan: Nanos(0),
             unscanned: 0..0,
@@ -178,7 +173,7 @@ impl Timer {
             self.continues_pushed = self.status.continues();
             self.modes_pushed = self.status.modes();
         }
-        (self.phase_pushed, self.end_pushed, self.end_reached) = (None, None, None);
+        (self.phase_pushed, self.end_pushed) = (None, None);
         self.continue_after = None;
         self.downs.fill((0, Nanos(0)));
         (self.next_tick, self.next_scan, self.unscanned) = (now, now, 0..0);
@@ -226,21 +221,14 @@ impl Timer {
         if self.status.day_ended() {
             return 0;
         }
-        // Market hours are the host's wall clock's, also when it is set while the venue runs.
+        // Market hours go by the trusted time.
         let wall = Nanos(now.0.saturating_add_signed(self.board.wall_ahead()));
         let mut due = self.phase_due(wall);
         if let Some(end) = self.end.filter(|end| wall >= *end) {
-            // A clock that was set forward by mistake must not end the day, which nothing takes back.
-            // Until then the market is closed by its hours, which can be taken back.
-            let since = *self.end_reached.get_or_insert(now);
-            if now >= end || now.since(since) >= END_BY_SET_CLOCK_NS {
-                if !self.waits_for_auctions(wall.since(end)) {
-                    return self.end_day(now);
-                }
-                due = Phase::Closed;
+            if !self.waits_for_auctions(wall.since(end)) {
+                return self.end_day(now);
             }
-        } else {
-            self.end_reached = None;
+            due = Phase::Closed;
         }
         if due == self.status.phase() || self.status.closed_early() {
             return 0;
@@ -481,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn market_hours_follow_a_wall_clock_that_is_set() {
+    fn market_hours_follow_the_trusted_time() {
         let hours = [(3_600_000, Phase::Open), (5_400_000, Phase::Closed)];
         let times = hours.map(|(ms, phase)| (START.plus(ms * MS), phase)).to_vec();
         let mut b = bench(Schedule::Times(times), 64);
@@ -494,11 +482,7 @@ mod tests {
         assert_eq!(only(kind::PHASE, &b.run(200, 300)), [200]);
         b.timer = b.timer.ends(Some(START.plus(7_200_000 * MS)));
         b.board.set_wall_ahead(7_200_000 * MS as i64);
-        // The market closes at once. The end cannot be taken back: only when the clock stays there.
-        let seen = b.run(300, 400);
-        assert_eq!(only(kind::PHASE, &seen), [300]);
-        assert_eq!(only(kind::END_OF_DAY, &seen), [0u64; 0]);
-        assert_eq!(only(kind::END_OF_DAY, &b.run(300_300, 300_400)), [300_300]);
+        assert_eq!(only(kind::END_OF_DAY, &b.run(300, 400)), [300]);
     }
 
     #[test]

@@ -183,8 +183,11 @@ impl Service {
         }
     }
 
-    fn wall(&self, now: Nanos) -> Nanos {
-        Nanos(now.0.saturating_add_signed(self.links.board.wall_ahead()))
+    /// The trusted time, or that of a host's clock in doubt if it is nearer to `other`.
+    fn wall(&self, now: Nanos, other: Nanos) -> Nanos {
+        let trusted = now.0.saturating_add_signed(self.links.board.wall_ahead());
+        let host = trusted.saturating_add_signed(self.links.board.clock_doubt());
+        Nanos(std::cmp::min_by_key(trusted, host, |time| time.abs_diff(other.0)))
     }
 
     fn no_acts(&self) -> Option<Denial> {
@@ -259,7 +262,7 @@ impl Service {
             true => (!is_of_today).then_some(Denial::OtherDay),
             false => Some(Denial::NotLeader),
         };
-        let times = (now, self.wall(now));
+        let times = (now, self.wall(now, request.head.time));
         let (answer, key) = match self.access.check((&request, from), other, times, &self.counters)
         {
             Err(Stopped::Dropped) => return,
@@ -427,7 +430,9 @@ impl Service {
         let Page { body, next: cursor, refusal } = answer.unwrap_or_default();
         let head = Head { kind: ANSWER, denial, refusal, cursor, ..*request };
         self.outgoing.push(match key {
-            Some(key) => (to, Head { time: self.wall(now), ..head }.signed(&body, &key)),
+            Some(key) => {
+                (to, Head { time: self.wall(now, request.time), ..head }.signed(&body, &key))
+            }
             None => (to, head.with(&[0; MAC_BYTES])),
         });
     }
@@ -483,7 +488,7 @@ impl<P: Port> Agent for Server<P> {
         }
         self.told = now;
         let service = &mut self.service;
-        service.access.forget(service.wall(now));
+        service.access.forget(service.wall(now, Nanos(0)));
         service.pending.retain(|_, pending| now.since(pending.asked) < PENDING_NS);
         let summary = service.summary(self.port.local(), now);
         *self.summary.0.lock().unwrap_or_else(PoisonError::into_inner) = summary;

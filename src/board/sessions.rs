@@ -172,6 +172,8 @@ pub struct SessionBoard {
     link_down: AtomicBool,
     /// See [`SessionBoard::wall_ahead`].
     wall_ahead: AtomicI64,
+    /// See [`SessionBoard::clock_doubt`].
+    clock_doubt: AtomicI64,
 }
 
 impl SessionBoard {
@@ -192,11 +194,12 @@ impl SessionBoard {
             listened: Heard::default(),
             link_down: AtomicBool::new(false),
             wall_ahead: AtomicI64::new(0),
+            clock_doubt: AtomicI64::new(0),
         })
     }
 
-    /// How far the host's wall clock is ahead of the venue's own, ns; 0 unless somebody set it since the venue's
-    /// clock started. Logins and market hours go by the wall clock.
+    /// How far the trusted time is ahead of the venue's own, ns; 0 unless the host's clock was set since the venue's
+    /// clock started. Logins and market hours go by the trusted time.
     #[inline]
     pub fn wall_ahead(&self) -> i64 {
         self.wall_ahead.load(Ordering::Relaxed)
@@ -205,6 +208,20 @@ impl SessionBoard {
     /// Somebody has set the wall clock. Cold threads only.
     pub fn set_wall_ahead(&self, ns: i64) {
         self.wall_ahead.store(ns, Ordering::Relaxed);
+    }
+
+    /// How far the host's clock is ahead of the trusted time, ns; 0 unless it is in doubt. Logins and acts may have either.
+    #[inline]
+    pub fn clock_doubt(&self) -> i64 {
+        self.clock_doubt.load(Ordering::Relaxed)
+    }
+
+    /// Sets [`SessionBoard::clock_doubt`]. Cold threads only.
+    pub fn set_clock_doubt(&self, ns: i64) {
+        // A store would take the cache line from the order path.
+        if ns != self.clock_doubt() {
+            self.clock_doubt.store(ns, Ordering::Relaxed);
+        }
     }
 
     /// Number of slots, also the spare ones.

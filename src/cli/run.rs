@@ -234,12 +234,7 @@ fn serve(
     run.alarms.status(write_status(&file, &first));
     let mut minutes = Recorder::new(&venue, clock.now());
     tell(config, &venue, &run.sandbox);
-    // Nobody waits for the end of such a day, but for the next one.
-    let linger_ns = config.day.linger_ns.min(match config.day.end {
-        DayEnd::Never => UNASKED_LINGER_NS,
-        _ if venue.facts.ended_late => LATE_LINGER_NS,
-        _ => u64::MAX,
-    });
+    let mut supervisor = venue.supervisor.clone();
     let (mut over, mut ended, mut memory_gone, mut long) = (false, false, false, false);
     let goes_on = |alarms: &Alarms| {
         !stop.load(Ordering::Acquire) && venue.is_running() && !alarms.must_stop()
@@ -254,7 +249,7 @@ fn serve(
                 "over: day {} has ended; the venue still answers replay and repair requests for \
                  {} s",
                 day_name(&venue),
-                linger_ns / SECOND
+                supervisor.linger_ns / SECOND
             );
         }
         watch_disk(config, run, &clock);
@@ -276,11 +271,10 @@ fn serve(
         }
         run.shadows.look();
         ended = match &mut node {
-            Some(node) => node.watch(config, &venue, linger_ns, stop),
+            Some(node) => node.watch(config, stop, || supervisor.is_done(clock.now())),
             None => {
                 std::thread::sleep(STATUS_INTERVAL);
-                // A day found over at the start is served for one interval at least.
-                over && !venue.is_served(linger_ns, clock.now())
+                over && supervisor.is_done(clock.now())
             }
         };
         memory_gone = !venue.has_hot_tier();
@@ -359,12 +353,6 @@ fn watch_disk(config: &Config, run: &mut Run, clock: &dyn Clock) {
         tracing::error!("{line}");
     }
 }
-
-/// A day without a configured end is served so long after it: members want to trade on.
-const UNASKED_LINGER_NS: u64 = SECOND;
-
-/// A day that ended late is served no longer than this: it keeps the next one waiting.
-const LATE_LINGER_NS: u64 = 5 * SECOND;
 
 /// True when a day that does not end by itself has run for as long as one that does would.
 fn is_endless(config: &Config, venue: &Venue) -> bool {

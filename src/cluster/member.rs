@@ -190,9 +190,11 @@ impl Member {
         self.ticks.begin_again();
     }
 
-    /// True for a leader whose log has every entry, and nothing else.
+    /// True for a leader whose log has every entry and nothing else, and whose clocks are right.
     fn is_up_to_date(&self) -> bool {
-        self.voter.is_established() && self.log.place == self.voter.file().applied.place
+        self.report.is_timely()
+            && self.voter.is_established()
+            && self.log.place == self.voter.file().applied.place
     }
 
     /// True if the engine has applied the whole log, or all that it ever will.

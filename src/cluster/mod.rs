@@ -45,6 +45,7 @@ macro_rules! field {
 
 #[doc(hidden)]
 pub mod codecs;
+mod clocks;
 mod console;
 mod entry;
 mod fetch;
@@ -57,6 +58,7 @@ mod log;
 mod member;
 mod message;
 mod node;
+mod path;
 mod peer;
 mod place;
 mod report;

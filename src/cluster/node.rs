@@ -13,7 +13,7 @@ use crate::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
 use crate::exchange::rules::CORE_VERSION;
 use crate::net::AnyPort;
 use crate::store::{Storage, StoreError};
-use crate::types::Nanos;
+use crate::timekeeper::Timekeeper;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -102,7 +102,7 @@ pub fn open(
     (storage, hot): (&Arc<dyn Storage>, &Path),
     ports: Ports,
     tuning: Tuning,
-    (force, now): (Option<Force>, Nanos),
+    (force, keeper): (Option<Force>, Timekeeper),
 ) -> Result<(Member, Peer), StoreError> {
     let (files, data) = (&**storage, config.data.as_path());
     let random = || files.random().map_err(|e| StoreError::io("make an id for", data, e));
@@ -151,7 +151,8 @@ pub fn open(
     home::remove(files, other, file::NAME)?;
     Force::remove(files, data)?;
 
-    (report.group, report.place) = (identity.group, place);
+    (report.group, report.place, report.clock_unchecked) = (identity.group, place, 1);
+    let now = keeper.read().steady;
     let shared = Arc::new(Shared {
         board: Default::default(),
         stop: Default::default(),
@@ -175,7 +176,7 @@ pub fn open(
         (tuning, random()?),
         now,
     );
-    Ok((member, Peer::new(cluster, link(ports.peer), kept, shared, now)))
+    Ok((member, Peer::new(cluster, link(ports.peer), kept, shared, keeper)))
 }
 
 /// Makes node `own` the only voter of a new generation. False: it may lack commands, and the operator has not accepted that.

@@ -2,10 +2,12 @@
 //!
 //! It runs on a background thread, so a slow or lost node costs the order path nothing. Must not know Raft.
 
+use super::clocks::{self, Clocks};
 use super::fetch::{Ask, Server};
 use super::hashes::Hashes;
 use super::home::Identity;
 use super::link::{CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
+use super::path::Path;
 use super::report::{Instruction, Level, Report, STALLED_MS_MAX};
 use super::shared::{Shared, Stop};
 use crate::agent::Agent;
@@ -14,7 +16,9 @@ use crate::config::{ClusterConfig, MEMBERS_MAX};
 use crate::counters::CounterSet;
 use crate::guard::Voids;
 use crate::net::Port;
+use crate::planted::{self, Bug};
 use crate::store::Log;
+use crate::timekeeper::{Timekeeper, lead};
 use crate::types::Nanos;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
@@ -29,6 +33,9 @@ const REPORTS: u64 = 5;
 const FRESH_TIMEOUTS: u64 = 5;
 /// Numbers of queries that are remembered, to drop their repeats.
 const QUERIES_KEPT: usize = 1_024;
+
+/// Reads the time of the day's agents; and by how much the start has moved that time, to continue the log, ns.
+type DayClock = (Box<dyn Fn() -> Nanos + Send>, u64);
 
 /// The last datagram from another node.
 #[derive(Clone, Copy)]
@@ -47,7 +54,9 @@ pub struct Peer {
     /// As it is on the disk.
     identity: Identity,
     engine: Option<Arc<EngineStatus>>,
-    wall: Option<Box<dyn Fn() -> Nanos + Send>>,
+    keeper: Timekeeper,
+    day_clock: Option<DayClock>,
+    paths: BTreeMap<u8, Path>,
     hashes: Hashes,
     is_link_down: Box<dyn FnMut() -> bool + Send>,
     heard: BTreeMap<u8, (Heard, Nanos)>,
@@ -64,7 +73,7 @@ impl Peer {
         link: Link,
         identity: Identity,
         shared: Arc<Shared>,
-        now: Nanos,
+        keeper: Timekeeper,
     ) -> Peer {
         Peer {
             config: config.clone(),
@@ -73,28 +82,29 @@ impl Peer {
             shared,
             identity,
             engine: None,
-            wall: None,
+            day_clock: None,
+            paths: BTreeMap::new(),
             hashes: Hashes::default(),
             is_link_down: Box::new(|| false),
             heard: BTreeMap::new(),
             report: Report::default(),
             reported: None,
-            ticket: now.0,
+            ticket: keeper.read().steady.0,
+            keeper,
             queries: VecDeque::new(),
             counters: Arc::default(),
         }
     }
 
-    /// The node's day is assembled: this is its command log, with its void commands and its engine. `wall` reads the
-    /// host's clock, from which the agents' time can now differ.
+    /// The node's day is assembled: this is its command log, with its void commands and its engine.
     pub fn attach(
         &mut self,
         commands: Log,
         voids: Voids,
         engine: Arc<EngineStatus>,
-        wall: Box<dyn Fn() -> Nanos + Send>,
+        clock: DayClock,
     ) {
-        self.wall = Some(wall);
+        self.day_clock = Some(clock);
         engine.want_ticks();
         (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
     }
@@ -117,8 +127,8 @@ impl Peer {
     /// Completes the member's report, gives the member those of the others, and sends it to all nodes.
     fn exchange(&mut self, now: Nanos) {
         let fresh_ns = FRESH_TIMEOUTS * self.config.election_ms * MS;
-        let wall = self.wall.as_ref().map_or(now, |wall| wall());
-        self.heard.retain(|_, (_, at)| now.since(*at) <= fresh_ns);
+        let wall = self.keeper.read().host;
+        self.heard.retain(|_, (_, at)| now.0.abs_diff(at.0) <= fresh_ns);
         let (mut lists, mut others, mut offset_ns) = ([const { Vec::new() }; 3], Vec::new(), 0);
         for (&id, &(heard, at)) in &self.heard {
             match heard {
@@ -138,12 +148,11 @@ impl Peer {
         let (tick, tick_hash) = self.engine.as_ref().map(|e| e.last_tick()).unwrap_or_default();
         let (link_down, clock_offset_ms) = ((self.is_link_down)().into(), millis(offset_ns));
 
-        let mut board = self.shared.lock();
+        let board = self.shared.lock();
         let mut own = Report {
             tick,
             tick_hash,
             link_down,
-            clock: wall,
             clock_offset_ms,
             unsigned,
             foreign,
@@ -156,6 +165,11 @@ impl Peer {
                 (Level::NoLeader, millis(now.since(board.reported)).max(STALLED_MS_MAX + 1));
         }
         let files = board.files.clone();
+        drop(board);
+        let voters = others.iter().filter(|other| own.group.voters.has(other.id));
+        own.round_trip_ms = voters.map(|voter| voter.round_trip_ms).max().unwrap_or(0);
+        self.judge_clocks(&mut own, &others);
+        let mut board = self.shared.lock();
         board.whole = own;
         board.others.clone_from(&others);
         drop(board);
@@ -163,7 +177,8 @@ impl Peer {
         (self.report, self.link.origin) = (own, own.group.origin);
         for member in self.config.members.iter().filter(|member| member.id != own.id) {
             let seen = files.iter().find(|(id, _)| *id == member.id).map_or(0, |(_, file)| *file);
-            let report = Report { seen, echo: self.link.highest_of(member.id), ..own };
+            let returned = self.paths.entry(member.id).or_default().returned(own.sent);
+            let report = Report { seen, returned, echo: self.link.highest_of(member.id), ..own };
             self.link.send((member.id, member.peer), Kind::Report, |out| put(report, out));
         }
         let engine = self.engine.as_ref();
@@ -180,6 +195,43 @@ impl Peer {
         }
     }
 
+    /// Gives the timekeeper the cluster's time, and fills in what `own` says about clocks.
+    fn judge_clocks(&self, own: &mut Report, others: &[Report]) {
+        let is_alone = own.group.voters.iter().eq([own.id]);
+        let read = |own: &mut Report| {
+            let reading = self.keeper.read();
+            (own.sent, own.clock, own.time) = (reading.steady, reading.host, reading.time);
+            own.last_time = reading.last_record.max(own.applied_time);
+            own.clock_waits = reading.waits.into();
+            own.clock_unchecked = (reading.waits || !is_alone && !reading.is_agreed).into();
+        };
+        read(own);
+        let voters = others.iter().filter(|other| own.group.voters.has(other.id));
+        let heard = Vec::from_iter(voters.filter_map(|voter| self.paths.get(&voter.id)?.clocks));
+        let itself = own.group.voters.has(own.id).then(|| Clocks::of(own, own.sent));
+        let last = others.iter().fold(own.last_time, |last, other| last.max(other.last_time));
+        let last = (last.0 != 0).then(|| lead(last, own.sent));
+        if !heard.is_empty()
+            && let Some(time) = clocks::cluster_time(&[itself.as_slice(), &heard].concat(), last)
+        {
+            self.keeper.agree(time);
+        }
+        // The day's clock is read before and after the others, as this thread can be stopped at any moment.
+        let day_time = || self.day_clock.as_ref().map(|(now, ahead_ns)| (now(), *ahead_ns));
+        let before = day_time();
+        read(own);
+        let times = [before, day_time()].into_iter().flatten();
+        let errors = times.map(|(now, ahead_ns)| clocks::time_error_ns(own, now, ahead_ns));
+        own.time_error_ms = millis(errors.min().unwrap_or(0));
+        own.clock_error_ms = if is_alone { 0 } else { millis(own.clock.0.abs_diff(own.time.0)) };
+        if planted::is(Bug::TrustsClock) {
+            (own.clock_unchecked, own.time_error_ms) = (0, 0);
+        }
+        if clocks::must_restart(own, others) {
+            self.shared.stop_for(Stop::Clock);
+        }
+    }
+
     fn take(
         &mut self,
         head: &Head,
@@ -191,7 +243,10 @@ impl Peer {
         match (head.kind, member) {
             (Kind::Report, Some(member)) => {
                 let report = Report::get(body).filter(|report| report.id == member.id);
-                let report = report.ok_or(Refusal::Malformed)?;
+                let mut report = report.ok_or(Refusal::Malformed)?;
+                let path = self.paths.entry(member.id).or_default();
+                path.on_report(&report, self.keeper.read().steady);
+                report.round_trip_ms = path.round_trip_ms();
                 self.link.pass(report.echo);
                 let is_foreign = report.is_foreign_to(&own);
                 // Of two nodes that were forced, the one that comes back gives way.

@@ -7,6 +7,8 @@ use crate::types::{Nanos, Seq};
 /// An engine that has work and stands still for longer than this is unfit to lead, ms.
 pub(super) const STALLED_MS_MAX: u32 = 500;
 
+const CLOCK_MS_MAX: u32 = (crate::timekeeper::TOLERANCE_NS / 1_000_000) as u32;
+
 /// What a node does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
@@ -41,7 +43,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 337 {
+    pub struct Report: 381, first 337 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -126,6 +128,24 @@ layout! {
         334 core_version: u16,
         /// It could not make or write the next day.
         336 day_failed: u8,
+        /// Its steady clock. This field and all later ones are 0 in a report of 0.3.0.
+        337 sent: Nanos,
+        /// For a node: the last `sent` that came from it, plus the time since then.
+        345 returned: Nanos,
+        /// Its trusted time.
+        353 time: Nanos,
+        /// The time of the newest record that it has read; 0 = none.
+        361 last_time: Nanos,
+        /// How far its clock is from the cluster's time, ms.
+        369 clock_error_ms: u32,
+        /// How wrong the times would be that its process gives to commands, ms.
+        373 time_error_ms: u32,
+        /// It does not know the cluster's time.
+        377 clock_unchecked: u8,
+        /// Its clock has been doubtful since its start.
+        378 clock_waits: u8,
+        /// Its longest round trip to a voter, ms. A receiver puts its own round trip to the sender here.
+        379 round_trip_ms: u16,
     }
 }
 field!(Report);
@@ -154,7 +174,7 @@ impl Criterion {
 
 impl Report {
     /// All conditions that a voter can judge by itself.
-    pub fn criteria(&self) -> [Criterion; 11] {
+    pub fn criteria(&self) -> [Criterion; 14] {
         let strict =
             |name, value, why| Criterion { name, value, threshold: 0, is_strict: true, why };
         let soft = |name, value, threshold, why| Criterion {
@@ -163,6 +183,10 @@ impl Report {
             threshold,
             is_strict: false,
             why,
+        };
+        let timely = |name, ms: u32, why| Criterion {
+            threshold: CLOCK_MS_MAX.into(),
+            ..strict(name, ms.into(), why)
         };
         [
             strict(
@@ -179,6 +203,21 @@ impl Report {
                 "keys_differ",
                 self.other_keys.into(),
                 "its gateway.key, audit.key, operators or sessions differ from those of the other voters",
+            ),
+            strict(
+                "clock_unchecked",
+                self.clock_unchecked.into(),
+                "nothing has confirmed its clock yet",
+            ),
+            timely(
+                "clock_error_ms",
+                self.clock_error_ms,
+                "its clock is {} ms from the cluster's time",
+            ),
+            timely(
+                "time_error_ms",
+                self.time_error_ms,
+                "its process began with a clock that was {} ms off, and must start again",
             ),
             soft("day_missed", self.missed_day.into(), 0, "it has not begun the newest day"),
             soft(
@@ -226,6 +265,21 @@ impl Report {
     /// True for a voter that meets all of its [`Report::criteria`].
     pub fn is_fit(&self) -> bool {
         self.role != Role::Copy && self.criteria().iter().all(Criterion::is_met)
+    }
+
+    /// True if its clocks permit it to serve.
+    pub fn is_timely(&self) -> bool {
+        self.clock_unchecked == 0 && self.clock_error_ms.max(self.time_error_ms) <= CLOCK_MS_MAX
+    }
+
+    /// True if it meets the criteria that always count.
+    pub(super) fn is_eligible(&self) -> bool {
+        self.criteria().iter().all(|criterion| criterion.is_met() || !criterion.is_strict)
+    }
+
+    /// True for a report without the fields from `sent` on.
+    pub(super) fn is_of_0_3(&self) -> bool {
+        self.sent.0 == 0
     }
 
     /// True if the two nodes are not of one cluster. Until both are part of one, `venue.name` decides: it can change later.

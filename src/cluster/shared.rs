@@ -18,6 +18,9 @@ pub enum Stop {
     /// No fault: the next process continues.
     #[error("another node has a void command that this one has not applied")]
     Voided,
+    /// No fault either: a process keeps the time with which it began.
+    #[error("the clock was corrected since this process began")]
+    Clock,
     /// The node's state differs from that of the others.
     #[error(
         "the state hash after command {} differs from that of node {from}. This node stops, and the \
@@ -51,6 +54,13 @@ pub enum Stop {
     /// A file of the cluster cannot be written.
     #[error("{0}")]
     Disk(String),
+}
+
+impl Stop {
+    /// False if the next process continues without an operator.
+    pub fn is_fault(&self) -> bool {
+        !matches!(self, Stop::Voided | Stop::Clock)
+    }
 }
 
 /// The part behind the lock.

@@ -253,3 +253,25 @@ fn a_note_of_divergence_refuses_a_start_even_if_it_cannot_be_read() {
     std::fs::create_dir(&note).unwrap();
     assert!(refusal().unwrap().contains("diverged"));
 }
+
+#[test]
+fn the_time_is_the_majoritys_then_the_agreed_one_then_the_first_after_the_log() {
+    let at = |seconds: i64| {
+        let ns = seconds * 1_000_000_000;
+        clocks::Clocks { host: ns, trusted: ns, ..Default::default() }
+    };
+    let agreed = |seconds| clocks::Clocks { is_agreed: true, ..at(seconds) };
+    for (voters, last, time) in [
+        (vec![agreed(10), at(900), at(904)], Some(0), Some(900)),
+        (vec![at(10), agreed(900)], Some(0), Some(900)),
+        (vec![at(900), at(60), at(-10)], Some(0), Some(60)),
+        (vec![at(10), at(900)], None, None),
+        (vec![at(10)], Some(0), None),
+    ] {
+        assert_eq!(
+            clocks::cluster_time(&voters, last),
+            time.map(|time| at(time).host),
+            "{voters:?}"
+        );
+    }
+}

@@ -181,7 +181,10 @@ impl<'a> View<'a> {
         let log = |voter: &Report| (voter.last_term, voter.last_index);
         let would_vote = |voter: &&Report| {
             let hears = voter.id == report.id || voter.hears.contains(&report.id);
-            voter.joined != 0 && hears && (self.leader.is_some() || log(voter) <= log(report))
+            // One with a wrong clock brings this voter up to date.
+            voter.joined != 0
+                && hears
+                && (self.leader.is_some() || !voter.is_timely() || log(voter) <= log(report))
         };
         let value =
             self.group.voters.majority().saturating_sub(self.voters().filter(would_vote).count())

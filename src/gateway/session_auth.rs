@@ -46,6 +46,8 @@ pub struct Authenticator {
     failures: Failures,
     /// [`SessionBoard::wall_ahead`](crate::board::SessionBoard::wall_ahead) at the last look.
     pub(super) wall_ahead: i64,
+    /// The same for the host's clock, which differs while it is in doubt.
+    pub(super) host_ahead: i64,
 }
 
 impl Authenticator {
@@ -62,6 +64,7 @@ impl Authenticator {
             credentials: Credentials::new(config),
             failures: Failures::new(),
             wall_ahead: 0,
+            host_ahead: 0,
         }
     }
 
@@ -78,7 +81,7 @@ impl Authenticator {
     /// with the time of day; a program that has run since before the clock was set may still have the old one.
     /// `None`: it is neither, by more than 5 s, or not later than `last`, the time of the login before.
     pub(super) fn time_of(&self, login: &Login, now: Nanos, last: Nanos) -> Option<Nanos> {
-        [self.wall_ahead, 0].into_iter().find_map(|ahead| {
+        [self.wall_ahead, 0, self.host_ahead].into_iter().find_map(|ahead| {
             let time = Nanos(login.time.0.checked_add_signed(ahead.checked_neg()?)?);
             let is_near = now.since(time).max(time.since(now)) <= TIME_WINDOW_NS;
             (is_near && time > last).then_some(time)

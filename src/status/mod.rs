@@ -67,6 +67,9 @@ pub struct Status {
     /// Counters by agent and name.
     pub agents: BTreeMap<String, BTreeMap<String, u64>>,
     pub threads: BTreeMap<String, Thread>,
+    /// Only while the host's clock is in doubt: how far it is ahead of the trusted time. Since 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_doubt_s: Option<i64>,
     /// Only on a node of a cluster. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<cluster::Node>,

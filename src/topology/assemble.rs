@@ -8,8 +8,7 @@
 use super::day::{OpenDay, changes, ignored, open_day};
 use super::front::{Front, FrontOptions, FrontPorts, PlacedFront, RELEASED_COUNTER};
 use super::node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
-use super::wall::WallClock;
-use super::{Ending, Joining, StartError, Switch, keys};
+use super::{Ending, Joining, StartError, Supervisor, Switch, keys};
 use crate::admin;
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
@@ -28,6 +27,7 @@ use crate::publisher::{PublisherConfig, Released};
 use crate::retransmitter::{self, RetransmitterConfig};
 use crate::sequencer::inbound::Commands;
 use crate::store::{Cut, Day, LogIndex, Medium, Preparer, Storage};
+use crate::timekeeper::Timekeeper;
 use crate::timer;
 use crate::types::*;
 use std::os::fd::RawFd;
@@ -51,7 +51,7 @@ pub struct Ports {
 
 /// Everything that reaches a venue from outside.
 pub struct Surroundings<C> {
-    /// Time.
+    /// Time. Its `now` is trusted: see [`super::timekeeper`].
     pub clock: C,
     /// Files of the logs.
     pub storage: Arc<dyn Storage>,
@@ -100,6 +100,8 @@ pub struct Assembly {
     pub released: Released,
     /// Where the end of the day stands.
     pub ending: Ending,
+    /// What the process decides beside the agents.
+    pub supervisor: Supervisor,
     /// Logins that were refused.
     pub refusals: Arc<gateway::Refusals>,
     /// On a node of a cluster. Raft runs inside the sequencer.
@@ -258,7 +260,14 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
     let clock_ahead_ns = opened.recovered.commands.last_time.since(clock.now());
     times.go_ahead(clock_ahead_ns);
-    let clock = times.clock.clone();
+    let keeper = joined.as_ref().map_or_else(
+        || {
+            let files = (opened.storage.clone(), config.data.as_path());
+            Timekeeper::open(clock.clone(), files, opened.recovered.commands.last_time, false)
+        },
+        |joined| joined.keeper.clone(),
+    );
+    let (trusted, clock) = (clock, times.clock.clone());
     let seed = draw(&mut entropy)?;
     let (stored, configuration_differs) = opened.begin(config, clock.now(), seed)?;
     let changes = match configuration_differs {
@@ -266,7 +275,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         false => Vec::new(),
     };
     let ignored = ignored::of_day(config, stored.genesis());
-    opened.plan.keep_date(config, stored.genesis(), clock.wall());
+    opened.plan.keep_date(config, stored.genesis(), trusted.now());
     let link = stored.link();
     drop(stored); // of a large venue, hundreds of MB
     let OpenDay { recovered, found, cut, plan, storage } = opened;
@@ -280,8 +289,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         tracing::info!("recovery: replaying {behind} of {found} commands of the day");
     }
     let (begun, ends) = (recovered.begun, plan.ends(config, recovered.begun));
-    let wall = clock.wall();
-    let last = recovered.commands.last_time.min(wall);
+    let last = recovered.commands.last_time.min(trusted.now());
     // A follower's log may end between the commands with which a late leader ended the day.
     let may_lead = joined.as_ref().is_none_or(|joined| joined.member.led_last());
     let passed_minutes = plan.passed_minutes(ends, recovered.begun, last).filter(|_| may_lead);
@@ -307,7 +315,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let wait_ns =
         genesis.trading.auctions.filter(|_| status.has_calls()).map_or(0, timer::end_wait_ns);
     let ended_late =
-        ends.is_some_and(|end| clock.wall() >= end.plus(wait_ns)) && !status.day_ended();
+        ends.is_some_and(|end| trusted.now() >= end.plus(wait_ns)) && !status.day_ended();
     if ended_late && switch.is_on() {
         // Before anything that clients may have sent meanwhile.
         inbound.append_now(kind::END_OF_DAY, &[], clock.now()).map_err(StartError::FirstRecord)?;
@@ -338,13 +346,17 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
             let counters = [member.counters(), peer.counters()];
             let mut front = wiring.place(member, links, &mut times)?;
             front.counters.extend(counters);
-            let (commands, host) = (day.log(LogIndex::Command).clone(), clock.clone());
-            peer.attach(commands, voids, status.clone(), Box::new(move || host.wall()));
+            let (commands, own) = (day.log(LogIndex::Command).clone(), clock.clone());
+            peer.attach(
+                commands,
+                voids,
+                status.clone(),
+                (Box::new(move || own.now()), clock_ahead_ns),
+            );
             (front, Some(ClusterParts { peer, shared, raft_fd }))
         }
     };
     let PlacedFront { mut agents, mut counters, board, released, inside, refusals } = front;
-    WallClock::new(board.clone()).follow(&clock);
     let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
     counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
@@ -375,7 +387,12 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         ended_late,
     };
     let ending = Ending::new(status.clone(), board.clone(), released.clone());
+    let shared = cluster.as_ref().map(|cluster| cluster.shared.clone());
+    let supervisor =
+        Supervisor::new((config, &facts), keeper, (board.clone(), ending.clone()), shared);
+    supervisor.follow_clock(&clock);
     Ok(Assembly {
+        supervisor,
         agents,
         preparer,
         sealer,

@@ -14,6 +14,7 @@ use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tun
 use crate::config::Config;
 use crate::planted::{self, Bug};
 use crate::store::{Storage, StoreError, day_names, newest_days};
+use crate::timekeeper::Timekeeper;
 use crate::types::{Nanos, Seq};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -43,6 +44,8 @@ pub enum Joined {
 pub struct Joining {
     pub(super) member: Member,
     pub(super) peer: Peer,
+    /// Judges the host's clock, with the other voters. The day's clock must begin at its time.
+    pub keeper: Timekeeper,
     storage: Arc<dyn Storage>,
     hot: PathBuf,
     /// When a day was last planned or written, and how long the next attempt waits.
@@ -65,7 +68,7 @@ impl Joining {
     /// completes what an earlier process has left: a day that was given up, or a request of `force`.
     pub fn open(
         config: &Config,
-        clock: impl Clock + Clone,
+        clock: impl Clock + Clone + Send + 'static,
         (storage, hot): (Arc<dyn Storage>, &Path),
         ports: cluster::Ports,
         tuning: Tuning,
@@ -93,9 +96,15 @@ impl Joining {
                 day::give_up_day(config, &storage, hot, &open.date, clock.clone())?;
             }
         }
-        let (member, peer) =
-            cluster::open((config, cluster), (&storage, hot), ports, tuning, (force, clock.now()))?;
-        Ok(Joining { member, peer, storage, hot: hot.into(), pause: (Nanos(0), 0) })
+        let keeper = super::timekeeper(config, &storage, clock);
+        let (member, peer) = cluster::open(
+            (config, cluster),
+            (&storage, hot),
+            ports,
+            tuning,
+            (force, keeper.clone()),
+        )?;
+        Ok(Joining { member, peer, keeper, storage, hot: hot.into(), pause: (Nanos(0), 0) })
     }
 
     /// What the node's agents share with its supervisor.
@@ -140,7 +149,8 @@ impl Joining {
         }
         let (previous, group) = (self.member.place(), self.member.group());
         let losses = if group.start == previous { group.after_loss } else { 0 };
-        let plan = match calendar::next_of_cluster(config, &*self.storage, clock.wall(), losses)? {
+        let time = self.keeper.read().time;
+        let plan = match calendar::next_of_cluster(config, &*self.storage, time, losses)? {
             calendar::Next::Open(plan) => plan,
             calendar::Next::Wait { until, plan } => {
                 self.pause = (clock.now(), CALENDAR_NS);
@@ -152,7 +162,7 @@ impl Joining {
         }
         let random =
             || self.storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
-        let stored = genesis::make(config, &self.storage, &plan, clock.now(), random()?)?;
+        let stored = genesis::make(config, &self.storage, &plan, time, random()?)?;
         let payloads: Vec<&[u8]> = stored.payloads(GENESIS_BYTES_MAX).collect();
         let head = DayHead {
             previous,
@@ -162,7 +172,7 @@ impl Joining {
             segment_bytes: config.segment_bytes,
             genesis: Seq(payloads.len() as u64),
         };
-        self.member.begin_day(head, &payloads, clock.now());
+        self.member.begin_day(head, &payloads, time);
         Ok(Joined::NotYet(1))
     }
 

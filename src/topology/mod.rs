@@ -22,10 +22,10 @@ mod node;
 mod notes;
 mod place;
 mod resting;
+mod supervisor;
 mod switch;
 #[cfg(test)]
 mod tests;
-mod wall;
 
 pub use assemble::{
     Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble, assemble_as_run,
@@ -43,6 +43,7 @@ pub use fill::Filler;
 pub use host::hot_place;
 pub use join::{Joined, Joining};
 pub use notes::{host_notes, missing_address};
+pub use supervisor::{Supervisor, last_time, timekeeper};
 
 /// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
 #[doc(hidden)]
@@ -79,7 +80,6 @@ use place::{COLD_PARK_NS, PATIENT, Placement, Waiting, thread_name};
 use resting::Resting;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use wall::WallClock;
 
 /// A running venue.
 pub struct Venue {
@@ -123,7 +123,8 @@ pub struct Venue {
     /// For the first second, where the start did not wait so long.
     listening: Mutex<Option<Listening>>,
     clock: SystemClock,
-    wall: WallClock,
+    /// What the process decides beside the agents.
+    pub supervisor: Supervisor,
 }
 
 /// A thread whose agents have their budgets.
@@ -406,7 +407,7 @@ impl Venue {
             _groups: groups,
             listening: Mutex::new(listening),
             clock,
-            wall: WallClock::new(assembly.board),
+            supervisor: assembly.supervisor,
         })
     }
 
@@ -415,10 +416,10 @@ impl Venue {
         self.clock
     }
 
-    /// Looks whether somebody has set the host's wall clock; call it now and then. Logins and market hours follow it
-    /// from then on. Returns how far it is ahead of [`Venue::clock`], ns, when that has changed by a second or more.
+    /// Looks whether somebody has set the host's wall clock; call it now and then. Market hours follow it when it is
+    /// trusted. Returns how far it is ahead of [`Venue::clock`], ns, when that has changed by a second or more.
     pub fn follow_wall_clock(&self) -> Option<i64> {
-        self.wall.follow(&self.clock)
+        self.supervisor.follow_clock(&self.clock)
     }
 
     /// False once any thread has ended.

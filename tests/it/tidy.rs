@@ -90,6 +90,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ),
     ("chain", &["types", "agent", "store", "guard", "exchange::data"]),
     ("status", &[]),
+    ("timekeeper", &["types", "clock", "store"]),
     // Its member takes the place of the inbound sequencer. The feed's released number travels between the nodes.
     (
         "cluster",
@@ -105,6 +106,7 @@ const TABLE: &[(&str, &[&str])] = &[
             "guard",
             "config",
             "status",
+            "timekeeper",
             "sequencer",
             "publisher",
             "exchange::data",
@@ -150,6 +152,7 @@ const COLD: &[&str] = &[
     "src/guard",
     "src/shadow.rs",
     "src/chain",
+    "src/timekeeper.rs",
     "src/testing.rs",
     // Agents with threads of their own.
     "src/store/archiver.rs",

@@ -9,9 +9,8 @@ use rialto::cluster::view::NoForce;
 use rialto::cluster::{Place, day_name};
 use rialto::config::Config;
 use rialto::config::spoken as hours;
-use rialto::store::{DayView, LogIndex, files};
-use rialto::topology::{Joining, hot_place};
-use rialto::types::Nanos;
+use rialto::store::files;
+use rialto::topology::{Joining, hot_place, last_time};
 use std::time::Duration;
 
 pub(super) fn run(
@@ -55,13 +54,13 @@ pub(super) fn run(
         ),
     };
 
-    match last_time(config, &place)? {
+    match last_time(&storage, &data.join(day_name(place.day))) {
         Some(time) => say!(
             "the log of node {id} ends with {}, at {}",
             describe(&place),
             hours::exactly(config, time)
         ),
-        None => say!("node {id} has no day"),
+        None => say!("node {id} has {}", describe(&place)),
     }
     if force.with_loss == 0 {
         say!(
@@ -117,15 +116,4 @@ fn describe(place: &Place) -> String {
         0 => "no day".into(),
         day => format!("command {} of day {}", grouped(place.seq.0), day_name(day)),
     }
-}
-
-/// The time of the command at `place`.
-fn last_time(config: &Config, place: &Place) -> anyhow::Result<Option<Nanos>> {
-    if place.day == 0 {
-        return Ok(None);
-    }
-    let view = DayView::open(&config.data.join(day_name(place.day)))?;
-    let mut reader = view.log(LogIndex::Command).reader()?;
-    reader.seek_seq(place.seq)?;
-    Ok(reader.next()?.map(|record| record.time))
 }

@@ -103,6 +103,10 @@ enum Verb {
     /// Never removes an open day, the newest ended day (the next day needs its balances), or a day that a service of
     /// `rialto serve` has not finished.
     Remove(remove::Arguments),
+    /// Tells the venue that this host's clock is right, after a jump or at a start after more than 30 days
+    ///
+    /// Without it the venue waits for five minutes. In a cluster the time of most voters counts instead.
+    ConfirmClock,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -131,6 +135,17 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             each(&over(&data, &days)?, |day| compress::compress(day, &to))
         }
         Verb::Copy { days, to } => each(&over(&data, &days)?, |day| copy::copy(day, &to)),
+        Verb::ConfirmClock => {
+            let now = SystemClock::new().wall();
+            rialto::timekeeper::Timekeeper::confirm(&rialto::store::FileStorage, &data, now)
+                .with_context(|| format!("cannot write into {}", data.display()))?;
+            let time =
+                config.map_or("its time".into(), |config| rialto::config::spoken::at(&config, now));
+            say!(
+                "this host's clock is confirmed with {time}, for a venue that runs or starts within five minutes"
+            );
+            Ok(ExitCode::SUCCESS)
+        }
         Verb::Remove(a_remove) => {
             let services = || services(config.as_ref(), &a.config);
             remove::run(&a_remove, &data, services, config.as_ref())

@@ -310,7 +310,7 @@ fn clock_was_set(ahead_ns: i64) -> String {
         0 => "this host's clock was set: it agrees with the venue's time again".into(),
         _ => format!(
             "this host's clock was set: it is {by} s {side} the venue's time. Logins and market \
-             hours use the new time at once. Times in the log and on the feed never jump: they \
+             hours use the new time. Times in the log and on the feed never jump: they \
              differ from the clock by {by} s until the next day begins"
         ),
     }

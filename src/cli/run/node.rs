@@ -7,12 +7,12 @@ use anyhow::Context;
 use rialto::clock::{Clock, SystemClock};
 use rialto::cluster::home::Force;
 use rialto::cluster::view::View;
-use rialto::cluster::{Report, Role, Shared, Stop};
+use rialto::cluster::{Report, Role, Shared};
 use rialto::config::Config;
 use rialto::config::spoken as hours;
 use rialto::status::cluster;
 use rialto::store::{FileStorage, files};
-use rialto::topology::{Joined, Joining, Venue, rehearse};
+use rialto::topology::{Joined, Joining, rehearse};
 use rialto::types::Nanos;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,13 +48,11 @@ pub(super) fn join(
         let cluster = config.cluster.clone()?;
         Some((Report::of_config(config, &cluster), config.data.clone(), cluster))
     };
-    let (opened, mut joining) = (settings(config), Joining::open_here(config, SystemClock::new())?);
+    let clock = SystemClock::new();
+    let (opened, mut joining) = (settings(config), Joining::open_here(config, clock)?);
     let mut node = Node::new(joining.shared().clone());
-    let (mut looked, mut loaded, mut announced) =
-        (Nanos(0), SystemClock::new().now(), String::new());
+    let (mut looked, mut loaded, mut announced) = (Nanos(0), clock.now(), String::new());
     loop {
-        // A new clock each time: the host's may be set while the node waits for the next day.
-        let clock = SystemClock::new();
         let is_due = |last: &mut Nanos, interval: Duration| {
             let is_due = clock.now().0.abs_diff(last.0) >= interval.as_nanos() as u64;
             *last = if is_due { clock.now() } else { *last };
@@ -67,6 +65,7 @@ pub(super) fn join(
             Ok(Joined::Waits { until, day }) => {
                 let next = format!("day {day}, which begins {}", hours::at(config, until));
                 if std::mem::replace(&mut announced, next) != announced {
+                    let clock = SystemClock::near(joining.keeper.read().time);
                     say!("waiting for {announced}, in {}", time_left(until, &clock));
                     if let Err(error) = rehearse(config, &files(), clock.now()) {
                         tell(not_as_it_is(&error.into()));
@@ -110,13 +109,11 @@ pub(super) struct Node {
     leaderless: u32,
     /// The faults that were seen at the last look, and at how many looks in a row.
     faults: BTreeMap<String, u32>,
-    /// The turn in which the front serves, and when that was first seen.
-    turn: Option<(u32, Nanos)>,
 }
 
 impl Node {
     pub(super) fn new(shared: Arc<Shared>) -> Node {
-        Node { shared, role: String::new(), leaderless: 0, faults: BTreeMap::new(), turn: None }
+        Node { shared, role: String::new(), leaderless: 0, faults: BTreeMap::new() }
     }
 
     /// True if the node cannot continue in this process.
@@ -124,14 +121,12 @@ impl Node {
         self.shared.stop().is_some() || Force::waits(&FileStorage, &config.data)
     }
 
-    /// Waits for one `STATUS_INTERVAL`, or until the day's log has ended; true in that case. A leader ends the log when it
-    /// has served the ended day for `linger_ns`.
+    /// Waits for one `STATUS_INTERVAL`, or until the day `is_done`; true in that case.
     pub(super) fn watch(
         &mut self,
         config: &Config,
-        venue: &Venue,
-        linger_ns: u64,
         stop: &AtomicBool,
+        mut is_done: impl FnMut() -> bool,
     ) -> bool {
         self.tell(config, "");
         for _ in 0..LOOKS {
@@ -141,19 +136,7 @@ impl Node {
                 std::thread::sleep(STOP_DELAY);
                 break;
             }
-            let now = venue.clock().now();
-            let same = |turn| self.turn.filter(|(known, _)| *known == turn).unwrap_or((turn, now));
-            self.turn = self.shared.serving_turn().map(same);
-            if let Some((turn, since)) = self.turn
-                && !venue.ending.is_served(
-                    since,
-                    linger_ns.max(STATUS_INTERVAL.as_nanos() as u64),
-                    now,
-                )
-            {
-                self.shared.close_day(turn);
-            }
-            if self.shared.closed().is_some() {
+            if is_done() {
                 break;
             }
         }
@@ -175,7 +158,7 @@ impl Node {
     pub(super) fn leave(self, saves: bool) -> anyhow::Result<()> {
         let saved = if saves { self.shared.save() } else { Ok(()) };
         match self.shared.stop() {
-            Some(Stop::Voided) => say!("{}: this node starts again", Stop::Voided),
+            Some(cause) if !cause.is_fault() => say!("{cause}: this node starts again"),
             Some(fault) => return Err(fault.clone().into()),
             None => {}
         }

@@ -9,7 +9,9 @@ use rialto::config::{Config, HOURS_FILE};
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::Sandbox;
 use rialto::store::{FileStorage, Storage, files};
-use rialto::topology::{Joining, Next, StartError, Venue, missing_address, next_day, rehearse};
+use rialto::topology::{
+    Joining, Next, StartError, Venue, missing_address, next_day, rehearse, timekeeper,
+};
 use rialto::types::Nanos;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -38,8 +40,9 @@ pub(super) fn open(
         }
     };
     let (mut waiting, mut announced, mut looked) = (!first, String::new(), Nanos(0));
+    let mut keeper = None;
     while !stop.load(Ordering::Acquire) {
-        let clock = SystemClock::new();
+        let mut clock = SystemClock::new();
         let now = clock.now();
         // Hours and calendar may change while nobody trades, and the host's clock may be set back.
         if waiting && (now < looked || now.since(looked) >= RETRY.as_nanos() as u64) {
@@ -50,6 +53,15 @@ pub(super) fn open(
             }
         }
         let joins = Joining::applies(config, &FileStorage)?;
+        // A node of a cluster has a timekeeper of its own.
+        if !joins {
+            let reading = keeper.get_or_insert_with(|| timekeeper(config, &files(), clock)).read();
+            if reading.waits {
+                std::thread::sleep(STATUS_INTERVAL);
+                continue;
+            }
+            clock = SystemClock::near(reading.time);
+        }
         let next = match next_day(config, &FileStorage, clock.now()) {
             // Only the leader reads the calendar.
             _ if joins => None,
@@ -65,7 +77,7 @@ pub(super) fn open(
         if let Some(Next::Wait { until, plan }) = next {
             let next = format!("day {}, which begins {}", plan.name(), hours::at(config, until));
             if next != announced {
-                (waiting, looked) = (true, clock.now());
+                (waiting, looked) = (true, now);
                 say!("waiting for {next}, in {}", time_left(until, &clock));
                 announced = next;
                 let said = load(a).map_err(anyhow::Error::from);
@@ -106,7 +118,8 @@ pub(super) fn open(
                 "[cluster] applies from the next day on: this machine serves the open day alone"
             );
         }
-        let clock = if joins { SystemClock::new() } else { clock };
+        let clock =
+            joined.as_ref().map_or(clock, |node| SystemClock::near(node.keeper.read().time));
         let started = Venue::start_joined(config, clock, sandbox, &mut link.link, joined);
         link.save();
         match started {

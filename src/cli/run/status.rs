@@ -103,6 +103,8 @@ pub(super) fn status(
     };
     let layers = sandbox.layers().map(|(name, layer)| (name.into(), layer.text()));
     let (hashed, hash) = venue.status.state_hash();
+    let doubt_ns = venue.supervisor.clock_doubt_ns();
+    let now = Nanos(now.0.saturating_add_signed(-doubt_ns));
     let mut hours = hours::status(config, &venue.facts.times, now);
     if venue.status.closed_early() {
         // The market neither opens nor closes again today.
@@ -151,6 +153,7 @@ pub(super) fn status(
         memory_locked: venue.memory_locked.text().into(),
         agents,
         threads: by_thread,
+        clock_doubt_s: (doubt_ns != 0).then_some(doubt_ns / 1_000_000_000),
         cluster: venue.cluster.as_ref().and_then(|shared| super::node::row(config, shared)),
         admin: venue.admin.as_ref().map(|summary| summary.get()),
     }

@@ -77,8 +77,19 @@ impl Member {
         let mut instruction = None;
         if let Ok(mut board) = self.shared.board.try_lock() {
             self.others.clone_from(&board.others);
-            (self.report.link_down, instruction) =
-                (board.whole.link_down, board.instruction.take());
+            instruction = board.instruction.take();
+            // What the peer has measured.
+            if board.whole.id != 0 {
+                let Report { link_down, clock_unchecked, clock_error_ms, time_error_ms, .. } =
+                    board.whole;
+                self.report = Report {
+                    link_down,
+                    clock_unchecked,
+                    clock_error_ms,
+                    time_error_ms,
+                    ..self.report
+                };
+            }
         }
         if !self.log.lacks_genesis {
             self.ticks.had_genesis = self.ticks.ms;
@@ -166,14 +177,32 @@ impl Member {
         }
     }
 
+    /// The reports of the other voters of this generation.
+    fn other_voters(&self) -> impl Iterator<Item = &Report> {
+        let group = self.report.group;
+        self.others.iter().filter(move |r| r.group.origin == group.origin && group.voters.has(r.id))
+    }
+
+    /// True if only its clock keeps this voter from leading, and it has a newer log than all that may lead. None of them can
+    /// get its vote. So it is elected, serves nobody, and hands over.
+    fn must_stand_in(&self) -> bool {
+        let timely = Report { clock_error_ms: 0, time_error_ms: 0, ..self.report };
+        let eligible = || self.other_voters().filter(|voter| voter.is_eligible());
+        !self.report.is_timely()
+            && timely.is_eligible()
+            && eligible().count() == 1
+            && eligible().all(|voter| (voter.last_term, voter.last_index) < self.voter.last())
+    }
+
     /// Decides whether the node may ask for votes, and lets Raft's clock tick.
     fn elect(&mut self, instruction: Option<Instruction>) {
         let (own, raft, ms) = (self.config.node, self.voter.raft(), self.ticks.ms);
         let (has_leader, is_candidate, term) =
             (raft.leader_id != 0, raft.state == StateRole::Candidate, raft.term);
+        let stands_in = self.must_stand_in();
         let promoted = instruction
             .filter(|instruction| instruction.verb == Verb::Promote)
-            .map(|instruction| instruction.id == own);
+            .map(|instruction| instruction.id == own || stands_in);
         if has_leader {
             self.ticks.led = Some(ms);
         }
@@ -186,7 +215,7 @@ impl Member {
         }
         let ticks = &self.ticks;
         let is_urgent = !ticks.is_recent(ticks.led.or(Some(ticks.begun)));
-        let is_fit = self.report.criteria().iter().all(|c| c.is_met() || is_urgent && !c.is_strict);
+        let is_fit = self.report.is_fit() || is_urgent && self.report.is_eligible() || stands_in;
         // At a start and at a day change the last leader gets time to return.
         let has_waited = ticks.led.is_some() || is_urgent;
         let is_automatic = self.config.failover == Failover::Auto && has_waited;
@@ -219,9 +248,11 @@ impl Member {
     /// What a leader does beside proposing commands.
     fn lead(&mut self, instruction: Option<Instruction>) {
         let (own, voters) = (self.config.node, self.voter.file().applied.voters);
-        let can_lead = |id: &u8| self.follower(*id).is_some_and(Report::is_fit);
-        let gives_up = self.config.failover == Failover::Auto
-            && (self.ticks.leaves || !self.report.is_fit())
+        let is_timely = self.report.is_timely();
+        let suffices = |voter: &Report| voter.is_fit() || !is_timely && voter.is_eligible();
+        let can_lead = |id: &u8| self.follower(*id).is_some_and(suffices);
+        let is_auto = self.config.failover == Failover::Auto;
+        let gives_up = (!is_timely || is_auto && (self.ticks.leaves || !self.report.is_fit()))
             && !self.ticks.is_recent(self.ticks.handed_over);
         let successor = match instruction {
             Some(Instruction { verb: Verb::Promote, id }) => Some(id).filter(can_lead),

@@ -91,6 +91,7 @@ impl<C: Commands> IngressState<C> {
         });
         let day_over = self.board.day_over();
         self.auth.wall_ahead = self.board.wall_ahead();
+        self.auth.host_ahead = self.auth.wall_ahead.saturating_add(self.board.clock_doubt());
         self.auth.judge_of(block, login, from, found, day_over, now)
     }
 

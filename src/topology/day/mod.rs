@@ -69,7 +69,7 @@ pub(super) fn open_day(
     is_joined: bool,
     before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
-    let now = clock.wall();
+    let now = clock.now();
     if config.audit.seals && !is_joined {
         close::finish_sealed(&storage, &config.data)?;
     }
@@ -132,10 +132,10 @@ fn open_planned(
     before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     if !storage.exists(&config.data.join(plan.name())) {
-        genesis::accept(config, &*storage, &plan, clock.wall())?;
+        genesis::accept(config, &*storage, &plan, clock.now())?;
         before_new_day()?;
     }
-    let now = clock.wall();
+    let now = clock.now();
     let spec = spec(config, &storage, hot, &plan);
     for ended in retire_ended_days(&spec, now) {
         let (day, hot) = (ended.day.display(), ended.hot.display());

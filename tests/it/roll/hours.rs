@@ -157,14 +157,15 @@ fn a_clock_that_was_set_past_the_end_has_to_stay_there() {
     let mut world = World::new(TEXT, MIDNIGHT.plus(10 * HOUR));
     world.start().unwrap();
     let over = |world: &World| world.venue().status.day_ended();
-    for ahead in [8 * HOUR as i64, 0] {
-        world.venue().board.set_wall_ahead(ahead);
+    for step in [8, -8, 8] {
+        world.clock.step_wall(step * HOUR as i64);
+        world.venue().supervisor.follow_clock(&world.clock);
         world.run(2 * SECOND);
-        assert!(!over(&world), "it is 10 o'clock, whatever somebody has typed");
+        assert_eq!(phase(&world), Phase::Open, "it is 10 o'clock, whatever somebody has typed");
+        assert!(logs_in(&mut world));
     }
-    world.venue().board.set_wall_ahead(8 * HOUR as i64);
-    world.run(SECOND);
     world.skip_to(world.now().plus(300 * SECOND));
+    world.venue().supervisor.follow_clock(&world.clock);
     world.run(SECOND);
     assert!(over(&world));
 }
@@ -176,8 +177,15 @@ fn a_clock_that_was_an_hour_ahead_is_corrected_while_the_venue_runs() {
     assert!(logs_in(&mut world));
     world.clock.step_wall(-(HOUR as i64));
     // As `rialto run` does it, five times a second.
-    let ahead = world.clock.wall().0 as i64 - world.now().0 as i64;
-    world.venue().board.set_wall_ahead(ahead);
+    world.venue().supervisor.follow_clock(&world.clock);
+    // An operator confirms the new time.
+    rialto::timekeeper::Timekeeper::confirm(
+        &*world.storage,
+        &world.config.data,
+        world.clock.wall(),
+    )
+    .unwrap();
+    assert_eq!(world.venue().supervisor.follow_clock(&world.clock), Some(-(HOUR as i64)));
     assert!(logs_in(&mut world), "by the right time, without a restart");
     // The next process has the right time from the start. The log goes on behind what is there.
     let last = last_time(&world);
