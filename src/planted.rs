@@ -90,6 +90,8 @@ bugs! {
     /// Those that a test of the library must find.
     TESTED {
         TrustsClock: "clock: every reading of the host's clock is believed",
+        TrustsDisk: "disk: a data directory that has gone back to an earlier state is believed",
+        TrustsHeartbeats: "health: a leader is well while its heartbeats are answered, and timers are fixed",
         TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
     }
 }

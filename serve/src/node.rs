@@ -9,8 +9,9 @@ use rialto::clock::{Clock, SystemClock};
 use rialto::status::{State, Status, cluster};
 use rialto::store::{day_names, files};
 use rialto::types::Nanos;
+use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::thread::JoinHandle;
 use std::time::{Duration, SystemTime};
@@ -37,6 +38,8 @@ pub struct Node {
     is_configured: bool,
     clock: SystemClock,
     seen: RwLock<Seen>,
+    /// See [`Node::set_api_keys`]; 0 in a process that takes no orders over HTTP.
+    api_keys: AtomicU64,
 }
 
 #[derive(Default)]
@@ -56,7 +59,21 @@ impl Node {
     /// Before the first look at the file. `is_cluster`: the configuration has `[cluster]`.
     pub fn new(active: Active, is_cluster: bool) -> Node {
         let seen = RwLock::new(Seen { is_cluster, cluster: None });
-        Node { active, is_configured: is_cluster, clock: SystemClock::new(), seen }
+        Node {
+            active,
+            is_configured: is_cluster,
+            clock: SystemClock::new(),
+            seen,
+            api_keys: 0.into(),
+        }
+    }
+
+    /// From now on the node is told that this process runs, and a digest of the API keys of `config`.
+    pub fn set_api_keys(&self, config: &Config) {
+        let keys =
+            config.keys.iter().map(|k| format!("{:?}", (&k.id, &k.secret, k.account, k.role)));
+        let digest = keys.fold(1, |sum, key| sum ^ rialto::cluster::digest_of(&key));
+        self.api_keys.store(digest, Ordering::Relaxed);
     }
 
     fn seen(&self) -> RwLockReadGuard<'_, Seen> {
@@ -165,6 +182,15 @@ impl Watcher {
         if self.file.as_ref() != Some(&file)
             && let Ok(status) = Status::read(&file.0)
         {
+            let keys = self.node.api_keys.load(Ordering::Relaxed);
+            if let Some(pulse) =
+                status.cluster.as_ref().and_then(|node| node.pulse.as_ref()).filter(|_| keys != 0)
+            {
+                // The next status is answered again.
+                let _ = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| {
+                    socket.send_to(format!("{} {keys}", pulse.token).as_bytes(), pulse.to)
+                });
+            }
             self.node.take(status.state, status.cluster, before);
             self.file = Some(file);
         }

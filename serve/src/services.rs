@@ -55,6 +55,7 @@ pub struct Running {
     gateways: Option<Gateways>,
     /// The gateways belong to this process, even if they are off.
     awaits_logins: bool,
+    node: Arc<Node>,
     entitlements: Arc<Entitlements>,
     tls: Option<watch::Sender<Tls>>,
     /// What each service tells the metrics.
@@ -110,6 +111,9 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
         |listener: &Option<Listener>| listener.as_ref().map(Listener::address).transpose();
     let stop_follow = Arc::new(AtomicBool::new(false));
     let (node, watcher) = node::start(config, stop_follow.clone()).context(THREAD)?;
+    if selection.has(Service::Trade) {
+        node.set_api_keys(config);
+    }
     // Only trading needs the records of accounts.
     let watch =
         if selection.has(Service::Trade) { trade::watch(config) } else { Default::default() };
@@ -121,6 +125,7 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
         snapshots: bound.snapshots.as_ref().map(snapshots::Listener::address).transpose()?,
         live: Arc::new(Live::watching(watch).beside(node.clone()).with_hours(&config.exchange)),
         gateway_addresses: Vec::new(),
+        node: node.clone(),
         trading: None,
         gateways: None,
         awaits_logins: selection.has(Service::Gateways),
@@ -367,6 +372,7 @@ impl Running {
             );
         }
         if let Some(trading) = &self.trading {
+            self.node.set_api_keys(config);
             for line in
                 self.entitlements.reload(config).into_iter().chain(trading.reload_keys(config))
             {

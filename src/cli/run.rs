@@ -8,6 +8,7 @@ mod opening;
 mod parent;
 mod predecessor;
 mod recorder;
+mod services;
 mod status;
 mod telling;
 
@@ -129,7 +130,15 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         alarms: Alarms::default(),
         disk: Disk::default(),
         // A process of its own, made before this one can make none any more.
-        shadows: Shadows::start(config.snapshot_every_seconds > 0)?,
+        shadows: Shadows::start(&config)?,
+        services: config.cluster.as_ref().and_then(|_| {
+            let opened = services::Services::open();
+            opened
+                .inspect_err(|error| {
+                    tracing::warn!("the services cannot report to this node: {error}")
+                })
+                .ok()
+        }),
         sandbox: Sandbox::new(config.host.sandbox, Vec::new()),
         cpus,
     };
@@ -186,6 +195,7 @@ struct Run {
     alarms: Alarms,
     disk: Disk,
     shadows: Shadows,
+    services: Option<services::Services>,
     sandbox: Sandbox,
     cpus: usize,
 }
@@ -258,6 +268,12 @@ fn serve(
         let mut now =
             status(config, &venue, &scheduling, (&run.sandbox, &run.shadows, &run.disk), state);
         now.inside_recent_ns = minutes.recent(&venue.inside, clock.now());
+        if let (Some(services), Some(row), Some(shared)) =
+            (&mut run.services, &mut now.cluster, &venue.cluster)
+        {
+            row.pulse = Some(services.pulse.clone());
+            services.look(shared);
+        }
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
         minutes.look(&venue, clock.now());
@@ -271,7 +287,10 @@ fn serve(
         }
         run.shadows.look();
         ended = match &mut node {
-            Some(node) => node.watch(config, stop, || supervisor.is_done(clock.now())),
+            Some(node) => {
+                node.reload(config, run.shadows.edit.as_ref());
+                node.watch(stop, || supervisor.is_done(clock.now()))
+            }
             None => {
                 std::thread::sleep(STATUS_INTERVAL);
                 over && supervisor.is_done(clock.now())

@@ -2,7 +2,8 @@
 
 use super::link::{CONSOLE, Kind, Link, PeerCounters, Refusal, put};
 use super::report::{Instruction, Report};
-use crate::config::ClusterConfig;
+use super::settings::Settings;
+use crate::config::{ClusterConfig, Config};
 use crate::net::{AnyPort, Port};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,6 +12,8 @@ use std::sync::Arc;
 /// See the module's head. It never blocks, and reads no clock.
 pub struct Console {
     config: ClusterConfig,
+    /// See [`Console::with_second_key`].
+    settings: Option<Settings>,
     link: Link,
     /// Numbers of the queries whose answers count.
     queries: Range<u64>,
@@ -23,11 +26,18 @@ impl Console {
     pub fn new(config: &ClusterConfig, port: AnyPort, random: u64) -> Console {
         Console {
             config: config.clone(),
-            link: Link::new(port, &config.key, CONSOLE, Arc::default()),
+            settings: None,
+            link: Link::new(port, &[config.key; 2], CONSOLE, Arc::default()),
             queries: random >> 1..random >> 1,
             reports: BTreeMap::new(),
             counters: PeerCounters::default(),
         }
+    }
+
+    /// Also understands nodes that sign with `cluster.second_key` of `whole`.
+    pub fn with_second_key(mut self, whole: &Config) -> Console {
+        self.link.set_keys(&self.settings.insert(Settings::new(whole, &self.config)).keys);
+        self
     }
 
     /// Forgets all reports. Answers to earlier queries no longer count.
@@ -53,7 +63,10 @@ impl Console {
                 .filter(|report| head.kind == Kind::Report && report.id == head.from);
             let report = report.ok_or(Refusal::Malformed)?;
             if self.queries.contains(&report.echo) {
-                self.reports.insert(report.id, report);
+                self.reports.insert(
+                    report.id,
+                    self.settings.as_ref().map_or(report, |own| own.incoming(report)),
+                );
             }
             Ok(())
         })

@@ -7,6 +7,7 @@ use super::entry::{ENTRY_BYTES_MAX, Entry};
 use super::group::{Group, Voters};
 use super::message::{bytes_of, to_raft};
 use super::place::Place;
+use super::report::Report;
 use crate::layout::Field;
 use crate::planted::{self, Bug};
 use crate::store::{Mapping, OpenMode, Storage, StorageFile};
@@ -24,6 +25,7 @@ const MAGIC: [u8; 8] = *b"RIALTOR1";
 const STATE_BYTES: usize = 4_096;
 const SLOT_BYTES: usize = 1_280;
 const CHECKSUM_BYTES: usize = 4;
+const MEMORY_AT: usize = CHECKSUM_BYTES + State::SIZE;
 
 layout! {
     /// The state of the cluster after an entry. It is all that Raft's snapshot has: the commands are fetched.
@@ -94,6 +96,38 @@ layout! {
     }
 }
 field!(State);
+
+layout! {
+    /// What a node remembers of the voters. It follows each copy of the state, with a checksum of its own.
+    pub struct Memory: 43 {
+        /// The generation that it is about.
+        0 origin: u64,
+        /// See `Report::resumed`.
+        8 resumed: u64,
+        16 ids: [u8; 3],
+        /// The highest `Report::saves` of each.
+        19 saves: [u8; 24],
+    }
+}
+field!(Memory);
+
+impl Memory {
+    /// The highest count of saves that voter `id` has reported; 0 = none.
+    pub fn saves_of(&self, id: u8) -> u64 {
+        let at = self.ids.iter().position(|known| *known == id);
+        at.and_then(|at| u64::get(&self.saves[8 * at..])).unwrap_or(0)
+    }
+
+    /// Takes the counts of the voters of `group` from recent `reports`.
+    pub(super) fn learn(&mut self, group: &Group, reports: &[Report]) {
+        let old = if self.origin == group.origin { *self } else { Memory::default() };
+        *self = Memory { origin: group.origin, ids: group.voters.ids, ..old };
+        for (id, out) in self.ids.into_iter().zip(self.saves.chunks_exact_mut(8)) {
+            let heard = reports.iter().find(|r| r.id == id && r.group.origin == group.origin);
+            heard.map_or(0, |report| report.saves).max(old.saves_of(id)).put(out);
+        }
+    }
+}
 
 layout! {
     /// The beginning of a slot, after its checksum.
@@ -178,6 +212,22 @@ impl Survivor {
         self.state.group
     }
 
+    /// Empty in a file of 0.3.0.
+    pub(crate) fn memory(&self) -> Memory {
+        let at = self.state.count as usize % 2 * STATE_BYTES + MEMORY_AT;
+        unseal(&self.bytes[at..], Memory::SIZE).and_then(Memory::get).unwrap_or_default()
+    }
+
+    /// How often the file was saved.
+    pub(crate) fn saves(&self) -> u64 {
+        self.state.count
+    }
+
+    /// The end of the log after the file's last entry.
+    pub(super) fn end(&self) -> Place {
+        self.points.last().unwrap_or(&self.state.base).place
+    }
+
     /// The voters after the file's last entry, which need not be committed.
     pub(crate) fn last_voters(&self) -> Voters {
         self.points.last().unwrap_or(&self.state.base).voters
@@ -202,6 +252,8 @@ impl Survivor {
 pub(super) struct RaftFile {
     /// [`RaftFile::save`] stores it.
     pub state: State,
+    /// It is stored with the state.
+    pub memory: Memory,
     /// The last entry whose commands are in the log. After a start the entries are applied again.
     pub applied: Point,
     map: Mapping,
@@ -228,7 +280,8 @@ impl RaftFile {
         let map = file.map(whole as usize, true)?;
         map.touch(0, bytes)?;
         let state = State { magic: MAGIC, boot: storage.boot(), ..state };
-        let mut made = RaftFile { state, applied: state.base, map, file, syncs };
+        let memory = content.as_ref().map(Survivor::memory).unwrap_or_default();
+        let mut made = RaftFile { state, memory, applied: state.base, map, file, syncs };
         if let Ok(found) = content {
             made.bytes_mut()[..bytes].copy_from_slice(&found.bytes[..bytes]);
         }
@@ -257,10 +310,12 @@ impl RaftFile {
     /// Stores the state, and with it the entries that were appended. At level `disk` it waits for the disk.
     pub fn save(&mut self) -> io::Result<()> {
         self.state.count += 1;
-        let state = self.state;
+        let (state, memory) = (self.state, self.memory);
         // A process that is killed has made its stores in the order of its instructions.
         compiler_fence(Ordering::SeqCst);
         let copy = &mut self.bytes_mut()[state.count as usize % 2 * STATE_BYTES..];
+        memory.put(&mut copy[MEMORY_AT + CHECKSUM_BYTES..]);
+        seal(&mut copy[MEMORY_AT..], Memory::SIZE);
         state.put(&mut copy[CHECKSUM_BYTES..]);
         seal(copy, State::SIZE);
         compiler_fence(Ordering::SeqCst);
@@ -283,6 +338,10 @@ impl RaftFile {
     /// Writes `entry`, and drops the entries from its index on.
     pub fn append(&mut self, entry: &eraftpb::Entry) {
         assert!(self.room_after(entry.index - 1) > 0, "room is checked before Raft gets an entry");
+        assert!(
+            entry.index > self.applied.index,
+            "rule 1: an entry in the command log is never replaced"
+        );
         let bytes = bytes_of(entry);
         let previous = self.term_of(entry.index - 1);
         let head =

@@ -122,17 +122,19 @@ pub(super) enum Change {
     Voters(Voters),
     /// The node drops its Raft log and continues with this state.
     Restart(State),
+    /// All voters were moved. The node keeps its Raft log, and continues with this state and this `Report::resumed`.
+    Resume(State, u64),
     /// The cluster was forced to continue without the end of this node's log. The node stops, and keeps this state.
     Foreign(State),
 }
 
 /// Applies the rules. `own` is the node's report, `others` are recent ones. `settled`: each node that runs was heard.
-/// `random` is a number that was not used before.
+/// `members`: how many nodes the cluster has. `random` is a number that was not used before.
 pub(super) fn review(
     state: &State,
     own: &Report,
     others: &[Report],
-    settled: bool,
+    (settled, members): (bool, usize),
     random: u64,
 ) -> Option<Change> {
     let groups = others.iter().map(|other| other.group);
@@ -146,7 +148,15 @@ pub(super) fn review(
     let voters = state.group.voters;
     if !voters.has(own.id) {
         // The node was removed.
-        return (state.joined != 0).then(|| Change::Restart(state.emptied(state.group, random)));
+        return (state.joined != 0 || state.last != 0)
+            .then(|| Change::Restart(state.emptied(state.group, random)));
+    }
+    let knows_more = |other: &Report| {
+        let counts = voters.has(other.id) || voters.count() == 1;
+        counts && other.group.origin == state.group.origin && other.remembered > state.count
+    };
+    if state.joined != 0 && others.iter().any(knows_more) && !planted::is(Bug::TrustsDisk) {
+        return Some(Change::Restart(state.emptied(state.group, random)));
     }
     let report_of = |id: u8| {
         let is_of_group =
@@ -157,12 +167,20 @@ pub(super) fn review(
         let base = Point { voters, ..Point::default() };
         return Some(Change::Restart(State { joined: 1, base, ..*state }));
     }
-    // Both remaining rules need an answer from every voter.
-    if voters.iter().any(|id| report_of(id).is_none()) {
+    // The remaining rules need an answer from every voter. An only voter that was copied has only its copies to ask.
+    let asks_copies = voters.count() == 1 && (own.copied != 0 || own.kept.day != 0);
+    if voters.iter().any(|id| report_of(id).is_none()) || asks_copies && others.len() + 1 < members
+    {
         return None;
     }
     let reports = || voters.iter().filter_map(report_of);
     let tellers = || reports().filter(|report| report.id != own.id);
+    if own.kept.day != 0
+        && settled
+        && let Some(change) = resume(state, own, reports().collect(), others)
+    {
+        return Some(change);
+    }
     let has_told = |report: &Report| report.joined != 0 && report.seen == state.id;
     if state.joined == 0 && voters.count() > 1 && tellers().all(has_told) {
         let (floor_term, floor_index) = tellers().map(|r| (r.last_term, r.last_index)).max()?;
@@ -182,6 +200,23 @@ pub(super) fn review(
         id.copy_from_slice(&report.file.to_le_bytes());
     }
     Some(Change::Restart(state.founding(group)))
+}
+
+/// The rule for a Raft file that was copied, if those of all `voters` were.
+fn resume(state: &State, own: &Report, voters: Vec<&Report>, others: &[Report]) -> Option<Change> {
+    let files = voters.iter().fold(0, |all, voter| all ^ voter.file);
+    let newest = voters.iter().max_by_key(|r| (r.last_term, r.last_index, r.id == state.leader))?;
+    let is_prefix =
+        |node: &Report| newest.kept.reaches(&node.place) && !newest.kept.contradicts(&node.place);
+    let agree =
+        voters.iter().all(|voter| voter.kept.day != 0) && others.iter().chain([own]).all(is_prefix);
+    let (floor_term, floor_index, leader) = (newest.last_term, newest.last_index, newest.id);
+    let (term, vote) = (voters.iter().map(|voter| voter.term).max()?, own.id);
+    // A voter that has seen all this a moment earlier no longer looks as if it was moved.
+    (agree || voters.iter().any(|voter| voter.resumed == files)).then_some(Change::Resume(
+        State { joined: 1, term, vote, leader, floor_term, floor_index, ..*state },
+        files,
+    ))
 }
 
 /// Another node knows the group `newer`.

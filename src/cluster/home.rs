@@ -6,7 +6,7 @@ use super::file::{self, Survivor, seal, unseal};
 use super::group::Group;
 use super::place::{DayState, Place, day_number};
 use crate::layout::Field;
-use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
+use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days, original};
 use crate::types::Nanos;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -87,7 +87,7 @@ impl Identity {
     }
 
     /// The node's Raft file; `None` if it is lost. `hot` is the root of the hot tier. A file there counts only in the
-    /// boot that wrote it, and is never older than one in the data directory.
+    /// boot that wrote it, and is never older than one in the data directory. In a copy of the directory it is not `joined`.
     pub fn survivor(
         &self,
         storage: &dyn Storage,
@@ -103,7 +103,10 @@ impl Identity {
                 found.state.home == self.home
                     && (is_durable || is_current && found.state.boot == storage.boot())
             };
-            if let Some(found) = found.filter(counts) {
+            if let Some(mut found) = found.filter(counts) {
+                if original::copy_id(storage, data).is_some() {
+                    found.state.joined = 0;
+                }
                 return Ok(Some(found));
             }
         }

@@ -93,7 +93,8 @@ pub(super) struct Link {
     pub origin: u64,
     /// Senders of the datagrams with a wrong MAC in the last [`Link::receive`].
     pub unsigned: Vec<SocketAddrV4>,
-    key: [u8; 16],
+    /// The first one signs, and both are accepted.
+    keys: [[u8; 16]; 2],
     own: u8,
     /// The next number. Both ports of a node share it.
     numbers: Arc<AtomicU64>,
@@ -102,10 +103,19 @@ pub(super) struct Link {
 }
 
 impl Link {
-    pub fn new(port: AnyPort, key: &[u8; 32], own: u8, numbers: Arc<AtomicU64>) -> Link {
-        let key = datagram_key(key);
+    pub fn new(port: AnyPort, keys: &[[u8; 32]; 2], own: u8, numbers: Arc<AtomicU64>) -> Link {
+        let keys = keys.each_ref().map(datagram_key);
         let unsigned = Vec::with_capacity(crate::net::BURST);
-        Link { port, origin: 0, unsigned, key, own, numbers, highest: vec![[0; KINDS]; 256] }
+        Link { port, origin: 0, unsigned, keys, own, numbers, highest: vec![[0; KINDS]; 256] }
+    }
+
+    pub fn set_keys(&mut self, keys: &[[u8; 32]; 2]) {
+        self.keys = keys.each_ref().map(datagram_key);
+    }
+
+    /// Short digests of the two keys, by which an operator can tell them apart.
+    pub fn key_digests(&self) -> [u16; 2] {
+        self.keys.map(|key| u128::from_le_bytes(mac(&key, &[])) as u16)
     }
 
     /// Queues a datagram for node `to`. `fill` gets [`BODY_BYTES_MAX`] bytes and returns the length of the body.
@@ -130,7 +140,7 @@ impl Link {
         self.port.send(address, |out| {
             head.put(out);
             let len = Head::SIZE + fill(&mut out[Head::SIZE..][..BODY_BYTES_MAX]);
-            let mac = mac(&self.key, &out[..len]);
+            let mac = mac(&self.keys[0], &out[..len]);
             out[len..][..MAC_BYTES].copy_from_slice(&mac);
             len + MAC_BYTES
         });
@@ -143,12 +153,15 @@ impl Link {
         [received, wrong_mac, old_number, malformed]: Counts<'_>,
         mut on: impl FnMut(&Head, &[u8], SocketAddrV4) -> Result<(), Refusal>,
     ) -> usize {
-        let Link { port, unsigned, key, own, highest, .. } = self;
+        let Link { port, unsigned, keys, own, highest, .. } = self;
+        let keys = &keys[..1 + usize::from(keys[0] != keys[1])];
         unsigned.clear();
         port.receive(|datagram, source| {
             received.add(1);
             let parts = datagram.split_last_chunk::<MAC_BYTES>();
-            let Some((signed, _)) = parts.filter(|(s, tag)| mac(key, s).ct_eq(*tag).into()) else {
+            let Some((signed, _)) =
+                parts.filter(|(s, tag)| keys.iter().any(|key| mac(key, s).ct_eq(*tag).into()))
+            else {
                 unsigned.push(source);
                 return wrong_mac.add(1);
             };

@@ -66,6 +66,7 @@ impl DayLog {
 
     /// The next day begins.
     pub fn begin(&mut self, day: NewDay) {
+        assert!(self.takes_day(), "rule 5: a day begins after the end of the one before it");
         self.place = day.head.place(day.head.genesis);
         (self.new_day, self.lacks_genesis) = (Some(day), false);
     }
@@ -75,7 +76,13 @@ impl DayLog {
         let Some((inbound, _)) = &mut self.open else { return false };
         let Stamp { time, term, kind, flags } = *stamp;
         let appended = inbound.append_committed((kind, flags), time, term, payload);
-        appended.map(|seq| self.place.seq = seq).is_ok()
+        let Ok(seq) = appended else { return false };
+        assert!(
+            self.place.is_open() && seq.0 == self.place.seq.0 + 1,
+            "rules 2 and 5: a command follows the last one"
+        );
+        self.place.seq = seq;
+        true
     }
 
     /// Ends the open day, if its log ends at `end`.

@@ -216,6 +216,11 @@ impl Member {
             return;
         }
         if let (Some(day), Some((inbound, _))) = (&mut self.day, &self.log.open) {
+            let applied = self.voter.file().applied;
+            assert!(
+                applied.term == self.voter.raft().term,
+                "rule 3: a leader serves after an entry of its term"
+            );
             self.draft = Some(Draft::new(self.log.place, inbound.last_time()));
             let term = self.voter.raft().term as u32;
             (day.switch)(Some(term));
@@ -301,13 +306,9 @@ impl Member {
                 Kind::Raft => {
                     let (mut message, file) = message::decode(body).ok_or(Refusal::Malformed)?;
                     (message.from, message.to) = (head.from.into(), head.to.into());
-                    // What a voter confirmed before it lost its file must not count any more.
-                    let is_current =
-                        files.iter().all(|&(id, known)| id != head.from || known == file);
-                    if head.origin == origin && is_current {
-                        if !files.contains(&(head.from, file)) {
-                            files.push((head.from, file));
-                        }
+                    // What a voter confirmed before it lost its file must not count any more. And its report comes
+                    // first: it may remember more of this node than this node does.
+                    if head.origin == origin && files.contains(&(head.from, file)) {
                         voter.step(message);
                     }
                 }
@@ -325,6 +326,9 @@ impl Member {
     }
 
     fn cycle(&mut self, now: Nanos) -> std::io::Result<usize> {
+        if self.voter.file().syncs {
+            self.time_sync(now);
+        }
         let mut done = self.propose(now) + self.receive(now);
         self.tick_if_due(now)?;
         let sent = self.voter.flush(&mut self.link, &self.config, &self.log, self.ticks.may_ask)?;

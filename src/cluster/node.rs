@@ -8,11 +8,12 @@ use super::member::Member;
 use super::peer::Peer;
 use super::place::Place;
 use super::report::Report;
+use super::settings::Settings;
 use super::shared::Shared;
 use crate::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
 use crate::exchange::rules::CORE_VERSION;
 use crate::net::AnyPort;
-use crate::store::{Storage, StoreError};
+use crate::store::{Storage, StoreError, original};
 use crate::timekeeper::Timekeeper;
 use std::path::Path;
 use std::sync::Arc;
@@ -79,6 +80,9 @@ impl Report {
         if let Some(admin) = &config.admin {
             rules += &format!(" {} {}", admin.two_people, admin.request_seconds);
         }
+        if config.later().two_people_keys {
+            rules += " two_people_keys";
+        }
         let calls = [config.trading.opening_seconds, config.trading.closing_seconds];
         if calls != [0; 2] {
             rules += &format!(" calls {calls:?}");
@@ -124,6 +128,10 @@ pub fn open(
     if state.group.generation == 0 {
         state.group = report.group;
     }
+    if original::copy_id(files, data).is_some() {
+        (report.copied, state.id) = (1, random()?);
+    }
+    report.kept = content.as_ref().map(Survivor::end).unwrap_or_default();
     if let Some(force) = force
         && !follow(force, &mut content, cluster.node, place, random()?)
     {
@@ -150,11 +158,15 @@ pub fn open(
     // The other file is out of date as soon as this node confirms anything.
     home::remove(files, other, file::NAME)?;
     Force::remove(files, data)?;
+    // Only now does no file say any more that the node has forgotten nothing.
+    original::renew(files, data);
+    let settings = Settings::new(config, cluster);
 
     (report.group, report.place, report.clock_unchecked) = (identity.group, place, 1);
     let now = keeper.read().steady;
     let shared = Arc::new(Shared {
         board: Default::default(),
+        settings: settings.clone().into(),
         stop: Default::default(),
         closed: Default::default(),
         turn: 0.into(),
@@ -166,7 +178,7 @@ pub fn open(
         in_memory: (!syncs).then(|| file.handle()),
     });
     let numbers = Arc::new(AtomicU64::new(now.0));
-    let link = |port| Link::new(port, &cluster.key, cluster.node, numbers.clone());
+    let link = |port| Link::new(port, &settings.keys, cluster.node, numbers.clone());
     let member = Member::new(
         cluster,
         link(ports.raft),
@@ -176,7 +188,7 @@ pub fn open(
         (tuning, random()?),
         now,
     );
-    Ok((member, Peer::new(cluster, link(ports.peer), kept, shared, keeper)))
+    Ok((member, Peer::new(settings.clone(), link(ports.peer), kept, shared, keeper)))
 }
 
 /// Makes node `own` the only voter of a new generation. False: it may lack commands, and the operator has not accepted that.

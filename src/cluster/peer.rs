@@ -6,13 +6,14 @@ use super::clocks::{self, Clocks};
 use super::fetch::{Ask, Server};
 use super::hashes::Hashes;
 use super::home::Identity;
-use super::link::{CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
-use super::path::Path;
+use super::link::{BODY_BYTES_MAX, CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
+use super::path::{LONG_EVERY, Path};
 use super::report::{Instruction, Level, Report, STALLED_MS_MAX};
+use super::settings::Settings;
 use super::shared::{Shared, Stop};
 use crate::agent::Agent;
 use crate::board::EngineStatus;
-use crate::config::{ClusterConfig, MEMBERS_MAX};
+use crate::config::MEMBERS_MAX;
 use crate::counters::CounterSet;
 use crate::guard::Voids;
 use crate::net::Port;
@@ -47,7 +48,7 @@ enum Heard {
 
 /// See the module's head.
 pub struct Peer {
-    config: ClusterConfig,
+    settings: Settings,
     link: Link,
     shared: Arc<Shared>,
     server: Server,
@@ -62,6 +63,9 @@ pub struct Peer {
     heard: BTreeMap<u8, (Heard, Nanos)>,
     report: Report,
     reported: Option<Nanos>,
+    exchanges: u32,
+    /// The counters of the gateway's ingress.
+    ingress: Option<Arc<dyn CounterSet>>,
     ticket: u64,
     queries: VecDeque<u64>,
     counters: Arc<PeerCounters>,
@@ -69,14 +73,14 @@ pub struct Peer {
 
 impl Peer {
     pub(super) fn new(
-        config: &ClusterConfig,
+        settings: Settings,
         link: Link,
         identity: Identity,
         shared: Arc<Shared>,
         keeper: Timekeeper,
     ) -> Peer {
         Peer {
-            config: config.clone(),
+            settings,
             link,
             server: Server::new(shared.storage.clone(), shared.data.clone()),
             shared,
@@ -89,6 +93,8 @@ impl Peer {
             heard: BTreeMap::new(),
             report: Report::default(),
             reported: None,
+            exchanges: 0,
+            ingress: None,
             ticket: keeper.read().steady.0,
             keeper,
             queries: VecDeque::new(),
@@ -103,7 +109,9 @@ impl Peer {
         voids: Voids,
         engine: Arc<EngineStatus>,
         clock: DayClock,
+        ingress: Arc<dyn CounterSet>,
     ) {
+        self.ingress = Some(ingress);
         self.day_clock = Some(clock);
         engine.want_ticks();
         (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
@@ -126,23 +134,28 @@ impl Peer {
 
     /// Completes the member's report, gives the member those of the others, and sends it to all nodes.
     fn exchange(&mut self, now: Nanos) {
-        let fresh_ns = FRESH_TIMEOUTS * self.config.election_ms * MS;
+        if let Some(settings) = self.shared.settings_after(self.settings.version) {
+            self.link.set_keys(&settings.keys);
+            self.settings = settings;
+        }
+        let fresh_ns = FRESH_TIMEOUTS * self.settings.cluster.election_ms * MS;
         let wall = self.keeper.read().host;
         self.heard.retain(|_, (_, at)| now.0.abs_diff(at.0) <= fresh_ns);
-        let (mut lists, mut others, mut offset_ns) = ([const { Vec::new() }; 3], Vec::new(), 0);
+        let (mut lists, mut others, mut offset_ns) = ([const { Vec::new() }; 4], Vec::new(), 0);
         for (&id, &(heard, at)) in &self.heard {
             match heard {
                 Heard::Unsigned => lists[0].push(id),
                 Heard::Foreign => lists[1].push(id),
                 Heard::Report(report) => {
                     lists[2].push(id);
+                    lists[3].extend(self.paths.get(&id).is_some_and(Path::is_narrow).then_some(id));
                     offset_ns =
                         offset_ns.max((report.clock.plus(now.since(at))).0.abs_diff(wall.0));
                     others.push(report);
                 }
             }
         }
-        let [unsigned, foreign, hears] = lists.map(|ids| {
+        let [unsigned, foreign, hears, narrow] = lists.map(|ids| {
             std::array::from_fn::<u8, MEMBERS_MAX, _>(|at| ids.get(at).copied().unwrap_or(0))
         });
         let (tick, tick_hash) = self.engine.as_ref().map(|e| e.last_tick()).unwrap_or_default();
@@ -157,6 +170,10 @@ impl Peer {
             unsigned,
             foreign,
             hears,
+            narrow,
+            api_keys: board.services.unwrap_or(0),
+            services_stopped: (board.services == Some(0)).into(),
+            market: self.settings.market,
             ..board.partial
         };
         if now.since(board.reported) > fresh_ns {
@@ -164,9 +181,20 @@ impl Peer {
             (own.level, own.stalled_ms) =
                 (Level::NoLeader, millis(now.since(board.reported)).max(STALLED_MS_MAX + 1));
         }
-        let files = board.files.clone();
+        let (files, memory) = (board.files.clone(), board.memory);
         drop(board);
         let voters = others.iter().filter(|other| own.group.voters.has(other.id));
+        let unreached = voters.clone().filter(|voter| voter.narrow.contains(&own.id)).count();
+        let is_cut_off = unreached > own.group.voters.count().saturating_sub(1) / 2;
+        own.long_lost = (is_cut_off && !planted::is(Bug::TrustsHeartbeats)).into();
+        [own.signs_with, own.accepts] = self.link.key_digests();
+        if let Some(ingress) = &self.ingress {
+            ingress.visit(&mut |name, count| {
+                if name == "datagrams" {
+                    own.gateway_datagrams = count as u32
+                }
+            });
+        }
         own.round_trip_ms = voters.map(|voter| voter.round_trip_ms).max().unwrap_or(0);
         self.judge_clocks(&mut own, &others);
         let mut board = self.shared.lock();
@@ -174,12 +202,21 @@ impl Peer {
         board.others.clone_from(&others);
         drop(board);
 
+        self.exchanges = self.exchanges.wrapping_add(1);
+        let len =
+            if self.exchanges.is_multiple_of(LONG_EVERY) { BODY_BYTES_MAX } else { Report::SIZE };
         (self.report, self.link.origin) = (own, own.group.origin);
-        for member in self.config.members.iter().filter(|member| member.id != own.id) {
+        for member in self.settings.cluster.members.iter().filter(|member| member.id != own.id) {
             let seen = files.iter().find(|(id, _)| *id == member.id).map_or(0, |(_, file)| *file);
             let returned = self.paths.entry(member.id).or_default().returned(own.sent);
-            let report = Report { seen, returned, echo: self.link.highest_of(member.id), ..own };
-            self.link.send((member.id, member.peer), Kind::Report, |out| put(report, out));
+            let remembered =
+                if memory.origin == own.group.origin { memory.saves_of(member.id) } else { 0 };
+            let report =
+                Report { seen, returned, remembered, echo: self.link.highest_of(member.id), ..own };
+            self.link.send((member.id, member.peer), Kind::Report, |out| {
+                out[..len].fill(0);
+                put(self.settings.outgoing(report), out).max(len)
+            });
         }
         let engine = self.engine.as_ref();
         if let Some(why) = engine.and_then(|engine| self.hashes.compare(engine, &own, &others, now))
@@ -239,13 +276,13 @@ impl Peer {
         source: SocketAddrV4,
         now: Nanos,
     ) -> Result<(), Refusal> {
-        let (own, member) = (self.report, self.config.member(head.from));
+        let (own, member) = (self.report, self.settings.cluster.member(head.from));
         match (head.kind, member) {
             (Kind::Report, Some(member)) => {
                 let report = Report::get(body).filter(|report| report.id == member.id);
-                let mut report = report.ok_or(Refusal::Malformed)?;
+                let mut report = self.settings.incoming(report.ok_or(Refusal::Malformed)?);
                 let path = self.paths.entry(member.id).or_default();
-                path.on_report(&report, self.keeper.read().steady);
+                path.on_report(&report, body.len() == BODY_BYTES_MAX, self.keeper.read().steady);
                 report.round_trip_ms = path.round_trip_ms();
                 self.link.pass(report.echo);
                 let is_foreign = report.is_foreign_to(&own);
@@ -278,7 +315,9 @@ impl Peer {
                 self.queries.truncate(QUERIES_KEPT - 1);
                 self.queries.push_front(head.number);
                 let report = Report { echo: head.number, ticket: self.ticket, ..own };
-                self.link.send((CONSOLE, source), Kind::Report, |out| put(report, out));
+                self.link.send((CONSOLE, source), Kind::Report, |out| {
+                    put(self.settings.outgoing(report), out)
+                });
             }
             (Kind::Instruction, _) if head.from == CONSOLE => {
                 let instruction = Instruction::get(body).ok_or(Refusal::Malformed)?;
@@ -308,7 +347,7 @@ impl Agent for Peer {
         if self.shared.stop().is_some() {
             return self.link.port.receive(|_, _| {});
         }
-        let interval_ns = self.config.election_ms * MS / REPORTS;
+        let interval_ns = self.settings.cluster.election_ms * MS / REPORTS;
         if self.reported.is_none_or(|at| now < at || now.since(at) >= interval_ns) {
             self.reported = Some(now);
             self.exchange(now);
@@ -321,7 +360,9 @@ impl Agent for Peer {
             arrived.push((*head, body.to_vec(), source));
             Ok(())
         });
-        for member in self.config.members.iter().filter(|m| self.link.unsigned.contains(&m.peer)) {
+        for member in
+            self.settings.cluster.members.iter().filter(|m| self.link.unsigned.contains(&m.peer))
+        {
             // Anybody can send from a member's address: that must not hide the member.
             self.heard
                 .entry(member.id)

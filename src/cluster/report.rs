@@ -7,6 +7,7 @@ use crate::types::{Nanos, Seq};
 /// An engine that has work and stands still for longer than this is unfit to lead, ms.
 pub(super) const STALLED_MS_MAX: u32 = 500;
 
+const SYNC_MS_MAX: u16 = 50;
 const CLOCK_MS_MAX: u32 = (crate::timekeeper::TOLERANCE_NS / 1_000_000) as u32;
 
 /// What a node does.
@@ -43,7 +44,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 381, first 337 {
+    pub struct Report: 472, first 337 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -146,6 +147,38 @@ layout! {
         378 clock_waits: u8,
         /// Its longest round trip to a voter, ms. A receiver puts its own round trip to the sender here.
         379 round_trip_ms: u16,
+        /// How often it has saved its Raft file.
+        381 saves: u64,
+        /// For a node: the highest `saves` that the sender has heard of it in this generation.
+        389 remembered: u64,
+        /// Its start has found that its data directory is a copy.
+        397 copied: u8,
+        /// Where the entries of a Raft file that was copied end, while they wait for the other voters.
+        398 kept: Place,
+        /// The ids of all voters' Raft files, combined, if they have continued together after a move.
+        415 resumed: u64,
+        /// Nodes of which only short datagrams arrive; 0 = none.
+        423 narrow: [u8; 16],
+        /// Its long datagrams do not reach a majority of the voters.
+        439 long_lost: u8,
+        /// For how long an entry that it made as leader has not been committed, ms; 0 unless that is too long.
+        440 commit_stalled_ms: u32,
+        /// What its last syncs of the Raft file took, ms.
+        444 sync_ms: u16,
+        /// Datagrams that its gateway has received, modulo 2^32.
+        446 gateway_datagrams: u32,
+        /// Brokers did not reach its gateway while it led, nor since.
+        450 gateway_deaf: u8,
+        /// The services beside it have run, and have stopped.
+        451 services_stopped: u8,
+        /// Digest of their API keys; 0 unless they run.
+        452 api_keys: u64,
+        /// Digest of the market in its file; 0 = not known.
+        460 market: u64,
+        /// Digest of `cluster.key`.
+        468 signs_with: u16,
+        /// Digest of `cluster.second_key`, or of `cluster.key` without one.
+        470 accepts: u16,
     }
 }
 field!(Report);
@@ -174,7 +207,7 @@ impl Criterion {
 
 impl Report {
     /// All conditions that a voter can judge by itself.
-    pub fn criteria(&self) -> [Criterion; 14] {
+    pub fn criteria(&self) -> [Criterion; 15] {
         let strict =
             |name, value, why| Criterion { name, value, threshold: 0, is_strict: true, why };
         let soft = |name, value, threshold, why| Criterion {
@@ -258,6 +291,12 @@ impl Report {
                 10_000,
                 "its archive has not moved for {} ms",
             ),
+            soft(
+                "commit_stalled_ms",
+                self.commit_stalled_ms.into(),
+                0,
+                "as leader it could not commit an entry for {} ms",
+            ),
             soft("link_down", self.link_down.into(), 0, "its gateway's link is down"),
         ]
     }
@@ -265,6 +304,28 @@ impl Report {
     /// True for a voter that meets all of its [`Report::criteria`].
     pub fn is_fit(&self) -> bool {
         self.role != Role::Copy && self.criteria().iter().all(Criterion::is_met)
+    }
+
+    /// What makes it a poor leader, as sentences. They prevent no election, as all voters may have them at once.
+    pub fn handicaps(&self) -> impl Iterator<Item = &'static str> {
+        let all = [
+            (self.long_lost != 0, "its long datagrams reach no majority of the voters"),
+            (
+                self.gateway_deaf != 0,
+                "brokers reach the other voters, but not its gateway: check the firewall",
+            ),
+            (self.services_stopped != 0, "its `rialto serve` has stopped"),
+            (self.sync_ms > SYNC_MS_MAX, "each sync of its Raft file takes more than 50 ms"),
+        ];
+        all.into_iter().filter(|(has, _)| *has).map(|(_, text)| text)
+    }
+
+    /// True if `leader` has a handicap, and this voter is clearly without any.
+    pub(super) fn is_better_than(&self, leader: &Report) -> bool {
+        leader.handicaps().next().is_some()
+            && self.handicaps().next().is_none()
+            && (leader.sync_ms <= SYNC_MS_MAX || self.sync_ms < SYNC_MS_MAX / 2)
+            && (leader.services_stopped == 0 || self.api_keys != 0)
     }
 
     /// True if its clocks permit it to serve.

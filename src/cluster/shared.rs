@@ -5,7 +5,9 @@
 use super::file;
 use super::place::{DayState, day_name};
 use super::report::{Instruction, Report};
-use crate::store::{Storage, StorageFile};
+use super::settings::{Edit, Settings};
+use crate::config::{ClusterConfig, Config};
+use crate::store::{Storage, StorageFile, original};
 use crate::types::{Nanos, Seq};
 use std::io;
 use std::path::PathBuf;
@@ -37,7 +39,7 @@ pub enum Stop {
     /// The node has commands that the cluster does not have.
     #[error(
         "day {} has commands that the cluster does not have: the cluster was forced to continue without \
-         them, or the day is of another venue. This node serves nobody. Move the day's directory out \
+         them, its voters were put back to an earlier state, or the day is of another venue. This node serves nobody. Move the day's directory out \
          of the data directory and keep it as evidence; then start the node again",
         day_name(*day)
     )]
@@ -71,6 +73,10 @@ pub(super) struct Board {
     pub reported: Nanos,
     /// From the member: the id of each node's Raft file.
     pub files: Vec<(u8, u64)>,
+    /// From the member: what it remembers of the voters.
+    pub memory: file::Memory,
+    /// From the supervisor, once the services have run: the digest of their API keys, or 0 when they have stopped.
+    pub services: Option<u64>,
     /// From the peer: the report with all its fields.
     pub whole: Report,
     /// From the peer: recent reports of the other nodes.
@@ -82,6 +88,7 @@ pub(super) struct Board {
 /// See the module's head.
 pub struct Shared {
     pub(super) board: Mutex<Board>,
+    pub(super) settings: Mutex<Settings>,
     pub(super) stop: OnceLock<Stop>,
     pub(super) closed: OnceLock<DayState>,
     /// Counts the times that the front was switched on or off, so it is odd while the front serves.
@@ -101,6 +108,27 @@ pub struct Shared {
 impl Shared {
     pub(super) fn lock(&self) -> MutexGuard<'_, Board> {
         self.board.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The settings, if they are not those of `version`. It does not wait.
+    pub(super) fn settings_after(&self, version: u32) -> Option<Settings> {
+        self.settings.try_lock().ok().filter(|now| now.version != version).map(|now| now.clone())
+    }
+
+    /// The node's `[cluster]`, with the present members.
+    pub fn config(&self) -> ClusterConfig {
+        self.settings.lock().unwrap_or_else(PoisonError::into_inner).cluster.clone()
+    }
+
+    /// Gives the node what its file says now; true if keys or members have changed. `config` is what the node runs with.
+    /// Err: why they stay as they are.
+    pub fn reload(&self, config: &Config, edit: &Edit) -> Result<bool, &'static str> {
+        self.settings.lock().unwrap_or_else(PoisonError::into_inner).take(config, edit)
+    }
+
+    /// The services beside the node run with this digest of their API keys; `None`: they have stopped.
+    pub fn set_services(&self, api_keys: Option<u64>) {
+        self.lock().services = Some(api_keys.unwrap_or(0));
     }
 
     /// The node's report, some 20 ms old.
@@ -157,6 +185,7 @@ impl Shared {
     /// Copies a Raft file that is in memory to the disk, so that the node can be switched off. Call it when the agents
     /// have ended. Cost: writes and syncs the whole file.
     pub fn save(&self) -> io::Result<()> {
+        original::renew(&*self.storage, &self.data);
         let Some((file, len)) = &self.in_memory else { return Ok(()) };
         let mut bytes = vec![0; *len];
         file.read_exact_at(&mut bytes, 0)?;

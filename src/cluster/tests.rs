@@ -77,7 +77,7 @@ fn a_link_drops_and_counts_what_is_not_new_and_signed() {
     let link = |address, key: u8, id, number| {
         Link::new(
             AnyPort::Memory(network.bind(address).unwrap()),
-            &[key; 32],
+            &[[key; 32]; 2],
             id,
             Arc::new(AtomicU64::new(number)),
         )
@@ -187,11 +187,11 @@ fn a_voter_without_its_file_waits_for_every_other_voter() {
         ..own
     };
     let (two, three) = (teller(2, 6, 4, 90), teller(3, 5, 5, 80));
-    let waits = |others: &[Report]| review(&state, &own, others, true, 1).is_none();
+    let waits = |others: &[Report]| review(&state, &own, others, (true, 3), 1).is_none();
     assert!(waits(&[two]));
     assert!(waits(&[two, Report { seen: 76, ..three }]), "a report from before the loss");
     assert!(waits(&[two, Report { joined: 0, ..three }]), "two have lost their file during a day");
-    let Some(Change::Restart(told)) = review(&state, &own, &[two, three], true, 1) else {
+    let Some(Change::Restart(told)) = review(&state, &own, &[two, three], (true, 3), 1) else {
         panic!()
     };
     assert_eq!((told.term, told.vote, told.floor_term, told.floor_index), (6, 1, 5, 80));
@@ -199,7 +199,9 @@ fn a_voter_without_its_file_waits_for_every_other_voter() {
     // Between two days nothing can be missing: a new group begins.
     let ended = Place { state: DayState::Ended, ..place(5) };
     let others = [Report { place: ended, ..two }, Report { joined: 0, ..three }];
-    let Some(Change::Restart(founded)) = review(&state, &own, &others, true, 1) else { panic!() };
+    let Some(Change::Restart(founded)) = review(&state, &own, &others, (true, 3), 1) else {
+        panic!()
+    };
     assert_eq!((founded.group.generation, founded.base.place), (2, ended));
 }
 
@@ -209,7 +211,7 @@ fn an_accepted_loss_outlasts_a_generation_that_began_no_day() {
     let group = Group { start, after_loss: 2, ..group(&[1]) };
     for (place, skipped) in [(start, 2), (Place { day: day_number("2026-12-24"), ..start }, 0)] {
         let own = Report { id: 1, group, place, ..Report::default() };
-        let change = review(&State::default().emptied(group, 77), &own, &[], true, 1);
+        let change = review(&State::default().emptied(group, 77), &own, &[], (true, 3), 1);
         let Some(Change::Restart(founded)) = change else { panic!() };
         assert_eq!(founded.group.after_loss, skipped);
     }

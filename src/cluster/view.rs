@@ -89,7 +89,8 @@ impl<'a> View<'a> {
             self.voters().filter(|voter| self.leader.is_none_or(|leader| leader.id != voter.id));
         let rank = |voter: &Report| self.group.voters.iter().position(|id| id == voter.id);
         let able = others.filter(|voter| self.row(voter.id).may_lead);
-        able.min_by_key(|voter| (!voter.is_fit(), rank(voter))).map(|voter| voter.id)
+        able.min_by_key(|voter| (!voter.is_fit(), voter.handicaps().count(), rank(voter)))
+            .map(|voter| voter.id)
     }
 
     /// The row of node `id`.
@@ -124,6 +125,7 @@ impl<'a> View<'a> {
         let has_time = report.applied_time.0 != 0 || newest.0 == 0;
         row.lag_ms = has_time.then(|| newest.since(report.applied_time) / 1_000_000);
         row.clock_offset_ms = Some(report.clock_offset_ms.into());
+        row.round_trip_ms = (!report.is_of_0_3()).then_some(report.round_trip_ms.into());
         if row.voter {
             self.judge(report, &mut row);
         } else {
@@ -143,6 +145,13 @@ impl<'a> View<'a> {
         {
             row.notes.push(format!("its venue.name, durability, hours, calendar, failover or election_ms differ from those of node {other}"));
         }
+        row.notes.extend(self.faults(report));
+        if report.signs_with != report.accepts {
+            let Report { signs_with, accepts, .. } = report;
+            row.notes.push(format!(
+                "it signs with cluster.key {signs_with:04x}, and also accepts {accepts:04x}"
+            ));
+        }
         if self.group.generation == 0 && report.group.voters != self.group.voters {
             row.notes.push("its cluster.voters differ from those of another node".into());
         }
@@ -157,6 +166,37 @@ impl<'a> View<'a> {
             row.notes.push(format!("it has halted before command {}", report.halted_before.0));
         }
         row
+    }
+
+    /// What is wrong with a node that runs, beside its criteria: sentences without a figure that changes.
+    pub fn faults(&self, report: &Report) -> Vec<String> {
+        let mut faults = Vec::from_iter(report.handicaps().map(String::from));
+        for id in report.narrow.iter().filter(|id| **id != 0) {
+            faults.push(format!(
+                "long datagrams of node {id} do not reach it: the path needs an MTU of 1,378 bytes"
+            ));
+        }
+        if report.role == Role::Recovering && (report.copied != 0 || report.kept.day != 0) {
+            faults.push("its data directory is a copy, so it waits for the other nodes".into());
+        }
+        let digests = |node: &Report| [node.market, node.api_keys];
+        let names = [
+            "the market in its file (symbols, rules, fees, accounts) differs",
+            "its API keys differ",
+        ];
+        for (at, what) in names.into_iter().enumerate() {
+            // Digests of two releases cannot be compared. Of three nodes the odd one is named.
+            let known = self
+                .members
+                .iter()
+                .filter(|node| digests(node)[at] != 0 && node.core_version == report.core_version);
+            let (same, other): (Vec<&Report>, Vec<_>) =
+                known.partition(|node| digests(node)[at] == digests(report)[at]);
+            if (1..=other.len()).contains(&same.len()) {
+                faults.push(format!("{what} from node {}'s", other[0].id));
+            }
+        }
+        faults
     }
 
     /// Adds the criteria for leading to the row of a voter.

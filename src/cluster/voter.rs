@@ -21,8 +21,10 @@ pub(super) const ELECTION_TICKS: usize = 10;
 const SNAPSHOT_TICKS: u64 = 3;
 /// Bytes of entries in one message, unless a single entry is longer.
 const MESSAGE_BYTES: u64 = 1_100;
-/// Messages to one follower without an answer. They fit into a receive buffer of the kernel's default size.
+/// Messages to one follower without an answer, for each 4 ms of the round trip. They fit into a receive buffer of the kernel's default size.
 const IN_FLIGHT_MAX: usize = 128;
+/// The longest timeout: several round trips of 2 s, in ticks of 2 ms.
+const TIMEOUT_TICKS_MAX: usize = 1 << 14;
 /// Entries applied in one cycle.
 const APPLY_MAX: usize = 32;
 
@@ -36,6 +38,12 @@ pub(super) struct Voter {
     ticks: u64,
     /// The last leader has asked for votes, and has an older log than this node.
     pub outlives_leader: bool,
+    /// Heartbeats in a row that commit entries which this node does not have.
+    beyond_log: usize,
+    /// A leader has another entry where this node has a committed one.
+    pub is_contradicted: bool,
+    /// Messages that may be on their way to one follower.
+    in_flight_max: usize,
 }
 
 impl Voter {
@@ -46,6 +54,9 @@ impl Voter {
             snapshot: None,
             ticks: 0,
             outlives_leader: false,
+            beyond_log: 0,
+            is_contradicted: false,
+            in_flight_max: IN_FLIGHT_MAX,
         }
     }
 
@@ -75,9 +86,15 @@ impl Voter {
 
     /// Drops the Raft log, and continues with `state`.
     pub fn restart(&mut self, state: State) -> io::Result<()> {
+        self.file_mut().state = state;
+        self.file_mut().restart_at(state.base);
+        self.resume(*self.state())
+    }
+
+    /// Continues with `state` and the entries of the file.
+    pub fn resume(&mut self, state: State) -> io::Result<()> {
         let mut file = self.node.take().expect("replaced within one call").raft.r.raft_log.store;
         file.state = state;
-        file.restart_at(state.base);
         let saved = file.save();
         *self = Voter::new(self.own, file);
         saved
@@ -137,8 +154,15 @@ impl Voter {
                 (message.log_term, message.index) < floor
             }
             MessageType::MsgTimeoutNow => last < floor || !self.fits_election(),
-            // The leader has not heard yet that this node lost its file. Raft would panic.
-            MessageType::MsgHeartbeat => message.commit > last.1,
+            // The leader remembers more of this node than it has. Raft would panic.
+            MessageType::MsgHeartbeat => {
+                self.beyond_log = if message.commit > last.1 { self.beyond_log + 1 } else { 0 };
+                self.beyond_log > 0
+            }
+            MessageType::MsgAppend if self.contradicts(&message) => {
+                self.is_contradicted = true;
+                true
+            }
             // The ring is full. An append that does not follow the last entry is rejected, and needs no room.
             MessageType::MsgAppend => message.index <= last.1 && self.file().room_after(end) == 0,
             // Raft takes the snapshot when the commands are here. A newer one each time would never be reached.
@@ -155,6 +179,41 @@ impl Voter {
             // The only error is an answer from a node that is no voter any more.
             let _ = self.node_mut().step(message);
         }
+    }
+
+    /// True if a present leader has an entry of a later term where this node's entries are committed. Raft rules that
+    /// out, unless a majority has gone back to an earlier state together.
+    fn contradicts(&self, append: &Message) -> bool {
+        let Point { index, term, .. } = self.file().applied;
+        let entries = append.entries.iter().map(|entry| (entry.index, entry.term));
+        let mut named = entries.chain([(append.index, append.log_term)]);
+        append.term >= self.raft().term && named.any(|entry| entry.0 <= index && entry.1 > term)
+    }
+
+    /// True if the leader's heartbeats prove that this node has lost entries that it had confirmed. A few of them may be
+    /// from before a loss that it knows of.
+    pub fn has_forgotten(&self) -> bool {
+        self.beyond_log > ELECTION_TICKS && !planted::is(Bug::TrustsDisk)
+    }
+
+    /// A leader becomes a follower in its term.
+    pub fn step_down(&mut self) {
+        let raft = &mut self.node_mut().raft;
+        raft.become_follower(raft.term, raft::INVALID_ID);
+    }
+
+    /// Of a leader, before each tick: its window, and its wait for answers, grow with the longest round trip.
+    pub fn allow_for(&mut self, round_trip_ms: usize, round_trip_ticks: usize) {
+        let window = IN_FLIGHT_MAX * (1 + round_trip_ms / 4).next_power_of_two().min(16);
+        let is_new = std::mem::replace(&mut self.in_flight_max, window) != window;
+        // Of so many ticks, those of one election timeout count. They are spread evenly.
+        let span = ELECTION_TICKS + 2 * round_trip_ticks;
+        let waits = self.ticks as usize * ELECTION_TICKS % span >= ELECTION_TICKS;
+        let (voters, raft) = (self.file().applied.voters, &mut self.node_mut().raft);
+        if is_new || window > IN_FLIGHT_MAX {
+            voters.iter().for_each(|id| raft.adjust_max_inflight_msgs(id.into(), window));
+        }
+        raft.election_elapsed = raft.election_elapsed.saturating_sub(waits.into());
     }
 
     /// Voter `id` has a new Raft file: it no longer has what it confirmed.
@@ -192,7 +251,7 @@ impl Voter {
         }
         let node = self.node_mut();
         // Raft draws its timeouts at random. Given ones split fewer votes, and simulated runs repeat.
-        node.raft.set_randomized_election_timeout(timeout);
+        node.raft.set_randomized_election_timeout(timeout.min(TIMEOUT_TICKS_MAX));
         node.tick();
         if repeats && node.raft.state == StateRole::Leader {
             voters.iter().for_each(|id| node.report_snapshot(id.into(), SnapshotStatus::Failure));
@@ -216,6 +275,7 @@ impl Voter {
 
     /// Proposes an entry. The node leads, and is not handing over.
     pub fn propose(&mut self, entry: Vec<u8>) {
+        assert!(self.last() >= self.floor(), "a voter that has forgotten entries does not lead");
         self.node_mut().propose(Vec::new(), entry).expect("a leader takes proposals");
     }
 
@@ -241,9 +301,10 @@ impl Voter {
         if !node.has_ready() {
             return Ok(0);
         }
-        let (id, mut sent) = (node.store().state.id, 0);
+        let (State { id, joined, .. }, mut sent) = (node.store().state, 0);
         let mut send = |messages: Vec<Message>| {
             for message in messages {
+                assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
                 let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask;
                 if let Some(to) = config.member(message.to as u8).filter(|_| !is_held) {
                     link.send((to.id, to.raft), Kind::Raft, |out| {
@@ -264,7 +325,13 @@ impl Voter {
         let file = node.mut_store();
         let before = file.state;
         (file.state.term, file.state.vote) = (hard.term, hard.vote as u8);
+        let keeps_vote = before.vote == 0 || before.vote == file.state.vote;
+        assert!(
+            hard.term > before.term || hard.term == before.term && keeps_vote,
+            "one vote in a term"
+        );
         if let Some(point) = Point::get(&ready.snapshot().data) {
+            assert!(log.place.reaches(&point.place), "rule 4: a snapshot needs its commands");
             file.restart_at(point);
             file.save()?;
         }
@@ -332,7 +399,7 @@ fn raw_node(own: u8, file: RaftFile) -> RawNode<RaftFile> {
         election_tick: ELECTION_TICKS,
         heartbeat_tick: 1,
         min_election_tick: ELECTION_TICKS,
-        max_election_tick: 4 * ELECTION_TICKS,
+        max_election_tick: TIMEOUT_TICKS_MAX + 1,
         max_size_per_msg: MESSAGE_BYTES,
         max_inflight_msgs: IN_FLIGHT_MAX,
         check_quorum: true,

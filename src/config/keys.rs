@@ -27,6 +27,7 @@ impl Config {
             ("gateway.services_key", self.services_key),
             ("audit.key", self.audit.key),
             ("cluster.key", self.cluster.as_ref().map(|cluster| cluster.key)),
+            ("cluster.second_key", self.later().second_key),
         ];
         let operators = self.admin.iter().flat_map(|admin| &admin.operators);
         let all = (common.into_iter().filter_map(|(name, key)| Some((name.to_string(), key?))))

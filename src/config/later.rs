@@ -11,6 +11,8 @@ use super::Config;
 pub struct Later {
     /// `admin.two_people_keys`: one operator ends a key, and a new one needs a second person.
     pub two_people_keys: bool,
+    /// `cluster.second_key`: datagrams that are signed with it are accepted too. Never printed, never logged.
+    pub second_key: Option<[u8; 32]>,
 }
 
 /// Shows no value, as some are secrets.

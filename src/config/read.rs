@@ -128,7 +128,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
             feed: feed.as_ref().filter(|_| reads_feed),
             ports: ports(),
         };
-        read_cluster(cluster, &node, faults)
+        read_cluster(cluster, &node, &mut later, faults)
     });
     let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), faults);
     let capture = read_capture(base, capture, faults);

@@ -35,6 +35,8 @@ pub struct Member {
     pub lag_ms: Option<u64>,
     /// The largest difference between its clock and that of another node.
     pub clock_offset_ms: Option<u64>,
+    /// Its longest round trip to a voter. Since 0.4.0.
+    pub round_trip_ms: Option<u64>,
     pub may_lead: bool,
     /// Sentences; empty if it may lead.
     pub why_not: Vec<String>,
@@ -65,4 +67,14 @@ pub struct Node {
     /// All members, this node included.
     #[serde(default)]
     pub members: Vec<Member>,
+    /// Since 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pulse: Option<Pulse>,
+}
+
+/// How the services of this host tell the node that they run: a datagram with the token, a blank, and a digest of their API keys.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Pulse {
+    pub to: std::net::SocketAddr,
+    pub token: String,
 }

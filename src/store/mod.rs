@@ -16,6 +16,8 @@ mod ended;
 mod error;
 mod follower;
 mod hot;
+#[cfg(feature = "cli")]
+pub(crate) mod original;
 mod pool;
 mod preparer;
 #[cfg(loom)]

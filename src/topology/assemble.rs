@@ -352,6 +352,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
                 voids,
                 status.clone(),
                 (Box::new(move || own.now()), clock_ahead_ns),
+                front.counters[0].clone(),
             );
             (front, Some(ClusterParts { peer, shared, raft_fd }))
         }

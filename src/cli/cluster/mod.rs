@@ -125,7 +125,7 @@ impl<'a> Cluster<'a> {
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
             .context("cannot open a socket")?;
         let random = getrandom::u64().context("cannot get random numbers")?;
-        let console = Console::new(config, AnyPort::Udp(port), random);
+        let console = Console::new(config, AnyPort::Udp(port), random).with_second_key(whole);
         Ok(Cluster {
             config,
             own: Report::of_config(whole, config),
@@ -184,9 +184,11 @@ impl<'a> Cluster<'a> {
 fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> {
     wanted.map(|id| cluster.check_member(id)).transpose()?;
     let (begun, mut chosen, mut has_instructed) = (cluster.ms(), wanted, false);
+    let mut instructed = begun;
     loop {
-        // A leader that is lost must not delay its successor.
-        let next = chosen.filter(|_| has_instructed).or(wanted);
+        // A leader that is lost must not delay its successor. A choice that can no longer lead is made again.
+        let next =
+            chosen.filter(|_| has_instructed && cluster.ms() - instructed < REFUSAL_MS).or(wanted);
         let reports = cluster.look_until(|view| {
             let node = next.or_else(|| view.best()).and_then(|id| view.report(id));
             node.is_some_and(|node| {
@@ -195,7 +197,9 @@ fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> 
             })
         });
         let view = cluster.view(&reports);
-        chosen = next.or_else(|| view.best());
+        let has_won =
+            |id: &u8| has_instructed && view.leader.is_some_and(|leader| leader.id == *id);
+        chosen = next.or(chosen.filter(has_won)).or_else(|| view.best());
         if let Some(leader) = view.leader.filter(|leader| Some(leader.id) == chosen) {
             let what = if leader.place.is_open() { "serves" } else { "waits for the next day" };
             let (id, last) = (leader.id, grouped(leader.place.seq.0));
@@ -208,7 +212,7 @@ fn promote(cluster: &mut Cluster<'_>, wanted: Option<u8>) -> anyhow::Result<()> 
                 cluster
                     .console
                     .instruct(Instruction { verb: Verb::Promote, id: row.id }, view.group.origin);
-                has_instructed = true;
+                (has_instructed, instructed) = (true, cluster.ms());
             }
             None if waited < if has_instructed { INSTRUCTION_MS } else { REFUSAL_MS } => {}
             _ => bail!("{}", refusal(&view, chosen)),

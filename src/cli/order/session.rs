@@ -22,6 +22,7 @@ use std::time::Duration;
 const AFTER_NS: u64 = 20_000_000;
 
 pub(super) struct Session {
+    refused_by: Option<SocketAddrV4>,
     pub(super) broker: Broker<UdpPort>,
     pub(super) clock: SystemClock,
     pub(super) own: OwnOrders,
@@ -98,12 +99,14 @@ impl Session {
             tail,
             asked: Instructions::default(),
             unsaid: None,
+            refused_by: None,
             venue_time: None,
         }
     }
 
+    /// The address that has refused a login, or else the one in use.
     pub(super) fn gateway(&self) -> SocketAddrV4 {
-        self.broker.gateway()
+        self.refused_by.unwrap_or(self.broker.gateway())
     }
 
     /// Own orders, whole once [`Session::log_in`] is done.
@@ -158,7 +161,9 @@ impl Session {
                     }
                 }
                 BrokerEvent::Settled(settled) => progress.settled = Some(settled),
-                BrokerEvent::Refused { why, .. } => progress.refused = Some(why),
+                BrokerEvent::Refused { why, gateway, .. } => {
+                    (progress.refused, self.refused_by) = (Some(why), Some(gateway))
+                }
                 BrokerEvent::Disconnected(gone) => progress.gone = Some(gone),
                 BrokerEvent::SessionChanged { .. } => own.clear(),
                 BrokerEvent::UnknownReport { .. } => {

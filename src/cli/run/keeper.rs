@@ -3,14 +3,16 @@
 //!
 //! The venue may start no program once it has given its privileges away, so it starts this one first.
 //! Consumes lines of its input: `EVERY DIR` (keep a shadow of that day) and `none`; produces lines on
-//! its output: `pid N`, `none`, `diverged`. Ends with its input, or with the venue. Opens no file and
-//! no socket, and has no capability.
+//! its output: `pid N`, `none`, `diverged`. Ends with its input, or with the venue. Opens no socket, and has no
+//! capability. For a node of a cluster it also reads the configuration when that changes, and says `edit` and its JSON.
 
 use crate::cli::shadow::{DIVERGED, die_with, orphaned};
 use crate::cli::voice;
 use anyhow::Context;
 use clap::Args;
 use rialto::clock::{Clock, SystemClock};
+use rialto::cluster::Edit;
+use rialto::config::Config;
 use rialto::host::sandbox;
 use rialto::snapshot;
 use rialto::status;
@@ -18,6 +20,7 @@ use rialto::store::files;
 use rialto::types::Nanos;
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, ExitCode, Stdio};
@@ -32,6 +35,9 @@ pub struct Arguments {
     /// Ends when this process is no longer the parent
     #[arg(long)]
     parent: u32,
+    /// The configuration of a cluster's node
+    #[arg(long)]
+    config: Option<PathBuf>,
 }
 
 /// How often it looks after the shadow.
@@ -58,7 +64,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     });
     let mut keeper: Option<Keeper> = None;
     let mut told = String::new();
+    let mut stamps = [None; 2];
     while !orphaned(Some(a.parent)) {
+        if let Some(edit) = a.config.as_ref().and_then(|path| edited(path, &mut stamps)) {
+            let _ = writeln!(std::io::stdout(), "edit {}", serde_json::to_string(&edit)?);
+        }
         match lines.recv_timeout(LOOK) {
             Ok(line) => {
                 // The one before ends first.
@@ -91,8 +101,22 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// The file at `path`, if it has changed and has then stood for one look: an editor may be writing it. `stamps` are its
+/// inode and time at the last look, and when it was read.
+fn edited(path: &Path, [seen, read]: &mut [Option<(u64, i64)>; 2]) -> Option<Edit> {
+    let stamp =
+        path.metadata().ok().map(|meta| (meta.ino(), meta.ctime() ^ meta.ctime_nsec() << 32));
+    if std::mem::replace(seen, stamp) != stamp || std::mem::replace(read, stamp) == stamp {
+        return None;
+    }
+    let warn = |error: &_| tracing::warn!("the running node cannot take its changed file: {error}");
+    Edit::of(&Config::load(path).inspect_err(warn).ok()?)
+}
+
 /// The venue's end of it.
 pub struct Shadows {
+    /// What the file of a cluster's node has said last.
+    pub edit: Option<Edit>,
     process: Option<(Child, ChildStdin, ChildStdout)>,
     dir: PathBuf,
     /// Read and not yet a whole line.
@@ -102,14 +126,15 @@ pub struct Shadows {
 }
 
 impl Shadows {
-    /// Starts the keeper; `wanted` false = none, and no shadow either.
-    pub fn start(wanted: bool) -> anyhow::Result<Shadows> {
-        let process = wanted
-            .then(spawn)
+    /// Starts the keeper, if `config` has snapshots or a cluster.
+    pub fn start(config: &Config) -> anyhow::Result<Shadows> {
+        let watched = config.cluster.as_ref().map(|_| config.path.as_path());
+        let process = (config.snapshot_every_seconds > 0 || watched.is_some())
+            .then(|| spawn(watched))
             .transpose()
             .context("cannot start the process that makes snapshots")?;
         let (dir, partial) = (PathBuf::new(), Vec::new());
-        Ok(Shadows { process, dir, partial, pid: None, diverged: false })
+        Ok(Shadows { edit: None, process, dir, partial, pid: None, diverged: false })
     }
 
     /// From now on the shadow is of the day in `dir`; `every_seconds` 0 = no shadow.
@@ -161,6 +186,10 @@ impl Shadows {
         while let Some(end) = self.partial.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.partial.drain(..=end).collect();
             let line = String::from_utf8_lossy(&line);
+            if let Some(edit) = line.strip_prefix("edit ") {
+                self.edit = serde_json::from_str(edit).ok();
+                continue;
+            }
             self.pid = line.trim().strip_prefix("pid ").and_then(|pid| pid.parse().ok());
             self.diverged = line.trim() == "diverged";
         }
@@ -188,13 +217,14 @@ impl Drop for Shadows {
     }
 }
 
-fn spawn() -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
+fn spawn(config: Option<&Path>) -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
     // An upgrade may have replaced the file since the venue's parent was started.
     let own = Some(std::env::current_exe()?).filter(|file| file.exists());
     let mut child = Command::new(own.unwrap_or("/proc/self/exe".into()))
         .arg0("rialto")
         .arg("keeper")
         .args(["--parent", &std::process::id().to_string()])
+        .args(config.into_iter().flat_map(|path| [Path::new("--config"), path]))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()?;

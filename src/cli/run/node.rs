@@ -7,7 +7,7 @@ use anyhow::Context;
 use rialto::clock::{Clock, SystemClock};
 use rialto::cluster::home::Force;
 use rialto::cluster::view::View;
-use rialto::cluster::{Report, Role, Shared};
+use rialto::cluster::{Edit, Report, Role, Shared};
 use rialto::config::Config;
 use rialto::config::spoken as hours;
 use rialto::status::cluster;
@@ -46,7 +46,7 @@ pub(super) fn join(
     // What the node was opened with.
     let settings = |config: &Config| {
         let cluster = config.cluster.clone()?;
-        Some((Report::of_config(config, &cluster), config.data.clone(), cluster))
+        Some((Report::of_config(config, &cluster), config.data.clone(), *config.later(), cluster))
     };
     let clock = SystemClock::new();
     let (opened, mut joining) = (settings(config), Joining::open_here(config, clock)?);
@@ -80,9 +80,11 @@ pub(super) fn join(
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
             publish_hours(config, tell);
+            // For the market's digest. Any other change opens the node again.
+            let _ = Edit::of(config).map(|edit| node.shared.reload(config, &edit));
         }
         if is_due(&mut looked, STATUS_INTERVAL) {
-            node.tell(config, "joining: ");
+            node.tell("joining: ");
             if stop.load(Ordering::Acquire) || node.must_leave(config) || settings(config) != opened
             {
                 drop(joining);
@@ -93,16 +95,27 @@ pub(super) fn join(
 }
 
 /// The node's own row for `status.json`.
-pub(super) fn row(config: &Config, shared: &Shared) -> Option<cluster::Node> {
-    let reports = shared.reports();
-    let view = View::new(config.cluster.as_ref()?, &reports[0], &reports);
+pub(super) fn row(shared: &Shared) -> cluster::Node {
+    let (config, reports) = (shared.config(), shared.reports());
+    let view = View::new(&config, &reports[0], &reports);
     let cluster::Cluster { leader, term, generation, level, members, .. } = view.status();
-    Some(cluster::Node { row: view.row(reports[0].id), leader, term, generation, level, members })
+    cluster::Node {
+        row: view.row(reports[0].id),
+        leader,
+        term,
+        generation,
+        level,
+        members,
+        pulse: None,
+    }
 }
 
 /// What the supervisor remembers of the node.
 pub(super) struct Node {
     shared: Arc<Shared>,
+    edit: Option<Edit>,
+    /// It could not commit at the last look.
+    is_stalled: bool,
     /// The last line about the node's role.
     role: String,
     /// Looks in a row that found no leader.
@@ -113,7 +126,26 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn new(shared: Arc<Shared>) -> Node {
-        Node { shared, role: String::new(), leaderless: 0, faults: BTreeMap::new() }
+        Node {
+            shared,
+            edit: None,
+            is_stalled: false,
+            role: String::new(),
+            leaderless: 0,
+            faults: BTreeMap::new(),
+        }
+    }
+
+    /// Gives the node what its file says now, if that is new. `config` is what it runs with.
+    pub(super) fn reload(&mut self, config: &Config, edit: Option<&Edit>) {
+        let Some(edit) = edit.filter(|edit| self.edit.as_ref() != Some(edit)) else { return };
+        match self.shared.reload(config, self.edit.insert(edit.clone())) {
+            Ok(true) => say!("reloaded: the keys and members of [cluster] are those of the file"),
+            Ok(false) => {}
+            Err(why) => {
+                tracing::warn!("[cluster] of the file applies from the next start on: {why}")
+            }
+        }
     }
 
     /// True if the node cannot continue in this process.
@@ -122,13 +154,8 @@ impl Node {
     }
 
     /// Waits for one `STATUS_INTERVAL`, or until the day `is_done`; true in that case.
-    pub(super) fn watch(
-        &mut self,
-        config: &Config,
-        stop: &AtomicBool,
-        mut is_done: impl FnMut() -> bool,
-    ) -> bool {
-        self.tell(config, "");
+    pub(super) fn watch(&mut self, stop: &AtomicBool, mut is_done: impl FnMut() -> bool) -> bool {
+        self.tell("");
         for _ in 0..LOOKS {
             std::thread::sleep(STATUS_INTERVAL / LOOKS);
             if stop.load(Ordering::Acquire) {
@@ -171,13 +198,19 @@ impl Node {
     }
 
     /// Prints the node's role when it changes, and raises and clears alarms.
-    fn tell(&mut self, config: &Config, prefix: &str) {
+    fn tell(&mut self, prefix: &str) {
         let reports = self.shared.reports();
-        let (Some(cluster), own) = (&config.cluster, &reports[0]) else { return };
+        let (cluster, own) = (&self.shared.config(), &reports[0]);
         if own.id == 0 {
             return; // the first report is not made yet
         }
         let view = View::new(cluster, own, &reports);
+        if super::begins(&mut self.is_stalled, own.commit_stalled_ms > 0) {
+            tracing::error!(
+                "cluster: this leader cannot commit, although the voters answer it. Check the path's MTU and their \
+                 disks. It gives way with failover = \"auto\", or at `rialto cluster promote`"
+            );
+        }
         let (id, leader) = (own.id, view.leader.map(|leader| (leader.id, leader.term)));
         let role = match (own.role, leader) {
             _ if own.group.generation == 0 => {
@@ -250,6 +283,9 @@ fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
                 "gateway.key, audit.key, operators or sessions of node {id} differ from this node's"
             ));
         }
+    }
+    for node in &view.members {
+        faults.extend(view.faults(node).iter().map(|fault| format!("node {}: {fault}", node.id)));
     }
     for id in view.members.iter().filter(|other| other.rules != own.rules).map(|other| other.id) {
         faults.push(format!("venue.name, durability, hours, calendar, failover or election_ms of node {id} differ from this node's"));

@@ -154,7 +154,7 @@ pub(super) fn status(
         agents,
         threads: by_thread,
         clock_doubt_s: (doubt_ns != 0).then_some(doubt_ns / 1_000_000_000),
-        cluster: venue.cluster.as_ref().and_then(|shared| super::node::row(config, shared)),
+        cluster: venue.cluster.as_deref().map(super::node::row),
         admin: venue.admin.as_ref().map(|summary| summary.get()),
     }
 }

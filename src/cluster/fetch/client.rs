@@ -2,7 +2,7 @@
 //!
 //! It works in rounds. Each round asks for the gaps that lost datagrams have left, and for what follows the newest chunk.
 
-use super::{Answer, Ask, Chunk, Cursor, RecordHead};
+use super::{Answer, Ask, CHUNKS, CHUNKS_MAX, Chunk, Cursor, RecordHead};
 use crate::cluster::entry::NewDay;
 use crate::cluster::link::{Kind, Link, put};
 use crate::cluster::log::DayLog;
@@ -13,8 +13,10 @@ use crate::store::{KIND_PAD, RECORD_BYTES_MAX};
 use crate::types::{Nanos, Seq};
 use std::collections::BTreeMap;
 
-/// A round whose last chunk has not come is over after so long.
+/// A round whose last chunk has not come is over when nothing has come for so long, and for two round trips more.
 const ROUND_NS: u64 = 50_000_000;
+/// Chunks that a round asks for at least.
+const WINDOW_MIN: u16 = 16;
 /// The pause between two rounds of a node that has everything.
 const PAUSE_NS: u64 = 5_000_000;
 /// A node that has not answered so many rounds is asked only if no other one can be.
@@ -41,6 +43,9 @@ pub(in crate::cluster) struct Fetcher {
     /// Chunks after `end`, by their beginning.
     waiting: BTreeMap<(Seq, u32), (Chunk, Vec<u8>)>,
     round: u32,
+    /// Chunks that a round asks for, and those that have come since it began; `None` when its last one has.
+    window: u16,
+    arrived: Option<u16>,
     /// When the last round began or ended, and how long the next one waits.
     timer: (Nanos, u64),
     /// The node that was asked last, and how many rounds it has not answered.
@@ -83,7 +88,16 @@ impl Fetcher {
                 if is_new && (self.waiting.len() < 2 * WAITING_MAX || chunk.from == self.end) {
                     self.waiting.insert(chunk.from.key(), (chunk, bytes.to_vec()));
                 }
+                if let Some(arrived) = &mut self.arrived {
+                    (*arrived, self.timer.0) = (arrived.saturating_add(1), now);
+                }
                 if chunk.round == self.round {
+                    // A line that is too narrow loses many chunks of a round. A few are lost on any line.
+                    self.window = match self.arrived.take().filter(|_| chunk.more != 0) {
+                        Some(arrived) if arrived < self.window / 8 * 7 => self.window / 2,
+                        Some(_) => self.window + self.window / 4,
+                        None => self.window,
+                    };
                     self.timer = (now, if chunk.more == 0 { PAUSE_NS } else { 0 });
                 }
             }
@@ -181,6 +195,15 @@ impl Fetcher {
             return;
         };
         let place = self.place(log);
+        let round_trip_ms = others
+            .iter()
+            .find(|other| other.id == source.id)
+            .map_or(0, |other| other.round_trip_ms);
+        if let Some(arrived @ 1..) = self.arrived.replace(0) {
+            self.window = (arrived / 4 * 3).clamp(self.window / 2, self.window);
+        }
+        let chunks = self.window.clamp(WINDOW_MIN, CHUNKS_MAX.min(CHUNKS + 4 * round_trip_ms));
+        self.window = chunks;
         self.round = self.round.wrapping_add(1).max(1);
         // Void commands cannot be stored before the day has a directory.
         let (voids, until) = match &self.new_day {
@@ -188,7 +211,7 @@ impl Fetcher {
             None => (own.voids, Cursor::END),
         };
         let mut send = |round, from, until| {
-            let ask = Ask { place, voids, round, from, until };
+            let ask = Ask { place, voids, round, from, until, chunks };
             link.send((source.id, source.peer), Kind::Ask, |out| put(ask, out));
         };
         let (mut from, mut gaps) = (self.end, 0);
@@ -203,7 +226,7 @@ impl Fetcher {
         }
         // Without room for more, the request only ends the round.
         send(self.round, from, if self.waiting.len() < WAITING_MAX { until } else { from });
-        self.timer.1 = ROUND_NS;
+        self.timer.1 = ROUND_NS + 2_000_000 * u64::from(round_trip_ms);
     }
 
     /// The node to ask. A follower that is up to date comes first, because the leader has other work.

@@ -46,7 +46,7 @@ layout! {
 
 layout! {
     /// A request. If `place` is not open, it asks for the next day.
-    pub struct Ask: 65 {
+    pub struct Ask: 67, first 65 {
         /// The end of the asking node's log.
         0 place: Place,
         /// How many void commands of that day it knows.
@@ -55,6 +55,8 @@ layout! {
         21 round: u32,
         25 from: Cursor,
         45 until: Cursor,
+        /// Datagrams of the answer at most; 0 = [`CHUNKS`].
+        65 chunks: u16,
     }
 }
 field!(Ask);
@@ -73,6 +75,9 @@ layout! {
 }
 field!(Chunk);
 
+/// The longest answer on a short path, and on any path, in datagrams. In 20 ms the former are 100,000 orders a second.
+const CHUNKS: u16 = 256;
+const CHUNKS_MAX: u16 = 1_024;
 /// Bytes of the stream in one datagram.
 const CHUNK_BYTES: usize = BODY_BYTES_MAX - 1 - Chunk::SIZE;
 

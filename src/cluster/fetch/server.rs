@@ -1,6 +1,6 @@
 //! Answers fetches from memory or from the archive. It runs on a background thread, and may wait for the disk.
 
-use super::{Answer, Ask, CHUNK_BYTES, Chunk, Cursor, RecordHead};
+use super::{Answer, Ask, CHUNK_BYTES, CHUNKS, CHUNKS_MAX, Chunk, Cursor, RecordHead};
 use crate::cluster::entry::{DayHead, Stamp};
 use crate::cluster::home::{place_of, read_previous};
 use crate::cluster::place::{Place, day_number};
@@ -14,8 +14,6 @@ use crate::types::{Nanos, Seq};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Datagrams in one answer. With a round trip of 20 ms that is 100,000 orders a second.
-const CHUNKS_MAX: usize = 256;
 /// What was found in the data directory counts for so long.
 const LISTED_NS: u64 = 1_000_000_000;
 
@@ -175,6 +173,7 @@ fn stream(
     reader.seek_record(ask.from.position, ask.from.seq);
     let mut chunk = Chunk { day: ask.place.day, round: 0, more: 0, from: ask.from, to: ask.from };
     let (mut bytes, mut record, mut sent) = (Vec::with_capacity(CHUNK_BYTES), Vec::new(), 1);
+    let most = if ask.chunks == 0 { CHUNKS } else { ask.chunks.min(CHUNKS_MAX) };
     'records: while chunk.to.key() < ask.until.key() {
         let Some(found) = reader.next()? else { break };
         let stamp =
@@ -186,7 +185,7 @@ fn stream(
         let (mut at, end) = (chunk.to.skip as usize, end.min(record.len()));
         while at < end {
             if bytes.len() == CHUNK_BYTES {
-                if sent == CHUNKS_MAX {
+                if sent == most {
                     chunk.more = 1;
                     break 'records;
                 }

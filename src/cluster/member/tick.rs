@@ -1,6 +1,7 @@
 //! What a member does ten times in an election timeout: it reads the reports of the others and makes its own, decides
 //! whether it may ask for votes or must hand over, follows the operator's instructions, and ends the day.
 
+mod health;
 mod reporting;
 
 use super::Member;
@@ -31,6 +32,9 @@ pub(super) struct Ticks {
     /// The process is about to stop.
     pub leaves: bool,
     same_timeouts: bool,
+    health: health::Health,
+    /// The version of the settings that the member has.
+    settings: u32,
     /// A number that was not used as an id yet.
     random: u64,
     last: Option<Nanos>,
@@ -80,21 +84,26 @@ impl Member {
             instruction = board.instruction.take();
             // What the peer has measured.
             if board.whole.id != 0 {
-                let Report { link_down, clock_unchecked, clock_error_ms, time_error_ms, .. } =
-                    board.whole;
-                self.report = Report {
-                    link_down,
-                    clock_unchecked,
-                    clock_error_ms,
-                    time_error_ms,
-                    ..self.report
-                };
+                let (own, whole) = (&mut self.report, &board.whole);
+                (own.link_down, own.long_lost) = (whole.link_down, whole.long_lost);
+                (own.clock_error_ms, own.time_error_ms) =
+                    (whole.clock_error_ms, whole.time_error_ms);
+                (own.clock_unchecked, own.services_stopped) =
+                    (whole.clock_unchecked, whole.services_stopped);
+                own.gateway_datagrams = whole.gateway_datagrams;
             }
+        }
+        if let Some(settings) = self.shared.settings_after(self.ticks.settings) {
+            self.link.set_keys(&settings.keys);
+            (self.ticks.settings, self.config) = (settings.version, settings.cluster);
         }
         if !self.log.lacks_genesis {
             self.ticks.had_genesis = self.ticks.ms;
         }
         self.review_group()?;
+        self.remember()?;
+        self.watch_commits(instruction);
+        self.watch_gateway();
         self.voter.commit_last_removal();
         self.voter.make_room(&self.log)?;
         self.publish(now);
@@ -111,9 +120,21 @@ impl Member {
         self.others.len() + 1 == self.config.members.len() || self.ticks.ms >= PATIENCE_MS
     }
 
+    /// Notes how often each voter has saved its Raft file. A copy has no other cause to store that.
+    fn remember(&mut self) -> io::Result<()> {
+        let file = self.voter.file_mut();
+        file.memory.learn(&file.state.group, &self.others);
+        if self.ticks.leaves && file.state.joined == 0 { file.save() } else { Ok(()) }
+    }
+
     fn review_group(&mut self) -> io::Result<()> {
         for other in &self.others {
             self.ticks.keys.insert(other.id, other.keys);
+            let state = &mut self.voter.file_mut().state;
+            if state.joined == 0 && other.remembered > state.count {
+                // Past all that anybody can remember of the lost file. The lowest bit says which copy is written next.
+                state.count = (other.remembered.min(1 << 62) + (1 << 32)) & !1 | state.count & 1;
+            }
             if !self.files.contains(&(other.id, other.file)) {
                 self.files.retain(|(id, _)| *id != other.id);
                 self.files.push((other.id, other.file));
@@ -124,11 +145,14 @@ impl Member {
         let (state, applied) = (*self.voter.state(), self.voter.file().applied.voters);
         let change = match applied.index > state.group.voters.index {
             true => Some(Change::Voters(applied)),
+            false if self.voter.has_forgotten() => {
+                Some(Change::Restart(state.emptied(state.group, self.ticks.random)))
+            }
             false => group::review(
                 &state,
                 &Report { place: self.log.place, ..self.report },
                 &self.others,
-                self.is_settled(),
+                (self.is_settled(), self.config.members.len()),
                 self.ticks.random,
             ),
         };
@@ -138,6 +162,12 @@ impl Member {
                 self.log.is_foreign = true;
                 self.silence();
                 self.voter.restart(state)
+            }
+            Some(Change::Resume(state, files)) => {
+                let memory = &mut self.voter.file_mut().memory;
+                (memory.origin, memory.resumed) = (state.group.origin, files);
+                self.ticks.begin_again();
+                self.voter.resume(state)
             }
             Some(Change::Voters(voters)) => {
                 self.voter.file_mut().state.group.voters = voters;
@@ -160,7 +190,10 @@ impl Member {
         let committed = self.voter.file().applied.place;
         // The Raft file may have dropped the entry that ended the day before the day's files said so.
         self.log.close(&committed);
-        if self.log.is_foreign || self.log.place.contradicts(&committed) {
+        if self.log.is_foreign
+            || self.voter.is_contradicted
+            || self.log.place.contradicts(&committed)
+        {
             return self.shared.stop_for(Stop::Foreign { day: self.log.place.day });
         }
         let Some(day) =
@@ -220,6 +253,7 @@ impl Member {
         let has_waited = ticks.led.is_some() || is_urgent;
         let is_automatic = self.config.failover == Failover::Auto && has_waited;
         let is_wanted = self.led_last() || ticks.is_recent(ticks.promoted) || is_automatic;
+        let is_wanted = is_wanted && (!self.gives_way() || ticks.is_recent(ticks.promoted));
         let is_leaving = ticks.leaves || self.log.open.is_some() && !self.log.place.is_open();
         let may_ask =
             is_fit && is_wanted && !is_leaving && self.is_settled() && self.voter.fits_election();
@@ -230,18 +264,30 @@ impl Member {
 
         // The last leader asks first. The others follow in their order, after its lease has run out everywhere.
         let state = self.voter.state();
-        let before =
-            state.group.voters.iter().filter(|id| *id != state.leader).take_while(|id| *id != own);
+        let before = state
+            .group
+            .voters
+            .iter()
+            .filter(|id| *id != state.leader)
+            .take_while(|id| *id != own)
+            .count();
+        // An election takes two round trips. Nobody disturbs its own, one in which it has voted, or that of a voter before it.
+        let round_trip_ms = self.round_trip_ms(if has_leader { state.leader } else { 0 }) as usize;
+        let round_trip = round_trip_ms * ELECTION_TICKS / self.config.election_ms as usize;
         let timeout = ELECTION_TICKS
+            + 2 * round_trip * (before + usize::from(!has_leader))
             + match () {
                 // After a split vote the candidates must not ask at the same time again.
                 _ if is_candidate => {
-                    (term.wrapping_mul(u64::from(own) + 3) % 11) as usize + 3 * before.count()
+                    (term.wrapping_mul(u64::from(own) + 3) % 11) as usize + 3 * before
                 }
                 _ if self.led_last() => 0,
                 _ if self.ticks.same_timeouts => 2,
-                _ => 2 + 3 * before.count(),
+                _ => 2 + 3 * before,
             };
+        if self.voter.leads() {
+            self.voter.allow_for(round_trip_ms, round_trip);
+        }
         self.voter.tick(timeout, may_ask);
     }
 
@@ -252,11 +298,13 @@ impl Member {
         let suffices = |voter: &Report| voter.is_fit() || !is_timely && voter.is_eligible();
         let can_lead = |id: &u8| self.follower(*id).is_some_and(suffices);
         let is_auto = self.config.failover == Failover::Auto;
-        let gives_up = (!is_timely || is_auto && (self.ticks.leaves || !self.report.is_fit()))
-            && !self.ticks.is_recent(self.ticks.handed_over);
+        let gives_up = !is_timely || is_auto && (self.ticks.leaves || !self.report.is_fit());
+        let is_better =
+            |id| is_auto && self.follower(id).is_some_and(|v| v.is_better_than(&self.report));
         let successor = match instruction {
             Some(Instruction { verb: Verb::Promote, id }) => Some(id).filter(can_lead),
-            _ => voters.iter().filter(|_| gives_up).find(can_lead),
+            _ if self.ticks.is_recent(self.ticks.handed_over) => None,
+            _ => voters.iter().filter(|id| gives_up || is_better(*id)).find(can_lead),
         };
         if let Some(id) = successor {
             self.silence();

@@ -5,8 +5,8 @@
 
 use super::logins::login_in;
 use super::{Ingress, IngressState};
+use crate::gateway::UNCOMMITTED_MAX;
 use crate::gateway::session_auth::LoginVerdict;
-use crate::gateway::{UNCOMMITTED_MAX, Why};
 use crate::net::Port;
 use crate::sequencer::Commands;
 use crate::types::*;
@@ -64,10 +64,8 @@ impl<C: Commands> IngressState<C> {
             return;
         };
         match self.judge(block, &login, from, now) {
-            // Only the leader knows the present state of a session.
-            LoginVerdict::Valid(_)
-            | LoginVerdict::Again(_)
-            | LoginVerdict::Refuse(Why::DayOver | Why::Closed | Why::Blocked | Why::Bound) => {
+            // Only the leader knows the present key and state of a session, and only its clock counts.
+            LoginVerdict::Valid(_) | LoginVerdict::Again(_) | LoginVerdict::Refuse(_) => {
                 self.counters.not_leader.add(1);
                 self.refuse(from, RefusedCode::NotLeader, login.client_nonce);
             }

@@ -57,6 +57,13 @@ impl Storage for FileStorage {
         Ok(fs::metadata(path)?.len())
     }
 
+    fn birth(&self, path: &Path) -> io::Result<u64> {
+        // File systems use the number of an inode again, and not all of them keep the time of birth.
+        let meta = fs::metadata(path)?;
+        let born = meta.created().ok().and_then(|at| at.duration_since(std::time::UNIX_EPOCH).ok());
+        Ok(meta.ino().rotate_left(32) ^ u64::from(born.map_or(0, |born| born.subsec_nanos())))
+    }
+
     fn owner(&self, path: &Path) -> io::Result<u32> {
         Ok(fs::metadata(path)?.uid())
     }

@@ -92,6 +92,11 @@ pub trait Storage: Send + Sync + Debug {
     /// True while there is a process of that number.
     fn is_alive(&self, pid: u32) -> bool;
 
+    /// A number that a file gets when it is made, and keeps when it is renamed. A copy has another one. 0 = not known.
+    fn birth(&self, path: &Path) -> io::Result<u64> {
+        self.len(path).map(|_| 0)
+    }
+
     /// The whole of a small file.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let file = self.open(path, OpenMode::Read)?;

@@ -1,6 +1,7 @@
 //! Makes a member's report from the state of Raft, the log and the day's agents.
 
 use crate::cluster::member::Member;
+use crate::cluster::place::Place;
 use crate::cluster::report::{Level, Report, Role};
 use crate::exchange::command::Mode;
 use crate::store::LogIndex;
@@ -38,6 +39,14 @@ impl Member {
             missed_day: (newest.day > place.day).into(),
             group: state.group,
             file: state.id,
+            saves: state.count,
+            kept: if state.joined == 0 && state.last != 0 {
+                self.report.kept
+            } else {
+                Place::default()
+            },
+            copied: if state.joined == 0 { self.report.copied } else { 0 },
+            resumed: self.voter.file().memory.resumed,
             term: raft.term,
             last_term: last.max(floor).0,
             last_index: last.max(floor).1,
@@ -94,6 +103,7 @@ impl Member {
         (self.report, self.link.origin) = (report, report.group.origin);
         if let Ok(mut board) = self.shared.board.try_lock() {
             (board.partial, board.reported) = (report, now);
+            board.memory = self.voter.file().memory;
             board.files.clone_from(&self.files);
         }
     }
@@ -106,10 +116,12 @@ impl Member {
             return Level::NoLeader;
         }
         let voters = self.voter.file().applied.voters;
-        let followers = voters.iter().filter(|id| self.follower(*id).is_some()).count();
+        let followers = voters.iter().filter_map(|id| self.follower(id));
+        let followers = followers.filter(|voter| !voter.narrow.contains(&self.config.node)).count();
         match self.day.as_ref().map(|day| (day.engine.mode(), day.engine.halted_before())) {
             Some((Mode::Halt, _) | (_, Some(_))) => Level::Halted,
             None if self.report.day_failed != 0 => Level::Halted,
+            _ if self.report.commit_stalled_ms > 0 => Level::NoLeader,
             Some((Mode::CancelOnly, _)) => Level::CancelsOnly,
             _ if followers >= voters.majority() => Level::Full,
             _ => Level::NoSpare,

@@ -349,6 +349,11 @@ impl Storage for MemoryStorage {
         }
     }
 
+    fn birth(&self, path: &Path) -> io::Result<u64> {
+        let entry = self.enter()?.entry(&plain(path))?;
+        Ok(if let Entry::File(number) = entry { number } else { 0 })
+    }
+
     fn owner(&self, path: &Path) -> io::Result<u32> {
         self.enter()?.entry(&plain(path)).map(|_| self.user())
     }
