@@ -42,7 +42,7 @@ impl Match {
     /// Looks in the day of `view`, which must have the id `day` ([`Venue::day`](super::Venue::day)). Reads the beginnings of
     /// log2(segments) segments, and about two whole ones; more only where whole segments have no match.
     pub fn find(view: &DayView, day: u64, number: MatchNumber) -> Result<Match, NoMatch> {
-        if view.log(LogIndex::Command).options().log_id != day {
+        if view.log(LogIndex::Command).options().log_id as u32 != day as u32 {
             return Err(NoMatch::OtherDay);
         }
         let (log, last) =

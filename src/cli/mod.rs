@@ -5,6 +5,7 @@
 mod bugs;
 mod admin;
 mod audit;
+mod backup;
 mod capture;
 mod cluster;
 mod config;
@@ -64,6 +65,8 @@ enum Command {
     Log(log::Arguments),
     Minutes(minutes::Arguments),
     Days(days::Arguments),
+    Backup(backup::Arguments),
+    Restore(backup::restore::Arguments),
     Sim(sim::Arguments),
     Audit(audit::Arguments),
     Shadow(shadow::Arguments),
@@ -104,6 +107,8 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Log(a) => log::run(a),
         Command::Minutes(a) => minutes::run(a),
         Command::Days(a) => days::run(a),
+        Command::Backup(a) => backup::run(a),
+        Command::Restore(a) => backup::restore::run(a),
         Command::Sim(a) => sim::run(a),
         Command::Audit(a) => audit::run(a),
         Command::Void(a) => void::run(a),

@@ -192,7 +192,8 @@ pub(super) fn review(
     }
     let lost = reports().filter(|report| report.joined == 0 || report.forgotten != 0).count();
     let start = others.iter().fold(own.place, |newest, other| newest.later(other.place));
-    if voters.ids[0] != own.id || !settled || lost < voters.count().min(2) || start.is_open() {
+    let may_lack = start.is_open() || others.iter().chain([own]).any(|node| node.restored != 0);
+    if voters.ids[0] != own.id || !settled || lost < voters.count().min(2) || may_lack {
         return None;
     }
     let mut group = state.group.next(random, voters, start);

@@ -76,6 +76,11 @@ pub(super) fn remove(storage: &dyn Storage, dir: &Path, name: &str) -> Result<()
     }
 }
 
+/// Removes the Raft file of a node that does not run, from its data directory and its hot root.
+pub fn forget(storage: &dyn Storage, data: &Path, hot: &Path) -> Result<(), StoreError> {
+    [data, hot].into_iter().try_for_each(|dir| remove(storage, dir, file::NAME))
+}
+
 impl Identity {
     /// That of the data directory `data`; `None` if it was never part of a cluster.
     pub fn read(storage: &dyn Storage, data: &Path) -> Result<Option<Identity>, StoreError> {

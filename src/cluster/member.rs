@@ -175,6 +175,11 @@ impl Member {
         self.report.day_failed = has_failed.into();
     }
 
+    /// The log ends where a restore has declared a loss. No generation begins there by itself.
+    pub fn set_restored(&mut self) {
+        self.report.restored = (self.group().start != self.place()).into();
+    }
+
     /// The day whose Genesis is committed. The caller writes it and takes it away.
     pub fn new_day(&mut self) -> &mut Option<NewDay> {
         &mut self.log.new_day

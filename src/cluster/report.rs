@@ -44,7 +44,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 472, first 337 {
+    pub struct Report: 473, first 337 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -179,6 +179,8 @@ layout! {
         468 signs_with: u16,
         /// Digest of `cluster.second_key`, or of `cluster.key` without one.
         470 accepts: u16,
+        /// It was restored, and no other node has given it what followed.
+        472 restored: u8,
     }
 }
 field!(Report);

@@ -334,12 +334,14 @@ impl<'a> View<'a> {
         if halted < voters.majority() { Err(NoVoid::Halted(halted)) } else { Ok(()) }
     }
 
-    /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day.
+    /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day, or
+    /// before a restore.
     pub fn needs_force(&self) -> bool {
         let lost = self.voters().filter(|voter| voter.role == Role::Recovering).count();
         let newest = self.members.iter().map(|report| report.place).max_by_key(|place| place.key());
         self.leader.is_none()
             && lost >= self.group.voters.count().min(2)
-            && newest.is_some_and(|place| place.is_open())
+            && (newest.is_some_and(|place| place.is_open())
+                || self.members.iter().any(|node| node.restored != 0))
     }
 }

@@ -137,8 +137,16 @@ impl Closing {
             ..Closing::empty()
         };
         closing.add_corporate_actions(roster);
-        closing.orders = trading::orders(exchange, &closing.actions);
+        // A day that was given up may have lost its last cancels.
+        if exchange.day_over() {
+            closing.keep_orders(exchange);
+        }
         closing
+    }
+
+    /// Lists the orders of `exchange` that last several days.
+    pub(crate) fn keep_orders(&mut self, exchange: &Exchange) {
+        self.orders = trading::orders(exchange, &self.actions);
     }
 
     /// Of a day that is over and had nothing.

@@ -311,6 +311,12 @@ impl Day {
         self.sealed
     }
 
+    /// True when the hot tier is that of a run of this boot.
+    #[cfg(feature = "cli")]
+    pub(crate) fn was_in_memory(&self) -> bool {
+        self.hot_known
+    }
+
     /// True when records may have been written that neither the hot tier nor the archive has:
     /// `commands` continues from the archive without marks of this boot, or from a hot tier of
     /// another, and the run before did not end in [`Day::seal`]. With marks of this boot recovery has

@@ -11,7 +11,7 @@ use crate::engine::Engine;
 use crate::net::UdpPort;
 use crate::ring::{Producer, ring};
 use crate::sequencer::inbound::Inbound;
-use crate::store::{Day, LogIndex, Reader};
+use crate::store::{Day, LogIndex, Reader, original};
 use std::sync::Arc;
 
 /// Longest sleep of its thread. A request wakes it, and the event of an act waits for its next look.
@@ -70,13 +70,16 @@ impl Parts {
             exchange.trading_states(),
             status.applied(),
         );
+        // What is signed for a copy of the day must not hold for the original.
+        let copy =
+            original::copy_id(day.storage(), day.dir()).map_or(0, |id| (id ^ id >> 32) << 32);
         let links = Links {
             commands: self.commands,
             events: self.events,
             board: board.clone(),
             engine: status,
             serves: Box::new(move || switch.is_on()),
-            day: day.log(LogIndex::Command).options().log_id,
+            day: day.log(LogIndex::Command).options().log_id ^ copy,
             gateway_key,
         };
         Service::new(config, genesis, state, links)

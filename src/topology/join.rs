@@ -97,13 +97,18 @@ impl Joining {
             }
         }
         let keeper = super::timekeeper(config, &storage, clock);
-        let (member, peer) = cluster::open(
+        let (mut member, peer) = cluster::open(
             (config, cluster),
             (&storage, hot),
             ports,
             tuning,
             (force, keeper.clone()),
         )?;
+        if let Some(day) = newest_days(&*storage, &config.data)?.0
+            && super::Loss::after(config, &*storage, &day)?.is_some()
+        {
+            member.set_restored();
+        }
         Ok(Joining { member, peer, keeper, storage, hot: hot.into(), pause: (Nanos(0), 0) })
     }
 
@@ -148,7 +153,7 @@ impl Joining {
             return Ok(Joined::NotYet(done));
         }
         let (previous, group) = (self.member.place(), self.member.group());
-        let losses = if group.start == previous { group.after_loss } else { 0 };
+        let losses = (group.start == previous).then_some(group.after_loss);
         let time = self.keeper.read().time;
         let plan = match calendar::next_of_cluster(config, &*self.storage, time, losses)? {
             calendar::Next::Open(plan) => plan,

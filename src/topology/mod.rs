@@ -32,12 +32,13 @@ pub use assemble::{
 };
 pub use budgets::{BUDGETS_US, budget_ns};
 pub use day::acts::ActNotes;
-pub use day::calendar::{DayPlan, Next, next_day};
+pub use day::calendar::{DayPlan, Next, next_day, taken_back};
 pub use day::carry::CarryError;
 pub use day::close::{close_day, close_sealed_day};
 pub use day::ending::Ending;
 pub use day::genesis::{act_notes, rehearse};
 pub use day::ignored::ignored_values;
+pub use day::loss::Loss;
 pub use error::StartError;
 pub use fill::Filler;
 pub use host::hot_place;

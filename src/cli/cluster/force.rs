@@ -9,15 +9,18 @@ use rialto::cluster::view::NoForce;
 use rialto::cluster::{Place, day_name};
 use rialto::config::Config;
 use rialto::config::spoken as hours;
-use rialto::store::files;
-use rialto::topology::{Joining, hot_place, last_time};
+use rialto::store::{files, newest_days};
+use rialto::topology::{Joining, Loss, hot_place, last_time};
 use std::time::Duration;
 
 pub(super) fn run(
     config: &Config,
     cluster: &mut Cluster<'_>,
-    accepts_loss: bool,
+    (accepts_loss, keeps_orders): (bool, bool),
 ) -> anyhow::Result<()> {
+    if let Some(why) = Loss::cannot_keep(config).filter(|_| keeps_orders) {
+        bail!(why);
+    }
     let (storage, data, id) = (files(), &config.data, cluster.config.node);
     let identity = Identity::read(&*storage, data)?.with_context(|| {
         format!("{} was never part of a cluster. Run `force` on the machine of node {id}, with its configuration", data.display())
@@ -76,7 +79,17 @@ pub(super) fn run(
             "later commands may be missing. The day is given up: its trades stand, its open orders are canceled, and its next incarnation begins"
         );
     } else {
-        say!("later commands may be missing. The next day begins as incarnation B");
+        say!(
+            "later commands may be missing. The next day begins as a new incarnation, and the open orders end"
+        );
+    }
+    if let Some(day) = newest_days(&*storage, data)?.0.filter(|_| force.with_loss != 0) {
+        Loss { incarnation: 0, keeps_orders }.declare(&*storage, &day)?;
+        if keeps_orders {
+            say!(
+                "orders that are good till canceled are kept. The market is halted until `rialto admin resume --market`"
+            );
+        }
     }
     force.write(&*storage, data)?;
     if view.report(id).is_none() {

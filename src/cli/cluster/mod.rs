@@ -78,6 +78,9 @@ enum Command {
         /// sure that the old voters reach no client
         #[arg(long)]
         accept_loss: bool,
+        /// After a loss, carry the orders that are good till canceled. The market then begins halted
+        #[arg(long, requires = "accept_loss")]
+        keep_orders: bool,
     },
 }
 
@@ -101,7 +104,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Command::RemoveVoter { id } => {
             change_voters(&mut cluster, Instruction { verb: Verb::RemoveVoter, id })?
         }
-        Command::Force { accept_loss } => force::run(&config, &mut cluster, accept_loss)?,
+        Command::Force { accept_loss, keep_orders } => {
+            force::run(&config, &mut cluster, (accept_loss, keep_orders))?
+        }
     }
     Ok(ExitCode::SUCCESS)
 }

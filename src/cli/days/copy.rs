@@ -90,7 +90,7 @@ fn draft_of(file: &Path) -> PathBuf {
 }
 
 /// Length and checksum of a file.
-fn sum(path: &Path) -> anyhow::Result<(u64, u32)> {
+pub fn sum(path: &Path) -> anyhow::Result<(u64, u32)> {
     let read = File::open(path).and_then(|mut file| pour(&mut file, &mut sink()));
     read.with_context(|| format!("cannot read {}", path.display()))
 }
@@ -105,7 +105,7 @@ fn copy_file(from: &Path, into: &Path) -> anyhow::Result<()> {
     })
 }
 
-fn sync(dir: &Path) -> anyhow::Result<()> {
+pub fn sync(dir: &Path) -> anyhow::Result<()> {
     let synced = File::open(dir).and_then(|dir| dir.sync_all());
     synced.with_context(|| format!("cannot sync {}", dir.display()))
 }

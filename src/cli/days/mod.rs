@@ -1,6 +1,6 @@
 //! `rialto days`: what the data directory holds, whether it is good, copies of it, and what may go.
 //!
-//! Consumes the data directory; changes nothing in it but with `remove --yes`. Days that an exchange still writes are
+//! Consumes the data directory; only `remove --yes` and `take-back` change a day. Days that an exchange still writes are
 //! read and never touched.
 
 mod chain;
@@ -10,9 +10,13 @@ mod export;
 mod found;
 mod remove;
 pub(super) mod room;
-mod space;
+pub(super) mod space;
+mod take_back;
 mod verify;
 
+pub(super) use compress::{names, pour};
+pub(super) use copy::{sum, sync};
+pub(super) use take_back::refuse_running;
 pub(super) use verify::conserved;
 
 use super::practice;
@@ -107,6 +111,13 @@ enum Verb {
     ///
     /// Without it the venue waits for five minutes. In a cluster the time of most voters counts instead.
     ConfirmClock,
+    /// Takes back the newest day, if it has no match and no act. The venue must be stopped
+    ///
+    /// For a day that a wrong clock has begun. The orders that it took over go to the next day instead.
+    TakeBack {
+        /// Its name, such as 2027-01-30
+        day: String,
+    },
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -135,6 +146,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             each(&over(&data, &days)?, |day| compress::compress(day, &to))
         }
         Verb::Copy { days, to } => each(&over(&data, &days)?, |day| copy::copy(day, &to)),
+        Verb::TakeBack { day } => {
+            take_back::run(&config.context("take-back needs --config in place of --data")?, &day)
+        }
         Verb::ConfirmClock => {
             let now = SystemClock::new().wall();
             rialto::timekeeper::Timekeeper::confirm(&rialto::store::FileStorage, &data, now)
@@ -251,7 +265,7 @@ fn each(
 /// Where the services of `rialto serve` keep their files: `serve.data` of the configuration, and of the file
 /// `serve.toml` beside it, which the package installs. Err: one of them cannot be read, or there is no configuration and
 /// no note where services keep theirs by default: some service may need every day.
-fn services(config: Option<&Config>, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
+pub(super) fn services(config: Option<&Config>, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let own = serve_data(path)?.unwrap_or(path.with_file_name("serve"));
     let packaged = serve_data(&path.with_file_name("serve.toml"))?.filter(|place| *place != own);
     let places: Vec<PathBuf> = [own].into_iter().chain(packaged).collect();

@@ -26,11 +26,8 @@ pub struct OpenOrder {
     pub void: bool,
 }
 
-/// In queue order. None for a day that was given up: its last cancels may be lost. O(acts + open orders).
+/// In queue order. O(acts + open orders).
 pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<OpenOrder> {
-    if !exchange.day_over() {
-        return Vec::new();
-    }
     let done = exchange.journal().records().iter().filter(|record| record.is_done());
     let repriced = done.filter_map(|record| match record.deed {
         Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {

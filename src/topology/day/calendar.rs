@@ -5,11 +5,13 @@
 //! know zones, or logs beyond "begun" and "closed".
 
 use super::closing;
+use super::loss::Loss;
 use crate::config::{Config, DayEnd, date_days, date_text};
 use crate::exchange::genesis::Genesis;
 use crate::store::{FoundDay, Storage, StoreError, day_names, newest_days};
 use crate::topology::StartError;
 use crate::types::*;
+use std::path::{Path, PathBuf};
 
 /// The end of a day is in the log so long after its hour at the latest, whatever stands still.
 const END_LATE_NS: u64 = 60_000_000_000;
@@ -134,36 +136,66 @@ pub fn next_day(config: &Config, storage: &dyn Storage, now: Nanos) -> Result<Ne
     };
     let open = |days, incarnation, overdue| DayPlan { days, incarnation, from, overdue };
     let Some(last) = newest else {
-        return by_the_hours(config, now, open(today, config.incarnation, false));
+        return new_day(config, storage, now, open(today, config.incarnation, false));
     };
     let (days, incarnation) = parse(&last.date);
     if last.ended.is_none() {
         let overdue = is_overdue(config, days, incarnation, today);
         return Ok(Next::Open(open(days, incarnation, overdue)));
     }
-    by_the_hours(config, now, open(today.max(days + 1), b'A', false))
+    // One node of a cluster cannot know whether anything is lost.
+    let loss = Loss::after(config, storage, &last)?.filter(|_| config.cluster.is_none());
+    let incarnation = loss.map_or(b'A', |loss| loss.incarnation);
+    new_day(config, storage, now, open(today.max(days + 1), incarnation, false))
+}
+
+/// Where the day `name` lies in the data directory `data` after it was taken back.
+pub fn taken_back(data: &Path, name: &str) -> PathBuf {
+    data.join(format!("{name}.taken-back"))
+}
+
+/// As [`by_the_hours`]. The names of a day that was taken back are not used again.
+fn new_day(
+    config: &Config,
+    storage: &dyn Storage,
+    now: Nanos,
+    plan: DayPlan,
+) -> Result<Next, StartError> {
+    let mut next = by_the_hours(config, now, plan)?;
+    let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
+    while plan.incarnation < b'Z' && storage.exists(&taken_back(&config.data, &plan.name())) {
+        plan.incarnation += 1;
+    }
+    Ok(next)
 }
 
 /// The next step of a cluster's leader, whose newest day has ended or was given up. `losses`: so many incarnations
-/// after that day may be lost, and the next day must not have their names.
+/// after that day may be lost, and the next day must not have their names; `None` unless this generation began there.
 pub(in crate::topology) fn next_of_cluster(
     config: &Config,
     storage: &dyn Storage,
     now: Nanos,
-    losses: u8,
+    losses: Option<u8>,
 ) -> Result<Next, StartError> {
     let mut next = next_day(config, storage, now)?;
     let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
-    if let Some(given_up) = newest_days(storage, &config.data)?.0.filter(|day| day.ended.is_none())
-    {
-        let incarnation = plan.incarnation.saturating_add(losses.max(1));
+    let newest = newest_days(storage, &config.data)?.0;
+    let declared =
+        newest.as_ref().filter(|_| losses.is_some()).map(|day| Loss::after(config, storage, day));
+    let least = declared
+        .transpose()?
+        .flatten()
+        .map_or(b'A', |loss| loss.incarnation.max(config.incarnation));
+    let losses = losses.unwrap_or(0);
+    if let Some(given_up) = newest.filter(|day| day.ended.is_none()) {
+        let incarnation = plan.incarnation.saturating_add(losses.max(1)).max(least);
         if incarnation > b'Z' {
             let why = "it is the last incarnation that a day can have".into();
             return Err(StoreError::NotALog { path: given_up.dir, why }.into());
         }
         *plan = DayPlan { incarnation, ..plan.clone().anew(config, now, given_up) };
     } else {
-        plan.incarnation = plan.incarnation.max(b'A' + losses.min(25));
+        plan.incarnation = plan.incarnation.max(b'A' + losses.min(25)).max(least);
     }
     Ok(next)
 }

@@ -66,7 +66,20 @@ pub(in crate::topology) fn of_day(
     if let Some(closing) = read(&**storage, &day.dir)? {
         return Ok(closing);
     }
-    let closing = (|| {
+    let (applier, last) = applied(storage, day)?;
+    let closing = Closing::of(applier.exchange(), last);
+    if keep && closing.close == Close::Over {
+        write(&**storage, &day.dir, &closing)?;
+    }
+    Ok(closing)
+}
+
+/// The state in which `day` closed, and its last command. Cost: does its commands again behind its last snapshot.
+pub(super) fn applied(
+    storage: &Arc<dyn Storage>,
+    day: &FoundDay,
+) -> Result<(Applier, Seq), StartError> {
+    let applied = (|| {
         let view = DayView::open_in(storage.clone(), &day.dir)?;
         let logs = LogIndex::ALL.map(|log| view.log(log));
         let genesis = read_genesis(&mut logs[0].reader()?)?.0;
@@ -74,21 +87,16 @@ pub(in crate::topology) fn of_day(
         let loaded = snapshot::load(logs, &genesis).0.filter(|l| l.exchange.prices_known());
         replayed(logs[0], logs[0].reader()?, loaded)
     })();
-    let failed = |cause| StartError::EndedDay { day: day.dir.clone(), cause };
-    let closing = closing.map_err(failed)?;
-    if keep && closing.close == Close::Over {
-        write(&**storage, &day.dir, &closing)?;
-    }
-    Ok(closing)
+    applied.map_err(|cause| StartError::EndedDay { day: day.dir.clone(), cause })
 }
 
-/// The balances after the command that ends the day, or else after the last one that `reader` gives. It reads
+/// The state after the command that ends the day, or else after the last one that `reader` gives. It reads
 /// `commands` from its beginning; what `loaded` covers is not done again.
 pub(in crate::topology) fn replayed(
     commands: &Log,
     mut reader: Reader,
     loaded: Option<Loaded>,
-) -> Result<Closing, ReplayError> {
+) -> Result<(Applier, Seq), ReplayError> {
     let (exchange, mut last) = match loaded {
         Some(loaded) => {
             let reach = *loaded.commands();
@@ -108,7 +116,7 @@ pub(in crate::topology) fn replayed(
         }
         last = record.seq;
     }
-    Ok(Closing::of(applier.exchange(), last))
+    Ok((applier, last))
 }
 
 /// Takes events that nobody wants.

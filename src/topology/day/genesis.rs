@@ -7,6 +7,7 @@ use super::OpenDay;
 use super::acts::ActNotes;
 use super::calendar::{DayPlan, next_day};
 use super::carry::carry;
+use super::loss::Loss;
 use super::{changes, closing, key_changes};
 use crate::applier::{NoExchange, read_genesis};
 use crate::chain::{Seal, SealState};
@@ -48,7 +49,12 @@ pub(in crate::topology) fn make(
 ) -> Result<StoredGenesis, StartError> {
     let mut fresh = config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
     if let Some(closed) = &plan.from {
-        let (left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
+        let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
+        if plan.incarnation > b'A'
+            && let Some(loss) = Loss::after(config, &**storage, closed)?
+        {
+            loss.apply(storage, closed, &mut left, now)?;
+        }
         fresh = continued(config, &**storage, (closed, left), fresh, &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
         notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));

@@ -1,7 +1,7 @@
 //! The life of a day. This file opens one, with its logs recovered, before any agent exists.
 //!
 //! In order: `calendar` names the day; `carry`, `acts`, `trading` and `genesis` begin a new one; `recover` continues an open one;
-//! `consent`, `promise` and `give_up` handle one whose memory was lost; `ending`, `close` and `closing` end it. `changes`,
+//! `consent`, `loss`, `promise` and `give_up` handle one whose end was lost; `ending`, `close` and `closing` end it. `changes`,
 //! `ignored` and `key_changes` compare it with the configuration. `joined` begins or gives up the day of a cluster.
 //!
 //! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
@@ -20,6 +20,7 @@ mod give_up;
 pub(super) mod ignored;
 mod joined;
 mod key_changes;
+pub(super) mod loss;
 pub(super) mod promise;
 pub(super) mod recover;
 mod trading;
@@ -32,7 +33,7 @@ use crate::cluster::home::Mark;
 use crate::config::{Config, Durability, HotTier};
 use crate::host::needs::hot_bytes_min;
 use crate::store::{
-    CommitPolicy, Cut, Day, DaySpec, FoundDay, Medium, Storage, files, newest_days,
+    CommitPolicy, Cut, Day, DaySpec, FoundDay, Medium, Storage, files, newest_days, original,
     retire_ended_days,
 };
 use crate::topology::{Next, StartError};
@@ -87,6 +88,12 @@ pub(super) fn open_day(
         None if is_joined => return Err(NoExchange::NotBegun.into()),
         _ => {}
     }
+    let declared = loss::Loss::read(&*storage, &dir, false)?.filter(|_| !is_joined);
+    let agreed = declared.map(|loss| Config {
+        incarnation: loss.incarnation.max(config.incarnation),
+        ..config.clone()
+    });
+    let config = agreed.as_ref().unwrap_or(config);
     match open_planned(
         config,
         storage.clone(),
@@ -105,6 +112,9 @@ pub(super) fn open_day(
                     char::from(plan.incarnation)
                 );
             }
+            if !is_joined {
+                note_original(&opened);
+            }
             Ok(opened)
         }
         Err(StartError::MemoryLost { day, wanted }) if char::from(config.incarnation) >= wanted => {
@@ -120,6 +130,23 @@ pub(super) fn open_day(
             open_planned(config, storage, hot, &clock, (anew, false), before_new_day)
         }
         Err(error) => Err(error),
+    }
+}
+
+/// Warns if the day, or the one from which it begins, is a copy. A cluster has its own rules for that.
+fn note_original(opened: &OpenDay) {
+    let (storage, dir) = (&*opened.storage, opened.recovered.day.dir());
+    let is_copy = original::copy_id(storage, dir).is_some();
+    let from =
+        opened.plan.from.as_ref().filter(|_| opened.found == 0 && opened.plan.incarnation == b'A');
+    if is_copy || from.is_some_and(|day| original::copy_id(storage, &day.dir).is_some()) {
+        tracing::warn!(
+            "the data directory is a copy. If the venue has run since it was made, numbers are used twice: stop \
+             the venue, and declare the loss with a new letter as venue.incarnation"
+        );
+    }
+    if !is_copy {
+        original::renew(storage, dir);
     }
 }
 
@@ -166,7 +193,17 @@ fn open_planned(
     let lost = !is_joined
         && promise::was_memory(&*storage, day.dir())
         && day.may_lack_records(&recovered.commands);
-    if lost || give_up::is_given_up(&*storage, day.dir())? {
+    // Only the memory of the original shows that a day has lost nothing.
+    let is_copy = |dir: &Path| original::copy_id(&*storage, dir).is_some();
+    let is_declared = !is_joined
+        && recovered.genesis.is_some()
+        && config.incarnation > plan.incarnation
+        && char::from(config.incarnation) >= consent::wanted(&*storage, day.dir(), &plan)?
+        && (!day.was_in_memory()
+            || is_copy(day.dir())
+            || plan.from.as_ref().is_some_and(|before| is_copy(&before.dir))
+            || loss::Loss::read(&*storage, day.dir(), false)?.is_some());
+    if lost || is_declared || give_up::is_given_up(&*storage, day.dir())? {
         let wanted = consent::wanted(&*storage, day.dir(), &plan)?;
         let day = day.dir().to_path_buf();
         if char::from(config.incarnation) >= wanted {

@@ -46,6 +46,11 @@ impl Member {
                 Place::default()
             },
             copied: if state.joined == 0 { self.report.copied } else { 0 },
+            restored: if state.joined == 0 && place == self.report.place {
+                self.report.restored
+            } else {
+                0
+            },
             resumed: self.voter.file().memory.resumed,
             term: raft.term,
             last_term: last.max(floor).0,

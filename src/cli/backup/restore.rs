@@ -1,0 +1,188 @@
+//! `rialto restore`: puts a backup into an empty data directory, and declares that all after it is lost.
+
+use super::manifest::{self, Manifest, draft_of, transfer};
+use super::{Progress, beside_config, end_of, services_dir};
+use crate::cli::days::{refuse_running, sync};
+use crate::cli::practice;
+use crate::cli::text::say;
+use anyhow::{Context, bail, ensure};
+use clap::Args;
+use rialto::cluster::day_number;
+use rialto::config::Config;
+use rialto::store::{FileStorage, all_days, day_names, is_day};
+use rialto::topology::{Loss, hot_place};
+use std::fs::{DirBuilder, File};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+/// Puts a backup into an empty data directory, and says what is lost
+///
+/// The next start begins a new incarnation with the cash and shares of the backup. A configuration file that is missing
+/// is put back too.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  rialto restore --from /backup/rialto
+  rialto restore --from /backup/rialto --keep-orders")]
+pub struct Arguments {
+    /// Configuration file
+    #[arg(long, default_value = practice::DEFAULT_PATH)]
+    config: PathBuf,
+    /// Directory that `rialto backup` has written
+    #[arg(long, value_name = "DIR")]
+    from: PathBuf,
+    /// Carry the orders that are good till canceled. The market then begins halted
+    #[arg(long)]
+    keep_orders: bool,
+}
+
+/// Everything waits here, in the data directory, until all of it is checked.
+const STAGE: &str = "restore.partial";
+
+pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    let (_lock, manifest) = Manifest::open(&a.from)?;
+    let mut manifest = manifest.filter(|found| !found.files.is_empty()).with_context(|| {
+        format!(
+            "{} is no complete backup: its {} is missing or empty",
+            a.from.display(),
+            manifest::FILE
+        )
+    })?;
+    let mut progress = Progress::default();
+    // Never over a file that is there: it is newer than the backup.
+    let mut put = |name: &str, to: &Path| {
+        let Some(entry) = manifest.files.get(name).filter(|_| !to.exists()) else {
+            return Ok(false);
+        };
+        let (from, draft) = (manifest.locate(&a.from, name), draft_of(to));
+        let mut file =
+            File::open(&from).with_context(|| format!("cannot read {}", from.display()))?;
+        let owner = to.ancestors().find_map(|dir| Some((dir, dir.metadata().ok()?)));
+        ensure!(
+            transfer(&mut file, &draft, entry.mode)? == entry.sum,
+            "{} is damaged. No day was restored",
+            from.display()
+        );
+        std::fs::rename(draft, to)?;
+        if let Some((dir, meta)) = owner.filter(|_| rustix::process::geteuid().is_root()) {
+            let mut made = to.ancestors().take_while(|path| *path != dir);
+            made.try_for_each(|path| {
+                std::os::unix::fs::chown(path, Some(meta.uid()), Some(meta.gid()))
+            })?;
+        }
+        progress.add(name, entry.sum.0);
+        Ok(true)
+    };
+    if put("config/rialto.toml", &a.config)? {
+        beside_config(&a.config).iter().try_for_each(|(name, path)| put(name, path).map(drop))?;
+        say!("{} was missing, and is now that of the backup", a.config.display());
+    }
+    let config = practice::load(&a.config)?;
+    check(&config, a.keep_orders)?;
+    let (data, stage, serve) = (&config.data, config.data.join(STAGE), services_dir(&config)?);
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o750)
+        .create(data)
+        .with_context(|| format!("cannot create {}", data.display()))?;
+    if stage.exists() {
+        std::fs::remove_dir_all(&stage)?;
+    }
+    let has_services = serve.join("public").exists();
+    for name in manifest.files.keys() {
+        match name.split_once('/') {
+            Some(("data", rest)) => put(name, &stage.join(rest))?,
+            Some(("serve", rest)) => put(name, &serve.join(rest))?,
+            _ => false,
+        };
+    }
+    let days = all_days(&FileStorage, &stage)?;
+    let newest = days.last().context("the backup has no day")?;
+    let end = end_of(&newest.dir, &newest.date)?;
+    let used = set_memory_aside(&config)?.max(manifest.restored_as).max(config.incarnation);
+    let letter = Loss { incarnation: used + 1, keeps_orders: a.keep_orders }
+        .declare(&FileStorage, newest)?;
+    manifest.restored_as = letter;
+    if let Err(error) = manifest.write(&a.from) {
+        say!("warning: {error}. A second restore from this backup would use the same incarnation");
+    }
+    days.iter().try_for_each(|day| sync(&day.dir))?;
+    // The keys first, then the newest day: a start after an interruption must not take an older day for the last one.
+    let mut entries = std::fs::read_dir(&stage)?
+        .map(|entry| Ok(entry?.file_name()))
+        .collect::<std::io::Result<Vec<_>>>()?;
+    entries.sort();
+    entries.iter().rev().try_for_each(|name| std::fs::rename(stage.join(name), data.join(name)))?;
+    std::fs::remove_dir(&stage)?;
+    sync(data)?;
+    say!("restored and checked {}, up to {end}", progress.text());
+    tell(&config, char::from(letter), a.keep_orders);
+    if has_services {
+        say!(
+            "{} was kept, and may have records of what is lost. Move it away before you start the services",
+            serve.display()
+        );
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {
+    refuse_running(config)?;
+    if let Some(day) = day_names(&FileStorage, &config.data)?.pop() {
+        bail!(
+            "{} has day {day}, and a restore replaces nothing. Move that directory away first",
+            config.data.display()
+        );
+    }
+    if keeps_orders && config.cluster.is_some() {
+        say!("if the cluster needs `force`, give that command --keep-orders too");
+    }
+    Loss::cannot_keep(config).filter(|_| keeps_orders).map_or(Ok(()), |why| bail!(why))
+}
+
+/// Renames what the lost data has left in shared memory. Returns the highest incarnation there; 0 = none.
+fn set_memory_aside(config: &Config) -> anyhow::Result<u8> {
+    let (hot, mut highest) = (hot_place(config), 0);
+    rialto::cluster::home::forget(&FileStorage, &config.data, &hot)?;
+    for entry in std::fs::read_dir(&hot).into_iter().flatten() {
+        let path = entry?.path();
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let Some(day) = name.strip_prefix(&format!("{}-", config.name)).filter(|day| is_day(day))
+        else {
+            continue;
+        };
+        let aside = path.with_extension(format!("lost-{}", std::process::id()));
+        std::fs::rename(&path, &aside)
+            .with_context(|| format!("cannot rename {}", path.display()))?;
+        say!(
+            "{} has the newest records of the lost day. Save it as evidence, then remove it",
+            aside.display()
+        );
+        highest = highest.max(day_number(day) as u8);
+    }
+    Ok(highest)
+}
+
+fn tell(config: &Config, letter: char, keeps_orders: bool) {
+    if config.cluster.is_some() {
+        say!(
+            "if the other voters run, start this node: it fetches the rest from them, and nothing is lost"
+        );
+        say!("otherwise start it, and run `rialto cluster force --accept-loss` here. Then:");
+    }
+    say!(
+        "lost: all orders, trades and acts after that time. Brokers must reconcile from their own records"
+    );
+    say!(
+        "warning: a key that was replaced after that time works again. Replace it again, and repeat any block"
+    );
+    match keeps_orders {
+        true => say!(
+            "orders that are good till canceled are kept. The market is halted until `rialto admin resume --market`"
+        ),
+        false => say!("all open orders end"),
+    }
+    say!(
+        "the next start begins incarnation {letter}. If clients have seen that letter since the backup, set venue.incarnation to a later one"
+    );
+}
