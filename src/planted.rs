@@ -86,12 +86,12 @@ bugs! {
         SameIncarnation: "cluster: after `force --accept-loss` the day continues under the same names",
         HiddenOnFeed: "exchange: a hidden order that rests is added on the feed",
         OlderGeneration: "cluster: a node that hears of an older generation joins it",
-    }
-    /// Those that a test of the library must find.
-    TESTED {
         TrustsClock: "clock: every reading of the host's clock is believed",
         TrustsDisk: "disk: a data directory that has gone back to an earlier state is believed",
         TrustsHeartbeats: "health: a leader is well while its heartbeats are answered, and timers are fixed",
+    }
+    /// Those that a test must find.
+    TESTED {
         TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
     }
 }

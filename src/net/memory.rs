@@ -7,6 +7,8 @@
 
 mod flight;
 
+#[cfg(feature = "cli")]
+pub(crate) use flight::Line;
 pub use flight::{LinkFaults, NetworkCounts, Taps, Way};
 
 use flight::Flight;
@@ -159,6 +161,15 @@ impl MemoryNetwork {
     pub fn set_pair_cut(&self, from: Ipv4Addr, to: Ipv4Addr, cut: bool) {
         if let Some(flight) = self.lock().flight.as_deref_mut() {
             flight.set_pair_cut(from, to, cut);
+        }
+    }
+
+    /// What host `from` of a simulated network sends to host `to` takes `line`; `None` = a good one.
+    #[cfg(feature = "cli")]
+    pub(crate) fn set_line(&self, from: Ipv4Addr, to: Ipv4Addr, line: Option<Line>) {
+        if let Some(flight) = self.lock().flight.as_deref_mut() {
+            flight.lines.remove(&(from, to));
+            flight.lines.extend(line.map(|line| ((from, to), (line, 0))));
         }
     }
 

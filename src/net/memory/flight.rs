@@ -7,7 +7,7 @@
 use super::Datagram;
 use crate::random::SplitMix64;
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +34,20 @@ pub struct LinkFaults {
     pub delay_ns: u64,
     /// The checksum of UDP finds what is damaged: it is lost. Else it gets through.
     pub checked: bool,
+}
+
+/// The way from one host to another, where it is long, narrow, or drops long datagrams.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Line {
+    pub bytes_max: usize,
+    pub delay_ns: u64,
+    /// What each byte takes. A datagram that would wait for more than 100 ms is dropped.
+    pub byte_ns: u64,
+}
+
+#[cfg(feature = "cli")]
+impl Line {
+    pub const GOOD: Line = Line { bytes_max: usize::MAX, delay_ns: 0, byte_ns: 0 };
 }
 
 /// A direction of traffic.
@@ -162,6 +176,8 @@ pub(super) struct Flight {
     cut_to: BTreeSet<Ipv4Addr>,
     /// Senders and receivers between which nothing passes in that direction.
     cut_pairs: BTreeSet<(Ipv4Addr, Ipv4Addr)>,
+    /// By sender and receiver, each with the time until which it is busy.
+    pub lines: BTreeMap<(Ipv4Addr, Ipv4Addr), (Line, u64)>,
     random: SplitMix64,
     trace: u64,
     pub counts: NetworkCounts,
@@ -184,6 +200,7 @@ impl Flight {
             cut_from: BTreeSet::new(),
             cut_to: BTreeSet::new(),
             cut_pairs: BTreeSet::new(),
+            lines: BTreeMap::new(),
             random: SplitMix64::new(seed),
             trace: 0,
             counts: NetworkCounts::default(),
@@ -297,6 +314,14 @@ impl Flight {
             if lost || (faults.checked && (corrupt || truncate)) {
                 self.counts.lost += 1;
                 continue;
+            }
+            if let Some((line, busy)) = self.lines.get_mut(&(sender, host)) {
+                if datagram.length > line.bytes_max || *busy > self.now + 100_000_000 {
+                    self.counts.lost += 1;
+                    continue;
+                }
+                *busy = self.now.max(*busy) + line.byte_ns * datagram.length as u64;
+                delay += *busy - self.now + line.delay_ns;
             }
             let mut copy = datagram.copy(pool);
             if corrupt {

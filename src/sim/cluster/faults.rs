@@ -6,6 +6,7 @@ use super::MS;
 use super::plan::Plan;
 use crate::cluster::{Instruction, Verb};
 use crate::config::Durability;
+use crate::net::memory::Line;
 use crate::sim::Dice;
 use std::time::Duration;
 
@@ -20,6 +21,10 @@ pub(super) enum Fault {
     Freeze { node: u8, thread: Option<usize>, time: Duration },
     /// Nothing passes between `node` and `from`, in one direction or both.
     Cut { node: u8, from: Others, sends: bool, receives: bool, time: Duration },
+    /// The host's clock is wrong by so much from now on.
+    Clock { node: u8, seconds: i64 },
+    /// What it sends to the other nodes takes this line from now on.
+    Line { node: u8, line: Option<Line> },
     /// The operator gives this instruction, whatever the state of the cluster.
     Instruction(Instruction),
 }
@@ -46,6 +51,8 @@ pub(super) enum Loss {
     Power,
     /// Memory and disk.
     Everything,
+    /// Memory, and all that the disk has got since it was copied.
+    Backup,
 }
 
 /// The other side of a cut.
@@ -85,6 +92,30 @@ impl Episodes {
     pub(super) fn draw(&mut self, leader: u8, voters: &[u8]) -> Vec<(u64, Fault)> {
         let any = self.dice.between(1, self.plan.nodes.into()) as u8;
         let node = self.dice.pick(&[leader, any]);
+        if self.plan.deceives && self.dice.percent(20) {
+            // A backup of a node that is stopped has its Raft file.
+            let stop = |loss| Fault::Stop { node, loss, down: Duration::from_millis(10) };
+            return vec![
+                (0, stop(Loss::Nothing)),
+                (self.dice.between(300, 1_500) * MS, stop(Loss::Backup)),
+            ];
+        }
+        if self.plan.deceives && self.dice.percent(30) {
+            let line = self.dice.pick(&[
+                Line { bytes_max: 600, ..Line::GOOD },
+                Line { delay_ns: 160 * MS, ..Line::GOOD },
+                Line { delay_ns: 20 * MS, byte_ns: 8_000, ..Line::GOOD },
+            ]);
+            let (fault, end) = match self.dice.percent(60) {
+                true => (self.wrong_clock(node), Fault::Clock { node, seconds: 0 }),
+                false => (Fault::Line { node, line: Some(line) }, Fault::Line { node, line: None }),
+            };
+            let restart = self.dice.percent(40).then(|| (0, self.crash(node, Loss::Nothing)));
+            return [(0, fault), (self.dice.between(50, 2_500) * MS, end)]
+                .into_iter()
+                .chain(restart)
+                .collect();
+        }
         match self.dice.below(100) {
             0..20 => vec![(0, promote(any))],
             20..30 => {
@@ -107,6 +138,13 @@ impl Episodes {
                 vec![(0, self.outage(node, time))]
             }
         }
+    }
+
+    /// By ten minutes to ten years.
+    pub(super) fn wrong_clock(&mut self, node: u8) -> Fault {
+        // No two nodes are ever wrong by the same time.
+        let seconds = self.dice.magnitude(10, 5_000_000) as i64 * 60 + 12 * i64::from(node);
+        Fault::Clock { node, seconds: self.dice.pick(&[seconds, seconds, -seconds]) }
     }
 
     /// A node crashes, or is cut off from the others, before its next cycle.
@@ -188,6 +226,9 @@ impl Episodes {
     }
 
     fn loss(&mut self) -> Loss {
+        if self.plan.deceives && self.dice.percent(40) {
+            return Loss::Backup;
+        }
         let loss = self.dice.pick(&[Loss::Memory, Loss::Power, Loss::Everything]);
         self.dice.pick(&[Loss::Nothing, loss])
     }

@@ -96,6 +96,8 @@ pub(super) struct Ledger {
     /// Users for whom an act has asked for a new key.
     rekeyed: BTreeSet<User>,
     pub continues: u64,
+    /// From Genesis to EndOfDay, of the days that have ended.
+    pub shortest_day_ns: Option<u64>,
 }
 
 impl Ledger {
@@ -135,6 +137,10 @@ impl Ledger {
         let in_order = known.last().is_none_or(|last| last.time <= time && last.term <= term);
         ensure!(in_order, "time or term runs back in a log", "{:?}, then {kept:?}", known.last());
         known.push(kept);
+        if (log, kind) == (LogIndex::Command, kind::END_OF_DAY) {
+            let length = time.since(known[0].time);
+            self.shortest_day_ns = Some(length.min(self.shortest_day_ns.unwrap_or(length)));
+        }
         match (log, &records.genesis) {
             (LogIndex::Command, None) => {
                 let whole = records.parts.push(payload);

@@ -1,6 +1,6 @@
 //! Node: one machine, and the process that `rialto run` is there.
 //!
-//! The process joins, runs one day, and starts again. This file does what its supervisor does, without threads.
+//! The process joins, runs one day, and starts again. This file calls its agents and its supervisor, without threads.
 
 use super::faults::{Loss, Moment};
 use super::ledger::{Cursor, Ledger, UNREADABLE};
@@ -19,13 +19,17 @@ use crate::net::{AnyPort, MemoryNetwork};
 use crate::sim::Dice;
 use crate::sim::panics::panic_text;
 use crate::sim::world::clock::ProcessClock;
-use crate::store::{Day, DayView, MemoryStorage, SimulatedCrash, Storage, all_days};
-use crate::topology::{Assembly, Ending, Joined, Joining, Ports, Surroundings, close_day};
+use crate::store::{
+    Day, DayView, MemoryStorage, SimulatedCrash, Storage, all_days, day_names, make_dir, original,
+};
+use crate::topology::{Assembly, Joined, Joining, Ports, Supervisor, Surroundings, close_day};
 use crate::types::Nanos;
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+const NO_FAULTS: &str = "a simulated disk without faults";
 
 enum Process {
     Down,
@@ -38,11 +42,9 @@ struct Running {
     threads: Vec<Thread>,
     shared: Arc<Shared>,
     status: Arc<EngineStatus>,
-    ending: Ending,
-    /// What the venue's time is ahead of the process's clock.
-    ahead_ns: u64,
-    /// The turn in which the front serves, and since when.
-    turn: Option<(u32, Nanos)>,
+    supervisor: Supervisor,
+    /// The turn in which the front serves.
+    turn: Option<u32>,
     cursor: Cursor,
     /// Last: agents hold mappings of its files.
     day: Day,
@@ -77,6 +79,12 @@ pub(super) struct Node {
     outside: Arc<MemoryStorage>,
     dice: Dice,
     skew_ns: u64,
+    /// By how much the host's clock is wrong beyond that.
+    pub clock_error_ns: i64,
+    /// It may become the only voter, which cannot know that it starts with a wrong clock.
+    may_be_alone: bool,
+    /// The files of the data directory, as they once were.
+    pub backup: Option<Vec<(PathBuf, Vec<u8>)>>,
     clock: ProcessClock,
     process: Process,
     /// The process does nothing before this time: it is down, starts, or is frozen.
@@ -105,6 +113,9 @@ impl Node {
             clock: ProcessClock::new(0),
             process: Process::Down,
             paused_until: 0,
+            clock_error_ns: 0,
+            may_be_alone: plan.voters == 1 || plan.changes_voters,
+            backup: None,
         }
     }
 
@@ -115,6 +126,7 @@ impl Node {
         }
         self.guarded(|node| {
             node.clock.set(now + node.skew_ns);
+            node.clock.set_wall_error(node.clock_error_ns);
             let work = node.work(now)?;
             node.supervise().map(|end| end.unwrap_or(Step::Worked(work)))
         })
@@ -142,7 +154,10 @@ impl Node {
     fn work(&mut self, now: u64) -> Checked<usize> {
         match &mut self.process {
             Process::Down => {
-                self.clock = ProcessClock::new(now + self.skew_ns);
+                self.clock_error_ns *= i64::from(!self.may_be_alone);
+                let clock = ProcessClock::new(now + self.skew_ns);
+                clock.set_wall_error(self.clock_error_ns);
+                self.clock = clock.anchored(clock.wall());
                 let ports = cluster::Ports {
                     raft: self.bind(self.addresses.raft)?,
                     peer: self.bind(self.addresses.peer)?,
@@ -165,7 +180,7 @@ impl Node {
                 }
             }
             Process::Running(running) => {
-                let own_now = self.clock.now().plus(running.ahead_ns);
+                let own_now = self.clock.now();
                 let (count, mut work) = (running.threads.len(), 0);
                 for _ in 0..count + 1 {
                     let thread = &mut running.threads[self.dice.below(count as u64) as usize];
@@ -183,7 +198,7 @@ impl Node {
         let feed = self.network.multicast_sender(host(self.id)).map_err(failed)?;
         let (gateway, repair) =
             (self.bind(self.addresses.gateway)?, self.bind(self.addresses.repair)?);
-        self.clock = ProcessClock::new(self.clock.now().0);
+        self.clock = self.clock.anchored(joining.keeper.read().time);
         let surroundings = Surroundings {
             clock: self.clock.clone(),
             storage: self.storage.clone(),
@@ -195,7 +210,8 @@ impl Node {
         let placed = self.config.threads.iter().map(|thread| assembly.take(&thread.agents));
         let mut agents: Vec<Vec<_>> =
             placed.map(|all| all.into_iter().map(|one| one.agent).collect()).collect();
-        let Assembly { preparer, admin, cluster, status, ending, facts, day, .. } = assembly;
+        let Assembly { preparer, admin, cluster, status, supervisor, facts, day, .. } = assembly;
+        self.clock = self.clock.clone().ahead_by(facts.clock_ahead_ns);
         let cluster = cluster.expect("a node that has joined");
         agents.push(vec![Box::new(cluster.peer)]);
         agents.extend(preparer.map(|preparer| vec![Box::new(preparer) as _]));
@@ -207,8 +223,7 @@ impl Node {
             threads: agents.into_iter().map(thread).collect(),
             shared: cluster.shared,
             status,
-            ending,
-            ahead_ns: facts.clock_ahead_ns,
+            supervisor,
             turn: None,
             cursor: Cursor::new(&facts.day, &self.view(&facts.day)?)?,
             day,
@@ -219,12 +234,10 @@ impl Node {
     /// Asks for the end of a day that was served for long enough, and ends a process that cannot continue.
     fn supervise(&mut self) -> Checked<Option<Step>> {
         let Some(shared) = self.shared().cloned() else { return Ok(None) };
-        if let Process::Running(running) = &self.process
-            && let Some((turn, since)) = running.turn
-        {
-            let now = self.clock.now().plus(running.ahead_ns);
-            if !running.ending.is_served(since, self.config.day.linger_ns, now) {
-                shared.close_day(turn);
+        if let Process::Running(running) = &mut self.process {
+            running.supervisor.is_done(self.clock.now());
+            if self.dice.percent(2) {
+                running.supervisor.follow_clock(&self.clock);
             }
         }
         // A real supervisor looks only now and then.
@@ -233,7 +246,9 @@ impl Node {
             return Ok(None);
         }
         self.leave(shared.closed())?;
-        Ok(Some(shared.stop().cloned().map_or(Step::Ended, Step::Refuses)))
+        Ok(Some(
+            shared.stop().filter(|why| why.is_fault()).cloned().map_or(Step::Ended, Step::Refuses),
+        ))
     }
 
     /// Ends the process. `closed`: how its day has ended, if it has.
@@ -255,14 +270,14 @@ impl Node {
     /// Compares what the node has committed and applied with the ledger. Returns the term if it has begun to serve.
     pub(super) fn observe(&mut self, ledger: &mut Ledger) -> Checked<Option<u32>> {
         let Process::Running(running) = &mut self.process else { return Ok(None) };
-        let Running { cursor, status, shared, turn, ahead_ns, .. } = &mut **running;
+        let Running { cursor, status, shared, turn, .. } = &mut **running;
         ledger.follow(cursor)?;
         ledger.on_hash(cursor, status.state_hash())?;
-        if shared.serving_turn() == turn.map(|(turn, _)| turn) {
+        if shared.serving_turn() == *turn {
             return Ok(None);
         }
-        let now = self.clock.now().plus(*ahead_ns);
-        *turn = shared.serving_turn().map(|turn| (turn, now));
+        let now = self.clock.now();
+        *turn = shared.serving_turn();
         let Some(term) = shared.serving_term() else { return Ok(None) };
         ledger.on_serving(cursor, term, status.applied(), now).map(|()| Some(term))
     }
@@ -305,9 +320,34 @@ impl Node {
 
     /// The entry of the newest change of voters in the node's Raft file, if it has a file.
     pub(super) fn last_change(&self) -> Option<u64> {
+        Some(self.survivor()?.last_voters().index)
+    }
+
+    pub(super) fn survivor(&self) -> Option<cluster::Survivor> {
         let (files, data) = (&*self.outside, &self.config.data);
-        let survivor = Identity::read(files, data).ok()??.survivor(files, data, Path::new(HOT));
-        Some(survivor.ok()??.last_voters().index)
+        Identity::read(files, data).ok()??.survivor(files, data, Path::new(HOT)).ok()?
+    }
+
+    /// Copies the data directory of a node that is down.
+    pub(super) fn back_up(&mut self) {
+        let (files, data) = (&*self.outside, &self.config.data);
+        let days = day_names(files, data).expect(NO_FAULTS).into_iter().map(|day| data.join(day));
+        let of_dir = |dir: PathBuf| {
+            files.look_at_all(&dir).into_iter().map(move |(name, bytes)| (dir.join(name), bytes))
+        };
+        self.backup = Some(days.chain([data.clone()]).flat_map(of_dir).collect());
+    }
+
+    /// Puts that copy on a disk that was emptied.
+    pub(super) fn restore(&mut self) {
+        for (path, bytes) in self.backup.take().into_iter().flatten() {
+            make_dir(&*self.outside, path.parent().expect("a file")).expect(NO_FAULTS);
+            self.outside.put(&path, &bytes).expect(NO_FAULTS);
+        }
+    }
+
+    pub(super) fn mark_as_original(&self) {
+        original::renew(&*self.outside, &self.config.data);
     }
 
     /// True if the node's disk has a day, and that day is not open.
@@ -343,17 +383,17 @@ impl Node {
         self.storage.crash();
         self.crash_at(None);
         self.process = Process::Down;
-        if matches!(loss, Loss::Power | Loss::Everything) {
+        if matches!(loss, Loss::Power | Loss::Everything | Loss::Backup) {
             self.storage.lose_power();
             self.outside.crash();
         }
         let removed = match loss {
             Loss::Memory => Path::new(HOT),
-            Loss::Everything => &self.config.data,
+            Loss::Everything | Loss::Backup => &self.config.data,
             Loss::Nothing | Loss::Power => return,
         };
         if self.outside.exists(removed) {
-            self.outside.remove_all(removed).expect("a simulated disk without faults");
+            self.outside.remove_all(removed).expect(NO_FAULTS);
         }
     }
 

@@ -56,6 +56,8 @@ pub(super) struct Plan {
     pub acts: bool,
     /// The venue has the rules of `exchange/trading.md`, and brokers use all order types.
     pub trading: bool,
+    /// Clocks jump, disks go back, and lines are half broken.
+    pub deceives: bool,
 }
 
 impl Plan {
@@ -84,6 +86,7 @@ impl Plan {
             reckless,
             acts: dice.percent(25) || trading && own.percent(50),
             trading,
+            deceives: Dice::new(seed, "trust").percent(40),
         }
     }
 

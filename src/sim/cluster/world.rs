@@ -3,6 +3,7 @@
 mod force;
 mod recovery;
 mod strikes;
+mod trust;
 
 use super::clients::{Subscriber, Trader};
 use super::faults::{Episodes, Fault, Loss};
@@ -58,6 +59,8 @@ struct World {
     ledger: Ledger,
     episodes: Episodes,
     episode_at: u64,
+    faults_end: u64,
+    lasting: trust::Lasting,
     /// Faults that are drawn, with their times.
     agenda: Vec<(u64, Fault)>,
     /// Until when nothing passes from one host to another.
@@ -122,6 +125,8 @@ impl World {
             episodes: Episodes::new(&plan),
             episode_at: START + dice.below(SECOND),
             agenda: Vec::new(),
+            faults_end: START + plan.run_ns,
+            lasting: Default::default(),
             cuts: BTreeMap::new(),
             leader: 1,
             group: Group::default(),
@@ -148,7 +153,8 @@ impl World {
                 look_at = self.now + LOOK_NS;
                 self.force_if_needed()?;
                 self.look();
-                if self.has_recovered()? {
+                self.check_time()?;
+                if self.has_recovered()? && !self.begin_lasting_fault() {
                     break;
                 }
             }

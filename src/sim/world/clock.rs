@@ -3,19 +3,39 @@
 use crate::clock::Clock;
 use crate::types::Nanos;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 /// Moved by the world; during a start, when nobody moves it, each look at it takes ten microseconds.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct ProcessClock {
     now: Arc<AtomicU64>,
     look_ns: Arc<AtomicU64>,
+    /// The leads of the host's clock and of this handle over `now`, ns. Without the latter a start cannot move the clock.
+    wall_ahead: Arc<AtomicI64>,
+    ahead: Option<i64>,
 }
 
 impl ProcessClock {
     /// Stands at `now`; looks take time until the first [`ProcessClock::set`].
     pub(in crate::sim) fn new(now: u64) -> ProcessClock {
-        ProcessClock { now: Arc::new(now.into()), look_ns: Arc::new(10_000.into()) }
+        ProcessClock {
+            now: Arc::new(now.into()),
+            look_ns: Arc::new(10_000.into()),
+            wall_ahead: Arc::default(),
+            ahead: None,
+        }
+    }
+
+    /// A further clock of the same process, which begins at `time`. Looks take time again.
+    pub(in crate::sim) fn anchored(&self, time: Nanos) -> ProcessClock {
+        self.look_ns.store(10_000, Ordering::Relaxed);
+        let ahead = time.0.wrapping_sub(self.now.load(Ordering::Relaxed)).cast_signed();
+        ProcessClock { ahead: Some(ahead), ..self.clone() }
+    }
+
+    /// The host's clock is wrong by `ns` from now on.
+    pub(in crate::sim) fn set_wall_error(&self, ns: i64) {
+        self.wall_ahead.store(ns, Ordering::Relaxed);
     }
 
     /// Moves to `now`, never back.
@@ -28,6 +48,21 @@ impl ProcessClock {
 impl Clock for ProcessClock {
     fn now(&self) -> Nanos {
         let look = self.look_ns.load(Ordering::Relaxed);
-        Nanos(self.now.fetch_add(look, Ordering::Relaxed) + look)
+        Nanos(
+            (self.now.fetch_add(look, Ordering::Relaxed) + look)
+                .wrapping_add_signed(self.ahead.unwrap_or(0)),
+        )
+    }
+
+    fn wall(&self) -> Nanos {
+        Nanos(
+            self.now
+                .load(Ordering::Relaxed)
+                .wrapping_add_signed(self.wall_ahead.load(Ordering::Relaxed)),
+        )
+    }
+
+    fn ahead_by(self, ns: u64) -> ProcessClock {
+        ProcessClock { ahead: self.ahead.map(|ahead| ahead + ns.cast_signed()), ..self }
     }
 }

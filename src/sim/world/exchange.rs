@@ -33,6 +33,7 @@ pub(super) struct Exchange {
     pub offset_ns: i64,
     status: Arc<EngineStatus>,
     ending: Ending,
+    supervisor: crate::topology::Supervisor,
     pub facts: Facts,
     /// Last: agents hold mappings of its files.
     pub day: Day,
@@ -56,8 +57,8 @@ impl Exchange {
         if let Some(preparer) = assembly.preparer.take() {
             threads.push(thread(vec![Box::new(preparer)]));
         }
-        let Assembly { status, ending, facts, day, .. } = assembly;
-        Exchange { threads, clock, offset_ns, status, ending, facts, day }
+        let Assembly { status, ending, supervisor, facts, day, .. } = assembly;
+        Exchange { threads, clock, offset_ns, status, ending, supervisor, facts, day }
     }
 
     /// A thread for this agent alone.
@@ -146,8 +147,11 @@ impl World<'_> {
         if index == self.archiver_thread() {
             self.note_backlog();
         }
-        let now = self.now;
+        let (now, supervises) = (self.now, index == self.archiver_thread());
         let Some(exchange) = &mut self.exchange else { return 0 };
+        // A process that began with the right time sees the step as a jump of hours to years. That must change nothing.
+        let hours = if exchange.offset_ns == 0 { self.wall_ns / MS as i64 % 20_000 } else { 0 };
+        exchange.clock.set_wall_error(hours * 3_600_000 * MS as i64);
         let own_now = Nanos(now.wrapping_add_signed(exchange.offset_ns));
         exchange.clock.set(own_now.0);
         let Some(thread) = exchange.threads.get_mut(index) else { return 0 };
@@ -184,6 +188,9 @@ impl World<'_> {
             }
             if now >= thread.housekeeping_at {
                 thread.housekeeping_at = now + HOUSEKEEPING_INTERVAL_NS;
+                if supervises {
+                    exchange.supervisor.follow_clock(&exchange.clock);
+                }
                 for agent in &mut thread.agents {
                     name = agent.name();
                     agent.housekeeping(own_now);

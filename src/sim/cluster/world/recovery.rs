@@ -16,11 +16,16 @@ const STANDSTILL_NS: u64 = 10 * SECOND;
 impl World {
     /// After the faults: true when the cluster has done all that it must. Err when it takes too long.
     pub(super) fn has_recovered(&mut self) -> Checked<bool> {
-        let faults_end = START + self.plan.run_ns;
+        let faults_end = self.faults_end;
         if self.now < faults_end || !self.agenda.is_empty() {
             return Ok(false);
         }
+        if let super::trust::Lasting::Since(since) = self.lasting {
+            return self.await_answers(since).map(|()| false);
+        }
         if self.healed.is_none() {
+            self.set_clock(0, 0);
+            (1..=self.plan.nodes).for_each(|node| self.set_line(node, None));
             self.note("no more faults".into());
             self.healed = Some(self.ledger.end());
             self.network.set_links(Vec::new());

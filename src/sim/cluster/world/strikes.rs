@@ -69,6 +69,8 @@ impl World {
                 }
                 self.counts.add("cuts", 1);
             }
+            Fault::Clock { node, seconds } => self.set_clock(node, seconds),
+            Fault::Line { node, line } => self.set_line(node, line),
             Fault::Instruction(instruction) => self.instruct(instruction),
         }
         Ok(())
@@ -127,7 +129,12 @@ impl World {
     pub(super) fn take_down(&mut self, index: usize, how: &str, mut loss: Loss, down_ns: u64) {
         let id = index as u8 + 1;
         let at_disk = self.plan.durability == Durability::Disk;
-        let forgets = |loss| loss == Loss::Everything || loss != Loss::Nothing && !at_disk;
+        if loss == Loss::Backup && self.machines[index].node.backup.is_none() {
+            loss = Loss::Nothing;
+        }
+        let forgets = |loss| {
+            matches!(loss, Loss::Everything | Loss::Backup) || loss != Loss::Nothing && !at_disk
+        };
         if forgets(loss) && !self.can_do_without(id) {
             loss = if at_disk || self.may_force() { Loss::Power } else { Loss::Nothing };
         }
@@ -150,6 +157,7 @@ impl World {
                 .iter_mut()
                 .for_each(|cluster| cluster.voters = self.group.voters.iter().collect());
         }
+        self.back_up_or_restore(index, loss);
         self.counts.add("losses of memory", u64::from(loss != Loss::Nothing));
         self.counts.add("losses of the disk", u64::from(loss == Loss::Everything));
         self.note(format!("node {id} {how}, loses {loss:?}, is down for {} ms", down_ns / MS));

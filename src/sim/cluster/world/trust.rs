@@ -1,0 +1,130 @@
+//! Faults that a node cannot see by itself: a wrong clock, a disk that has gone back, a line that is half broken.
+
+use super::World;
+use crate::config::Failover;
+use crate::net::memory::Line;
+use crate::sim::cluster::faults::{Fault, Loss, Others};
+use crate::sim::cluster::plan::host;
+use crate::sim::cluster::{Checked, MS, SECOND, ensure};
+use crate::timekeeper::TOLERANCE_NS;
+use std::time::Duration;
+
+/// How far the last part of a run is: one fault that stays until the healthy majority has answered each broker.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Lasting {
+    #[default]
+    Ahead,
+    Since(u64),
+    Over,
+}
+
+impl World {
+    /// Most clocks stay right: the others are corrected first.
+    pub(super) fn set_clock(&mut self, node: u8, seconds: i64) {
+        for machine in &mut self.machines {
+            machine.node.clock_error_ns =
+                if machine.node.id == node { seconds * SECOND as i64 } else { 0 };
+        }
+        self.counts.add("wrong clocks", (seconds != 0).into());
+    }
+
+    /// What `node` sends to the other nodes takes `line`.
+    pub(super) fn set_line(&mut self, node: u8, line: Option<Line>) {
+        (1..=self.plan.nodes).for_each(|to| self.network.set_line(host(node), host(to), line));
+        self.counts.add("bad lines", line.is_some().into());
+    }
+
+    /// The process of a node has gone, and `loss` has struck. Its data may now be copied, or go back to that copy.
+    pub(super) fn back_up_or_restore(&mut self, index: usize, loss: Loss) {
+        if loss == Loss::Everything {
+            // The days that follow a backup may now be on no disk.
+            self.machines.iter_mut().for_each(|machine| machine.node.backup = None);
+        }
+        if !self.plan.deceives || self.plan.changes_voters {
+            return;
+        }
+        if loss != Loss::Backup {
+            if loss == Loss::Nothing {
+                self.machines[index].node.back_up();
+            }
+            return;
+        }
+        let id = index as u8 + 1;
+        self.machines[index].node.restore();
+        // A snapshot keeps the mark, so only voters that remember more can find it.
+        let saves = self.machines[index].node.survivor().map(|file| file.saves());
+        let remembers = |voter: u8| {
+            let file = self.machines[usize::from(voter) - 1].node.survivor();
+            voter == id || file.map(|file| file.memory().saves_of(id).saturating_sub(10)) > saves
+        };
+        let is_snapshot = self.group.voters.iter().all(remembers) && self.dice.percent(50);
+        if is_snapshot {
+            self.machines[index].node.mark_as_original();
+        }
+        self.counts
+            .add(if is_snapshot { "disks from a snapshot" } else { "disks from a backup" }, 1);
+    }
+
+    /// The log's time is the true one, and no day ends before its time.
+    pub(super) fn check_time(&self) -> Checked {
+        let ahead = self.ledger.last_time().0.saturating_sub(self.now);
+        ensure!(ahead <= TOLERANCE_NS, "the log has the time of a wrong clock", "{ahead} ns ahead");
+        let Some(length) = self.ledger.shortest_day_ns else { return Ok(()) };
+        let is_due =
+            (1..=(length + self.plan.skew_ns) / SECOND).contains(&self.plan.trial_day_seconds);
+        ensure!(is_due, "a day ends early", "after {length} ns");
+        Ok(())
+    }
+
+    /// Called when the cluster has recovered. True if a fault begins that three voters must bear without an operator.
+    pub(super) fn begin_lasting_fault(&mut self) -> bool {
+        let is_asked = self.plan.deceives
+            && self.plan.failover == Failover::Auto
+            && self.group.voters.count() == 3;
+        if !is_asked || self.lasting != Lasting::Ahead {
+            return false;
+        }
+        let (node, time) = (self.leader, Duration::from_secs(3_600));
+        let follower =
+            self.group.voters.iter().filter(|id| *id != node).nth(self.dice.below(2) as usize);
+        let follower = follower.expect("three voters");
+        let cut = Fault::Cut { node, from: Others::All, sends: true, receives: true, time };
+        let far = Line { delay_ns: 160 * MS, ..Line::GOOD };
+        let (first, then) = match self.dice.below(4) {
+            0 => (Fault::Line { node, line: Some(Line { bytes_max: 600, ..Line::GOOD }) }, None),
+            1 => (Fault::Line { node: follower, line: Some(far) }, Some(cut)),
+            2 => (self.episodes.wrong_clock(follower), Some(cut)),
+            _ => (
+                Fault::Cut { node, from: Others::Outside, sends: false, receives: true, time },
+                None,
+            ),
+        };
+        self.agenda.push((self.now, first));
+        self.agenda.extend(then.map(|fault| (self.now + 500 * MS, fault)));
+        self.traders.iter_mut().for_each(|trader| trader.winding_down_from = None);
+        (self.lasting, self.faults_end) = (Lasting::Since(self.now), self.now + 600 * MS);
+        self.counts.add("lasting faults", 1);
+        true
+    }
+
+    /// Ends the lasting fault when each broker has had a further order accepted.
+    pub(super) fn await_answers(&mut self, since: u64) -> Checked {
+        self.traders
+            .iter_mut()
+            .for_each(|trader| _ = trader.winding_down_from.get_or_insert(trader.entered));
+        // A broker that meets the end of a trial day waits for up to 5 s.
+        let limit_ns = if self.plan.trial_day_seconds == 0 { 10 } else { 60 } * SECOND;
+        match self.traders.iter().find_map(|trader| trader.unfinished(&self.ledger)) {
+            Some(what) => ensure!(
+                self.now < since + limit_ns,
+                "a healthy majority answers no order",
+                "{what}"
+            ),
+            None => {
+                (self.lasting, self.faults_end, self.healed, self.answered) =
+                    (Lasting::Over, self.now, None, None)
+            }
+        }
+        Ok(())
+    }
+}
