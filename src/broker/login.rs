@@ -90,6 +90,7 @@ pub(super) struct Attempt {
     /// As [`Pending::signed_at`].
     signed_at: Nanos,
     signed_tries: u32,
+    hello_tries: u32,
     sends: u32,
     due: bool,
     last_send: Nanos,
@@ -130,6 +131,7 @@ impl Attempt {
                 1 => SIGNED_TRIES,
                 _ => SIGNED_TRIES_OF_SEVERAL,
             },
+            hello_tries: HELLO_TRIES,
             sends: 0,
             due: true,
             last_send: Nanos(0),
@@ -140,6 +142,15 @@ impl Attempt {
     /// the packet keys are the same whichever of them the exchange accepts.
     pub fn after(mut self, earlier: Option<Pending>) -> Attempt {
         self.earlier = earlier;
+        self
+    }
+
+    /// If the gateway `is_far`, waits for 620 ms for H, and for 940 ms or more for the answer to the signed L.
+    pub fn patient(mut self, is_far: bool) -> Attempt {
+        if is_far {
+            self.hello_tries += 2;
+            self.signed_tries = self.signed_tries.max(SIGNED_TRIES_OF_SEVERAL + 2);
+        }
         self
     }
 
@@ -207,7 +218,7 @@ impl Attempt {
             if now.since(self.last_send) < wait {
                 return Step::Wait;
             }
-            if self.sends >= if self.signed { self.signed_tries } else { HELLO_TRIES } {
+            if self.sends >= if self.signed { self.signed_tries } else { self.hello_tries } {
                 return Step::GiveUp;
             }
         }

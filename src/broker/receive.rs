@@ -71,6 +71,7 @@ impl Core {
         };
         match Block::read(block) {
             Some(Block::Challenge(challenge)) => {
+                self.far |= self.unanswered & 1 << (from % 64);
                 if let Phase::Login(attempt) = &mut self.phase {
                     attempt.on_challenge(challenge.server_nonce);
                 }

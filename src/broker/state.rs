@@ -117,6 +117,9 @@ pub(super) struct Core {
     pub repeat_all: bool,
     /// Gateways that did not answer in a row, and refusals: the back-off grows with it.
     pub failures: u32,
+    /// A bit for each gateway, modulo 64: the last login there got no H in time; that H came later.
+    pub unanswered: u64,
+    pub far: u64,
     pub last_login_time: Nanos,
     /// A signed login that was given up, neither accepted nor refused: it may be committed yet.
     pub pending: Option<Pending>,
@@ -163,6 +166,8 @@ impl Core {
             leader: None,
             repeat_all: false,
             failures: 0,
+            unanswered: 0,
+            far: 0,
             last_login_time: Nanos(0),
             pending: None,
             name: None,

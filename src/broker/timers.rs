@@ -51,6 +51,9 @@ impl Core {
                     None => self.entropy.nonce(),
                 };
                 let attempt = Attempt::new(&self.config, nonce, next_report).after(self.pending);
+                let bit = 1 << (self.gateway % 64);
+                let attempt = attempt.patient(self.far & bit != 0);
+                self.unanswered &= !bit;
                 self.phase = Phase::Login(match self.gives_way {
                     true => attempt.giving_way(),
                     false => attempt,
@@ -87,6 +90,10 @@ impl Core {
             Step::GiveUp => {
                 // It may be committed yet: another nonce would displace it, and be displaced in turn.
                 self.pending = attempt.pending().or(self.pending);
+                let bit = 1 << (self.gateway % 64);
+                if attempt.pending().is_none() {
+                    (self.unanswered, self.far) = (self.unanswered | bit, self.far & !bit);
+                }
                 self.pass_over(now);
             }
         }
