@@ -34,7 +34,7 @@ pub use budgets::{BUDGETS_US, budget_ns};
 pub use day::acts::ActNotes;
 pub use day::calendar::{DayPlan, Next, next_day, taken_back};
 pub use day::carry::CarryError;
-pub use day::close::{close_day, close_sealed_day};
+pub use day::close::{close_day, close_sealed_day, finish_sealed};
 pub use day::ending::Ending;
 pub use day::genesis::{act_notes, rehearse};
 pub use day::ignored::ignored_values;

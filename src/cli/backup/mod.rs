@@ -86,6 +86,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     })?;
     let made = DirBuilder::new().recursive(true).mode(0o700).create(&to);
     made.with_context(|| format!("cannot create {}", to.display()))?;
+    ensure!(
+        !to.canonicalize()?.starts_with(config.data.canonicalize()?),
+        "{} would be lost with the data directory, in which it lies",
+        to.display()
+    );
     let (_lock, known) = Manifest::open(&to)?;
     let is_free =
         known.is_some() || ["data", "config", "serve"].iter().all(|part| !to.join(part).exists());

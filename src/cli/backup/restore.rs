@@ -39,6 +39,17 @@ pub struct Arguments {
 /// Everything waits here, in the data directory, until all of it is checked.
 const STAGE: &str = "restore.partial";
 
+/// Err after a restore that has failed. A start would begin a new venue with the balances of the configuration.
+pub fn refuse_partial(config: &Config) -> anyhow::Result<()> {
+    let stage = config.data.join(STAGE);
+    ensure!(
+        !stage.exists(),
+        "a restore is not complete. Run `rialto restore` again, or remove {} to do without it",
+        stage.display()
+    );
+    Ok(())
+}
+
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (_lock, manifest) = Manifest::open(&a.from)?;
     let mut manifest = manifest.filter(|found| !found.files.is_empty()).with_context(|| {
@@ -96,6 +107,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             _ => false,
         };
     }
+    // The day may have ended while it was copied.
+    rialto::topology::finish_sealed(&rialto::store::files(), &stage)?;
     let days = all_days(&FileStorage, &stage)?;
     let newest = days.last().context("the backup has no day")?;
     let end = end_of(&newest.dir, &newest.date)?;
@@ -119,7 +132,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     tell(&config, char::from(letter), a.keep_orders);
     if has_services {
         say!(
-            "{} was kept, and may have records of what is lost. Move it away before you start the services",
+            "the files in {} were kept. Their reports and history may show trades that are lost",
             serve.display()
         );
     }
@@ -133,9 +146,6 @@ fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {
             "{} has day {day}, and a restore replaces nothing. Move that directory away first",
             config.data.display()
         );
-    }
-    if keeps_orders && config.cluster.is_some() {
-        say!("if the cluster needs `force`, give that command --keep-orders too");
     }
     Loss::cannot_keep(config).filter(|_| keeps_orders).map_or(Ok(()), |why| bail!(why))
 }
@@ -168,7 +178,8 @@ fn tell(config: &Config, letter: char, keeps_orders: bool) {
         say!(
             "if the other voters run, start this node: it fetches the rest from them, and nothing is lost"
         );
-        say!("otherwise start it, and run `rialto cluster force --accept-loss` here. Then:");
+        let flag = if keeps_orders { " --keep-orders" } else { "" };
+        say!("otherwise start it, and run `rialto cluster force --accept-loss{flag}` here. Then:");
     }
     say!(
         "lost: all orders, trades and acts after that time. Brokers must reconcile from their own records"

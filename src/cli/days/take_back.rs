@@ -42,13 +42,17 @@ pub fn run(config: &Config, name: &str) -> anyhow::Result<ExitCode> {
         }
     }
     let (hot, aside) = (hot_place(config), taken_back(&config.data, name));
+    // The node may have fetched the day again from one that still had it.
+    let again = (2..).map(|count| aside.with_extension(format!("taken-back-{count}")));
+    let aside =
+        [aside.clone()].into_iter().chain(again).find(|path| !path.exists()).unwrap_or_default();
     home::forget(&FileStorage, &config.data, &hot)?;
     home::remove_unserved(&FileStorage, &hot.join(format!("{}-{name}", config.name)))?;
     std::fs::rename(&day.dir, &aside)
         .with_context(|| format!("cannot rename {}", day.dir.display()))?;
     sync(&config.data)?;
     say!(
-        "day {name} is taken back, with {} of that day; its files are in {}",
+        "day {name} is taken back. That drops {} entered in it; its files are in {}",
         counted(orders, "order"),
         aside.display()
     );

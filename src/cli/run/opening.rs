@@ -52,6 +52,7 @@ pub(super) fn open(
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
         }
+        crate::cli::backup::restore::refuse_partial(config)?;
         let joins = Joining::applies(config, &FileStorage)?;
         // A node of a cluster has a timekeeper of its own.
         if !joins {

@@ -44,10 +44,7 @@ pub fn close_sealed_day(
 }
 
 /// Notes the newest day in `data` as ended if it has its last seal. A start must not open that day: it would add commands.
-pub(in crate::topology) fn finish_sealed(
-    storage: &Arc<dyn Storage>,
-    data: &Path,
-) -> Result<(), StartError> {
+pub fn finish_sealed(storage: &Arc<dyn Storage>, data: &Path) -> Result<(), StartError> {
     if let Some(day) = newest_days(&**storage, data)?.0.filter(|day| day.ended.is_none())
         && let Ok(Some(Seal { statement, .. })) = Seal::read(&**storage, &day.dir)
         && (statement.state, &statement.day) == (SealState::Ended, &day.date)
