@@ -139,6 +139,8 @@ impl State {
             _ if is_back || planted::is(Bug::TrustsClock) => "is no longer in doubt",
             None => return self.begin_doubt(steady),
             Some(since) if steady.since(since) >= DOUBT_NS => "has kept its time for five minutes",
+            // Other voters contradict it.
+            Some(since) if before.is_agreed && steady.since(since) < TOLERANCE_NS => return,
             Some(_) if self.take_confirmation(host) => "was confirmed by an operator",
             Some(_) => return,
         };
@@ -239,6 +241,7 @@ mod tests {
             let then = |steps: &[_]| doubt(0, &[&[("jump", by), ("wait", 299)], steps].concat());
             assert_eq!(then(&[("restart", 0)]), Some(by));
             assert_eq!(then(&[("agree", 0), ("wait", 299), ("restart", 0)]), Some(by));
+            assert_eq!(then(&[("agree", 0), ("confirm", 0)]), Some(by));
             assert_eq!(then(&[("jump", by), ("wait", 299)]), Some(2 * by));
             for end in [("jump", -by), ("restart", -by), ("wait", 1), ("confirm", 0), ("agree", by)]
             {

@@ -72,7 +72,7 @@ impl Node {
     pub fn set_api_keys(&self, config: &Config) {
         let keys =
             config.keys.iter().map(|k| format!("{:?}", (&k.id, &k.secret, k.account, k.role)));
-        let digest = keys.fold(1, |sum, key| sum ^ rialto::cluster::digest_of(&key));
+        let digest = keys.fold(1, |sum, key| sum ^ cluster::digest_of(&key));
         self.api_keys.store(digest, Ordering::Relaxed);
     }
 

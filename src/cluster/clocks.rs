@@ -62,6 +62,9 @@ pub(super) fn must_restart(own: &Report, others: &[Report]) -> bool {
                 || other.role == Role::Follower && !(is_due(other) && other.id < own.id))
     };
     let is_spare = own.role == Role::Copy || others.iter().filter(stays).count() >= 2;
+    // A log that is ahead of the clock would overtake each new process of a node that still fetches.
+    let has_caught_up = own.last_time.plus(TOLERANCE_NS / 2)
+        >= others.iter().map(|r| r.last_time).max().unwrap_or_default();
     let has_leader = others.iter().any(|other| other.role == Role::Leader);
-    is_due(own) && !own.serves() && (is_spare || !has_leader)
+    is_due(own) && !own.serves() && (is_spare && has_caught_up || !has_leader)
 }

@@ -8,7 +8,7 @@ use super::report::{Instruction, Report};
 
 pub use super::link::MAC_BYTES;
 
-/// Decodes a datagram without its MAC, and encodes it again into `out`, which is at least as long. Gives `found` the name
+/// Decodes a datagram without its MAC, and encodes it again into `out`, which holds the longest one. Gives `found` the name
 /// of each part. Returns the length in `out`; `None` if a node would count the datagram as malformed.
 pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str)) -> Option<usize> {
     let head = Head::get(bytes)?;
@@ -35,8 +35,9 @@ pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str))
             };
             (name, answer.encode(out))
         }
-        Kind::Ask => ("ask", put(Ask::get(body)?, out)),
-        Kind::Report => ("report", put(Report::get(body)?, out)),
+        // Those of 0.3.0 are shorter.
+        Kind::Ask => ("ask", put(Ask::get(body)?, out).min(body.len())),
+        Kind::Report => ("report", put(Report::get(body)?, out).min(body.len())),
         Kind::Query => ("query", 0),
         Kind::Instruction => ("instruction", put(Instruction::get(body)?, out)),
     };

@@ -44,6 +44,8 @@ impl Console {
     pub fn forget(&mut self) {
         self.queries.start = self.queries.end;
         self.reports.clear();
+        // A node may have started again with a clock that was set back.
+        self.link.forget();
     }
 
     /// Asks each node for its report. Call it again if answers are missing.

@@ -218,6 +218,11 @@ impl Survivor {
         unseal(&self.bytes[at..], Memory::SIZE).and_then(Memory::get).unwrap_or_default()
     }
 
+    /// The id of the file, if the node takes part in Raft with it.
+    pub(crate) fn voting_id(&self) -> Option<u64> {
+        (self.state.joined != 0).then_some(self.state.id)
+    }
+
     /// How often the file was saved.
     pub(crate) fn saves(&self) -> u64 {
         self.state.count

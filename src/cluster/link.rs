@@ -180,9 +180,14 @@ impl Link {
         })
     }
 
-    /// The highest number in a report of node `id`.
+    /// Forgets which numbers were received.
+    pub fn forget(&mut self) {
+        self.highest.fill([0; KINDS]);
+    }
+
+    /// The highest number that has come from node `id`.
     pub fn highest_of(&self, id: u8) -> u64 {
-        self.highest[usize::from(id)][Kind::Report as usize]
+        self.highest[usize::from(id)].into_iter().max().unwrap_or(0)
     }
 
     /// Another node has received `number` from this one. Numbers begin at the clock's time, so after a restart with a

@@ -78,5 +78,5 @@ pub use node::{Ports, Tuning, open};
 pub use peer::Peer;
 pub use place::{DayState, Place, day_name, day_number};
 pub use report::{Instruction, Level, Report, Role, Verb};
-pub use settings::{Edit, digest_of};
+pub use settings::Edit;
 pub use shared::{Shared, Stop};

@@ -181,7 +181,7 @@ impl Peer {
             (own.level, own.stalled_ms) =
                 (Level::NoLeader, millis(now.since(board.reported)).max(STALLED_MS_MAX + 1));
         }
-        let (files, memory) = (board.files.clone(), board.memory);
+        let (files, numbers, memory) = (board.files.clone(), board.numbers.clone(), board.memory);
         drop(board);
         let voters = others.iter().filter(|other| own.group.voters.has(other.id));
         let unreached = voters.clone().filter(|voter| voter.narrow.contains(&own.id)).count();
@@ -207,12 +207,15 @@ impl Peer {
             if self.exchanges.is_multiple_of(LONG_EVERY) { BODY_BYTES_MAX } else { Report::SIZE };
         (self.report, self.link.origin) = (own, own.group.origin);
         for member in self.settings.cluster.members.iter().filter(|member| member.id != own.id) {
-            let seen = files.iter().find(|(id, _)| *id == member.id).map_or(0, |(_, file)| *file);
+            let of_member = |all: &[(u8, u64)]| {
+                all.iter().find(|one| one.0 == member.id).map_or(0, |one| one.1)
+            };
+            let (seen, echo) =
+                (of_member(&files), of_member(&numbers).max(self.link.highest_of(member.id)));
             let returned = self.paths.entry(member.id).or_default().returned(own.sent);
             let remembered =
                 if memory.origin == own.group.origin { memory.saves_of(member.id) } else { 0 };
-            let report =
-                Report { seen, returned, remembered, echo: self.link.highest_of(member.id), ..own };
+            let report = Report { seen, returned, remembered, echo, ..own };
             self.link.send((member.id, member.peer), Kind::Report, |out| {
                 out[..len].fill(0);
                 put(self.settings.outgoing(report), out).max(len)

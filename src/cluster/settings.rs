@@ -2,8 +2,8 @@
 
 use super::report::Report;
 use crate::config::{ClusterConfig, Config, MemberConfig};
+use crate::status::cluster::digest_of;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use std::net::SocketAddrV4;
 
 /// These values of a file. A process outside the sandbox reads them, and sends them to the node.
@@ -19,11 +19,6 @@ pub struct Edit {
 
 fn keys_of(config: &Config, cluster: &ClusterConfig) -> [[u8; 32]; 2] {
     [cluster.key, config.later().second_key.unwrap_or(cluster.key)]
-}
-
-/// A digest by which nodes compare `text`; never 0.
-pub fn digest_of(text: &str) -> u64 {
-    u64::from_le_bytes(Sha256::digest(text)[..8].try_into().expect("8 of 32 bytes")).max(1)
 }
 
 impl Edit {

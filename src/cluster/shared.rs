@@ -73,6 +73,8 @@ pub(super) struct Board {
     pub reported: Nanos,
     /// From the member: the id of each node's Raft file.
     pub files: Vec<(u8, u64)>,
+    /// From the member: the highest number that each node has sent to its port.
+    pub numbers: Vec<(u8, u64)>,
     /// From the member: what it remembers of the voters.
     pub memory: file::Memory,
     /// From the supervisor, once the services have run: the digest of their API keys, or 0 when they have stopped.

@@ -177,7 +177,10 @@ impl<'a> View<'a> {
             ));
         }
         if report.role == Role::Recovering && (report.copied != 0 || report.kept.day != 0) {
-            faults.push("its data directory is a copy, so it waits for the other nodes".into());
+            faults.push("its data directory is a copy. Start all other nodes before you use `force`: that may be enough".into());
+        }
+        if report.clock_error_ms > 0 {
+            faults.push("its clock is wrong".into());
         }
         let digests = |node: &Report| [node.market, node.api_keys];
         let names = [

@@ -131,7 +131,11 @@ impl Voter {
 
     /// Of a leader: true if voter `id` receives entries as they are made.
     pub fn replicates_to(&self, id: u8) -> bool {
-        self.raft().prs().get(id.into()).is_some_and(|p| p.state == ProgressState::Replicate)
+        // After a snapshot Raft probes until the next entry, and at night there is none.
+        self.raft()
+            .prs()
+            .get(id.into())
+            .is_some_and(|p| p.state == ProgressState::Replicate || p.matched == self.last().1)
     }
 
     /// The place that the log must reach before this node can continue with entries.

@@ -3,6 +3,7 @@
 //! docs/cluster.md explains the keys to operators.
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
 /// The whole cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -77,4 +78,9 @@ pub struct Node {
 pub struct Pulse {
     pub to: std::net::SocketAddr,
     pub token: String,
+}
+
+/// A digest by which nodes compare `text`; never 0.
+pub fn digest_of(text: &str) -> u64 {
+    u64::from_le_bytes(Sha256::digest(text)[..8].try_into().expect("8 of 32 bytes")).max(1)
 }

@@ -39,6 +39,8 @@ struct Machine {
     role: String,
     /// It has a mass cancel or the end of a day under way.
     is_busy: bool,
+    /// The id of the Raft file that a snapshot has brought back. While it has that one, it does not know of its loss.
+    stale_file: Option<u64>,
 }
 
 struct World {
@@ -107,6 +109,7 @@ impl World {
                 generation: 0,
                 role: String::new(),
                 is_busy: false,
+                stale_file: None,
             }
         };
         let office = SharedOffice::default();

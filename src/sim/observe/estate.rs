@@ -45,7 +45,7 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
         lines.push(format!("{target} {:?}", Limit::OF_MEMBERS.map(|l| naive.limit(target, l))));
     }
     lines.push(format!("matches {:?}", naive.limit(Target::Market, Limit::Matches)));
-    let keys = deeds(naive).filter_map(|deed| match deed {
+    let keys = deeds(naive).filter(|deed| !deed.is_revocation()).filter_map(|deed| match deed {
         Deed::AddSession { user, key, .. } | Deed::NewKey { user, key } => Some((user, key)),
         _ => None,
     });

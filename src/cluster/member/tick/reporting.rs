@@ -109,6 +109,10 @@ impl Member {
         if let Ok(mut board) = self.shared.board.try_lock() {
             (board.partial, board.reported) = (report, now);
             board.memory = self.voter.file().memory;
+            board.numbers.clear();
+            board
+                .numbers
+                .extend(self.config.members.iter().map(|m| (m.id, self.link.highest_of(m.id))));
             board.files.clone_from(&self.files);
         }
     }

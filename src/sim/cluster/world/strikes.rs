@@ -107,7 +107,8 @@ impl World {
                 .filter(|m| m.generation == self.group.generation)
                 .all(is_reported);
         let is_whole = |voter: u8| {
-            self.machines[usize::from(voter) - 1].report.is_some_and(|report| {
+            let Machine { report, stale_file, .. } = &self.machines[usize::from(voter) - 1];
+            report.filter(|report| Some(report.file) != *stale_file).is_some_and(|report| {
                 report.group.key() == self.group.key()
                     && !matches!(report.role, Role::Copy | Role::Recovering)
             })

@@ -28,9 +28,11 @@ impl World {
         self.counts.add("wrong clocks", (seconds != 0).into());
     }
 
-    /// What `node` sends to the other nodes takes `line`.
+    /// What `node` sends to the other nodes takes `line`. A node that is only far away is as far from the clients.
     pub(super) fn set_line(&mut self, node: u8, line: Option<Line>) {
         (1..=self.plan.nodes).for_each(|to| self.network.set_line(host(node), host(to), line));
+        let far = line.filter(|line| line.delay_ns > 0 && line.byte_ns == 0);
+        super::strikes::clients().for_each(|to| self.network.set_line(host(node), to, far));
         self.counts.add("bad lines", line.is_some().into());
     }
 
@@ -60,6 +62,8 @@ impl World {
         let is_snapshot = self.group.voters.iter().all(remembers) && self.dice.percent(50);
         if is_snapshot {
             self.machines[index].node.mark_as_original();
+            let file = self.machines[index].node.survivor();
+            self.machines[index].stale_file = file.and_then(|file| file.voting_id());
         }
         self.counts
             .add(if is_snapshot { "disks from a snapshot" } else { "disks from a backup" }, 1);
