@@ -57,7 +57,7 @@ def no_fetching(copy: Node) -> Iterator[None]:
     copy.host.nft("delete table ip behind")
 
 
-def move_away(node: Node, delay_ms: int, loss_percent: int) -> None:
+def move_away(node: Node, delay_ms: float, loss_percent: int) -> None:
     """Puts a node that does not run yet behind a relay, which delays and drops frames in each direction.
 
     Multicast from the other hosts does not reach it, as at a second site.

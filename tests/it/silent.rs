@@ -172,7 +172,7 @@ fn a_silent_front_follows_a_day_that_others_have_traded_in() {
 }
 
 #[test]
-fn a_silent_front_tells_a_valid_login_that_it_does_not_lead() {
+fn a_silent_front_tells_each_login_that_it_does_not_lead() {
     let (mut world, switch, mut client) = serving(0);
     let live = signed_login(&mut world, &mut client);
     assert!(matches!(answer(&mut world, &mut client, &live), Block::Accepted(_)));
@@ -181,7 +181,7 @@ fn a_silent_front_tells_a_valid_login_that_it_does_not_lead() {
     assert_eq!(refusal(answer(&mut world, &mut client, &live)), (RefusedCode::NotLeader, 0));
     assert_eq!(refusal(log_in(&mut world, &mut client)), (RefusedCode::NotLeader, 0));
     client.key = [9; 32];
-    assert_eq!(refusal(log_in(&mut world, &mut client)), (RefusedCode::NotAuthorised, 0));
+    assert_eq!(refusal(log_in(&mut world, &mut client)), (RefusedCode::NotLeader, 0));
 
     client.send(&[&buy(1, 1_0000)]);
     client.request(1, 1);

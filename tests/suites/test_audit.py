@@ -241,7 +241,7 @@ def test_a_seal_and_a_list_of_keys_that_cannot_be_read():
         assert "state ended\n" in seal.read_text() and failures(day.parent, "--key", key) == {}
 
 
-@pytest.mark.parametrize("done", ["nothing", "changed", "changed without its seal"])
+@pytest.mark.parametrize("done", ["nothing", "changed", "changed without its seal", "another key"])
 def test_a_day_that_is_over_while_the_venue_is_down(done):
     with Venue(settings()) as venue:
         (node,) = venue.nodes
@@ -252,7 +252,9 @@ def test_a_day_that_is_over_while_the_venue_is_down(done):
         end_day(node, linger=600)
         node.kill()
         (day,) = node.days()
-        if done != "nothing":
+        if done == "another key":
+            node.config["audit"] = {"key": "5e" * 32}
+        elif done != "nothing":
             change_command(day, *node.hot.glob("*-2*"))
         if done == "changed without its seal":
             (day / "audit.seal").unlink()

@@ -6,6 +6,7 @@ import hashlib
 import itertools
 import json
 import re
+import signal
 import socket
 import struct
 import threading
@@ -241,3 +242,15 @@ def test_a_copy_that_is_always_active_keeps_its_address_and_continues_after_a_lo
         until("the next incarnation", lambda: apis[3].get("/v1/status")["day"].endswith("-B"))
         assert place([apis[3]], order("first"))["id"] != first["id"], "its ids are free again"
         assert ids_in_the_log(cluster[3].days()[-1]) == {hashed("first"): 1}
+
+
+def test_status_names_other_api_keys_and_a_leader_without_services_hands_over():
+    with served("leader", "leader", "leader") as (cluster, _):
+        old = cluster.leader()
+        cluster[old].config["serve"]["key"].pop()
+        cluster[old].file()
+        cluster[old].services.process.signal(signal.SIGHUP)
+        until("status names the node", lambda: "API keys differ" in str(cluster.member(old)["notes"]))
+        cluster[old].services.process.kill()
+        until("another node leads", lambda: cluster.leader() != old)
+        until("status says why", lambda: "serve` has stopped" in str(cluster.member(old)["notes"]))

@@ -392,3 +392,87 @@ fn one_machine_becomes_a_cluster_on_its_next_day() {
     cluster.world.config = node_config(1, trial, false);
     assert!(matches!(cluster.world.start(), Err(StartError::ClusterDay { .. })));
 }
+
+impl Machine {
+    /// Kills the node, and copies its disk. The copy of a `snapshot` has the mark of the original.
+    fn copy(&mut self, snapshot: bool) -> Arc<MemoryStorage> {
+        self.shared().unwrap().save().unwrap();
+        self.kill();
+        let copy = MemoryStorage::new(77, Path::new("/memory"));
+        for dir in [Path::new(DAY), &self.config.data] {
+            copy.create_dir_all(dir).unwrap();
+            self.storage
+                .look_at_all(dir)
+                .iter()
+                .for_each(|(name, bytes)| copy.put(&dir.join(name), bytes).unwrap());
+        }
+        match snapshot {
+            true => crate::store::original::renew(&copy, &self.config.data),
+            false => copy.put(&self.config.data.join("original"), b"another inode").unwrap(),
+        }
+        Arc::new(copy)
+    }
+}
+
+impl Cluster {
+    fn wait(&mut self, ns: u64) {
+        let until = self.world.clock.now().plus(ns);
+        self.run_until(|cluster| cluster.world.clock.now() >= until);
+    }
+
+    /// Copies the disks of these machines, trades, and puts the copies back. Returns where the log ended.
+    fn go_back(&mut self, machines: std::ops::Range<usize>, snapshot: bool) -> cluster::Place {
+        self.wait(200 * MS);
+        let copies =
+            Vec::from_iter(self.machines[machines.clone()].iter_mut().map(|m| m.copy(snapshot)));
+        self.trade();
+        self.wait(S);
+        let end = self.machines[0].report().place;
+        for (machine, copy) in self.machines[machines].iter_mut().zip(copies) {
+            machine.kill();
+            machine.storage = copy;
+        }
+        end
+    }
+}
+
+#[test]
+fn voters_that_were_all_copied_continue_with_the_longest_log() {
+    let mut cluster = Cluster::trading();
+    let end = cluster.go_back(0..2, false);
+    let mut newest = cluster.machines.pop().unwrap();
+    newest.storage = newest.copy(false);
+    cluster.wait(2 * S);
+    assert!(cluster.machines.iter().all(|machine| machine.report().role == Role::Recovering));
+    cluster.machines.push(newest);
+    cluster.run_until(|cluster| cluster.machines[2].report().level == cluster::Level::Full);
+    assert!(cluster.machines[2].report().place.reaches(&end));
+}
+
+#[test]
+fn an_only_voter_that_went_back_fetches_from_its_copies_and_does_not_serve() {
+    for snapshot in [false, true] {
+        let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+        cluster
+            .machines
+            .iter_mut()
+            .for_each(|m| m.config.cluster.as_mut().unwrap().voters = vec![1]);
+        cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
+        cluster.go_back(0..1, snapshot);
+        cluster.wait(2 * S);
+        let [voter, copy] = [0, 1].map(|at| cluster.machines[at].report());
+        assert_eq!((voter.role, voter.place), (Role::Recovering, copy.place));
+    }
+}
+
+#[test]
+fn two_histories_do_not_go_unnoticed() {
+    let mut cluster = Cluster::trading();
+    cluster.go_back(0..2, true);
+    let mut witness = cluster.machines.pop().unwrap();
+    witness.kill();
+    cluster.wait(5 * S);
+    assert!(cluster.machines[0].report().serves());
+    cluster.machines.push(witness);
+    cluster.run_until(|cluster| cluster.machines[2].stopped.is_some());
+}

@@ -254,6 +254,7 @@ fn a_slow_disk_at_level_disk_slows_answers_and_ends_no_session() {
     let mut world = World::new(config(DISK, "/memory/hot"));
     world.storage.set_faults(Tier::Disk, slow(S));
     world.start().unwrap();
+    world.storage.take_stall_ns(); // the start's own syncs are over
     world.run_until(20 * S, |world| world.firms.iter().all(|f| f.broker.is_bound()));
     for _ in 0..60 {
         world.rest_orders(5);

@@ -200,7 +200,8 @@ fn the_closing_balances_name_the_command_that_ended_the_day() {
     let commands = world.venue().day.log(LogIndex::Command);
     let replayed =
         crate::topology::day::closing::replayed(commands, commands.reader().unwrap(), None);
-    assert_eq!(replayed.unwrap(), closing);
+    let (applier, last) = replayed.unwrap();
+    assert_eq!(crate::exchange::closing::Closing::of(applier.exchange(), last), closing);
 }
 
 #[test]

@@ -180,7 +180,7 @@ fn a_clock_that_was_an_hour_ahead_is_corrected_while_the_venue_runs() {
     world.venue().supervisor.follow_clock(&world.clock);
     // An operator confirms the new time.
     rialto::timekeeper::Timekeeper::confirm(
-        &*world.storage,
+        &rialto::store::FileStorage,
         &world.config.data,
         world.clock.wall(),
     )
