@@ -66,12 +66,21 @@ pub fn run(world: &World, chosen: &[Bug], first: u64, jobs: usize) -> anyhow::Re
 }
 
 fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
-    (first..first + world.seeds_max).find_map(|seed| {
-        planted::plant(Some(bug));
-        let failure = (world.run)(seed);
-        planted::plant(None);
-        Some((seed, failure?)).filter(|_| (world.run)(seed).is_none())
-    })
+    // Where the search ends today. It only saves time: if that seed no longer finds the bug, the others follow.
+    let likely = match bug {
+        Bug::AppendBeforeCommit | Bug::ConfirmBeforeSync => Some(4),
+        Bug::TimerKeepsCounts | Bug::TrustsClock | Bug::TrustsHeartbeats => Some(11),
+        Bug::TrustsDisk => Some(91),
+        _ => None,
+    };
+    likely.filter(|_| first == 1).into_iter().chain(first..first + world.seeds_max).find_map(
+        |seed| {
+            planted::plant(Some(bug));
+            let failure = (world.run)(seed);
+            planted::plant(None);
+            Some((seed, failure?)).filter(|_| (world.run)(seed).is_none())
+        },
+    )
 }
 
 fn line(world: &World, bug: Bug, first: u64, found: Option<(u64, Failure)>) -> String {

@@ -8,9 +8,9 @@ BENCH = "rialto rialto-bench"
 NEED_ROOT = "nic:: interface:: over_af_xdp store::tests::archiver"
 QUICK = ["lint", "rust", "rust-serve", "sim", "sim_cluster", "instructions", "released", "crash", "gateways"]
 """What `tests/run --quick` runs."""
-# The tests spend their time in loom, and optimising rialto takes longer than they run.
+# The tests spend their time in loom, and optimising the rest takes longer than they run.
 LOOM = """RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom \
-    --config profile.release.package.rialto.opt-level=0"""
+    --config profile.release.opt-level=0 --config profile.release.package.loom.opt-level=2"""
 # From Rust 1.91 on, this shares its dependencies with the other builds.
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"

@@ -123,3 +123,24 @@ def test_promote_chooses_again_when_its_choice_is_cut_off():
         reaches(cluster, "no-leader")
         cluster.promote()
         assert cluster.leader() != 1
+
+
+def test_a_leader_that_cannot_commit_says_so_and_gives_way_at_promote():
+    with automatic(failover="manual", election_ms=300) as cluster:
+        clients = start(cluster)
+        for node in cluster.nodes[1:]:
+            node.host.nft(
+                "add table ip mtu",
+                "add chain ip mtu input { type filter hook input priority 0; }",
+                f"add rule ip mtu input ip saddr {cluster[1].host.address} ip length > 600 drop",
+            )
+        # The orders that pile up meanwhile make a long entry.
+        cluster[1].freeze()
+        time.sleep(0.05)
+        cluster[1].thaw()
+        cluster[1].process.expect("ERROR.*this leader cannot commit")
+        until("status names the path", lambda: "long datagrams of node 1" in str(cluster.member(2)["notes"]))
+        assert cluster.status()["level"] == "no-leader"
+        cluster.promote()
+        cluster.commits(but=1)
+        clients.judge()

@@ -5,7 +5,7 @@
 
 use crate::cli::days::{pour, space, sum, sync};
 use anyhow::{Context, ensure};
-use rialto::store::{FileStorage, Storage};
+use rialto::store::{FileStorage, OpenMode, Storage, StorageFile};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File};
@@ -70,10 +70,12 @@ pub(super) fn transfer(from: &mut File, to: &Path, mode: u32) -> anyhow::Result<
 
 impl Manifest {
     /// Locks the backup in `dir` for as long as the file lives, and reads its list, if it has one.
-    pub fn open(dir: &Path) -> anyhow::Result<(File, Option<Manifest>)> {
-        let lock = File::open(dir).with_context(|| format!("cannot open {}", dir.display()))?;
+    pub fn open(dir: &Path) -> anyhow::Result<(Box<dyn StorageFile>, Option<Manifest>)> {
+        let lock = FileStorage
+            .open(dir, OpenMode::Read)
+            .with_context(|| format!("cannot open {}", dir.display()))?;
         // Not every network file system has locks.
-        let is_used = matches!(lock.try_lock(), Err(std::fs::TryLockError::WouldBlock));
+        let is_used = matches!(lock.try_lock(), Ok(false));
         ensure!(!is_used, "another backup or restore uses {}", dir.display());
         let path = dir.join(FILE);
         if !path.exists() {

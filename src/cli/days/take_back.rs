@@ -6,14 +6,15 @@ use anyhow::{Context, bail, ensure};
 use rialto::cluster::home;
 use rialto::config::Config;
 use rialto::exchange::event::{Event, EventBody};
-use rialto::store::{DayView, FileStorage, LogIndex, newest_days};
+use rialto::store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
 use rialto::topology::{hot_place, taken_back};
 use std::process::ExitCode;
 
 /// Err if a process of this venue has a day open, or is a node of its cluster.
 pub fn refuse_running(config: &Config) -> anyhow::Result<()> {
-    let is_locked = std::fs::File::open(config.data.join("lock"))
-        .is_ok_and(|file| file.try_lock_shared().is_err());
+    let is_locked = FileStorage
+        .open(&config.data.join("lock"), OpenMode::Read)
+        .is_ok_and(|file| matches!(file.try_lock(), Ok(false)));
     let port = config
         .cluster
         .as_ref()

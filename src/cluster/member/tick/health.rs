@@ -52,25 +52,27 @@ impl Member {
             return;
         }
         self.report.commit_stalled_ms = (ms - since) as u32;
-        let is_asked =
-            instruction.is_some_and(|i| i.verb == Verb::Promote && i.id != self.config.node);
-        if self.voter.leads()
-            && (is_asked || self.config.failover == Failover::Auto)
-            && self.gives_way()
-        {
+        if instruction.is_some_and(|i| i.verb == Verb::Promote && i.id != self.config.node) {
+            self.ticks.handed_over = Some(ms);
+        }
+        if self.voter.leads() && self.gives_way() {
             self.silence();
             self.voter.step_down();
         }
     }
 
-    /// True if this node could not commit, and the other voters are a majority that is well.
+    /// True if this node could not commit, and the other voters are a majority that is well and will elect.
     pub(super) fn gives_way(&self) -> bool {
         let is_well = |one: &&Report| {
             let hears =
                 |other: &Report| one.hears.contains(&other.id) && !one.narrow.contains(&other.id);
             one.is_fit() && self.other_voters().any(hears)
         };
-        self.report.commit_stalled_ms > 0 && self.other_voters().filter(is_well).count() >= 2
+        let is_wanted =
+            self.config.failover == Failover::Auto || self.ticks.is_recent(self.ticks.handed_over);
+        self.report.commit_stalled_ms > 0
+            && is_wanted
+            && self.other_voters().filter(is_well).count() >= 2
     }
 
     /// Notes that brokers go round the other voters and do not reach this leader. That stands until one does.
