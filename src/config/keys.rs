@@ -77,8 +77,11 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_the_syntax_names_its_line_and_shows_no_key() {
+    fn a_fault_names_its_line_and_shows_no_key() {
         let key = "7e".repeat(32);
+        let misplaced =
+            Config::parse("x.toml".as_ref(), &format!("[venue]\nname = \"{key}\"\n{key} = 1"));
+        assert!(!misplaced.err().unwrap().to_string().contains("7e7e"));
         for line in [format!("k = {key}"), format!("k = \"{key}"), format!("key = \"{key}\""), key]
         {
             let error = Config::parse("x.toml".as_ref(), &format!("key = 1\n{line}\n")).err();

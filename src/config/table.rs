@@ -24,9 +24,15 @@ pub struct Fault {
 
 impl Display for Fault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // A secret may have been pasted into the wrong place.
+        fn shown(text: &str) -> &str {
+            let is_secret =
+                text.split(|c: char| !c.is_ascii_hexdigit()).any(|digits| digits.len() == 64);
+            if is_secret { "(64 hex digits, not shown)" } else { text }
+        }
         match &self.value {
-            Some(value) => write!(f, "{} = {value}: {}", self.key, self.allowed),
-            None => write!(f, "{}: {}", self.key, self.allowed),
+            Some(value) => write!(f, "{} = {}: {}", shown(&self.key), shown(value), self.allowed),
+            None => write!(f, "{}: {}", shown(&self.key), self.allowed),
         }
     }
 }
