@@ -54,6 +54,12 @@ impl DayLog {
         Place { seq: control.archived(LogIndex::Command).seq, state: DayState::Open, ..self.place }
     }
 
+    /// True if the log has the commands up to `place`; with `on_disk`, so that they survive a power cut.
+    pub fn keeps(&self, place: &Place, on_disk: bool) -> bool {
+        let commands = Place { state: DayState::Open, ..*place };
+        self.place.reaches(place) && (!on_disk || self.archived().reaches(&commands))
+    }
+
     /// True if this process can take the next day. A process has one day at most.
     pub fn takes_day(&self) -> bool {
         self.open.is_none() && !self.place.is_open()

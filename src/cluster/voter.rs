@@ -298,7 +298,8 @@ impl Voter {
         log: &DayLog,
         may_ask: bool,
     ) -> io::Result<usize> {
-        if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.place.reaches(place)) {
+        let syncs = self.snapshot.is_some() && self.node_mut().store().syncs;
+        if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.keeps(place, syncs)) {
             self.node_mut().step(snapshot).expect("a snapshot is no answer");
         }
         let node = self.node_mut();
