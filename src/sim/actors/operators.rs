@@ -347,8 +347,8 @@ impl Operators {
 
 /// The id of every act that is sent with a wrong key, day or time.
 pub const FORGED: u64 = 0;
-/// Such a time is so old: more than any clock is wrong.
-const OLD_NS: u64 = 3 * 3_600_000 * MS;
+/// Such a time is so old. The port also takes the time of a doubtful clock, which is wrong by whole hours or by less than one.
+const OLD_NS: u64 = 150 * 60_000 * MS;
 
 /// The record in the answer to an act; `None` for any other answer, and for that to Show.
 pub fn outcome_of(answer: &Datagram) -> Option<(Settled, Record)> {

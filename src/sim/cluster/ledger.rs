@@ -96,8 +96,8 @@ pub(super) struct Ledger {
     /// Users for whom an act has asked for a new key.
     rekeyed: BTreeSet<User>,
     pub continues: u64,
-    /// From Genesis to EndOfDay, of the days that have ended.
-    pub shortest_day_ns: Option<u64>,
+    /// The time of Genesis, of the last day that has ended.
+    pub ended_day_began: Option<Nanos>,
 }
 
 impl Ledger {
@@ -138,8 +138,7 @@ impl Ledger {
         ensure!(in_order, "time or term runs back in a log", "{:?}, then {kept:?}", known.last());
         known.push(kept);
         if (log, kind) == (LogIndex::Command, kind::END_OF_DAY) {
-            let length = time.since(known[0].time);
-            self.shortest_day_ns = Some(length.min(self.shortest_day_ns.unwrap_or(length)));
+            self.ended_day_began = Some(known[0].time);
         }
         match (log, &records.genesis) {
             (LogIndex::Command, None) => {

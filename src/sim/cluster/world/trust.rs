@@ -73,7 +73,9 @@ impl World {
     pub(super) fn check_time(&self) -> Checked {
         let ahead = self.ledger.last_time().0.saturating_sub(self.now);
         ensure!(ahead <= TOLERANCE_NS, "the log has the time of a wrong clock", "{ahead} ns ahead");
-        let Some(length) = self.ledger.shortest_day_ns else { return Ok(()) };
+        // Not the time of EndOfDay: hours follow the trusted time, and a leader's stamps may lag it by the tolerance.
+        let Some(began) = self.ledger.ended_day_began else { return Ok(()) };
+        let length = self.now.saturating_sub(began.0);
         let is_due =
             (1..=(length + self.plan.skew_ns) / SECOND).contains(&self.plan.trial_day_seconds);
         ensure!(is_due, "a day ends early", "after {length} ns");
@@ -94,7 +96,9 @@ impl World {
         let follower = follower.expect("three voters");
         let cut = Fault::Cut { node, from: Others::All, sends: true, receives: true, time };
         let far = Line { delay_ns: 160 * MS, ..Line::GOOD };
-        let (first, then) = match self.dice.below(4) {
+        // A leader needs 2 s to find that no client reaches it, and the process of a trial day may end before that.
+        let kinds = if self.plan.trial_day_seconds == 0 { 4 } else { 3 };
+        let (first, then) = match self.dice.below(kinds) {
             0 => (Fault::Line { node, line: Some(Line { bytes_max: 600, ..Line::GOOD }) }, None),
             1 => (Fault::Line { node: follower, line: Some(far) }, Some(cut)),
             2 => (self.episodes.wrong_clock(follower), Some(cut)),
