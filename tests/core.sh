@@ -3,13 +3,13 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/programs.sh
-check() { # preset fills volume notional fill_digest book_digest
-    "$bin/rialto-bench" core --preset "$1" --reps 1 --json - 2>/dev/null |
+check() { # preset scope fills volume notional fill_digest book_digest
+    "$bin/rialto-bench" core --preset "$1" --scope "$2" --reps 1 --json - 2>/dev/null |
         python3 -c '
 import json, sys
 rows = json.load(sys.stdin)
-fills, volume, notional, fill_digest, book_digest = sys.argv[2:]
-assert {r["scope"] for r in rows} == {"matching", "core"}, rows
+fills, volume, notional, fill_digest, book_digest = sys.argv[3:]
+assert {r["scope"] for r in rows} == ({"matching", "core"} if sys.argv[2] == "all" else {sys.argv[2]}), rows
 for r in rows:
     got = (str(r["fills"]), str(r["volume"]), str(r["notional"]), r["fill_digest"], r["book_digest"])
     want = (fills, volume, notional, fill_digest, book_digest)
@@ -17,5 +17,6 @@ for r in rows:
     print("%s %s: totals and digests agree, %.1f ns/op" % (sys.argv[1], r["scope"], r["ns_per_op"]))
 ' "$@"
 }
-check single 559356 16981395 342669870148 be8cd302edcaa382 412468bfca0f48f7
-check multi 652621 19121678 382447977982 e3c3708ba0f6b0eb b5185c211e2580e5
+check single all 559356 16981395 342669870148 be8cd302edcaa382 412468bfca0f48f7
+check multi all 652621 19121678 382447977982 e3c3708ba0f6b0eb b5185c211e2580e5
+check venue core 546732 16561136 331307606878 3ae054f7e83211aa e0bd721f2c8bf031

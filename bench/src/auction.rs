@@ -102,7 +102,7 @@ fn genesis(args: &AuctionArgs) -> Genesis {
         references: Vec::new(),
         openings: Vec::new(),
         admin: Default::default(),
-        trading: every_kind(true),
+        trading: every_kind(),
     }
 }
 

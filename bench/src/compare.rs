@@ -11,6 +11,7 @@ use crate::peers::{self, Peer};
 use crate::report::round;
 use crate::scope::core::Core;
 use crate::scope::matching::Matching;
+use crate::scope::venue::Venue;
 use crate::scope::yardstick::{Options, Yardstick};
 use crate::stream::reference::Plan;
 
@@ -59,10 +60,12 @@ impl CompareArgs {
 }
 
 /// Runs the rounds, then a latency pass of each scope, and prints the table. `wanted`: whether the scopes matching
-/// and core take part. `report` prints a scope and makes its JSON object. Returns one object for each row.
+/// and core take part. `report` prints a scope and makes its JSON object. With `real`, the plan on the real venue, core
+/// runs with and without that venue's rules. Returns one object for each row.
 pub fn run(
     args: &CompareArgs,
     plan: &Plan,
+    real: Option<&Plan>,
     wanted: (bool, bool),
     mut peers: Vec<Peer>,
     report: impl Fn(Measured) -> Value,
@@ -71,7 +74,11 @@ pub fn run(
     if wanted.0 {
         scopes.push(Box::new(Prepared::new(plan, Matching::fresh)));
     }
-    if wanted.1 {
+    let real = real.filter(|_| wanted.1);
+    if let Some(real) = real {
+        scopes.push(Box::new(Prepared::new(plan, Venue::<false>::fresh)));
+        scopes.push(Box::new(Prepared::new(real, Venue::<true>::fresh)));
+    } else if wanted.1 {
         scopes.push(Box::new(Prepared::new(plan, Core::fresh)));
     }
     let file = if peers.is_empty() { None } else { Some(peers::stream_file(&plan.stream)?) };
@@ -106,6 +113,11 @@ pub fn run(
         object["to_yardstick"] = json!(ratio.map(|ratio| (ratio * 100.0).round() / 100.0));
         eprintln!("{}", line(object, ns, ratio));
     }
+    let core = scopes.len() - 1;
+    if let Some(ratio) = real.and_then(|_| to_yardstick(&times[core], &times[core - 1])) {
+        objects[core]["to_plain"] = json!((ratio * 100.0).round() / 100.0);
+        eprintln!("core / plain: {ratio:.2}");
+    }
     Ok(objects)
 }
 
@@ -131,7 +143,7 @@ fn median(times: &Times) -> Option<f64> {
     Some((sorted[low] + sorted[high]) / 2.0)
 }
 
-/// Median over the rounds of a row's time divided by the yardstick's time in the same round.
+/// Median over the rounds of a row's time divided by the time of the yardstick, or of another row, in the same round.
 fn to_yardstick(row: &Times, yardstick: &Times) -> Option<f64> {
     let quotients = row.iter().zip(yardstick).map(|(row, yardstick)| Some((*row)? / (*yardstick)?));
     median(&quotients.collect())

@@ -14,6 +14,7 @@ mod measure;
 mod mutate;
 mod replay;
 mod peers;
+mod real;
 mod records;
 mod report;
 mod scope;
@@ -36,6 +37,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use serde_json::Value;
 
 use measure::{Engine, Prepared};
+use scope::venue::Venue;
 use stream::Stream;
 use stream::generate::{Recipe, generate};
 use stream::preset::Preset;
@@ -213,8 +215,15 @@ fn core(args: &CoreArgs) -> Result<(), String> {
     };
     let source = (if args.stream.is_some() { "stream" } else { "preset" }, name.as_str());
     let plan = Plan::of(stream);
-    if args.stream.is_none() && !args.preset.is_known(&plan.expected) {
-        return Err(format!("preset {name} is not the known stream: {:x?}", plan.expected));
+    let mut real = None;
+    if args.preset == Preset::Venue {
+        let (with_rules, met) = scope::venue::with_rules(&plan)?;
+        eprintln!("{met:?}");
+        real = Some(with_rules);
+    }
+    let expected = real.as_ref().unwrap_or(&plan).expected;
+    if args.stream.is_none() && !args.preset.is_known(&expected) {
+        return Err(format!("preset {name} is not the known stream: {expected:x?}"));
     }
 
     let scale = Scale::measure();
@@ -225,8 +234,8 @@ fn core(args: &CoreArgs) -> Result<(), String> {
         plan.stream.steps.len() - plan.stream.prefill,
         plan.stream.symbols,
         plan.live_max,
-        plan.expected.fills.fills,
-        plan.expected.fills.digest
+        expected.fills.fills,
+        expected.fills.digest
     );
     eprintln!(
         "{}; core {}; {}; kernel {}",
@@ -244,7 +253,8 @@ fn core(args: &CoreArgs) -> Result<(), String> {
     let mut objects: Vec<Value> = Vec::new();
     if args.compare.rounds().is_some() {
         let (matching, core) = (wants(Scopes::Matching), wants(Scopes::Core));
-        objects = compare::run(&args.compare, &plan, (matching, core), peers, report)?;
+        objects =
+            compare::run(&args.compare, &plan, real.as_ref(), (matching, core), peers, report)?;
     } else {
         if args.scope == Scopes::Yardstick {
             objects.push(report(measure::run(args.compare.yardstick(&plan), args.reps)?));
@@ -254,8 +264,10 @@ fn core(args: &CoreArgs) -> Result<(), String> {
             objects.push(report(measure::run(scope, args.reps)?));
         }
         if wants(Scopes::Core) {
-            let scope = Prepared::new(&plan, scope::core::Core::fresh);
-            objects.push(report(measure::run(scope, args.reps)?));
+            objects.push(report(match &real {
+                Some(real) => measure::run(Prepared::new(real, Venue::<true>::fresh), args.reps)?,
+                None => measure::run(Prepared::new(&plan, scope::core::Core::fresh), args.reps)?,
+            }));
         }
     }
     let text = format!("{:#}\n", Value::Array(objects));

@@ -59,6 +59,9 @@ struct Row {
 }
 
 pub fn run(args: &ReplayArgs) -> Result<(), String> {
+    if args.preset == Preset::Venue {
+        return Err("--preset venue: replay has no day with rules. Use single or multi".into());
+    }
     let mut rows = rows(args)?;
     let root = args.dir.clone().unwrap_or_else(std::env::temp_dir);
     let scratch =

@@ -17,20 +17,20 @@ use crate::stream::reference::Plan;
 use crate::stream::{Action, Kind};
 
 /// Owners share this many accounts and sessions: a large venue's number.
-const SESSIONS_MAX: u32 = 1_000;
+pub(super) const SESSIONS_MAX: u32 = 1_000;
 /// Cash and shares of each account: never short, so that the stream decides what happens.
 const FUNDS: u64 = 1 << 50;
 /// Midnight of the day.
-const MIDNIGHT: Nanos = Nanos(1_700_000_000_000_000_000);
+pub(super) const MIDNIGHT: Nanos = Nanos(1_700_000_000_000_000_000);
 /// Time between two commands.
 const STEP_NS: u64 = 1_000;
 
 /// The exchange, its sink, and where it stands in the command log.
 pub struct Core {
-    exchange: Exchange,
-    tape: Tape,
+    pub(super) exchange: Exchange,
+    pub(super) tape: Tape,
     ahead: Ahead,
-    seq: u64,
+    pub(super) seq: u64,
 }
 
 /// A fill by order references.
@@ -43,7 +43,7 @@ struct RefFill {
 }
 
 /// Reads every event and keeps the fills.
-struct Tape {
+pub(super) struct Tape {
     fills: Vec<RefFill>,
     maker: OrderRef,
     fold: u64,
@@ -56,7 +56,7 @@ impl EventSink for Tape {
         let numbers = head.report ^ head.feed.rotate_left(24) ^ head.applied.rotate_left(48);
         self.fold = self.fold.rotate_left(5) ^ numbers ^ u64::from(event.body.kind());
         if let EventBody::Executed(e) = &event.body {
-            if e.liquidity == b'A' {
+            if e.liquidity != b'R' {
                 self.maker = e.order_ref;
             } else {
                 let (price, quantity) = (e.price, e.quantity);
@@ -113,14 +113,20 @@ fn genesis(plan: &Plan, core_version: u16) -> Genesis {
     }
 }
 
-/// The day's values, and the commands before the first order: Genesis, logins, the opening.
+/// The day's values, and its [`first_commands`].
 pub fn opening(plan: &Plan, core_version: u16) -> (Genesis, Vec<Command<'static>>) {
     let genesis = genesis(plan, core_version);
+    let commands = first_commands(&genesis);
+    (genesis, commands)
+}
+
+/// The commands before the first order: Genesis, logins, the opening.
+pub(super) fn first_commands(genesis: &Genesis) -> Vec<Command<'static>> {
     let login = |slot| Command::Login(Login::plain(SessionSlot(slot), 1, Nanos(1)));
     let mut commands = vec![Command::Genesis(genesis.encode().leak())];
     commands.extend((0..genesis.sessions.len() as u16).map(login));
     commands.push(Command::Phase(Phase::Open));
-    (genesis, commands)
+    commands
 }
 
 /// When the command with this number is stamped.
@@ -148,8 +154,8 @@ fn id_of(ids: &[u32], order_ref: OrderRef) -> u32 {
     ids.get((order_ref.0 >> 32) as usize).copied().unwrap_or(0)
 }
 
-/// A venue that offers every kind of order, and calls by operators. With `fees` account 0 is the venue's.
-pub fn every_kind(fees: bool) -> Trading {
+/// A venue that offers every kind of order, and calls by operators. It has fees, and account 0 is the venue's.
+pub fn every_kind() -> Trading {
     let (name, remove, add, hidden, auction) = (Alpha::BLANK, 3_000, -2_000, 0, 1_000);
     let schedule = Schedule { name, remove, add, add_large: add, large_shares: 0, hidden, auction };
     let (account, schedules) = (AccountSlot(0), vec![schedule]);
@@ -159,7 +165,7 @@ pub fn every_kind(fees: bool) -> Trading {
         stops: true,
         good_till: true,
         auctions: Some(Auctions { reopening_seconds: 0, spread_ms: 0, extensions_max: 0 }),
-        fees: fees.then(|| Fees { account, of_amount: false, schedules, firms: Vec::new() }),
+        fees: Some(Fees { account, of_amount: false, schedules, firms: Vec::new() }),
         ..Trading::default()
     }
 }
@@ -167,10 +173,12 @@ pub fn every_kind(fees: bool) -> Trading {
 impl Core {
     /// As [`Engine::fresh`], in a day with these rules.
     pub fn with(plan: &Plan, trading: Trading) -> Core {
-        let (genesis, mut opening) = opening(plan, CORE_VERSION);
-        let genesis = Genesis { trading, ..genesis };
-        opening[0] = Command::Genesis(genesis.encode().leak());
-        let exchange = Exchange::new(&genesis).expect("the bench's genesis is consistent");
+        Core::of(plan, &Genesis { trading, ..genesis(plan, CORE_VERSION) })
+    }
+
+    /// The same in any day that has the plan's symbols and sessions.
+    pub(super) fn of(plan: &Plan, genesis: &Genesis) -> Core {
+        let exchange = Exchange::new(genesis).expect("the bench's genesis is consistent");
         // Written to, so that no page is touched for the first time while the clock runs.
         let blank = RefFill {
             taker: OrderRef(1),
@@ -182,7 +190,7 @@ impl Core {
         fills.clear();
         let tape = Tape { fills, maker: OrderRef(0), fold: 0 };
         let mut core = Core { exchange, tape, ahead: Ahead::default(), seq: 0 };
-        for command in &opening {
+        for command in &first_commands(genesis) {
             core.apply(command);
         }
         core

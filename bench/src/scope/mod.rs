@@ -2,6 +2,7 @@
 
 pub mod core;
 pub mod matching;
+pub mod venue;
 pub mod yardstick;
 
 use rialto::exchange::genesis::SymbolSpec;

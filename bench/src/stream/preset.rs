@@ -1,4 +1,4 @@
-//! The two streams that everybody measures, and what they must come to.
+//! The streams that everybody measures, and what they must come to.
 
 use super::digest::Outcome;
 use super::generate::Recipe;
@@ -10,6 +10,8 @@ pub enum Preset {
     Single,
     /// 100 symbols, about 1,000,000 resting orders: memory decides.
     Multi,
+    /// The real venue: 100 symbols, about 50,000 resting orders, 2,000 accounts, all rules.
+    Venue,
 }
 
 impl Preset {
@@ -18,6 +20,7 @@ impl Preset {
         match self {
             Preset::Single => "single",
             Preset::Multi => "multi",
+            Preset::Venue => "venue",
         }
     }
 
@@ -27,6 +30,14 @@ impl Preset {
         match self {
             Preset::Single => Recipe { symbols: 1, resting: 1_000, ..standard },
             Preset::Multi => Recipe { symbols: 100, resting: 1_000_000, ..standard },
+            // Prices stay within 5% of the middle: inside the collars and the moving bands.
+            Preset::Venue => Recipe {
+                symbols: 100,
+                resting: 50_000,
+                owners: 2_000,
+                distance_max: 1_000,
+                ..standard
+            },
         }
     }
 
@@ -50,6 +61,16 @@ impl Preset {
                 983_127,
                 149_870,
                 0xb518_5c21_1e25_80e5,
+            ],
+            // With the venue's rules. The reference book has other fills.
+            Preset::Venue => [
+                546_732,
+                16_561_136,
+                331_307_606_878,
+                0x3ae0_54f7_e832_11aa,
+                48_216,
+                24_537,
+                0xe0bd_721f_2c8b_f031,
             ],
         };
         let (fills, book) = (&outcome.fills, &outcome.book);

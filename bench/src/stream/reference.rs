@@ -208,6 +208,7 @@ pub struct Before {
 }
 
 /// A stream and all that follows from it.
+#[derive(Clone)]
 pub struct Plan {
     /// The stream.
     pub stream: Stream,

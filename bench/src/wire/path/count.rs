@@ -17,6 +17,7 @@ use super::{BATCH, IDLE, SINGLE};
 use crate::measure::Engine;
 use crate::scope::core::{Core, every_kind};
 use crate::scope::matching::Matching;
+use crate::scope::venue::{Venue, with_rules};
 use crate::stream::generate::{Recipe, generate};
 use crate::stream::preset::Preset;
 use crate::stream::reference::Plan;
@@ -81,8 +82,10 @@ pub fn passes() -> Result<(), String> {
     let plan = Plan::of(generate(&Recipe { timed: COMMANDS, ..Preset::Single.recipe() }));
     scope(Matching::SCOPE, Matching::fresh(&plan), &plan)?;
     scope(Core::SCOPE, Core::fresh(&plan), &plan)?;
-    scope("core/offers", Core::with(&plan, every_kind(false)), &plan)?;
-    scope("core/fees", Core::with(&plan, every_kind(true)), &plan)?;
+    scope("core/fees", Core::with(&plan, every_kind()), &plan)?;
+    let plan = Plan::of(generate(&Recipe { timed: COMMANDS, ..Preset::Venue.recipe() }));
+    let (plan, _) = with_rules(&plan)?;
+    scope("core/venue", Venue::<true>::fresh(&plan), &plan)?;
     let mut agents = Vec::new();
     let mut rig = Rig::new(SEGMENT_BYTES, |stage| {
         agents.push(stage.name());
@@ -130,7 +133,7 @@ fn scope<E: Engine>(name: &str, mut engine: E, plan: &Plan) -> Result<(), String
     rialto_pass_ends(name, timed.len());
     match engine.outcome(plan) == plan.expected {
         true => Ok(()),
-        false => Err(format!("{name}: fills or book are not those of the reference book")),
+        false => Err(format!("{name}: fills or book are not the expected ones")),
     }
 }
 

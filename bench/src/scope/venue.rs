@@ -1,0 +1,247 @@
+//! Scope "core" on the [real venue](crate::real), and scope "plain": the same market and orders without its rules.
+//!
+//! The reference book knows no rules. So one untimed run of the exchange says what the stream comes to with them, and
+//! whether it meets each rule. The preset pins that outcome, and a test compares the exchange with its model.
+
+use std::path::Path;
+
+use rialto::config::Config;
+use rialto::exchange::command::*;
+use rialto::exchange::event::{CanceledBy, Event, EventBody, EventSink};
+use rialto::exchange::genesis::Genesis;
+use rialto::types::*;
+
+use super::TICK;
+use super::core::{Core, MIDNIGHT, SESSIONS_MAX};
+use crate::measure::Engine;
+use crate::real::{self, Mix, Rules, Unusual};
+use crate::stream::digest::Outcome;
+use crate::stream::reference::Plan;
+use crate::stream::{Action, Kind};
+
+/// Time between two commands: near the average of a day, so that orders expire and bands move during a stream.
+const STEP_NS: u64 = 24_414;
+/// One command in so many is a Tick: every 100 ms, as from the venue's timer.
+const TICK_COMMANDS: u64 = 4_096;
+/// A stop price lies this far beyond the last match.
+const STOP_DISTANCE: u32 = 5 * TICK;
+/// Life of a good-till order: about that of the other orders, so that some expire.
+const GOOD_TILL_SECONDS: u32 = 2;
+
+/// The exchange with the real venue's market, and with its rules if `RULES`.
+pub struct Venue<const RULES: bool>(Core);
+
+/// The day's values, made from a configuration as `rialto run` makes them.
+fn genesis(rules: Rules) -> Genesis {
+    let keys = if rules == Rules::Venue { real::VENUE_KEYS } else { "" };
+    // Nothing opens these addresses.
+    let mut text = format!(
+        "[venue]\n{keys}[capacity]\norders_max = 100000\n[gateway]\nlisten = \"127.0.0.1:1\"\n\
+         [feed]\na = \"239.0.0.1:2\"\nb = \"239.0.0.2:3\"\nrepair = \"127.0.0.1:4\"\n{}",
+        real::tables(rules, "200.00")
+    );
+    for n in 0..SESSIONS_MAX {
+        let (firm, account, key) = (real::firm(n), real::account(n), n + 1);
+        text += &format!(
+            "[[session]]\nuser = \"U{n}\"\nfirm = \"{firm}\"\naccount = \"{account}\"\n\
+             key = \"{key:064x}\"\nallow = [\"127.0.0.1\"]\n"
+        );
+    }
+    let config = Config::parse(Path::new("real.toml"), &text).unwrap_or_else(|e| panic!("{e}"));
+    config.genesis(MIDNIGHT, b'A', 0x1234_5678_9ABC_DEF1)
+}
+
+/// Gives `command` the number after `seq` and its time. A Tick comes before it if one is due.
+#[inline(always)]
+fn stamp(seq: &mut u64, command: &Command<'_>, mut apply: impl FnMut(Seq, Nanos, &Command<'_>)) {
+    *seq += 1;
+    if seq.is_multiple_of(TICK_COMMANDS) {
+        apply(Seq(*seq), MIDNIGHT.plus(*seq * STEP_NS), &Command::Tick);
+        *seq += 1;
+    }
+    apply(Seq(*seq), MIDNIGHT.plus(*seq * STEP_NS), command);
+}
+
+/// The commands of `core`, in which each new order names its owner's account.
+fn plain_commands(plan: &Plan) -> Vec<Command<'static>> {
+    let mut commands = Core::translate(plan);
+    for (command, step) in commands.iter_mut().zip(&plan.stream.steps) {
+        if let Command::Message(_, MessageBody::Enter(order)) = command {
+            order.account = Alpha::new(&real::account(step.owner)).expect("a short name");
+            order.flags |= FLAG_ACCOUNT;
+        }
+    }
+    commands
+}
+
+/// How often the timed commands have met each rule.
+#[derive(Default, Debug)]
+pub struct Met {
+    orders: u64,
+    unusual: u64,
+    refused: u64,
+    pauses: u64,
+    fees: u64,
+    rebates: u64,
+    hidden_fills: u64,
+    new_peaks: u64,
+    triggered_stops: u64,
+    expired: u64,
+    prevented: u64,
+}
+
+impl Met {
+    fn note(&mut self, event: &Event) {
+        match &event.body {
+            EventBody::Accepted(_) => self.orders += 1,
+            EventBody::Rejected(_) => self.refused += 1,
+            EventBody::TradingAction(_) => self.pauses += 1,
+            EventBody::Executed(e) => {
+                self.fees += u64::from(e.fee > 0);
+                self.rebates += u64::from(e.fee < 0);
+                self.hidden_fills += u64::from(e.liquidity == b'J');
+            }
+            EventBody::Restated(e) if e.reason == b'R' => self.new_peaks += 1,
+            EventBody::Restated(_) => self.triggered_stops += 1,
+            EventBody::Canceled(e) => {
+                self.refused += u64::from(e.refused != 0);
+                self.expired += u64::from(e.reason == b'T');
+                self.prevented += u64::from(e.by == CanceledBy::Prevention as u8);
+            }
+            _ => {}
+        }
+    }
+
+    /// True if each rule had an effect, no symbol paused, and at most one order in 1,000 was refused.
+    fn is_fair(&self) -> bool {
+        let kinds = [self.hidden_fills, self.new_peaks, self.triggered_stops, self.expired];
+        let all_met =
+            !kinds.contains(&0) && ![self.fees, self.rebates, self.prevented].contains(&0);
+        all_met && self.pauses == 0 && self.refused <= self.orders / 1_000
+    }
+}
+
+/// Makes the commands with unusual orders, and applies each at once: a stop price depends on the last match.
+fn rehearse(plan: &Plan) -> (Vec<Command<'static>>, Core, Met) {
+    let (mut commands, Venue(mut core)) = (plain_commands(plan), Venue::<true>::fresh(plan));
+    let (mut mix, mut met, mut events) = (Mix::new(plan.stream.seed), Met::default(), Vec::new());
+    let mut kinds = vec![None; plan.stream.id_max as usize + 1];
+    for (index, (command, step)) in commands.iter_mut().zip(&plan.stream.steps).enumerate() {
+        if index == plan.stream.prefill {
+            core.start_timed();
+            met = Met::default();
+        }
+        let kind = &mut kinds[step.id as usize];
+        if let Action::New(new) = step.action {
+            *kind = mix.next(|_| new == Kind::Limit);
+            met.unusual += u64::from(kind.is_some());
+        }
+        if let (Some(kind), Command::Message(_, body)) = (*kind, &mut *command) {
+            let last = core.exchange.last_price(Locate(step.symbol + 1));
+            let last = last.unwrap_or(super::price(step.price)).0;
+            let stop = if step.sell { last - STOP_DISTANCE } else { last + STOP_DISTANCE };
+            make_unusual(body, kind, Price(stop));
+        }
+        stamp(&mut core.seq, command, |seq, time, command| {
+            core.exchange.apply(seq, time, command, &mut events);
+            for event in events.drain(..) {
+                met.note(&event);
+                core.tape.emit(time, &event);
+            }
+        });
+    }
+    (commands, core, met)
+}
+
+/// Gives a new order its kind. A replace must repeat the order's display and time in force.
+fn make_unusual(body: &mut MessageBody, kind: Unusual, stop: Price) {
+    let display = if kind == Unusual::Hidden { b'N' } else { b'Y' };
+    let tif = if kind == Unusual::GoodTill { GOOD_TILL_TIME } else { b'0' };
+    *body = match *body {
+        MessageBody::Enter(order) => {
+            let (order, none) = (Enter { display, tif, ..order }, Conditions::NONE);
+            let with = |conditions| MessageBody::EnterWith(order, conditions);
+            match kind {
+                Unusual::Iceberg => with(Conditions { peak: real::PEAK, ..none }),
+                Unusual::Hidden => MessageBody::Enter(order),
+                Unusual::Stop => with(Conditions { stop, ..none }),
+                Unusual::GoodTill => with(Conditions { until: GOOD_TILL_SECONDS, ..none }),
+            }
+        }
+        MessageBody::Replace(replace) => MessageBody::Replace(Replace { display, tif, ..replace }),
+        other => other,
+    };
+}
+
+/// `plain` with the outcome that it has on the real venue. Err: the stream does not meet the rules as a benchmark
+/// must, or its fills differ by more than a tenth from those without rules.
+pub fn with_rules(plain: &Plan) -> Result<(Plan, Met), String> {
+    let (_, core, met) = rehearse(plain);
+    let expected = core.outcome(plain);
+    let (fills, plain_fills) = (expected.fills.fills, plain.expected.fills.fills);
+    match met.is_fair() && fills.abs_diff(plain_fills) <= plain_fills / 10 {
+        true => Ok((Plan { expected, ..plain.clone() }, met)),
+        false => Err(format!(
+            "the stream is no fair load for the real venue: {fills} fills, {plain_fills} without rules; {met:?}"
+        )),
+    }
+}
+
+impl<const RULES: bool> Engine for Venue<RULES> {
+    const SCOPE: &'static str = if RULES { "core" } else { "plain" };
+    type Command = Command<'static>;
+
+    fn translate(plan: &Plan) -> Vec<Self::Command> {
+        if RULES { rehearse(plan).0 } else { plain_commands(plan) }
+    }
+
+    fn fresh(plan: &Plan) -> Self {
+        Venue(Core::of(plan, &genesis(if RULES { Rules::Venue } else { Rules::Plain })))
+    }
+
+    #[inline(always)]
+    fn apply(&mut self, command: &Self::Command) {
+        let Core { exchange, tape, seq, .. } = &mut self.0;
+        stamp(seq, command, |seq, time, command| exchange.apply(seq, time, command, tape));
+    }
+
+    fn start_timed(&mut self) {
+        self.0.start_timed();
+    }
+
+    fn outcome(&self, plan: &Plan) -> Outcome {
+        self.0.outcome(plan)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rialto::exchange::Naive;
+
+    use super::*;
+    use crate::scope::core::{first_commands, time_of};
+    use crate::stream::generate::{Recipe, generate};
+    use crate::stream::preset::Preset;
+
+    #[test]
+    fn a_short_stream_meets_each_rule_and_the_model_agrees() {
+        // Long enough for good-till orders to expire.
+        let recipe = Recipe { resting: 5_000, timed: 90_000, ..Preset::Venue.recipe() };
+        let (commands, core, met) = rehearse(&Plan::of(generate(&recipe)));
+        assert!(met.is_fair(), "{met:?}");
+        assert!((45..=55).contains(&(1_000 * met.unusual / met.orders)), "{met:?}");
+
+        let genesis = genesis(Rules::Venue);
+        let (mut model, mut seq, mut events) = (Naive::new(&genesis).unwrap(), 0, Vec::new());
+        for command in first_commands(&genesis) {
+            seq += 1;
+            model.apply(Seq(seq), time_of(Seq(seq)), &command, &mut events);
+        }
+        for command in &commands {
+            events.clear();
+            stamp(&mut seq, command, |seq, time, c| model.apply(seq, time, c, &mut events));
+        }
+        // The hash includes every event.
+        assert_eq!(model.state_hash(), core.exchange.state_hash());
+    }
+}
