@@ -13,9 +13,7 @@ pub const SYMBOLS: u32 = 100;
 /// Firms that trade. One more has the account for the fees.
 const FIRMS: u32 = 20;
 /// Accounts that trade.
-pub const ACCOUNTS: u32 = 2_000;
-/// Accounts and sessions whose numbers differ by a multiple of this belong to one firm.
-pub const FIRM_PERIOD: u32 = 2 * FIRMS;
+const ACCOUNTS: u32 = 2_000;
 /// Shares that an iceberg shows.
 pub const PEAK: Quantity = Quantity(25);
 /// One new order in so many is unusual.
@@ -90,6 +88,11 @@ pub fn account(index: u32) -> String {
 /// a firm. Each firm has even and odd numbers, which are the streams' buyers and sellers.
 pub fn firm(index: u32) -> String {
     format!("F{:03}", (index + index / FIRMS % 2) % FIRMS)
+}
+
+/// Half of the accounts of the firm of session `index`: those whose numbers are even or odd as this one is.
+pub fn accounts_beside(index: u32) -> impl Iterator<Item = u32> {
+    (index % (2 * FIRMS)..ACCOUNTS).step_by(2 * FIRMS as usize)
 }
 
 /// Symbols, firms and accounts, with their rules if `rules` has any. `reference` is each symbol's price before its first

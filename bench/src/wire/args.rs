@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use rialto::net::xdp::PathWish;
 
+use crate::real::Rules;
+
 use super::place::Cpus;
 use super::rows::{Part, Plan};
 use super::venue_program;
@@ -75,7 +77,15 @@ impl CommonArgs {
         };
         let cpus = Cpus { server: self.server_cpu, client: self.client_cpu, fifo: self.fifo };
         let sessions = self.sessions & !1;
-        Ok(Plan { program, path: self.path, cpus, sessions, parts, keeps_timeline: false })
+        Ok(Plan {
+            program,
+            path: self.path,
+            cpus,
+            sessions,
+            parts,
+            keeps_timeline: false,
+            rules: Rules::Plain,
+        })
     }
 }
 

@@ -82,6 +82,7 @@ pub fn run(args: &BoundedArgs) -> Result<(), String> {
         yields: false,
         services: false,
         cluster: None,
+        rules: crate::real::Rules::Plain,
     };
     let tables = format!(
         "\n[admin]\nlisten = \"{admin}\"\ntwo_people = false\n\n[[operator]]\nname = \"BENCH\"\nkey = \"{}\"\n",

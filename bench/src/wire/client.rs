@@ -197,11 +197,8 @@ impl<P: Port> Client<P> {
             let mut packet = PacketBuilder::new(buffer, seat.token, seat.sequence);
             for _ in 0..count {
                 let message = next(&mut seat.flow);
-                let size = message.inbound.size();
                 // Whoever asks for a count has seen that as many fit.
-                packet.push(size, |block| {
-                    message.inbound.encode(block);
-                });
+                message.push(&mut packet);
                 let place = message.urn as usize % REFERENCES;
                 let slot = &mut seat.due[place][usize::from(message.cancels)];
                 if slot.0 != 0 {

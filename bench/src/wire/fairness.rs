@@ -114,9 +114,7 @@ fn send(broker: &mut UdpPort, server: SocketAddrV4, seat: &mut Seat) -> Message 
     let message = seat.flow.next();
     broker.send(server, |buffer| {
         let mut packet = PacketBuilder::new(buffer, seat.token, seat.sequence);
-        packet.push(message.inbound.size(), |block| {
-            message.inbound.encode(block);
-        });
+        message.push(&mut packet);
         packet.finish()
     });
     seat.sequence += 1;

@@ -5,14 +5,23 @@
 //! other session: the first one's rests at the touch, the second one's, immediate or cancel, trades
 //! with it. Sides change from round to round, so that neither runs out of cash or shares, and nothing
 //! is left in the book but what was put there before. Must not know sockets or time.
+//!
+//! On the [real venue](crate::real) the script is the same, but a pair takes another symbol in each round, each order
+//! names an account of the session's firm, and 5% of the new orders are unusual.
 
-use rialto::types::{ClOrdId, Price, Quantity, Symbol, Urn};
-use rialto::wire::ouch::{Appendage, Cancel, Enter, Inbound};
+use rialto::types::{AccountName, ClOrdId, Price, Quantity, Symbol, Urn};
+use rialto::wire::mold::PacketBuilder;
+use rialto::wire::ouch::{Appendage, Cancel, Enter, GoodTill, Inbound, Instructions};
+use rialto::wire::ouch::{INBOUND_BYTES_MAX, INSTRUCTIONS_BYTES_MAX};
+
+use crate::real::{self, Mix, Rules, Unusual};
 
 /// Messages until a session's script begins anew.
 pub const PERIOD: u32 = 7;
 /// Middle of the market: pairs trade one tick above or below.
 const MIDDLE: u32 = 100_000;
+/// The same as a configuration has it.
+pub const REFERENCE: &str = "10.00";
 /// Distance between two prices.
 const TICK: u32 = 100;
 /// Prices on each side of the touch at which orders rest.
@@ -23,16 +32,43 @@ const QUANTITY: Quantity = Quantity(100);
 /// Immediate or cancel; also what tells a server without a book that this order trades.
 pub const IMMEDIATE: u8 = b'3';
 const DAY: u8 = b'0';
+/// Longer than any pause of a client: the cancel of an order that has expired gets no answer.
+const GOOD_TILL: GoodTill = GoodTill::Seconds(3_600);
 
 /// One message and how its answer is found.
 #[derive(Clone, Copy, Debug)]
 pub struct Message {
     /// As it is encoded.
-    pub inbound: Inbound,
+    inbound: Inbound,
+    unusual: Option<Unusual>,
     /// Reference of the order that the answer names.
     pub urn: u32,
     /// The answer is a Canceled, else an Accepted.
     pub cancels: bool,
+}
+
+impl Message {
+    /// Adds it to `packet`, which must have room.
+    #[inline]
+    pub fn push(&self, packet: &mut PacketBuilder<&mut [u8]>) {
+        let (Some(kind), Inbound::Enter(order)) = (self.unusual, &self.inbound) else {
+            packet.push(self.inbound.size(), |block| _ = self.inbound.encode(block));
+            return;
+        };
+        // Beyond the prices at which pairs trade: the exchange rejects a stop that the last match has reached.
+        let stop = if order.side == b'B' { MIDDLE + 2 * TICK } else { MIDDLE - 2 * TICK };
+        let mut instructions = Instructions::default();
+        match kind {
+            Unusual::Iceberg => instructions.peak = Some(real::PEAK),
+            Unusual::Hidden => instructions.hidden = true,
+            Unusual::Stop => instructions.stop = Some(Price(stop)),
+            Unusual::GoodTill => instructions.good_till = Some(GOOD_TILL),
+        }
+        let mut block = [0; INBOUND_BYTES_MAX + INSTRUCTIONS_BYTES_MAX];
+        self.inbound.encode(&mut block);
+        let len = instructions.put(&mut block, self.inbound.size());
+        packet.push_bytes(&block[..len]);
+    }
 }
 
 /// One session's place in the script.
@@ -43,6 +79,15 @@ pub struct Flow {
     next_urn: u32,
     step: u32,
     resting: u32,
+    real: Option<Real>,
+}
+
+/// What a session of the real venue chooses from.
+#[derive(Clone, Debug)]
+struct Real {
+    symbols: Vec<Symbol>,
+    accounts: Vec<AccountName>,
+    mix: Mix,
 }
 
 /// Symbol of the pair that `session` is one of.
@@ -54,7 +99,20 @@ impl Flow {
     /// A session at the beginning of its script; `next_urn` from 1.
     pub fn new(session: u32, next_urn: u32) -> Flow {
         let symbol = Symbol::new(&symbol(session)).unwrap_or_default();
-        Flow { session, symbol, next_urn, step: 0, resting: 0 }
+        Flow { session, symbol, next_urn, step: 0, resting: 0, real: None }
+    }
+
+    /// Makes its orders those for a venue with `rules`.
+    pub fn follow(&mut self, rules: Rules) {
+        let symbol = |index| Symbol::new(&real::symbol(index)).unwrap_or_default();
+        let account = |index| AccountName::new(&real::account(index)).unwrap_or_default();
+        self.real = (rules == Rules::Venue).then(|| {
+            let mut symbols: Vec<_> = (0..real::SYMBOLS).map(symbol).collect();
+            // 13 has no common factor with the number of symbols, so the pairs begin at different ones.
+            symbols.rotate_left((13 * (self.session / 2) % real::SYMBOLS) as usize);
+            let accounts = real::accounts_beside(self.session).map(account).collect();
+            Real { symbols, accounts, mix: Mix::new(self.session.into()) }
+        });
     }
 
     /// The next message of the script.
@@ -62,7 +120,7 @@ impl Flow {
     pub fn next(&mut self) -> Message {
         let (step, round) = (self.step % PERIOD, self.step / PERIOD);
         self.step += 1;
-        match step {
+        let mut message = match step {
             6 => {
                 let tif = if self.session.is_multiple_of(2) { DAY } else { IMMEDIATE };
                 // Whole rounds of both may stand in one datagram each: odd and even must not meet.
@@ -70,43 +128,54 @@ impl Flow {
                     0 => (b'S', b'B', MIDDLE + TICK),
                     _ => (b'B', b'S', MIDDLE - TICK),
                 };
-                self.enter(if tif == DAY { maker } else { taker }, price, tif)
+                self.enter(if tif == DAY { maker } else { taker }, price, tif, round)
             }
             1 | 3 | 5 => {
                 let urn = self.resting;
                 let cancel = Cancel { urn: Urn(urn), quantity: Quantity(0) };
-                Message { inbound: Inbound::Cancel(cancel), urn, cancels: true }
+                Message { inbound: Inbound::Cancel(cancel), unusual: None, urn, cancels: true }
             }
             _ => {
                 let away = TICK * (2 + self.next_urn % LEVELS);
                 let message = match step {
-                    2 => self.enter(b'S', MIDDLE + away, DAY),
-                    _ => self.enter(b'B', MIDDLE - away, DAY),
+                    2 => self.enter(b'S', MIDDLE + away, DAY, round),
+                    _ => self.enter(b'B', MIDDLE - away, DAY, round),
                 };
                 self.resting = message.urn;
                 message
             }
+        };
+        if let (Some(real), Inbound::Enter(order)) = (&mut self.real, &message.inbound) {
+            // The order at the touch must be there for its twin, and nobody cancels it.
+            let fits = |kind| order.tif == DAY && (step != 6 || kind != Unusual::Stop);
+            message.unusual = real.mix.next(fits);
         }
+        message
     }
 
     /// An order that is put into the book before and stays: half of them among the script's prices.
     pub fn deep(&mut self) -> Message {
         let away = TICK * (2 + self.next_urn * 7 % (LEVELS + DEEP_LEVELS));
         match self.next_urn % 2 {
-            0 => self.enter(b'B', MIDDLE - away, DAY),
-            _ => self.enter(b'S', MIDDLE + away, DAY),
+            0 => self.enter(b'B', MIDDLE - away, DAY, self.next_urn / 2),
+            _ => self.enter(b'S', MIDDLE + away, DAY, self.next_urn / 2),
         }
     }
 
     #[inline]
-    fn enter(&mut self, side: u8, price: u32, tif: u8) -> Message {
+    fn enter(&mut self, side: u8, price: u32, tif: u8, round: u32) -> Message {
         let urn = self.next_urn;
         self.next_urn += 1;
+        let (mut symbol, mut appendage) = (self.symbol, Appendage::default());
+        if let Some(Real { symbols, accounts, .. }) = &self.real {
+            symbol = symbols[round as usize % symbols.len()];
+            appendage.account = Some(accounts[urn as usize % accounts.len()]);
+        }
         let enter = Enter {
             urn: Urn(urn),
             side,
             quantity: QUANTITY,
-            symbol: self.symbol,
+            symbol,
             price: u64::from(Price(price).0),
             tif,
             display: b'Y',
@@ -114,9 +183,9 @@ impl Flow {
             iso: b'N',
             cross: b'N',
             cl_ord_id: ClOrdId::BLANK,
-            appendage: Appendage::default(),
+            appendage,
         };
-        Message { inbound: Inbound::Enter(enter), urn, cancels: false }
+        Message { inbound: Inbound::Enter(enter), unusual: None, urn, cancels: false }
     }
 }
 

@@ -41,6 +41,7 @@ use std::process::Command;
 use clap::Args;
 use serde_json::{Value, json};
 
+use crate::real::Rules;
 use args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
 use place::{Place, check_interrupt};
 use results::Results;
@@ -63,6 +64,9 @@ pub struct WireArgs {
     /// Measure only these rows, given as letters such as "df", and row c
     #[arg(long, default_value = "abcdef")]
     rows: String,
+    /// Rules of the venue, and the orders that go with them
+    #[arg(long, value_enum, default_value = "plain")]
+    rules: Rules,
     #[command(flatten)]
     against: AgainstArgs,
     #[command(flatten)]
@@ -81,7 +85,7 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
     for packed in [PACKED, 1] {
         parts.extend(RATES.map(|rate| Part { rate, packed, ms: rate_ms }));
     }
-    let plan = args.common.plan(parts)?;
+    let plan = Plan { rules: args.rules, ..args.common.plan(parts)? };
     let against = args.against.plan(&plan)?;
     let usual = if against.is_some() { AGAINST_ROUNDS } else { 15 };
     let rounds = args.rounds.unwrap_or(if args.quick { 2 } else { usual });
@@ -179,7 +183,8 @@ fn conditions(plan: &Plan, results: &Results, rounds: u32) -> Value {
     all["rounds"] = rounds.into();
     all["sessions"] = plan.sessions.into();
     all["resting_orders"] = rows::BOOK_ORDERS.into();
-    all["venue"] = "durability memory, funds and limits on, no snapshots, stages on".into();
+    let rules = if plan.rules == Rules::Venue { "the real venue" } else { "funds and limits on" };
+    all["venue"] = format!("durability memory, {rules}, no snapshots, stages on").into();
     all
 }
 

@@ -14,6 +14,8 @@ use rialto::net::xdp::{Nic, NicConfig, Path, PathWish};
 use rialto::net::{Port, UdpPort};
 use rialto::status::Status;
 
+use crate::real::Rules;
+
 use super::client::{Client, Outcome, PATIENCE_NS, SILENCE_NS, Seat, name};
 use super::flow::Flow;
 use super::place::{Cpus, Place, take_cpu};
@@ -144,6 +146,8 @@ pub struct Plan {
     pub parts: Vec<Part>,
     /// Parts with a schedule have an [`Outcome::timeline`].
     pub keeps_timeline: bool,
+    /// The venue's rules. The echoes get the same orders.
+    pub rules: Rules,
 }
 
 /// One round of one row.
@@ -185,6 +189,7 @@ pub fn setting(place: &Place, plan: &Plan, path: PathWish) -> Setting {
         yields: false,
         services: false,
         cluster: None,
+        rules: plan.rules,
     }
 }
 
@@ -338,10 +343,11 @@ fn parts<P: Port>(
 ) -> Result<Run, String> {
     let clock = SystemClock::new();
     let server = gateway(place);
-    let seats = match venue {
+    let mut seats = match venue {
         Some(_) => login::seats(&mut port, server, &clock, plan.sessions, &mut *errand)?,
         None => (0..plan.sessions).map(|s| Seat::new(name(s), 1, Flow::new(s, 1))).collect(),
     };
+    seats.iter_mut().for_each(|seat| seat.flow.follow(plan.rules));
     let mut client = Client::new(port, server, clock, seats);
     if let Some((_, true)) = venue {
         client.fill_book(BOOK_ORDERS, BOOK_PACKED)?;

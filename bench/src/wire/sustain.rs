@@ -10,6 +10,8 @@ use rialto::status::Status;
 use rialto::types::Nanos;
 use serde_json::{Map, Value, json};
 
+use crate::real::Rules;
+
 use super::again::Again;
 use super::args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
 use super::client::{Client, Outcome, SILENCE_NS};
@@ -44,6 +46,9 @@ pub struct SustainArgs {
     /// How often everything is measured [default: 1; with --against 5]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: Option<u32>,
+    /// Rules of the venue, and the orders that go with them
+    #[arg(long, value_enum, default_value = "plain")]
+    rules: Rules,
     #[command(flatten)]
     against: AgainstArgs,
     #[command(flatten)]
@@ -126,7 +131,7 @@ pub fn holds(out: &Outcome, rate: u64) -> bool {
 }
 
 pub fn run(args: &SustainArgs) -> Result<(), String> {
-    let plan = args.common.plan(Vec::new())?;
+    let plan = Plan { rules: args.rules, ..args.common.plan(Vec::new())? };
     let against = args.against.plan(&plan)?;
     let rounds = args.rounds.unwrap_or(if against.is_some() { AGAINST_ROUNDS } else { 1 });
     let seconds = args.seconds.unwrap_or(if args.search && against.is_some() { 1 } else { 10 });
@@ -191,6 +196,7 @@ pub fn run(args: &SustainArgs) -> Result<(), String> {
     whole["goals_against"] = of(Server::Against).map(as_json).collect();
     whole["goals_echo"] = of(Server::Echo).map(as_json).collect();
     whole["conditions"] = crate::host::conditions(Some(plan.cpus.client), rounds as usize);
+    whole["conditions"]["real_venue"] = (plan.rules == Rules::Venue).into();
     write_json(args.common.json.as_deref(), &whole)?;
     let missed = of(Server::Venue).filter(|held| !held.is_held()).count();
     match args.search || missed == 0 {
@@ -265,7 +271,8 @@ fn load(
 ) -> Result<Held, String> {
     let clock = SystemClock::new();
     let server = gateway(place);
-    let seats = login::seats(&mut port, server, &clock, plan.sessions, &mut *errand)?;
+    let mut seats = login::seats(&mut port, server, &clock, plan.sessions, &mut *errand)?;
+    seats.iter_mut().for_each(|seat| seat.flow.follow(plan.rules));
     let mut client = Client::new(port, server, clock, seats);
     for _ in 0..10 {
         errand();

@@ -15,9 +15,10 @@ use rialto::net::xdp::PathWish;
 use rialto::status::Status;
 use rialto::types::Nanos;
 
+use crate::real::{self, ACCOUNT_KEYS, Rules};
 use crate::status;
 
-use super::flow::symbol;
+use super::flow::{REFERENCE, symbol};
 use super::login::{key, user};
 use super::place::{Cpus, HOT_BYTES, Place, check_interrupt};
 
@@ -56,6 +57,8 @@ pub struct Setting {
     pub services: bool,
     /// The tables of a cluster's node.
     pub cluster: Option<String>,
+    /// With the real venue's, the market is that venue's too.
+    pub rules: Rules,
 }
 
 /// The running child.
@@ -288,9 +291,11 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
     let services_key =
         setting.services.then(|| format!("services_key = \"{}\"\n", "fe".repeat(32)));
     let services_key = services_key.unwrap_or_default();
+    let is_real = setting.rules == Rules::Venue;
+    let rules = if is_real { real::VENUE_KEYS } else { "" };
     let _ = write!(
         t,
-        "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n\n\
+        "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n{rules}\n\
          [capacity]\norders_max = {orders_max}\nsegment_mib = {}\nhot_segments_max = {}\n\n\
          [gateway]\nlisten = \"{gateway}\"\n{shared_key}{services_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
@@ -307,8 +312,12 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
         gateway.ip(),
         cpus.server,
     );
-    for pair in 0..sessions.div_ceil(2) {
-        let _ = write!(t, "\n[[symbol]]\nname = \"{}\"\nprotection = \"5.00\"\n", symbol(2 * pair));
+    if is_real {
+        t += &real::tables(Rules::Venue, REFERENCE);
+    } else {
+        for name in (0..*sessions).step_by(2).map(symbol) {
+            let _ = write!(t, "\n[[symbol]]\nname = \"{name}\"\nprotection = \"5.00\"\n");
+        }
     }
     for session in 0..*sessions {
         let key: String = key(session).iter().map(|byte| format!("{byte:02x}")).collect();
@@ -316,13 +325,18 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
             true => "services = true".to_string(),
             false => format!("key = \"{key}\""),
         };
+        let (mut firm, mut account) = (real::firm(session), real::account(session));
+        if !is_real {
+            (firm, account) = (format!("F{session:03}"), format!("A{session:03}"));
+            let _ = write!(
+                t,
+                "\n[[firm]]\nname = \"{firm}\"\n\n\
+                 [[account]]\nname = \"{account}\"\nfirm = \"{firm}\"\n{ACCOUNT_KEYS}"
+            );
+        }
         let _ = write!(
             t,
-            "\n[[firm]]\nname = \"F{session:03}\"\n\n[[account]]\nname = \"A{session:03}\"\n\
-             firm = \"F{session:03}\"\ncash = \"1000000000.00\"\nshares = 1000000000\n\
-             order_quantity_max = 100000\norder_notional_max = \"50000000.00\"\n\
-             day_shares_max = 1000000000000\n\n\
-             [[session]]\nuser = \"{}\"\nfirm = \"F{session:03}\"\naccount = \"A{session:03}\"\n\
+            "\n[[session]]\nuser = \"{}\"\nfirm = \"{firm}\"\naccount = \"{account}\"\n\
              {key}\nallow = [\"{}\"]\nrate = {RATE}\nburst = {RATE}\n",
             user(session),
             client,

@@ -194,6 +194,7 @@ impl Site<'_> {
                 yields: own_cpu.is_none(),
                 services: false,
                 cluster: (voters > 0).then_some(cluster),
+                rules: crate::real::Rules::Plain,
             };
             let (dir, hot) = (place.dir.join(id.to_string()), place.hot.join(id.to_string()));
             configure(&dir, &hot, self.ip(0), &setting)?;

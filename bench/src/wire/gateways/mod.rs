@@ -60,6 +60,7 @@ pub fn run(args: &GatewaysArgs) -> Result<(), String> {
         yields: false,
         services: true,
         cluster: None,
+        rules: crate::real::Rules::Plain,
     };
     let mut serve = Command::new(program("rialto-serve")?);
     let mut tables = String::from("\n[serve]\nouch = \"127.0.0.1:0\"\nfix = \"127.0.0.1:0\"\n");

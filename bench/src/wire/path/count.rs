@@ -15,6 +15,7 @@ use rialto::types::Nanos;
 use super::rig::{Load, Rig, Stage};
 use super::{BATCH, IDLE, SINGLE};
 use crate::measure::Engine;
+use crate::real::Rules;
 use crate::scope::core::{Core, every_kind};
 use crate::scope::matching::Matching;
 use crate::scope::venue::{Venue, with_rules};
@@ -87,16 +88,20 @@ pub fn passes() -> Result<(), String> {
     let (plan, _) = with_rules(&plan)?;
     scope("core/venue", Venue::<true>::fresh(&plan), &plan)?;
     let mut agents = Vec::new();
-    let mut rig = Rig::new(SEGMENT_BYTES, |stage| {
+    let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |stage| {
         agents.push(stage.name());
         stage
     })?;
     let mut whole = |runner: &mut Runner, now| rialto_counted(&mut || runner.step(now));
     loads(&mut rig, WHOLE, &[("single", SINGLE), ("batch", BATCH), ("idle", IDLE)], &mut whole)?;
     drop(rig);
+    // Its Genesis fills half of a usual segment.
+    let mut rig = Rig::new(Rules::Venue, 2 * SEGMENT_BYTES, |stage| stage)?;
+    loads(&mut rig, WHOLE, &[("venue-single", SINGLE), ("venue-batch", BATCH)], &mut whole)?;
+    drop(rig);
     for name in agents {
         let is_on = Arc::new(AtomicBool::new(false));
-        let mut rig = Rig::new(SEGMENT_BYTES, |agent| match agent.name() == name {
+        let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |agent| match agent.name() == name {
             true => Box::new(Counted { agent, is_on: is_on.clone() }),
             false => agent,
         })?;
@@ -195,10 +200,12 @@ mod tests {
 
     #[test]
     fn every_load_is_served_and_a_venue_that_does_not_work_is_noticed() {
-        let mut rig = Rig::new(SEGMENT_BYTES, |stage| stage).unwrap();
-        for load in [SINGLE, BATCH, IDLE] {
-            rig.run(load, 20, Runner::step).unwrap();
+        for rules in [Rules::Plain, Rules::Venue] {
+            let mut rig = Rig::new(rules, SEGMENT_BYTES, |stage| stage).unwrap();
+            for load in [SINGLE, BATCH, IDLE] {
+                rig.run(load, 20, Runner::step).unwrap();
+            }
+            assert!(rig.run(SINGLE, 1, |_, _| 0).unwrap_err().contains("has not served"));
         }
-        assert!(rig.run(SINGLE, 1, |_, _| 0).unwrap_err().contains("has not served"));
     }
 }

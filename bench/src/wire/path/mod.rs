@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use clap::Args;
 use rialto::clock::{Clock, SystemClock};
 
+use crate::real::Rules;
 use rig::{Load, Rig};
 
 /// One order in each cycle, 43,000 a second.
@@ -76,7 +77,7 @@ pub fn run(args: &PathArgs) -> Result<(), String> {
 fn time(orders: usize) -> Result<(), String> {
     let _ = crate::host::pin(None);
     let clock = SystemClock::new();
-    let mut rig = Rig::new(SEGMENT_BYTES, |stage| stage)?;
+    let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |stage| stage)?;
     println!(
         "{:<34} {:>8} {:>8} {:>8}",
         "ns, with one reading of the clock", "p50", "p99", "p99.9"

@@ -21,6 +21,7 @@ use rialto::types::Nanos;
 use rialto::wire::mold::{self, Packet, PacketBuilder};
 use tempfile::TempDir;
 
+use crate::real::Rules;
 use crate::wire::client::{Seat, answer};
 use crate::wire::flow::{Flow, Message};
 use crate::wire::login::seats;
@@ -61,6 +62,7 @@ pub struct Load {
 pub struct Rig {
     link: Link,
     seats: Vec<Seat>,
+    rules: Rules,
     turn: usize,
     tally: Tally,
     background: Vec<Stage>,
@@ -89,13 +91,17 @@ struct Tally {
 }
 
 impl Rig {
-    /// A venue with logs in segments of `segment_bytes`, logged-in sessions, and 4,000 resting orders. Each agent of the
+    /// A venue with `rules`, logs in segments of `segment_bytes`, logged-in sessions, and 4,000 resting orders. Each agent of the
     /// order path passes through `wrap`. Err says why the host cannot run it.
-    pub fn new(segment_bytes: u64, wrap: impl FnMut(Stage) -> Stage) -> Result<Rig, String> {
+    pub fn new(
+        rules: Rules,
+        segment_bytes: u64,
+        wrap: impl FnMut(Stage) -> Stage,
+    ) -> Result<Rig, String> {
         let data = TempDir::new().map_err(|e| format!("make a temporary directory: {e}"))?;
         let hot = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new());
         let hot = hot.map_err(|e| format!("make a temporary directory: {e}"))?;
-        configure(data.path(), hot.path(), *CLIENT.ip(), &setting())?;
+        configure(data.path(), hot.path(), *CLIENT.ip(), &setting(rules))?;
         let mut config =
             Config::load(&data.path().join("rialto.toml")).map_err(|e| e.to_string())?;
         (config.segment_bytes, config.capacities.orders_max) = (segment_bytes, 50_000);
@@ -134,10 +140,11 @@ impl Rig {
         };
         // A login is signed with the time, which must be near the venue's however slowly this runs.
         let clients = ManualClock::new(link.now);
-        let seats =
+        let mut seats =
             seats(&mut link, GATEWAY, &clients, SESSIONS, || _ = clients.advance(1_000_000))?;
+        seats.iter_mut().for_each(|seat| seat.flow.follow(rules));
         let (tally, _day, _dirs) = (Tally::default(), assembly.day, [data, hot]);
-        let mut rig = Rig { link, seats, turn: 0, tally, background, _day, _dirs };
+        let mut rig = Rig { link, seats, rules, turn: 0, tally, background, _day, _dirs };
         // Slowly enough for the runner to have done its housekeeping several times.
         let resting = Load { datagrams: 1, packed: 25, cycle_ns: 1_000_000 };
         rig.drive(resting, RESTING_DATAGRAMS, Flow::deep, Runner::step)?;
@@ -181,8 +188,10 @@ impl Rig {
                 return Err(format!("the venue has not served its orders: {tally:?}"));
             }
         }
-        // Each order is added to the book, is deleted from it, or trades.
-        match self.tally.feed[0] - feed_before >= self.tally.sent - sent_before {
+        // Each order is added to the book, is deleted from it, or trades. Hidden orders and stops are not on the feed.
+        let sent = self.tally.sent - sent_before;
+        let unseen = if self.rules == Rules::Venue { sent / 20 } else { 0 };
+        match self.tally.feed[0] - feed_before >= sent - unseen {
             true => Ok(()),
             false => Err(format!("the feed has fewer messages than orders: {:?}", self.tally)),
         }
@@ -195,8 +204,7 @@ impl Rig {
         self.link.send(GATEWAY, |out| {
             let mut packet = PacketBuilder::new(out, seat.token, seat.sequence);
             for _ in 0..packed {
-                let inbound = next(&mut seat.flow).inbound;
-                packet.push(inbound.size(), |block| _ = inbound.encode(block));
+                next(&mut seat.flow).push(&mut packet);
             }
             packet.finish()
         });
@@ -280,7 +288,7 @@ fn template() -> Template {
 }
 
 /// The venue of `wire`, of which only the configuration is used.
-fn setting() -> Setting {
+fn setting(rules: Rules) -> Setting {
     Setting {
         program: "rialto".into(),
         path: PathWish::Udp,
@@ -293,5 +301,6 @@ fn setting() -> Setting {
         yields: false,
         services: false,
         cluster: None,
+        rules,
     }
 }

@@ -101,9 +101,7 @@ impl Broker {
             for _ in 0..count {
                 let message = seat.flow.next();
                 // As many as the caller asks for fit.
-                packet.push(message.inbound.size(), |block| {
-                    message.inbound.encode(block);
-                });
+                message.push(&mut packet);
                 let slot = slot(sent, session, message.urn, usize::from(message.cancels));
                 if slot.0 != 0 {
                     out.unanswered += 1;
