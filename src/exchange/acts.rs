@@ -5,14 +5,16 @@
 
 use super::act::*;
 use super::bust::Bust;
-use super::calls::{self, Call, Stage};
+use super::calls;
 use super::command::{Mode, Phase};
 use super::event::*;
+use super::market::{Call, Stage};
 use super::output::Output;
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
-use super::sweep::{self, Owner};
+use super::sweep;
+use super::sweep_queue::Owner;
 use super::{bands, controls, mass, steps};
 use crate::planted::{self, Bug};
 use crate::types::*;

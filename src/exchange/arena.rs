@@ -116,6 +116,13 @@ impl Order {
         }
     }
 
+    /// A copy of an order that has no kind, in which the compiler knows that.
+    #[inline(always)]
+    pub(super) fn ordinary(&self) -> Order {
+        debug_assert!(self.kind == 0 && self.reserve.0 == 0);
+        Order { kind: 0, reserve: Quantity(0), ..*self }
+    }
+
     /// All its open shares.
     #[inline(always)]
     pub(super) fn shares(&self) -> Quantity {
@@ -207,7 +214,7 @@ impl Arena {
         let slot = self.free;
         let order = self.orders.get(slot as usize)?;
         self.free = order.next;
-        self.used += 1;
+        self.used = self.used.wrapping_add(1); // at most the slots
         Some(slot)
     }
 

@@ -68,13 +68,19 @@ impl Queue {
 }
 
 /// A level as a key: the best one of `side` is the lowest.
+#[inline(always)]
 pub(super) fn by_price(side: Side, level: u32) -> u64 {
-    u64::from(if side == Side::Buy { !level } else { level })
+    // All bits for a buy. A branch on the side would often be mispredicted.
+    u64::from(level ^ (side.index() as u32).wrapping_sub(1))
 }
 
 /// The sets of one symbol.
+#[repr(C, align(128))]
 #[derive(Clone, Copy)]
 pub(super) struct Queues {
+    /// By side: the lowest key of `Hidden`, and that of `Stops`; `u64::MAX` for an empty set. Ordinary orders read only
+    /// these, and no tree.
+    lowest: [[u64; 2]; 2],
     sides: [[Tree; 7]; 2],
     /// Stops that wait to enter.
     pub(super) triggered: Tree,
@@ -89,6 +95,34 @@ pub(super) struct Queues {
 impl Queues {
     pub(super) fn of(&self, side: Side, queue: Queue) -> Tree {
         self.sides[side.index()][queue as usize]
+    }
+
+    /// The best hidden order of `side`, as [`by_price`] gives it; `u64::MAX` without one.
+    #[inline(always)]
+    pub(super) fn best_hidden(&self, side: Side) -> u64 {
+        self.lowest[side.index()][0]
+    }
+
+    /// True when a hidden order of `side` accepts the price of `level`.
+    #[inline(always)]
+    pub(super) fn hides(&self, side: Side, level: u32) -> bool {
+        self.best_hidden(side) <= by_price(side, level)
+    }
+
+    /// True when a match at `price` reaches a stop.
+    #[inline(always)]
+    pub(super) fn is_stop_reached(&self, price: Price) -> bool {
+        let of = |side: Side| self.lowest[side.index()][1] <= by_price(side.opposite(), price.0);
+        of(Side::Buy) || of(Side::Sell)
+    }
+
+    /// Follows a change of the sets by `order`.
+    fn note_lowest(&mut self, forest: &Forest, order: &Order) {
+        if order.is(kind::HIDDEN | kind::STOP) {
+            let (at, queue) =
+                if order.is(kind::STOP) { (1, Queue::Stops) } else { (0, Queue::Hidden) };
+            self.lowest[order.side.index()][at] = forest.lowest(self.of(order.side, queue));
+        }
     }
 
     /// True when either side has such orders.
@@ -118,7 +152,7 @@ impl Queues {
     }
 }
 
-/// See the module's head.
+/// The sets of all symbols, and the conditions of each order that has a kind.
 pub(super) struct Aside {
     extras: Table<Extra>,
     /// The nodes of each [`Queue`], and of [`Queues::triggered`].
@@ -160,13 +194,14 @@ impl Aside {
     /// Empty sets for the next locate.
     pub(super) fn add_symbol(&mut self) {
         let (sides, triggered, post_only) = ([[Tree::EMPTY; 7]; 2], Tree::EMPTY, Tree::EMPTY);
-        self.symbols.push(Queues { sides, triggered, post_only, orders: 0, stops: 0 });
+        let lowest = [[u64::MAX; 2]; 2];
+        self.symbols.push(Queues { lowest, sides, triggered, post_only, orders: 0, stops: 0 });
     }
 
     /// The sets of a symbol of ours.
-    #[inline]
+    #[inline(always)]
     pub(super) fn of(&self, locate: Locate) -> &Queues {
-        &self.symbols[usize::from(locate.0) - 1]
+        &self.symbols[usize::from(locate.0).wrapping_sub(1)]
     }
 
     /// The first order of a set.
@@ -181,6 +216,7 @@ impl Aside {
     }
 
     /// The conditions of the order in `slot`.
+    #[inline(always)]
     pub(super) fn extra(&self, slot: u32, order: &Order) -> Extra {
         if order.kind == 0 { Extra::NONE } else { self.extras[slot as usize] }
     }
@@ -199,6 +235,7 @@ impl Aside {
         self.lasting += u32::from(order.is(kind::LASTING));
         if let Some((tree, key, shares)) = queues.place(order, &extra) {
             self.queued.insert(tree, slot, key, shares.0.into());
+            queues.note_lowest(&self.queued, order);
         }
         if order.is(kind::POSTED) {
             self.posted.insert(&mut queues.post_only, slot, (0, order.reference), 0);
@@ -216,6 +253,7 @@ impl Aside {
         self.lasting -= u32::from(order.is(kind::LASTING));
         if let Some((tree, ..)) = queues.place(order, &self.extras[slot as usize]) {
             self.queued.remove(tree, slot);
+            queues.note_lowest(&self.queued, order);
         }
         if order.is(kind::POSTED) {
             self.posted.remove(&mut queues.post_only, slot);
@@ -250,6 +288,10 @@ impl Aside {
             }
         }
         assert!(self.symbols.iter().map(|queues| queues.orders).eq(counts), "orders with a kind");
+        for Queues { lowest, sides, .. } in &self.symbols {
+            let sets = sides.map(|side| [Queue::Hidden, Queue::Stops].map(|q| side[q as usize]));
+            assert_eq!(*lowest, sets.map(|side| side.map(|tree| self.queued.lowest(tree))));
+        }
         for (tree, mut entries) in wanted {
             entries.sort_unstable();
             assert!(self.queued.slots(tree).eq(entries.iter().map(|e| e.1)), "orders of a set");

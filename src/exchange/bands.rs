@@ -3,65 +3,33 @@
 //! Consumes the prices of matches and the time of Ticks; produces the prices at which a symbol may trade, and halts of the
 //! market. The rules stand in `trading.md`. O(1) for a match, O(symbols) for a Tick.
 
-use super::act::WHOLE;
 use super::calls;
 use super::command::Phase;
+use super::deeds::WHOLE;
 use super::event::*;
+use super::market::{Breaker, PARTS};
 use super::output::Output;
 use super::state::State;
 use crate::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
-/// Parts of a window.
-const PARTS: usize = 10;
 /// The index when the day begins, in 1/100,000,000.
 const INDEX_START: u64 = 1_000 * 100_000_000;
 
-/// The moving band of one symbol.
-#[derive(Clone, Copy)]
-pub(super) struct Window {
-    /// The symbol has a band.
-    pub(super) on: bool,
-    /// 0 = not known yet.
-    pub(super) middle: Price,
-    /// Lowest and highest price of a match.
-    pub(super) band: (Price, Price),
-    /// Sum of the prices of the matches, and their number; the newest part first.
-    pub(super) parts: [[u64; 2]; PARTS],
-}
-
-impl Window {
-    pub(super) fn new(on: bool) -> Window {
-        Window { on, middle: Price(0), band: (Price(0), Price::MAX), parts: [[0; 2]; PARTS] }
-    }
-
-    /// The end of the band beyond which `price` lies.
-    pub(super) fn passed(&self, price: Price) -> Option<Price> {
-        Some(price.clamp(self.band.0, self.band.1)).filter(|&end| end != price)
-    }
-}
-
-/// Puts the band of a symbol around `middle`.
-pub(super) fn centre(state: &mut State, locate: Locate, middle: Price) {
-    let has_band = state.window(locate).on && middle.0 > 0;
-    let band = if has_band { state.around(locate, middle) } else { (Price(0), Price::MAX) };
-    let window = state.window_mut(locate);
-    (window.middle, window.band) = (middle, band);
-}
-
-/// The same, and forgets the matches so far.
+/// Puts the band of a symbol around `middle`, and forgets the matches so far.
 pub(super) fn restart(state: &mut State, locate: Locate, middle: Price) {
     state.window_mut(locate).parts = [[0; 2]; PARTS];
-    centre(state, locate, middle);
+    state.centre(locate, middle);
 }
 
 /// Counts a match of continuous trading.
+#[inline(always)]
 pub(super) fn count(state: &mut State, locate: Locate, price: Price) {
     let window = state.window_mut(locate);
     if window.on {
         window.parts[0] = [window.parts[0][0] + u64::from(price.0), window.parts[0][1] + 1];
         if window.middle.0 == 0 {
-            centre(state, locate, price);
+            state.centre(locate, price);
         }
     }
 }
@@ -78,31 +46,8 @@ pub(super) fn tick(state: &mut State, before: Nanos, now: Nanos) {
         parts.rotate_right(begun);
         parts[..begun].fill([0; 2]);
         if let Some(mean) = sum.checked_div(count) {
-            centre(state, locate, Price(mean as u32));
+            state.centre(locate, Price(mean as u32));
         }
-    }
-}
-
-layout! {
-    /// What the breakers have done today.
-    pub struct Breaker: 10 {
-        /// When the halt of level 1 or 2 ends.
-        0 ends: Nanos,
-        /// The highest level that was reached; 0 = none.
-        8 level: u8,
-        /// Its halt lasts.
-        9 halts: bool,
-    }
-}
-
-nested!(Breaker);
-
-impl Breaker {
-    pub(super) const NONE: Breaker = Breaker { ends: Nanos(0), level: 0, halts: false };
-
-    /// The ITCH reason while it halts the market.
-    pub(super) fn reason(&self) -> Option<Alpha<4>> {
-        self.halts.then_some(Alpha([b'M', b'W', b'C', b'0' + self.level]))
     }
 }
 

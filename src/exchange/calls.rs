@@ -3,104 +3,17 @@
 //! Consumes phases, halts, pauses, acts and the time of Ticks; changes each symbol's [`Call`] and says so on the feed. The
 //! table stands in `trading.md`. `steps` makes the auction. O(1) for each symbol.
 
+use super::agenda;
 use super::aside::Queue;
 use super::auction::Clearing;
 use super::command::{Mode, Phase};
 use super::event::*;
+use super::market::{Call, NO_END, Stage};
 use super::output::Output;
 use super::state::State;
-use super::steps;
-use crate::layout::{Field, Value};
 use crate::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
-/// The end of a call that has none yet.
-const NO_END: Nanos = Nanos(0);
-
-/// How far a symbol is on the way from a call back to continuous trading.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Stage {
-    /// It is in no call.
-    None,
-    /// It takes orders and matches none.
-    Collecting,
-    /// The auction runs, and has no price yet.
-    Due,
-    /// The auction makes its matches.
-    Matching,
-    /// What is left of the orders for the auction is canceled.
-    Clearing,
-}
-
-impl Field for Stage {
-    const SIZE: usize = 1;
-    fn put(self, out: &mut [u8]) {
-        out[0] = self as u8;
-    }
-    fn get(bytes: &[u8]) -> Option<Stage> {
-        use Stage::*;
-        [None, Collecting, Due, Matching, Clearing].get(usize::from(bytes[0])).copied()
-    }
-    fn value(self) -> Value {
-        Value::Number(self as i128)
-    }
-}
-
-layout! {
-    /// The call of one symbol.
-    pub struct Call: 44 {
-        /// When its auction is due; 0 = not known yet.
-        0 ends: Nanos,
-        /// Shares that the auction has matched.
-        8 volume: u64,
-        /// A sum over the last Imbalance; 0 = there was none.
-        16 said: u64,
-        /// The auction's price while it makes its matches; 0 = it has none.
-        24 price: Price,
-        /// After a pause: the end of the band that was passed. Else 0, and the call is not extended.
-        28 passed: Price,
-        /// Lower collar.
-        32 lower: Price,
-        /// Upper collar.
-        36 upper: Price,
-        /// Extensions so far.
-        40 extensions: u8,
-        /// `O`, `H` or `C`.
-        41 cross: u8,
-        /// How far it is.
-        42 stage: Stage,
-        /// An Imbalance is asked for.
-        43 asked: bool,
-    }
-}
-
-nested!(Call);
-
-impl Call {
-    pub(super) const NONE: Call = Call {
-        ends: NO_END,
-        volume: 0,
-        said: 0,
-        price: Price(0),
-        passed: Price(0),
-        lower: Price(0),
-        upper: Price(0),
-        extensions: 0,
-        cross: 0,
-        stage: Stage::None,
-        asked: false,
-    };
-
-    /// A call that takes orders until `ends`.
-    pub(super) fn until(cross: u8, ends: Nanos) -> Call {
-        Call { stage: Stage::Collecting, cross, ends, ..Call::NONE }
-    }
-
-    /// A call without an end.
-    pub(super) fn open(cross: u8) -> Call {
-        Call::until(cross, NO_END)
-    }
-}
 
 /// The command's time plus a random part.
 fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
@@ -122,7 +35,7 @@ pub(super) fn set<S: EventSink>(
     call: Call,
 ) {
     *state.call_mut(locate) = call;
-    steps::refresh(state, locate);
+    agenda::refresh(state, locate);
     out.public(state.market.trading_action(locate));
 }
 
@@ -170,7 +83,7 @@ pub(super) fn follow_phase<S: EventSink>(state: &mut State, out: &mut Output<'_,
         };
         let call = state.call_mut(locate);
         (call.cross, call.ends) = (cross, ends);
-        steps::refresh(state, locate);
+        agenda::refresh(state, locate);
     }
 }
 
@@ -190,7 +103,7 @@ pub(super) fn follow_halt<S: EventSink>(
         (Stage::Collecting, Some(ends)) if call.ends != NO_END => call.ends = call.ends.max(ends),
         _ => {}
     }
-    steps::refresh(state, locate);
+    agenda::refresh(state, locate);
     state.market.trading_action(locate)
 }
 
@@ -274,6 +187,6 @@ pub(super) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
         } else {
             call.asked |= is_new_second;
         }
-        steps::refresh(state, locate);
+        agenda::refresh(state, locate);
     }
 }

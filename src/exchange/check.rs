@@ -4,8 +4,8 @@
 
 use super::act::Deed;
 use super::auction::is_crossed;
-use super::calls::Stage;
 use super::genesis::Genesis;
+use super::market::Stage;
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;

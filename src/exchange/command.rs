@@ -4,8 +4,11 @@
 //! sequence number and time stand in the record's header, not here. Must not know sockets, OUCH
 //! bytes or files: the gateway translates, the sequencer copies the payload without reading it.
 
-use super::act::{Act, Prevention};
+use super::deeds::{Act, Prevention};
 use crate::types::*;
+
+/// Orders of this many shares and more are refused. Source: OUCH 5.0, Enter Order, Quantity.
+pub(super) const QUANTITY_END: u32 = 1_000_000;
 use zerocopy::{FromBytes, IntoBytes};
 
 /// Record kinds of the command log.
@@ -496,7 +499,7 @@ pub const COMMAND_BYTES_MAX: usize = Act::SIZE;
 
 impl<'a> Command<'a> {
     /// Reads a command from a record; `None` when kind or payload is none of ours.
-    #[inline]
+    #[inline(always)]
     pub fn decode(kind: u16, payload: &'a [u8]) -> Option<Command<'a>> {
         // Orders and cancels first. Each builds the whole result, so that its fields are copied only once.
         if kind == kind::MESSAGE {

@@ -1,24 +1,16 @@
-//! Controls on firms, accounts and sessions: the checks that only some orders need, and the present use of limits.
+//! Controls on firms, accounts and sessions: their copies in the tables that orders read, and the present use of limits.
 //!
-//! Each account that has such a control is marked, and each session of a firm that has one. So other orders pay for one test of the marks.
-//! Consumes the roster; the checks change nothing. They stand in `acts.md`.
+//! Each account that has a control beyond its own limits is marked, and each session of a firm that has one. So other orders
+//! pay for one test of the marks. Consumes the roster. The checks are those of `risk::members`.
 
-use super::act::{Bounds, Limit, Prevention, WHOLE};
-use super::arena::Order;
 use super::command::SwitchEntry;
+use super::deeds::{Bounds, Limit};
 use super::event::*;
-use super::genesis::Limits;
 use super::output::Output;
-use super::risk::{self, Terms};
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
 use crate::types::*;
-
-/// A reason for the wire, with the cause in its upper byte until it becomes an event.
-pub(super) fn barred(reason: impl Into<RejectCode>, cause: Barred) -> RejectCode {
-    RejectCode(reason.into().0 | (cause as u16) << 8)
-}
 
 /// Copies what the roster says of `place` into the tables that orders read.
 pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) {
@@ -32,8 +24,9 @@ pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) 
         Place::Symbol(locate) => state.market.refresh(locate),
         Place::Firm(index) => {
             let firm = &roster.firms[usize::from(index)];
-            state.wallet.firm_mut(index).prevents = firm.prevention != Prevention::None;
-            let guarded = restricted || firm.controls.bounds() != Bounds::default();
+            let bounds = firm.controls.bounds();
+            state.wallet.control_firm(index, bounds, firm.prevention, restricted);
+            let guarded = restricted || bounds != Bounds::default();
             for slot in (0..sessions.count()).map(SessionSlot) {
                 let session = sessions.row_mut(slot);
                 if session.firm == index {
@@ -43,92 +36,12 @@ pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) 
         }
         Place::Account(slot) => {
             let account = &roster.accounts[usize::from(slot.0)];
-            let Bounds([quantity, notional, day_shares_max, others @ ..]) =
-                account.controls.bounds();
-            let order_quantity_max = u32::try_from(quantity).unwrap_or(u32::MAX);
-            let limits = Limits {
-                order_quantity_max,
-                order_notional_max: Notional(notional),
-                day_shares_max,
-            };
-            state.wallet.control(slot, limits, restricted || !account.verified || others != [0; 2]);
+            let bounds = account.controls.bounds();
+            let in_roster = restricted || !account.verified || bounds.of(Limit::OpenOrders) != 0;
+            state.wallet.control(slot, bounds, in_roster);
         }
         Place::Session(_) => {}
     }
-}
-
-/// The checks of an order whose session, account or firm is marked. A replace frees what `old` counted. A collar may
-/// change how far a market order trades; `round` then gives its final price.
-#[inline(never)]
-pub(super) fn check(
-    state: &State,
-    session_disabled: bool,
-    mut terms: Terms,
-    old: Option<&Order>,
-    round: impl FnOnce(Terms) -> Terms,
-) -> Result<Terms, RejectCode> {
-    use RejectReason as R;
-    let (roster, wallet) = (&state.market.roster, &state.wallet);
-    let Terms { locate, account: slot, quantity, .. } = terms;
-    let account = &roster.accounts[usize::from(slot.0)];
-    let of_firm = roster.firms[usize::from(account.firm)].controls.bounds();
-    let both =
-        [(Place::Account(slot), account.controls.bounds()), (Place::Firm(account.firm), of_firm)];
-    let above = |bounds: Bounds, limit, value| bounds.of(limit) != 0 && value > bounds.of(limit);
-    if session_disabled || wallet.is_disabled(slot) {
-        return Err(barred(R::FirmNotAuthorised, Barred::Disabled));
-    }
-    if !account.verified {
-        return Err(barred(R::FirmNotAuthorised, Barred::NotVerified));
-    }
-    if both.iter().any(|&(place, _)| roster.restricts(place, locate)) {
-        return Err(barred(R::CancelsOnly, Barred::Restricted));
-    }
-    collar(state, &mut terms, both[0].1.lower(of_firm).of(Limit::Collar))?;
-    let terms = round(terms);
-    let open = |place| u64::from(wallet.open_orders(place)) + u64::from(old.is_none());
-    if terms.day
-        && both.iter().any(|&(place, bounds)| above(bounds, Limit::OpenOrders, open(place)))
-    {
-        return Err(barred(R::AggregateExposure, Barred::OpenOrders));
-    }
-    let counted =
-        wallet.shares_counted(both[1].0, locate) - old.map_or(0, |old| u64::from(old.shares().0));
-    let asked = [
-        (Limit::OrderQuantity, quantity.0.into(), R::SharesThreshold),
-        (Limit::OrderNotional, terms.limit.price().times(quantity).0, R::MaxNotional),
-        (Limit::DayShares, counted + u64::from(quantity.0), R::VolumeLimit),
-    ];
-    match asked.into_iter().find(|&(limit, value, _)| above(of_firm, limit, value)) {
-        Some((_, _, reason)) => Err(barred(reason, Barred::FirmLimit)),
-        None => Ok(terms),
-    }
-}
-
-/// Refuses a limit price outside the collar, and keeps a market order inside it. `percent` is in 1/10,000 %.
-fn collar(state: &State, terms: &mut Terms, percent: u64) -> Result<(), RejectCode> {
-    let last = state.market.symbol(terms.locate).last;
-    let middle =
-        if last.0 > 0 { last } else { state.market.roster.listing(terms.locate).reference };
-    if percent == 0 || middle.0 == 0 {
-        return Ok(());
-    }
-    let distance = (u64::from(middle.0) * percent.min(WHOLE.into()) / u64::from(WHOLE)) as u32;
-    let (low, high) = (Price(middle.0 - distance), Price(middle.0.saturating_add(distance)));
-    let book = state.books.book(terms.locate).expect("locate was checked");
-    terms.limit = match (terms.limit, terms.side) {
-        (risk::Limit::Price(price, _), _) if !(low..=high).contains(&price) => {
-            return Err(barred(RejectReason::FatFinger, Barred::Collar));
-        }
-        (risk::Limit::Protected(price, _), Side::Buy) if price > high => {
-            risk::Limit::Protected(high, book.ladder().floor(high))
-        }
-        (risk::Limit::Protected(price, _), Side::Sell) if price < low => {
-            risk::Limit::Protected(low, book.ladder().ceil(low))
-        }
-        (limit, _) => limit,
-    };
-    Ok(())
 }
 
 /// The account that the field "firm" of a session's request names; `None` = it is blank or has the firm's name.

@@ -6,11 +6,10 @@
 
 use super::act::{Act, Journal};
 use super::aside::Aside;
-use super::calls::Stage;
 use super::command::*;
 use super::event::*;
 use super::genesis::{Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec};
-use super::market::{Day, Market};
+use super::market::{Day, Market, Stage};
 use super::matching::Books;
 use super::order_index::OrderIndex;
 use super::output::{Numbers, Output};
@@ -19,10 +18,10 @@ use super::rules::Rules;
 use super::session::{CANCEL_ON_DISCONNECT, Sessions};
 use super::state::State;
 use super::state_hash;
-use super::sweep::{self, Sweeps};
+use super::sweep_queue::Sweeps;
 use super::view::{AccountView, LevelView, OrderView, SessionView};
 use super::wallet::Wallet;
-use super::{acts, bands, calls, controls, mass, order_manager, steps};
+use super::{acts, agenda, bands, calls, controls, mass, order_manager, steps, sweep};
 use crate::planted::{self, Bug};
 use crate::types::*;
 
@@ -395,9 +394,9 @@ fn message<S: EventSink>(
     if head.verdict == Verdict::Ok as u8 {
         well_formed(state, out, slot, seq, body);
     } else if head.verdict == Verdict::Throttled as u8 {
-        throttled(state, out, slot, seq, body);
+        throttled(state, &mut out.lend(), slot, seq, body);
     } else {
-        malformed(out, slot, seq, body);
+        malformed(&mut out.lend(), slot, seq, body);
     }
     let next_report = out.sessions.row(slot).next_report;
     if next_report == reports {
@@ -461,13 +460,13 @@ fn take_number<S: EventSink>(out: &mut Output<'_, S>, head: &MessageHead) -> Opt
         return None;
     }
     let session = if seq > next {
-        skip_to(out, slot, seq);
+        skip_to(&mut out.lend(), slot, seq);
         out.sessions.row_mut(slot)
     } else {
         session
     };
     // Cannot overflow: a command moves it by 65,537 at most, from 1.
-    session.next_client_seq = seq + 1;
+    session.next_client_seq = seq.wrapping_add(1);
     Some(session.next_report)
 }
 
@@ -490,14 +489,18 @@ fn well_formed<S: EventSink>(
     match body {
         MessageBody::Enter(m) => {
             if consume(out, slot, m.urn) {
-                order_manager::enter(state, out, slot, m);
+                let moved = order_manager::enter(state, out, slot, m);
+                steps::after_order(state, out, moved);
             }
             // In the library's own tests alone: a command that dies half-way, its events said.
             #[cfg(test)]
             assert!(m.cl_ord_id != super::fixture::POISON, "poisoned order {}", m.urn.0);
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
-        MessageBody::Replace(m) => order_manager::replace(state, out, slot, m),
+        MessageBody::Replace(m) => {
+            let moved = order_manager::replace(state, &mut out.lend(), slot, m);
+            steps::after_order(state, out, moved);
+        }
         MessageBody::Query => {
             let next_urn = out.sessions.row(slot).next_urn();
             out.report(slot, false, QueryResponse { next_urn });
@@ -506,7 +509,7 @@ fn well_formed<S: EventSink>(
         | MessageBody::MassCancel(_)
         | MessageBody::SwitchEntry(_)
         | MessageBody::Unparsed(_) => {
-            request(state, out, slot, seq, body, false);
+            request(state, &mut out.lend(), slot, seq, body, false);
         }
     }
 }
@@ -536,7 +539,8 @@ fn request<S: EventSink>(
             return order_manager::reject_enter(state, out, slot, m, RejectReason::PortRate.into());
         }
         MessageBody::EnterWith(m, with) => {
-            return order_manager::enter_any(state, out, slot, m, with);
+            let moved = order_manager::enter_any(state, out, slot, m, with);
+            return steps::after_order(state, out, moved);
         }
         MessageBody::MassCancel(m) => sweep::of_session(state, out, slot, m),
         MessageBody::SwitchEntry(m) if !throttled || m.enable == 0 => {
@@ -737,7 +741,7 @@ fn change_mode<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mode: M
         return;
     }
     state.market.mode = mode;
-    steps::refresh_all(state);
+    agenda::refresh_all(state);
     for (locate, _) in state.market.symbols().filter(|(_, row)| !row.halted) {
         out.public(state.market.trading_action(locate));
     }

@@ -30,6 +30,22 @@ layout! {
 nested!(Schedule);
 
 impl Schedule {
+    /// Of a day without fees.
+    pub(super) const FREE: Schedule = Schedule {
+        name: Alpha::BLANK,
+        remove: 0,
+        add: 0,
+        add_large: 0,
+        large_shares: 0,
+        hidden: 0,
+        auction: 0,
+    };
+
+    /// The highest of its rates, or 0 if all are rebates.
+    pub(super) fn highest(&self) -> i32 {
+        self.rates().into_iter().fold(0, i32::max)
+    }
+
     /// All its rates.
     pub fn rates(&self) -> [i32; 5] {
         [self.remove, self.add, self.add_large, self.hidden, self.auction]
@@ -56,19 +72,26 @@ impl Fees {
     }
 
     /// What `rate` costs for these shares, in 1/10,000, rounded up.
+    #[inline(always)]
     pub fn charge(&self, rate: i32, price: Price, quantity: Quantity) -> i64 {
-        let (base, unit) = match self.of_amount {
-            true => (price.times(quantity).0 as i64, 1_000_000),
-            false => (quantity.0.into(), 100),
-        };
+        let rate = i64::from(rate);
+        if !self.of_amount {
+            return (i64::from(quantity.0) * rate + 99).div_euclid(100);
+        }
         // In two parts, because the whole product may need more than 64 bits.
-        let (whole, rest) = (base / unit * i64::from(rate), base % unit * i64::from(rate));
-        whole + (rest + unit - 1).div_euclid(unit)
+        const MILLION: i64 = 1_000_000;
+        let amount = price.times(quantity).0 as i64;
+        amount / MILLION * rate + (amount % MILLION * rate + MILLION - 1).div_euclid(MILLION)
     }
 
     /// Cash that a buy of this firm holds for each share: its limit, and the highest fee that a share can cost.
     pub fn held(&self, firm: u16, limit: Price) -> Price {
-        let highest = self.of_firm(firm).rates().into_iter().fold(0, i32::max);
+        self.held_at(self.of_firm(firm).highest(), limit)
+    }
+
+    /// [`Fees::held`] for a firm with this highest rate.
+    #[inline(always)]
+    pub(super) fn held_at(&self, highest: i32, limit: Price) -> Price {
         Price(limit.0 + self.charge(highest, limit, Quantity(1)) as u32)
     }
 }

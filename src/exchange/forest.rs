@@ -146,6 +146,11 @@ impl Forest {
         Some(at)
     }
 
+    /// The first number of the lowest key; `u64::MAX` for an empty tree.
+    pub(super) fn lowest(&self, tree: Tree) -> u64 {
+        self.first(tree).map_or(u64::MAX, |slot| self.node(slot).key)
+    }
+
     /// All orders, the lowest key first.
     pub(super) fn slots(&self, tree: Tree) -> impl Iterator<Item = u32> + '_ {
         std::iter::successors(self.first(tree), |&slot| {

@@ -17,6 +17,7 @@ pub use trading::{
     Auctions, Breakers, Carried, LASTING_MAX, LastingOrders, Pauses, Trading, Volume,
 };
 
+use super::deeds::Bounds;
 use super::rules::Rules;
 use super::ticks::{Ladder, TickRange};
 use crate::types::*;
@@ -60,6 +61,13 @@ pub struct Limits {
     pub order_notional_max: Notional,
     /// Shares per symbol and day: executed today plus open plus new.
     pub day_shares_max: u64,
+}
+
+impl From<Limits> for Bounds {
+    fn from(limits: Limits) -> Bounds {
+        let Limits { order_quantity_max, order_notional_max, day_shares_max } = limits;
+        Bounds([order_quantity_max.into(), order_notional_max.0, day_shares_max, 0, 0])
+    }
 }
 
 /// One account.

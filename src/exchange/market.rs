@@ -3,8 +3,12 @@
 //! Consumes Genesis, phase and symbol-state commands; produces lookups for the checks. Must not know
 //! orders or money.
 
-use super::bands::Breaker;
-use super::calls::Stage;
+mod band;
+mod call;
+
+pub(super) use band::{Breaker, PARTS, Window};
+pub(super) use call::{Call, NO_END, Stage};
+
 use super::command::{Mode, Phase};
 use super::event::TradingAction;
 use super::genesis::{Genesis, SymbolSpec};
@@ -32,11 +36,7 @@ pub(super) struct SymbolRow {
     pub(super) last: Price,
     /// By itself or with the market.
     pub(super) halted: bool,
-    /// Every order needs the full checks. `steps::refresh` sets this and the next two.
-    pub(super) gated: bool,
-    /// Orders must be matched one by one.
-    pub(super) careful: bool,
-    /// Of its call.
+    /// Of its call; `agenda::refresh` copies it.
     pub(super) stage: Stage,
 }
 
@@ -94,8 +94,8 @@ impl Market {
         match self.symbol_mut(locate) {
             Some(row) => (row.spec, row.halted) = (spec, halted),
             None => {
-                let (last, gated, careful, stage) = (Price(0), false, false, Stage::None);
-                self.symbols.push(SymbolRow { spec, last, halted, gated, careful, stage });
+                let (last, stage) = (Price(0), Stage::None);
+                self.symbols.push(SymbolRow { spec, last, halted, stage });
             }
         }
     }

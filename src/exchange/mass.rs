@@ -4,6 +4,8 @@
 //! the sequencer issues while `continue_wanted`. Meanwhile the owner's entry is closed, so the work
 //! only shrinks.
 
+pub use super::agenda::STEP_ORDERS;
+
 use super::arena::{NONE, kind};
 use super::command::{Mode, Phase};
 use super::event::*;
@@ -11,12 +13,9 @@ use super::market::Day;
 use super::order_manager::{Cause, cancel_all, outlives_day};
 use super::output::Output;
 use super::state::State;
-use super::{steps, sweep};
+use super::{agenda, steps, sweep};
 use crate::planted::{self, Bug};
 use crate::types::*;
-
-/// Orders that one command cancels at most: at 100 ns each, 26 us in which nobody else is served.
-pub const STEP_ORDERS: u32 = 256;
 
 const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
 const EXPIRED: Cause = Cause::new(CancelReason::Closed, CanceledBy::EndOfDay);
@@ -53,7 +52,7 @@ pub(super) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) 
     (out.sessions.swept, out.sessions.passed) = (NONE, NONE);
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
-    steps::refresh_all(state);
+    agenda::refresh_all(state);
     if state.agenda.running == 0 {
         expire(state, out, 0);
     }

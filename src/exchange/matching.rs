@@ -157,10 +157,11 @@ impl Books {
     #[inline(always)]
     pub(super) fn rest(&mut self, slot: u32, order: Order) {
         Self::checked_book(&mut self.books, order.locate).rest(&mut self.arena, slot, order);
-        self.open_orders += 1;
+        self.open_orders = self.open_orders.wrapping_add(1); // at most the arena's slots
     }
 
     /// As [`Books::rest`], for an order of any kind: one that is not shown is only counted.
+    #[inline(always)]
     pub(super) fn place(&mut self, slot: u32, order: Order) {
         if order.is(kind::UNSHOWN) {
             *self.arena.order_mut(slot) = order;
@@ -170,9 +171,9 @@ impl Books {
         }
     }
 
-    /// The reverse of [`Books::place`]. The slot stays taken.
-    pub(super) fn lift(&mut self, slot: u32) {
-        let order = self.arena.order(slot);
+    /// The reverse of [`Books::place`]; `order` is a copy of the one in `slot`, which stays taken.
+    #[inline(always)]
+    pub(super) fn lift(&mut self, slot: u32, order: &Order) {
         if !order.is(kind::UNSHOWN) {
             Self::checked_book(&mut self.books, order.locate).remove(&mut self.arena, slot);
         }

@@ -12,13 +12,17 @@
 //! `check` proves in tests that all of it fits;
 //! [`snapshot`] is the way out and back in as bytes, [`closing`] what a day leaves to the next one.
 //! `acts` applies what operators do ([`act`], [`roster`], `controls`, `sweep`; their rules: `acts.md`).
-//! [`fees`], `calls`, `auction`, `bands`, `bust`, `aside` (with `forest`) and `steps` have the rules of `trading.md`.
+//! [`fees`], `calls`, `auction`, `bands`, `bust`, `aside` (with `forest`), `agenda` and `steps` have the rules of `trading.md`.
 //! [`rules`] names what each core version changed, `sound` which values of [`genesis`] can be a day,
 //! `memory` what the tables take.
+//!
+//! No module names one that names it, also not through others (`tests/it/tidy.rs`). The values of logs are lowest, then
+//! `state` and its parts, then the rules that change it.
 #![forbid(unsafe_code)]
 
 pub mod act;
 mod acts;
+mod agenda;
 pub mod ahead;
 pub mod arena;
 mod aside;
@@ -30,6 +34,7 @@ mod check;
 pub mod closing;
 pub mod command;
 mod controls;
+mod deeds;
 pub mod event;
 #[allow(clippy::module_inception)] // the file is named after the thing, as the others are
 pub mod exchange;
@@ -50,6 +55,7 @@ mod order_manager;
 mod output;
 mod page_map;
 mod price_level;
+mod record;
 mod risk;
 pub mod roster;
 pub mod rules;
@@ -60,6 +66,7 @@ mod sound;
 pub mod state_hash;
 mod steps;
 mod sweep;
+mod sweep_queue;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod ticks;

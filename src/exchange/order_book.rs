@@ -178,7 +178,7 @@ impl OrderBook {
     }
 
     /// Slot of the order of `side` that trades first. O(1).
-    #[inline]
+    #[inline(always)]
     pub(super) fn first(&self, side: Side) -> Option<u32> {
         let level = self.best_level(side)?;
         Some(self.page(side, level)?.level(level).head)
@@ -260,8 +260,9 @@ impl OrderBook {
         }
         let page = &mut self.pages[(*at as usize).wrapping_add(self.twin[side.index()])];
         let map = &mut self.map[side.index()];
-        *page.block_mut(side, level) += open.0 as u64;
-        *map.shares_mut(number) += open.0 as u64;
+        for shares in [page.block_mut(side, level), map.shares_mut(number)] {
+            *shares = shares.wrapping_add(open.0.into()); // 2^32 orders would not overflow it
+        }
         if page.mark(side, level) {
             map.set(number);
         }

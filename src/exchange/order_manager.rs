@@ -2,12 +2,15 @@
 //!
 //! Consumes messages of a bound session whose sequence was handled; changes books, wallet, index and
 //! session lists together, and emits what happened. The order of the steps is the order of the events
-//! in `exchange.md`. Each is O(1) plus O(1) per match.
+//! in `exchange.md`. Each is O(1) plus O(1) per match; with orders that have a kind O(log orders).
+//!
+//! Each step is written once, for all orders, and compiled twice. For ordinary orders it is inlined with a kind of 0, so
+//! the compiler leaves out what concerns the others. The functions that end in `_any` are the second copies.
 
 mod carried;
 mod fill;
-mod one_by_one;
 mod resting;
+mod trade;
 
 pub(super) use carried::{carried, enter_carried, outlives_day};
 pub(super) use fill::pair;
@@ -15,24 +18,24 @@ pub(super) use resting::enter_stop;
 
 use super::arena::{Order, kind, order_ref};
 use super::aside::Extra;
-use super::calls::Stage;
 use super::command::{
     Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, KEEP_OLD, Mode, Replace,
 };
-use super::controls::barred;
 use super::event::*;
-use super::order_book::Match;
+use super::market::Stage;
 use super::output::Output;
-use super::risk::{self, Arrival, Limit, Shape, Terms};
+use super::risk::{self, Arrival, Limit, Shape, Terms, barred};
 use super::rules::Rules;
 use super::state::State;
-use super::state_hash::{self, order_key};
+use super::state_hash::order_key;
 use crate::planted::{self, Bug};
 use crate::types::*;
-use resting::Place;
 
 /// Among an order's options: it was entered with the shares that earn the rate for large orders.
 pub(super) const OPTION_LARGE: u8 = 1 << 6;
+
+/// The symbol in which an order has made a match or caused a pause, if it has. The caller then lets that symbol make a step.
+pub(super) type Moved = Option<Locate>;
 
 /// An accepted order while it is worked.
 struct Incoming {
@@ -40,7 +43,6 @@ struct Incoming {
     reference: u32,
     session: SessionSlot,
     urn: Urn,
-    symbol: Symbol,
     capacity: u8,
     cross: u8,
     /// Its flags, as far as they are [`FLAGS_OPTIONS`], and [`OPTION_LARGE`].
@@ -59,7 +61,7 @@ impl Incoming {
     /// An ordinary order with `open` of its shares, in no list yet.
     #[inline(always)]
     fn order(&self, open: Quantity) -> Order {
-        let Terms { locate, account, side, quantity, limit, .. } = self.terms;
+        let Terms { locate, account, side, quantity, limit, held, .. } = self.terms;
         Order {
             level: limit.level().unwrap_or(0),
             urn: self.urn,
@@ -70,6 +72,7 @@ impl Incoming {
             options: self.options,
             executed: Quantity(self.executed.0 + quantity.0 - open.0),
             reference: self.reference,
+            held,
             ..Order::new(locate, side, limit.price(), open)
         }
     }
@@ -132,59 +135,74 @@ fn entered_price(limit: Limit) -> Price {
     }
 }
 
-/// A new order whose reference is above the last and consumed.
+/// A new order without conditions, whose reference is above the last and consumed.
 #[inline(always)]
+#[must_use]
 pub(super) fn enter<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Enter,
-) {
-    match risk::check_enter(state, out.sessions.row(session), m) {
-        Some(terms) => {
-            let incoming = accept(state, out, session, m, terms, None);
-            work(state, out, &incoming);
-        }
-        None => enter_any(state, out, session, m, &Conditions::NONE),
+) -> Moved {
+    match risk::is_ordinary(m) {
+        true => enter_order(state, out, session, m, None),
+        false => enter_any(state, &mut out.lend(), session, m, &Conditions::NONE),
     }
 }
 
-/// A new order that needs the full checks. A call of these on the usual way would cost every order its registers.
+/// As [`enter`], for an order of any kind.
 #[inline(never)]
 #[cold]
+#[must_use]
 pub(super) fn enter_any<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Enter,
     conditions: &Conditions,
-) {
+) -> Moved {
+    enter_order(state, out, session, m, Some(conditions))
+}
+
+#[inline(always)]
+fn enter_order<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    session: SessionSlot,
+    m: &Enter,
+    conditions: Option<&Conditions>,
+) -> Moved {
     let (row, arrival) = (out.sessions.row(session), Arrival::New(out.time()));
-    let checked = risk::check_entry(state, row, m)
-        .and_then(|()| risk::check_order(state, row, (m, conditions), arrival, out.rules));
+    let checked = match risk::check_entry(state, row, m) {
+        Ok(locate) => risk::check_order(state, row, locate, m, conditions, arrival, out.rules),
+        Err(reason) => Err(reason),
+    };
     match checked {
         Ok((terms, shape)) => {
-            let incoming =
-                accept(state, out, session, m, terms, Some((&shape, conditions, OrderRef(0))));
-            one_by_one::work(state, out, &incoming, &shape, true);
+            let echo = conditions.and_then(|conditions| conditions.echo());
+            let incoming = accept(state, out, session, m, (terms, &shape), echo, OrderRef(0));
+            work(state, out, &incoming, &shape, true)
         }
-        Err(reason) => reject_enter(state, out, session, m, reason),
+        Err(reason) => {
+            reject_enter(state, &mut out.lend(), session, m, reason);
+            None
+        }
     }
 }
 
 /// True when the answer to an order also puts it on the feed.
 #[inline(always)]
-fn is_on_book(terms: &Terms, shape: Option<&Shape>) -> bool {
-    terms.day && !terms.crosses && !shape.is_some_and(|shape| shape.is(kind::APART))
+fn is_on_book(terms: &Terms, shape: &Shape) -> bool {
+    terms.day && !terms.crosses && !shape.is(kind::APART)
 }
 
-/// For an order that had the full checks: says its conditions, if it has any. Returns its [`OPTION_LARGE`].
+/// Says the conditions of an order, if it has any. `earlier`: its reference on the day before.
+#[inline(always)]
 fn say_conditions<S: EventSink>(
-    state: &State,
     out: &mut Output<'_, S>,
     (session, urn, order_ref): (SessionSlot, Urn, OrderRef),
     (terms, shape, earlier): (&Terms, &Shape, OrderRef),
-) -> u8 {
+) {
     if shape.is(!kind::POSTED) {
         let (Extra { expires, last_date, peak, stop, .. }, limit) =
             (shape.extra, terms.limit.price());
@@ -202,34 +220,31 @@ fn say_conditions<S: EventSink>(
             zero,
         });
     }
-    let fees = state.trading.fees.as_ref();
-    let large = fees.map_or(0, |fees| fees.of_firm(state.wallet.firm(terms.account)).large_shares);
-    if (1..=terms.quantity.0).contains(&large) { OPTION_LARGE } else { 0 }
 }
 
-/// Accepts a new order that has passed every check. `full`: after the full checks its shape, its conditions as they were
-/// sent, and its reference on the day before.
+/// The options of an order with these `flags`.
+#[inline(always)]
+fn options(flags: u8, terms: &Terms) -> u8 {
+    flags & FLAGS_OPTIONS | if terms.is_large { OPTION_LARGE } else { 0 }
+}
+
+/// Accepts a new order that has passed every check. `echo`: [`Conditions::echo`]. `earlier`: its reference on the day before.
 #[inline(always)]
 fn accept<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Enter,
-    terms: Terms,
-    full: Option<(&Shape, &Conditions, OrderRef)>,
+    (terms, shape): (Terms, &Shape),
+    echo: Option<(u8, Quantity)>,
+    earlier: OrderRef,
 ) -> Incoming {
+    let options = options(m.flags, &terms);
     let slot = state.books.arena.take().expect("capacity was checked");
     let reference = state.books.next_reference();
-    let on_book = is_on_book(&terms, full.map(|full| full.0));
-    let large = full.map_or(0, |(shape, _, earlier)| {
-        say_conditions(
-            state,
-            out,
-            (session, m.urn, order_ref(reference, slot)),
-            (&terms, shape, earlier),
-        )
-    });
-    let (echo, min_quantity) = full.and_then(|full| full.1.echo()).unwrap_or((0, m.min_quantity));
+    let on_book = is_on_book(&terms, shape);
+    say_conditions(out, (session, m.urn, order_ref(reference, slot)), (&terms, shape, earlier));
+    let (echo, min_quantity) = echo.unwrap_or((0, m.min_quantity));
     let accepted = Accepted {
         order_ref: order_ref(reference, slot),
         urn: m.urn,
@@ -259,186 +274,41 @@ fn accept<S: EventSink>(
         reference,
         session,
         urn: m.urn,
-        symbol: m.symbol,
         capacity: m.capacity,
         cross: m.cross,
-        options: m.flags & FLAGS_OPTIONS | large,
+        options,
         executed: Quantity(0),
         terms,
     }
 }
 
-/// Rests an accepted order, or lets it trade.
+/// Rests an accepted order, or lets it trade. `on_feed`: its answer was allowed on the feed.
 #[inline(always)]
-fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
-    let terms = &incoming.terms;
-    if !terms.crosses && terms.day {
-        rest(state, out, incoming, terms.quantity, true);
-    } else {
-        // A copy: the original can then stay in registers for the orders that rest.
-        trade(state, out, &Incoming { ..*incoming });
-    }
-}
-
-/// Matches an accepted order and rests or drops what is left.
-#[inline(never)]
-fn trade<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, incoming: &Incoming) {
-    let terms = &incoming.terms;
-    let quantity = terms.quantity;
-    let special = incoming.options != 0
-        || state.market.symbol(terms.locate).careful
-        || state.market.roster.matches_max != 0
-        || state.wallet.prevents(terms.account);
-    if special {
-        return one_by_one::work(state, out, incoming, &Shape::PLAIN, true);
-    }
-    state.wallet.accept(terms.account, terms.locate, quantity);
-    let left = match terms.limit {
-        Limit::Price(_, level) | Limit::Protected(_, level) if terms.crosses => {
-            let some_do = planted::is(Bug::FillOrKillInPart);
-            if terms.fill_or_kill && !some_do && !available(state, terms, level) {
-                return discard(state, out, incoming, quantity, IMMEDIATE);
-            }
-            execute(state, out, incoming, level)
-        }
-        _ => quantity,
-    };
-    if left.0 > 0 && terms.day {
-        rest(state, out, incoming, left, false);
-        out.public(Rested {
-            order_ref: incoming.order_ref(),
-            price: entered_price(terms.limit),
-            quantity: left,
-            symbol: incoming.symbol,
-            locate: terms.locate,
-            side: terms.side,
-            zero: 0,
-        });
-    } else {
-        end(state, out, incoming, left);
-    }
-}
-
-/// Ends an order that does not rest, with the shares that are `left` after its matches.
-#[inline(always)]
-fn end<S: EventSink>(
+fn work<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     incoming: &Incoming,
-    left: Quantity,
-) {
+    shape: &Shape,
+    on_feed: bool,
+) -> Moved {
     let terms = &incoming.terms;
-    if left.0 == 0 {
-        state.books.arena.give_back(incoming.slot);
-    } else if terms.fill_or_kill || matches!(terms.limit, Limit::Price(..)) {
-        discard(state, out, incoming, left, IMMEDIATE);
-    } else {
-        discard(state, out, incoming, left, BEYOND_PROTECTION);
+    if terms.crosses || !terms.day {
+        // Copies: the originals can then stay in registers for the orders that rest.
+        let mut incoming = Incoming { ..*incoming };
+        let shape = if shape.kind == 0 { &Shape::PLAIN } else { &{ *shape } };
+        return trade::trade(state, &mut out.lend(), &mut incoming, shape, None);
     }
-}
-
-/// Fill or kill: can all of it trade?
-#[inline(never)]
-fn available(state: &State, terms: &Terms, level: u32) -> bool {
-    state.book(terms.locate).available(terms.side, level, terms.quantity)
-}
-
-/// Matches ordinary orders up to `level`; emits both executions of each match; returns the shares left.
-#[inline(always)]
-fn execute<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    incoming: &Incoming,
-    level: u32,
-) -> Quantity {
-    let State { market, books, wallet, index, orders_sum, .. } = state;
-    let Terms { locate, account, side, quantity, .. } = incoming.terms;
-    let mut open = quantity;
-    let mut price = Price(0);
-    let mut paid = Notional(0);
-    let left = books.take(
-        locate,
-        side,
-        level,
-        quantity,
-        #[inline(always)]
-        |arena, m: Match| {
-            let cash = m.price.times(m.quantity);
-            open.0 -= m.quantity.0;
-            price = m.price;
-            paid.0 += cash.0;
-            let maker = arena.order_mut(m.slot);
-            maker.executed.0 += m.quantity.0;
-            let maker = *maker;
-            let maker_ref = maker.order_ref(m.slot);
-            let key = order_key(maker_ref);
-            *orders_sum = orders_sum.wrapping_sub(key.wrapping_mul(m.quantity.0 as u64));
-            wallet.settle_maker(maker.account, locate, maker.side, m.quantity, cash);
-            if m.leaves.0 == 0 {
-                index.remove(maker.session, maker.urn, m.slot);
-                out.sessions.unlink(arena, m.slot, &maker);
-                wallet.count_order(maker.account, -1);
-            }
-            let match_number = out.next_match();
-            let maker_executed = Executed {
-                order_ref: maker_ref,
-                match_number,
-                urn: maker.urn,
-                quantity: m.quantity,
-                price: m.price,
-                leaves: m.leaves,
-                locate,
-                account: maker.account,
-                side: maker.side,
-                liquidity: b'A',
-                capacity: stored_capacity(out.rules, maker.capacity),
-                zero: 0,
-                fee: 0,
-            };
-            out.report(maker.session, true, maker_executed);
-            let taker_executed = Executed {
-                order_ref: incoming.order_ref(),
-                urn: incoming.urn,
-                leaves: open,
-                account,
-                side,
-                liquidity: b'R',
-                capacity: stored_capacity(out.rules, incoming.capacity),
-                ..maker_executed
-            };
-            out.report(incoming.session, false, taker_executed);
-        },
-    );
-    let traded = Quantity(quantity.0 - left.0);
-    if traded.0 > 0 {
-        market.note_price(locate, price);
+    resting::rest(state, out, incoming, terms.quantity, shape, None, true);
+    if !(on_feed && is_on_book(terms, shape)) {
+        resting::show(state, &mut out.lend(), incoming.slot);
     }
-    wallet.settle_taker(account, locate, side, traded, paid);
-    open
+    None
 }
 
 /// Capacity letter as an execution's record has it: the place held a zero before core version 2.
 #[inline(always)]
 fn stored_capacity(rules: Rules, letter: u8) -> u8 {
     if rules.long_records() { letter } else { 0 }
-}
-
-/// Puts what is left of a day order into its book, the index and its session's list. `is_new`: see `Wallet::hold`.
-#[inline(always)]
-fn rest<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    incoming: &Incoming,
-    open: Quantity,
-    is_new: bool,
-) {
-    let mut order = incoming.order(open);
-    state.wallet.hold(&order, is_new);
-    let key = order_key(incoming.order_ref());
-    state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(open.0 as u64));
-    out.sessions.link(&mut state.books.arena, incoming.slot, &mut order);
-    state.books.rest(incoming.slot, order);
-    state.index.insert(incoming.session, incoming.urn, incoming.slot);
 }
 
 /// Ends an accepted order that does not rest: its last shares are canceled, its slot is free.
@@ -458,17 +328,18 @@ fn discard<S: EventSink>(
 
 /// A replace: one of four outcomes (`exchange.md`).
 #[inline(never)]
+#[must_use]
 pub(super) fn replace<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Replace,
-) {
+) -> Moved {
     let row = out.sessions.row_mut(session);
     let live = state.index.get(&state.books.arena, session, m.old_urn);
     let Some(old_slot) = live.filter(|_| m.urn > row.last_urn) else {
         keep_old(state, out, session, m, RejectReason::ReplaceNotAllowed.into());
-        return;
+        return None;
     };
     let old = *state.books.arena.order(old_slot);
     let symbol = state.market.symbol(old.locate);
@@ -485,17 +356,18 @@ pub(super) fn replace<S: EventSink>(
     };
     if let Some(reason) = refused {
         row.last_urn = m.urn;
-        return reject_replace(state, out, session, m, &old, reason);
+        reject_replace(state, out, session, m, &old, reason);
+        return None;
     }
-    let Some(terms) = risk::check_replace(state, row, &old, m) else {
-        return replace_any(state, out, old_slot, m);
-    };
-    unrest(state, out, old_slot, &old);
-    let incoming = accept_replace(state, out, (old_slot, &old), m, terms, None);
-    work(state, out, &incoming);
+    let new = as_new(state, &old, m);
+    match old.kind == 0 && risk::is_ordinary(&new) {
+        true => replace_order(state, out, (old_slot, &old.ordinary()), m, &new, None),
+        false => replace_any(state, out, old_slot, m),
+    }
 }
 
 /// What a replace of `old` asks for, as a new order.
+#[inline(always)]
 fn as_new(state: &State, old: &Order, m: &Replace) -> Enter {
     Enter {
         urn: m.urn,
@@ -516,25 +388,44 @@ fn as_new(state: &State, old: &Order, m: &Replace) -> Enter {
     }
 }
 
-/// Outcomes 2 and 4 of a replace that needs the full checks.
 #[cold]
 #[inline(never)]
-fn replace_any<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, m: &Replace) {
+fn replace_any<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    slot: u32,
+    m: &Replace,
+) -> Moved {
     let old = *state.books.arena.order(slot);
-    let (extra, row) = (state.aside.extra(slot, &old), out.sessions.row(old.session));
-    let order =
-        (&as_new(state, &old, m), &Conditions { peak: extra.peak, stop: extra.stop, until: 0 });
-    match risk::check_order(state, row, order, Arrival::Replace(&old, &extra), out.rules) {
+    let Extra { peak, stop, .. } = state.aside.extra(slot, &old);
+    let (new, conditions) = (as_new(state, &old, m), Conditions { peak, stop, until: 0 });
+    replace_order(state, out, (slot, &old), m, &new, Some(&conditions))
+}
+
+/// Outcomes 2 and 4 of a replace, which asks for `new`.
+#[inline(always)]
+fn replace_order<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    (slot, old): (u32, &Order),
+    m: &Replace,
+    new: &Enter,
+    conditions: Option<&Conditions>,
+) -> Moved {
+    let (extra, row) = (state.aside.extra(slot, old), out.sessions.row(old.session));
+    let arrival = Arrival::Replace(old, &extra);
+    match risk::check_order(state, row, old.locate, new, conditions, arrival, out.rules) {
         Ok((terms, shape)) => {
-            let shown = resting::shrink(state, out.sessions, slot, old.shares());
-            resting::withdraw(out, slot, &old, shown);
-            let incoming = accept_replace(state, out, (slot, &old), m, terms, Some(&shape));
-            one_by_one::work(state, out, &incoming, &shape, old.is_plain());
+            let shown = resting::release(state, out.sessions, slot, old, old.shares());
+            resting::withdraw(out, slot, old, shown);
+            let incoming = accept_replace(state, out, (slot, old), m, terms, &shape);
+            work(state, out, &incoming, &shape, old.is_plain())
         }
         Err(reason) => {
             if !keep_old(state, out, old.session, m, reason) {
                 cancel_all(state, out, slot, Cause { refused: Some(reason), ..BY_CLIENT });
             }
+            None
         }
     }
 }
@@ -568,7 +459,7 @@ fn keep_old<S: EventSink>(
     true
 }
 
-/// Accepts a replace whose old order has left. `shape`: after the full checks.
+/// Accepts a replace whose old order has left.
 #[inline(always)]
 fn accept_replace<S: EventSink>(
     state: &mut State,
@@ -576,18 +467,15 @@ fn accept_replace<S: EventSink>(
     (old_slot, old): (u32, &Order),
     m: &Replace,
     terms: Terms,
-    shape: Option<&Shape>,
+    shape: &Shape,
 ) -> Incoming {
-    let (session, was_plain) = (old.session, shape.is_none() || old.is_plain());
+    let (session, was_plain) = (old.session, old.is_plain());
+    let options = options(old.options, &terms);
     out.sessions.row_mut(session).last_urn = m.urn;
     let slot = state.books.arena.take().expect("the old order's slot is free");
     let reference = state.books.next_reference();
     let on_book = was_plain && is_on_book(&terms, shape);
-    let options = shape.map_or(old.options, |shape| {
-        let names = (session, m.urn, order_ref(reference, slot));
-        old.options & FLAGS_OPTIONS
-            | say_conditions(state, out, names, (&terms, shape, OrderRef(0)))
-    });
+    say_conditions(out, (session, m.urn, order_ref(reference, slot)), (&terms, shape, OrderRef(0)));
     let symbol = state.market.symbol(terms.locate).spec.symbol;
     let replaced = Replaced {
         old_ref: old.order_ref(old_slot),
@@ -618,7 +506,6 @@ fn accept_replace<S: EventSink>(
         reference,
         session,
         urn: m.urn,
-        symbol,
         capacity: old.capacity,
         cross: old.cross,
         options,
@@ -663,28 +550,23 @@ fn take_off<S: EventSink>(
     by: Quantity,
     cause: Cause,
 ) {
-    if order.kind != 0 {
-        return resting::take_off(state, out, slot, by, cause);
+    match order.kind {
+        0 => resting::take_off(state, out, slot, &order.ordinary(), by, cause),
+        _ => take_off_any(state, &mut out.lend(), slot, by, cause),
     }
-    let keep = Quantity(order.open.0 - by.0);
-    if keep.0 == 0 {
-        unrest(state, out, slot, order);
-    } else {
-        reduce(state, slot, by);
-    }
-    let canceled = canceled(order, slot, by, keep, cause, out.received);
-    out.report(order.session, true, canceled);
 }
 
-/// Takes `by` shares, less than all, off a resting order.
+#[cold]
 #[inline(never)]
-fn reduce(state: &mut State, slot: u32, by: Quantity) {
-    let order = state.books.arena.order(slot);
-    let freed = if planted::is(Bug::CancelReleasesAll) { order.open } else { by };
-    state.wallet.release(order, freed, false);
-    let key = order_key(order.order_ref(slot));
-    state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(by.0 as u64));
-    state.books.reduce(slot, by);
+fn take_off_any<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    slot: u32,
+    by: Quantity,
+    cause: Cause,
+) {
+    let order = *state.books.arena.order(slot);
+    resting::take_off(state, out, slot, &order, by, cause);
 }
 
 /// A throttled replace: the old order is canceled if it is live, unless it is to be kept; in a halt it is refused like a cancel.
@@ -714,17 +596,6 @@ pub(super) fn cancel_all<S: EventSink>(
 ) {
     let order = *state.books.arena.order(slot);
     take_off(state, out, slot, &order, order.shares(), cause);
-}
-
-/// Takes a resting order out of everything and frees its slot. `order` is a copy of it.
-#[inline(always)]
-fn unrest<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32, order: &Order) {
-    state.wallet.release(order, order.open, true);
-    out.sessions.unlink(&mut state.books.arena, slot, order);
-    let key = order_key(order.order_ref(slot));
-    state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(order.open.0 as u64));
-    state.books.remove(slot);
-    state.index.remove(order.session, order.urn, slot);
 }
 
 #[inline(always)]

@@ -11,7 +11,7 @@ use super::session::Sessions;
 use super::state_hash;
 use crate::types::*;
 
-/// The numbers that events get.
+/// The numbers that events get. No day and no command has enough events to overflow one, so that is not checked.
 pub(super) struct Numbers {
     /// State hash's chain over all events.
     pub(super) chain: u64,
@@ -51,7 +51,16 @@ pub(super) struct Output<'a, S: EventSink> {
 }
 
 impl<S: EventSink> Output<'_, S> {
+    /// The same output, for a call that is not inlined. The original then needs no place in memory, and the compiler knows
+    /// that the call cannot change where it points.
+    #[inline(always)]
+    pub(super) fn lend(&mut self) -> Output<'_, S> {
+        let Output { sessions, numbers, sink, rules, received } = self;
+        Output { sessions, numbers, sink, rules: *rules, received: *received }
+    }
+
     /// Time of the command.
+    #[inline(always)]
     pub(super) fn time(&self) -> Nanos {
         self.numbers.time
     }
@@ -71,7 +80,7 @@ impl<S: EventSink> Output<'_, S> {
     ) {
         let row = self.sessions.row_mut(session);
         let report = row.next_report;
-        row.next_report += 1;
+        row.next_report = report.wrapping_add(1);
         let applied = row.applied();
         self.emit(session, report, applied, on_feed, body.into());
     }
@@ -98,7 +107,7 @@ impl<S: EventSink> Output<'_, S> {
     /// The next match number.
     #[inline(always)]
     pub(super) fn next_match(&mut self) -> MatchNumber {
-        self.numbers.matches += 1;
+        self.numbers.matches = self.numbers.matches.wrapping_add(1);
         MatchNumber(self.numbers.matches)
     }
 
@@ -113,13 +122,13 @@ impl<S: EventSink> Output<'_, S> {
         body: EventBody,
     ) {
         let feed = if on_feed {
-            self.numbers.feed += 1;
+            self.numbers.feed = self.numbers.feed.wrapping_add(1);
             self.numbers.feed
         } else {
             0
         };
         let Numbers { command, time, index, .. } = *self.numbers;
-        self.numbers.index += 1;
+        self.numbers.index = index.wrapping_add(1);
         let head =
             EventHead { command, session, zero: [0; 2], index, report, feed, applied, previous: 0 };
         let event = Event { head, body };

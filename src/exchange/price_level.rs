@@ -35,7 +35,7 @@ impl Level {
     #[inline(always)]
     pub(super) fn push(&mut self, arena: &mut Arena, slot: u32, order: Order) {
         let tail = std::mem::replace(&mut self.tail, slot);
-        self.quantity += order.open.0 as u64;
+        self.quantity = self.quantity.wrapping_add(order.open.0.into()); // 2^32 orders would not overflow it
         *arena.link_mut(tail, |order| &mut order.next, &mut self.head) = slot;
         *arena.order_mut(slot) = Order { previous: tail, next: NONE, ..order };
     }

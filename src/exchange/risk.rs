@@ -1,26 +1,28 @@
-//! The checks before an order is accepted.
+//! The checks before an order is accepted: one list for all orders, in the order of `exchange.md`.
 //!
-//! Consumes what a client sent, the symbol's rules, the account's limits and balances; produces the terms of a good order.
-//! The short checks here only say that an order is ordinary and good. Any other one goes to `full`, which has every check
-//! in the order of `exchange.md`, and the reasons. Changes nothing. O(1).
+//! Consumes what a client sent, the symbol's rules, the account's limits and balances; produces the terms of a good order, or
+//! the reason of the first check that fails. An order skips the checks of `kinds` if it [`is_ordinary`], and those of
+//! `members` if nobody has set a control for it. Changes nothing. O(1); a market order O(log hidden orders).
 
-mod full;
+mod kinds;
+mod members;
 
-pub(super) use full::*;
-
-use super::arena::Order;
-use super::command::{self, Enter, Mode, Phase, Replace};
+use super::arena::{Order, kind};
+use super::aside::{Extra, Queue, by_price, reaches};
+use super::command::{self, Conditions, Enter, FLAG_POST_ONLY, Phase, QUANTITY_END, Replace};
 use super::event::Barred;
-use super::genesis::SymbolSpec;
+use super::genesis::{LastingOrders, SymbolSpec};
+use super::market::{Call, Stage};
 use super::order_book::OrderBook;
 use super::rules::Rules;
 use super::session::Session;
 use super::state::State;
 use super::wallet::needs;
 use crate::types::*;
+use RejectReason as R;
 
-/// Orders of this many shares and more are refused. Source: OUCH 5.0, Enter Order, Quantity.
-pub(super) const QUANTITY_END: u32 = 1_000_000;
+/// Stops that wait in one symbol, at most: one match may trigger them all.
+const STOPS_MAX: u32 = 10_000;
 /// Time in force: day.
 pub(super) const DAY: u8 = b'0';
 /// Time in force: immediate or cancel.
@@ -65,6 +67,10 @@ pub(super) struct Terms {
     pub(super) side: Side,
     pub(super) quantity: Quantity,
     pub(super) limit: Limit,
+    /// Cash that a buy holds for each share while it rests.
+    pub(super) held: Price,
+    /// It has the shares that earn the rate for large orders.
+    pub(super) is_large: bool,
     /// What does not trade rests.
     pub(super) day: bool,
     /// All or nothing.
@@ -73,72 +79,239 @@ pub(super) struct Terms {
     pub(super) crosses: bool,
 }
 
-/// The terms of a new order; `None` = it needs the full checks.
-#[inline(always)]
-pub(super) fn check_enter(state: &State, session: &Session, m: &Enter) -> Option<Terms> {
-    let market = &state.market;
-    if session.entry_closed || market.phase != Phase::Open || market.mode != Mode::Normal {
-        return None;
-    }
-    let locate = market.locate(m.symbol)?;
-    let symbol = market.symbol(locate);
-    let side = Side::from_letter(m.side)?;
-    if symbol.halted | symbol.gated
-        || m.display != b'Y'
-        || !matches!(m.capacity, b'A' | b'P' | b'R' | b'O')
-        || m.iso != b'N'
-        || m.cross != b'N'
-        || !matches!(m.tif, DAY | IOC)
-        || !good_quantity(m.quantity, &symbol.spec)
-    {
-        return None;
-    }
-    let fill_or_kill = m.flags & (command::FLAG_MIN_QUANTITY | command::FLAG_POST_ONLY) != 0;
-    if fill_or_kill
-        && (m.tif != IOC || m.min_quantity != m.quantity || m.flags & command::FLAG_POST_ONLY != 0)
-    {
-        return None;
-    }
-    let book = state.books.book(locate)?;
-    let limit = limit_of(book, &symbol.spec, side, m.price, m.tif)?;
-    let account = account_of(state, session, m)?;
-    if session.disabled | session.guarded | state.wallet.is_guarded(account) {
-        return None;
-    }
-    let (quantity, day, crosses) = (m.quantity, m.tif == DAY, crosses(book, side, limit));
-    let terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill, crosses };
-    check_money(state, &terms, limit.price(), None).ok()?;
-    // One slot more than orders_max: an order that cannot rest finds one even in a full venue.
-    let full = day && state.books.open_orders() >= state.orders_max;
-    (!full && has_room(state, book, &terms)).then_some(terms)
+/// What an order has beyond its [`Terms`].
+#[derive(Clone, Copy)]
+pub(super) struct Shape {
+    /// Bits of [`kind`].
+    pub(super) kind: u16,
+    pub(super) extra: Extra,
 }
 
-/// The terms of a replace of the live order `old`, which is still in its book; `None` = it needs the full checks.
+impl Shape {
+    pub(super) const PLAIN: Shape = Shape { kind: 0, extra: Extra::NONE };
+
+    pub(super) fn is(&self, kinds: u16) -> bool {
+        self.kind & kinds != 0
+    }
+}
+
+/// How an order comes.
+#[derive(Clone, Copy)]
+pub(super) enum Arrival<'a> {
+    /// From its client, at this time.
+    New(Nanos),
+    /// From the day before.
+    Carried,
+    /// In place of this order with these conditions.
+    Replace(&'a Order, &'a Extra),
+}
+
+/// A reason for the wire, with the cause in its upper byte until it becomes an event.
 #[inline(always)]
-pub(super) fn check_replace(
+pub(super) fn barred(reason: impl Into<RejectCode>, cause: Barred) -> RejectCode {
+    RejectCode(reason.into().0 | (cause as u16) << 8)
+}
+
+/// Tells the compiler that the branch which calls it is seldom taken.
+#[cold]
+#[inline]
+fn seldom() {}
+
+#[inline(always)]
+fn ensure(good: bool, otherwise: impl Into<RejectCode>) -> Result<(), RejectCode> {
+    if good {
+        return Ok(());
+    }
+    seldom();
+    Err(otherwise.into())
+}
+
+/// The reason for what is not offered: core version 1 has one code for all of it.
+#[inline(always)]
+fn not_offered(code: RejectCode, rules: Rules) -> RejectCode {
+    if rules.standard_codes() { code } else { R::OrderType.into() }
+}
+
+/// True when an order without conditions has no kind, and can fail no check of `kinds`.
+#[inline(always)]
+pub(super) fn is_ordinary(m: &Enter) -> bool {
+    // These four letters are neighbours in memory, so three of them take one comparison.
+    let letters = u32::from_le_bytes([m.display, m.capacity, m.iso, m.cross]);
+    letters & !0xFF00 == u32::from_le_bytes(*b"Y\0NN")
+        && matches!(m.capacity, b'A' | b'P' | b'R' | b'O')
+        && matches!(m.tif, DAY | IOC)
+        && m.flags & FLAG_POST_ONLY == 0
+}
+
+#[inline(always)]
+fn is_post_only(m: &Enter, rules: Rules) -> bool {
+    m.flags & FLAG_POST_ONLY != 0 && rules.acts()
+}
+
+#[inline(always)]
+fn is_fill_or_kill(m: &Enter) -> bool {
+    m.flags & command::FLAG_MIN_QUANTITY != 0 && m.min_quantity.0 != 0
+}
+
+/// Check 1: true when the phase lets a symbol take orders.
+#[inline(always)]
+pub(super) fn is_open(state: &State, locate: Option<Locate>) -> bool {
+    if state.market.phase == Phase::Open {
+        return true;
+    }
+    seldom();
+    let in_call = |locate| state.market.symbol(locate).stage != Stage::None;
+    match state.market.phase {
+        Phase::Open | Phase::OpeningCall | Phase::ClosingCall => true,
+        Phase::Closed => !state.market.roster.closed && locate.is_some_and(in_call),
+        Phase::PreOpen => false,
+    }
+}
+
+/// Checks 1 to 3b of a new order. Returns its symbol.
+#[inline(always)]
+pub(super) fn check_entry(
     state: &State,
     session: &Session,
-    old: &Order,
-    m: &Replace,
-) -> Option<Terms> {
-    let (locate, side, account) = (old.locate, old.side, old.account);
+    m: &Enter,
+) -> Result<Locate, RejectCode> {
+    let locate = state.market.locate(m.symbol);
+    ensure(!session.entry_closed && is_open(state, locate), R::DestinationClosed)?;
+    state.market.mode.refuses().map_or(Ok(()), |reason| ensure(false, reason))?;
+    let locate = locate.ok_or(R::Symbol)?;
     let symbol = state.market.symbol(locate);
-    let quantity = open_after(old, m);
-    if symbol.gated | session.guarded | state.wallet.is_guarded(account)
-        || old.kind != 0
-        || m.display != b'Y'
-        || m.iso != b'N'
-        || !matches!(m.tif, DAY | IOC)
-        || !good_quantity(quantity, &symbol.spec)
-    {
-        return None;
+    ensure(!symbol.halted, R::Halted)?;
+    ensure(symbol.stage < Stage::Due, barred(R::Halted, Barred::Uncrossing))?;
+    Ok(locate)
+}
+
+/// Checks 4 to 14. `conditions`: `None` for an order that [`is_ordinary`]. Where that is a constant, the compiler leaves
+/// out all that concerns kinds.
+#[inline(always)]
+pub(super) fn check_order(
+    state: &State,
+    session: &Session,
+    locate: Locate,
+    m: &Enter,
+    conditions: Option<&Conditions>,
+    arrival: Arrival<'_>,
+    rules: Rules,
+) -> Result<(Terms, Shape), RejectCode> {
+    let old = if let Arrival::Replace(old, _) = arrival { Some(old) } else { None };
+    let side = old.map(|old| old.side).or(Side::from_letter(m.side)).ok_or(R::Side)?;
+    let (symbol, book) = (state.market.symbol(locate), state.book(locate));
+    let (spec, in_call, mut shape) = (&symbol.spec, symbol.stage != Stage::None, Shape::PLAIN);
+    if let Some(conditions) = conditions {
+        shape.kind = kinds::check_offered(state, m, conditions, old, rules)?;
     }
-    let book = state.books.book(locate)?;
-    let limit = limit_of(book, &symbol.spec, side, m.price, m.tif)?;
-    let (day, crosses) = (m.tif == DAY, crosses(book, side, limit));
-    let terms = Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses };
-    check_money(state, &terms, limit.price(), Some(old)).ok()?;
-    has_room(state, book, &terms).then_some(terms)
+    ensure(good_quantity(m.quantity, spec), R::Quantity)?;
+    let fill_or_kill = is_fill_or_kill(m);
+    if fill_or_kill {
+        let whole = m.tif == IOC && m.min_quantity == m.quantity;
+        ensure(whole, not_offered(RejectCode::MIN_QUANTITY, rules))?;
+    }
+    if conditions.is_some() {
+        kinds::check_combination(state.call(locate), m, shape.kind, old.is_none(), rules)?;
+    }
+    let day = m.tif != IOC || shape.is(kind::AUCTION);
+    if in_call {
+        seldom();
+        let joins = (day && !is_post_only(m, rules)) || matches!(arrival, Arrival::Carried);
+        ensure(joins, barred(R::OrderType, Barred::InCall))?;
+    }
+    if let Some(conditions) = conditions {
+        let lasting = &state.trading.lasting;
+        shape.extra = kinds::check_conditions(lasting, spec, (m, conditions), shape.kind, arrival)?;
+    }
+
+    let stop = shape.extra.stop;
+    if old.is_none() && shape.is(kind::STOP) {
+        check_price(book, spec, stop.0.into())?;
+        let reached = symbol.last.0 > 0 && reaches(side, symbol.last, stop);
+        ensure(!reached, barred(R::Price, Barred::StopReached))?;
+    }
+    let mut limit = if m.price != u64::from(Price::MARKET.0) {
+        check_price(book, spec, m.price)?
+    } else if shape.is(kind::STOP | kind::AUCTION) {
+        shape.kind |= kind::MARKET;
+        let end = if side == Side::Buy { spec.price_max } else { spec.price_min };
+        protection(book, spec, side, if shape.is(kind::STOP) { stop } else { end })
+    } else {
+        ensure(m.tif == IOC, R::Price)?;
+        let best = first_resting(state, locate, side.opposite());
+        let price = |slot| state.books.arena.order(slot).price;
+        best.map_or(Limit::NoOpposite, |slot| protection(book, spec, side, price(slot)))
+    };
+
+    let account = match old {
+        Some(old) => old.account,
+        None => account_of(state, session, m).ok_or(R::FirmNotAuthorised)?,
+    };
+    let is_guarded = session.disabled | session.guarded | state.wallet.is_guarded(account);
+    if is_guarded {
+        members::check_admitted(state, session, account, locate)?;
+        limit = members::collar(state, account, locate, side, limit)?;
+    }
+    if shape.is(kind::MARKET) {
+        // It rests, and so needs a price of its book.
+        let level = book.nearest(limit.level().expect("it has a protection price"));
+        limit = Limit::Protected(book.price(level), level);
+    }
+    let (quantity, held) = (m.quantity, state.held(account, limit.price()));
+    let is_large = state.trading.fees.is_some()
+        && (1..=quantity.0).contains(&state.wallet.firm_row(account).rates.large_shares);
+    let mut terms = Terms {
+        locate,
+        account,
+        side,
+        quantity,
+        limit,
+        held,
+        is_large,
+        day,
+        fill_or_kill,
+        crosses: false,
+    };
+    if is_guarded {
+        members::check_limits(state, &terms, old)?;
+    }
+    check_money(state, &terms, old)?;
+
+    // The arena has one slot more than orders_max: an order that cannot rest finds one even in a full venue.
+    let full = (day && state.books.open_orders() >= state.orders_max)
+        || (shape.is(kind::STOP) && state.aside.of(locate).stops >= STOPS_MAX)
+        || (shape.is(kind::LASTING) && state.aside.lasting >= state.trading.lasting.orders_max);
+    let has_page = match limit {
+        Limit::Price(_, level) if day && !shape.is(kind::UNSHOWN) => book.has_room(level),
+        _ => true,
+    };
+    let has_reference = state.books.references() != u32::MAX;
+    ensure(!(old.is_none() && full) && has_page && has_reference, R::ProcessingError)?;
+    if let Some(level) = limit.level()
+        && !(shape.is(kind::STOP | kind::AUCTION) || in_call)
+    {
+        terms.crosses =
+            book.crosses(side, level) || state.aside.of(locate).hides(side.opposite(), level);
+    }
+    Ok((terms, shape))
+}
+
+/// The slot of the resting order of `side` that an incoming order meets first. O(1), or O(log hidden orders) if it is hidden.
+#[inline(always)]
+pub(super) fn first_resting(state: &State, locate: Locate, side: Side) -> Option<u32> {
+    let book = state.book(locate);
+    let hidden = state.aside.of(locate).best_hidden(side);
+    if hidden != u64::MAX && book.best_level(side).is_none_or(|best| hidden < by_price(side, best))
+    {
+        return state.aside.first(locate, side, Queue::Hidden);
+    }
+    book.first(side)
+}
+
+/// True when an order of `side` with the limit `level` accepts the price of `resting`.
+#[inline(always)]
+pub(super) fn accepts(side: Side, level: u32, resting: &Order) -> bool {
+    by_price(side, level) <= by_price(side, resting.level)
 }
 
 /// The open shares that a replace asks for; 0 if it asks for none, or for a total that is too large.
@@ -157,7 +330,8 @@ pub(super) fn account_of(state: &State, session: &Session, m: &Enter) -> Option<
     if m.flags & command::FLAG_ACCOUNT == 0 {
         return Some(session.default_account);
     }
-    state.market.account(m.account).filter(|&account| state.wallet.firm(account) == session.firm)
+    let account = state.market.account(m.account)?;
+    (state.wallet.firm(account) == session.firm).then_some(account)
 }
 
 #[inline(always)]
@@ -167,28 +341,13 @@ fn good_quantity(quantity: Quantity, spec: &SymbolSpec) -> bool {
         && (spec.lot == 1 || quantity.0.is_multiple_of(spec.lot))
 }
 
-/// Checks 10 of an ordinary order. `price` is the 8 bytes of the wire.
+/// Checks 10b and 10c. `price` is the 8 bytes of the wire.
 #[inline(always)]
-fn limit_of(book: &OrderBook, spec: &SymbolSpec, side: Side, price: u64, tif: u8) -> Option<Limit> {
-    if price != Price::MARKET.0 as u64 {
-        return check_price(book, spec, price).ok();
-    }
-    let best = book.best_level(side.opposite());
-    let protected = |best| protection(book, spec, side, book.price(best));
-    (tif == IOC).then(|| best.map_or(Limit::NoOpposite, protected))
-}
-
-/// Checks 10b and 10c.
-#[inline(always)]
-fn check_price(book: &OrderBook, spec: &SymbolSpec, price: u64) -> Result<Limit, RejectReason> {
-    if price == 0 || price > Price::MAX.0 as u64 {
-        return Err(RejectReason::Price);
-    }
+fn check_price(book: &OrderBook, spec: &SymbolSpec, price: u64) -> Result<Limit, RejectCode> {
+    ensure((1..=Price::MAX.0.into()).contains(&price), R::Price)?;
     let price = Price(price as u32); // at most Price::MAX
-    let Some(level) = book.ladder().level(price) else { return Err(RejectReason::Price) };
-    if !(spec.price_min..=spec.price_max).contains(&price) {
-        return Err(RejectReason::FatFinger);
-    }
+    let level = book.ladder().level(price).ok_or(R::Price)?;
+    ensure((spec.price_min..=spec.price_max).contains(&price), R::FatFinger)?;
     Ok(Limit::Price(price, level))
 }
 
@@ -207,53 +366,23 @@ fn protection(book: &OrderBook, spec: &SymbolSpec, side: Side, best: Price) -> L
     }
 }
 
+/// Checks 12 and 13: the account's limits, then its funds. A replace frees what `old` held and counted.
 #[inline(always)]
-fn crosses(book: &OrderBook, side: Side, limit: Limit) -> bool {
-    match limit {
-        Limit::Price(_, level) | Limit::Protected(_, level) => book.crosses(side, level),
-        Limit::NoOpposite => false,
-    }
-}
-
-/// Checks 12 and 13: limits, then funds. A buy needs `held` for each share. A replace frees what `old` held and counted.
-#[inline(always)]
-fn check_money(
-    state: &State,
-    terms: &Terms,
-    held: Price,
-    old: Option<&Order>,
-) -> Result<(), RejectReason> {
-    use RejectReason as R;
-    let Terms { locate, account, side, quantity, .. } = *terms;
-    let wallet = &state.wallet;
-    let limits = wallet.limits(account);
-    let price = terms.limit.price();
-    if limits.order_quantity_max != 0 && quantity.0 > limits.order_quantity_max {
-        return Err(R::SharesThreshold);
-    }
-    if limits.order_notional_max.0 != 0 && price.times(quantity) > limits.order_notional_max {
-        return Err(R::MaxNotional);
-    }
-    let freed_shares = old.map_or(0, |old| old.shares().0 as u64);
-    if limits.day_shares_max != 0 {
-        let counted = wallet.day_shares(account, locate) - freed_shares;
-        if counted + quantity.0 as u64 > limits.day_shares_max {
-            return Err(R::VolumeLimit);
-        }
-    }
+fn check_money(state: &State, terms: &Terms, old: Option<&Order>) -> Result<(), RejectCode> {
+    let Terms { locate, account, side, quantity, limit, held, .. } = *terms;
+    let (wallet, most) = (&state.wallet, state.wallet.caps(account));
+    ensure(quantity.0 <= most.order_quantity, R::SharesThreshold)?;
+    ensure(limit.price().times(quantity).0 <= most.order_notional, R::MaxNotional)?;
+    let counted = counted(wallet.day_shares(account, locate), quantity, old);
+    ensure(counted <= most.day_shares, R::VolumeLimit)?;
     let freed = old.map_or(0, |old| needs(side, old.held, old.shares()));
     let enough = wallet.free(account, locate, side) + freed >= needs(side, held, quantity);
-    if enough { Ok(()) } else { Err(R::AggregateExposure) }
+    ensure(enough, R::AggregateExposure)
 }
 
-/// Check 14: a page for the price, and a reference left.
+/// The shares that count against the day once `quantity` has taken the place of `old`. `before` includes those of `old`,
+/// and is far from 2^64.
 #[inline(always)]
-fn has_room(state: &State, book: &OrderBook, terms: &Terms) -> bool {
-    if state.books.references() == u32::MAX {
-        return false;
-    }
-    match terms.limit {
-        Limit::Price(_, level) if terms.day => book.has_room(level),
-        _ => true,
-    }
+fn counted(before: u64, quantity: Quantity, old: Option<&Order>) -> u64 {
+    before.wrapping_sub(old.map_or(0, |old| old.shares().0.into())).wrapping_add(quantity.0.into())
 }

@@ -44,7 +44,7 @@ pub(super) struct Session {
     pub(super) entry_closed: bool,
     /// It has disabled its order entry.
     pub(super) disabled: bool,
-    /// Its firm has a control, so its orders need `controls::check`.
+    /// Its firm has a control, so its orders need the checks of `risk::members`.
     pub(super) guarded: bool,
 }
 
@@ -59,7 +59,7 @@ impl Session {
     /// Client sequence applied through.
     #[inline(always)]
     pub(super) fn applied(&self) -> u64 {
-        self.next_client_seq - 1
+        self.next_client_seq.wrapping_sub(1)
     }
 
     fn state(&self) -> SessionState {
@@ -168,7 +168,7 @@ impl Sessions {
     pub(super) fn link(&mut self, arena: &mut Arena, slot: u32, order: &mut Order) {
         let session = &mut self.rows[order.session.0 as usize];
         let youngest = std::mem::replace(&mut session.youngest, slot);
-        session.open_orders += 1;
+        session.open_orders = session.open_orders.wrapping_add(1); // at most the arena's slots
         (order.session_previous, order.session_next) = (youngest, NONE);
         *arena.link_mut(youngest, |order| &mut order.session_next, &mut session.oldest) = slot;
     }

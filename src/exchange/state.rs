@@ -6,19 +6,32 @@
 
 use super::act::Journal;
 use super::aside::Aside;
-use super::bands::{self, Window};
-use super::calls::Call;
 use super::command::Mode;
 use super::genesis::Trading;
-use super::market::Market;
+use super::market::{Call, Market, Window};
 use super::matching::Books;
 use super::order_book::OrderBook;
 use super::order_index::OrderIndex;
-use super::steps::{self, Agenda};
-use super::sweep::Sweeps;
+use super::sweep_queue::Sweeps;
 use super::wallet::Wallet;
 use crate::planted::{self, Bug};
 use crate::types::*;
+
+/// What the symbols have to do, in sums.
+#[derive(Default)]
+pub(super) struct Agenda {
+    /// By locate - 1: it has work for a step.
+    pub(super) busy: Vec<bool>,
+    pub(super) busy_count: u32,
+    /// Symbols in a call or an auction.
+    pub(super) calls: u32,
+    /// Symbols whose auction runs.
+    pub(super) running: u32,
+    /// Time of the last Tick.
+    pub(super) ticked: Nanos,
+    /// A step would do something.
+    pub(super) wanted: bool,
+}
 
 /// The state behind every order.
 pub(super) struct State {
@@ -54,8 +67,15 @@ impl State {
         self.windows.push(Window::new(self.trading.pauses.percent_of(locate) > 0));
         self.agenda.busy.push(false);
         self.aside.add_symbol();
-        bands::centre(self, locate, self.market.roster.listing(locate).reference);
-        steps::refresh(self, locate);
+        self.centre(locate, self.market.roster.listing(locate).reference);
+    }
+
+    /// Puts the moving band of a symbol of ours around `middle`.
+    pub(super) fn centre(&mut self, locate: Locate, middle: Price) {
+        let has_band = self.window(locate).on && middle.0 > 0;
+        let band = if has_band { self.around(locate, middle) } else { (Price(0), Price::MAX) };
+        let window = self.window_mut(locate);
+        (window.middle, window.band) = (middle, band);
     }
 
     pub(super) fn locates(&self) -> impl Iterator<Item = Locate> + use<> {
@@ -74,20 +94,23 @@ impl State {
         self.books.book(locate).expect("locate was checked")
     }
 
+    #[inline(always)]
     pub(super) fn call(&self, locate: Locate) -> &Call {
-        &self.calls[usize::from(locate.0) - 1]
+        &self.calls[usize::from(locate.0).wrapping_sub(1)]
     }
 
     pub(super) fn call_mut(&mut self, locate: Locate) -> &mut Call {
-        &mut self.calls[usize::from(locate.0) - 1]
+        &mut self.calls[usize::from(locate.0).wrapping_sub(1)]
     }
 
+    #[inline(always)]
     pub(super) fn window(&self, locate: Locate) -> &Window {
-        &self.windows[usize::from(locate.0) - 1]
+        &self.windows[usize::from(locate.0).wrapping_sub(1)]
     }
 
+    #[inline(always)]
     pub(super) fn window_mut(&mut self, locate: Locate) -> &mut Window {
-        &mut self.windows[usize::from(locate.0) - 1]
+        &mut self.windows[usize::from(locate.0).wrapping_sub(1)]
     }
 
     /// Lowest and highest price of the moving band if it lay around `middle`.
@@ -97,9 +120,10 @@ impl State {
     }
 
     /// Cash that a buy of an account of ours holds for each share at this limit.
-    #[inline]
+    #[inline(always)]
     pub(super) fn held(&self, account: AccountSlot, limit: Price) -> Price {
         let fees = self.trading.fees.as_ref().filter(|_| !planted::is(Bug::FeeNotHeld));
-        fees.map_or(limit, |fees| fees.held(self.wallet.firm(account), limit))
+        let Some(fees) = fees else { return limit };
+        fees.held_at(self.wallet.firm_row(account).highest_rate, limit)
     }
 }

@@ -1,16 +1,16 @@
 //! Steps: the work of a symbol that may be too much for one command. Auctions, triggered stops, expiry.
 //!
-//! What a symbol has to do follows from its state alone, so a snapshot needs no list of it. [`refresh`] notes it for
-//! `continue_wanted`, and marks the symbols whose orders must leave the fast way. The units stand in `trading.md`.
+//! `agenda` says what a symbol has to do. The units stand in `trading.md`.
 
+use super::agenda::{STEP_ORDERS, Work, next_work, note_wanted, refresh};
 use super::aside::Queue;
 use super::auction;
 use super::bands;
-use super::calls::{self, Call, Stage};
-use super::command::{Mode, Phase};
+use super::calls;
+use super::command::Mode;
 use super::event::*;
-use super::mass::STEP_ORDERS;
-use super::order_manager::{self, Cause, cancel_all};
+use super::market::{Call, Stage};
+use super::order_manager::{self, Cause, Moved, cancel_all};
 use super::output::Output;
 use super::state::State;
 use super::state_hash::fold;
@@ -20,77 +20,6 @@ use crate::types::*;
 const PRICE_UNITS: u32 = 64;
 
 const EXPIRED: Cause = Cause { reason: CancelCode::TIMEOUT, by: CanceledBy::Terms, refused: None };
-
-/// What the symbols have to do, in sums.
-#[derive(Default)]
-pub(super) struct Agenda {
-    /// By locate - 1: it has work for a step.
-    pub(super) busy: Vec<bool>,
-    busy_count: u32,
-    /// Symbols in a call or an auction.
-    pub(super) calls: u32,
-    /// Symbols whose auction runs.
-    pub(super) running: u32,
-    /// Time of the last Tick.
-    pub(super) ticked: Nanos,
-    /// A step would do something.
-    pub(super) wanted: bool,
-}
-
-#[derive(Clone, Copy)]
-enum Work {
-    CancelPostOnly,
-    SayImbalance,
-    FindPrice,
-    Match,
-    CancelLeft,
-    EnterStop,
-}
-
-fn next_work(state: &State, locate: Locate) -> Option<Work> {
-    let (call, queues, market) = (state.call(locate), state.aside.of(locate), &state.market);
-    match call.stage {
-        Stage::None => {
-            let trades = market.phase == Phase::Open && market.mode == Mode::Normal;
-            let enters = !queues.triggered.is_empty() && trades && !market.symbol(locate).halted;
-            enters.then_some(Work::EnterStop)
-        }
-        _ if !queues.post_only.is_empty() => Some(Work::CancelPostOnly),
-        _ if call.asked => Some(Work::SayImbalance),
-        Stage::Collecting => None,
-        Stage::Due => Some(Work::FindPrice),
-        Stage::Matching => Some(Work::Match),
-        Stage::Clearing => Some(Work::CancelLeft),
-    }
-}
-
-/// Follows any change of a symbol's call, halt, or orders with a kind. O(log orders that expire).
-pub(super) fn refresh(state: &mut State, locate: Locate) {
-    let (stage, busy) = (state.call(locate).stage, next_work(state, locate).is_some());
-    let (queues, fees) = (state.aside.of(locate), state.trading.fees.is_some());
-    let gated = fees || stage != Stage::None || queues.has(Queue::Hidden);
-    let careful = gated || queues.orders > 0 || state.window(locate).on;
-    let (row, agenda) =
-        (state.market.symbol_mut(locate).expect("a symbol of ours"), &mut state.agenda);
-    let follow =
-        |count: &mut u32, was: bool, is: bool| *count = *count + u32::from(is) - u32::from(was);
-    follow(&mut agenda.calls, row.stage != Stage::None, stage != Stage::None);
-    follow(&mut agenda.running, row.stage >= Stage::Due, stage >= Stage::Due);
-    let was_busy = std::mem::replace(&mut agenda.busy[usize::from(locate.0) - 1], busy);
-    follow(&mut agenda.busy_count, was_busy, busy);
-    (row.stage, row.gated, row.careful) = (stage, gated, careful);
-    note_wanted(state);
-}
-
-fn note_wanted(state: &mut State) {
-    let agenda = &mut state.agenda;
-    agenda.wanted = agenda.busy_count > 0 || state.aside.expired(agenda.ticked).is_some();
-}
-
-/// [`refresh`] for every symbol.
-pub(super) fn refresh_all(state: &mut State) {
-    state.locates().for_each(|locate| refresh(state, locate));
-}
 
 /// A Tick of a day with rules of `trading.md`.
 pub(super) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_new_second: bool) {
@@ -123,9 +52,20 @@ pub(super) fn of_all<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
 }
 
 /// One step for one symbol.
+#[inline(never)]
 pub(super) fn of_symbol<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
     if state.market.mode != Mode::Halt && next_work(state, locate).is_some() {
         work(state, out, locate, &mut { STEP_ORDERS });
+    }
+}
+
+/// One step for the symbol that an order has moved: it may have triggered stops, or begun a call.
+#[inline(always)]
+pub(super) fn after_order<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, moved: Moved) {
+    if let Some(locate) = moved
+        && (state.agenda.calls > 0 || !state.aside.of(locate).triggered.is_empty())
+    {
+        of_symbol(state, &mut out.lend(), locate);
     }
 }
 

@@ -4,9 +4,15 @@
 //! order holds nothing while it is worked: nobody sees the state between two commands, so only what
 //! it paid and what rests of it is booked. Consumes checked amounts; keeps the entity sum of the state
 //! hash. Must not know books or sessions. Every operation of an order is O(1).
+//!
+//! Subtractions are checked, because they find a state that contradicts itself. Additions are not: no balance is above
+//! `TOTAL_MAX`, and a day has at most 2^32 orders of 2^20 shares.
 
 use super::arena::Order;
-use super::genesis::{AccountSpec, Genesis, GenesisError, Limits, POSITIONS_MAX, TOTAL_MAX};
+use super::deeds::{Bounds, Limit, Prevention, WHOLE};
+use super::event::Executed;
+use super::fees::Schedule;
+use super::genesis::{AccountSpec, Genesis, GenesisError, POSITIONS_MAX, TOTAL_MAX};
 use super::roster::Place;
 use super::state_hash::{self, account_keys, position_keys};
 use super::view::{AccountView, PositionView};
@@ -31,32 +37,84 @@ impl Balance {
     }
 }
 
+/// Limits of an account or a firm as orders read them: "no limit" is the largest value.
+#[derive(Clone, Copy)]
+pub(super) struct Caps {
+    pub(super) order_notional: u64,
+    pub(super) day_shares: u64,
+    pub(super) order_quantity: u32,
+    /// In 1/10,000 %; above [`WHOLE`] = no collar.
+    pub(super) collar: u32,
+}
+
+fn cap(bounds: Bounds, limit: Limit) -> u64 {
+    Some(bounds.of(limit)).filter(|&most| most != 0).unwrap_or(u64::MAX)
+}
+
+impl From<Bounds> for Caps {
+    fn from(bounds: Bounds) -> Caps {
+        let collar = bounds.of(Limit::Collar).min(WHOLE.into()) as u32;
+        Caps {
+            order_notional: cap(bounds, Limit::OrderNotional),
+            day_shares: cap(bounds, Limit::DayShares),
+            order_quantity: cap(bounds, Limit::OrderQuantity).try_into().unwrap_or(u32::MAX),
+            collar: if collar == 0 { u32::MAX } else { collar },
+        }
+    }
+}
+
 /// Cash and limits of an account: one cache line.
 #[repr(C, align(64))]
 struct Account {
     cash: Balance,
     /// Key of free cash in the state hash.
     free_key: u64,
-    limits: Limits,
+    caps: Caps,
     open_orders: u32,
     firm: u16,
-    /// [`CONTROLLED`] and [`DISABLED`]. With either, its orders need `controls::check`.
+    /// [`CONTROLLED`], [`DISABLED`] and [`COLLARED`]. With any, its orders need the checks of `risk::members`.
     marks: u8,
 }
 
 const _: () = assert!(size_of::<Account>() == 64);
 
-/// The roster has a control for the account beyond its `limits`.
+/// The roster has a control for the account beyond its `caps`.
 const CONTROLLED: u8 = 1;
 /// A session has disabled the account's order entry.
 const DISABLED: u8 = 2;
+/// It has a collar of its own.
+const COLLARED: u8 = 4;
 
 /// What orders read and count of a firm.
-#[derive(Clone, Copy, Default)]
+#[repr(align(128))]
+#[derive(Clone, Copy)]
 pub(super) struct Firm {
-    open_orders: u32,
-    /// It has a default for self-match prevention.
-    pub(super) prevents: bool,
+    pub(super) open_orders: u32,
+    pub(super) open_orders_max: u64,
+    pub(super) caps: Caps,
+    /// For its orders that ask for none.
+    pub(super) prevention: Prevention,
+    /// The roster restricts a symbol for it.
+    pub(super) restricted: bool,
+    /// All 0 in a day without fees.
+    pub(super) rates: Schedule,
+    /// The highest of `rates`, or 0: a resting buy holds it.
+    pub(super) highest_rate: i32,
+}
+
+impl Firm {
+    fn new(genesis: &Genesis, index: u16) -> Firm {
+        let rates = genesis.trading.fees.as_ref().map_or(Schedule::FREE, |f| *f.of_firm(index));
+        Firm {
+            open_orders: 0,
+            open_orders_max: u64::MAX,
+            caps: Bounds::default().into(),
+            prevention: Prevention::None,
+            restricted: false,
+            rates,
+            highest_rate: rates.highest(),
+        }
+    }
 }
 
 /// Shares of one symbol in one account. 32 bytes, so that none lies on two cache lines.
@@ -116,7 +174,7 @@ impl Wallet {
         let mut wallet = Wallet {
             accounts: Vec::with_capacity(genesis.accounts_max()),
             positions: Table::new(count, Position::default()),
-            firms: vec![Firm::default(); genesis.firms_max()],
+            firms: (0..genesis.firms_max()).map(|index| Firm::new(genesis, index as u16)).collect(),
             firm_shares: Table::new(genesis.firms_max() * symbols, 0),
             totals: vec![0; 1 + symbols],
             symbols,
@@ -133,11 +191,11 @@ impl Wallet {
     pub(super) fn add(&mut self, firm: u16) -> AccountSlot {
         let slot = AccountSlot(self.accounts.len() as u16);
         let keys = account_keys(slot);
-        let (cash, limits) = (Balance::empty(keys), Limits::default());
+        let (cash, caps) = (Balance::empty(keys), Bounds::default().into());
         self.accounts.push(Account {
             cash,
             free_key: keys[0],
-            limits,
+            caps,
             open_orders: 0,
             firm,
             marks: 0,
@@ -152,7 +210,7 @@ impl Wallet {
     fn open(&mut self, spec: &AccountSpec) -> Result<(), GenesisError> {
         let slot = self.add(spec.firm);
         let account = &mut self.accounts[slot.0 as usize];
-        (account.cash.free, account.limits) = (spec.cash.0, spec.limits);
+        (account.cash.free, account.caps) = (spec.cash.0, Bounds::from(spec.limits).into());
         self.sum = self.sum.wrapping_add(account.free_key.wrapping_mul(spec.cash.0));
         for &(locate, shares) in &spec.positions {
             let total = &mut self.totals[locate.0 as usize];
@@ -188,40 +246,57 @@ impl Wallet {
 
     /// Limits of an account of ours.
     #[inline(always)]
-    pub(super) fn limits(&self, account: AccountSlot) -> &Limits {
-        &self.accounts[account.0 as usize].limits
+    pub(super) fn caps(&self, account: AccountSlot) -> &Caps {
+        &self.accounts[account.0 as usize].caps
     }
 
-    /// True when orders of an account of ours need `controls::check`.
+    /// The firm of an account of ours.
+    #[inline(always)]
+    pub(super) fn firm_row(&self, account: AccountSlot) -> &Firm {
+        &self.firms[self.firm(account) as usize]
+    }
+
+    /// True when orders of an account of ours need the checks of `risk::members`.
     #[inline(always)]
     pub(super) fn is_guarded(&self, account: AccountSlot) -> bool {
         self.accounts[account.0 as usize].marks != 0
     }
 
-    /// True when the firm of an account of ours has a default for self-match prevention.
+    /// True when an account of ours is disabled, or has a control that only the roster knows.
     #[inline(always)]
-    pub(super) fn prevents(&self, account: AccountSlot) -> bool {
-        self.firms[self.firm(account) as usize].prevents
+    pub(super) fn is_marked(&self, account: AccountSlot) -> bool {
+        self.accounts[account.0 as usize].marks & (CONTROLLED | DISABLED) != 0
     }
 
-    /// A firm of ours, to mark it.
-    pub(super) fn firm_mut(&mut self, firm: u16) -> &mut Firm {
-        &mut self.firms[firm as usize]
+    /// Sets the controls of a firm of ours.
+    pub(super) fn control_firm(
+        &mut self,
+        firm: u16,
+        bounds: Bounds,
+        prevention: Prevention,
+        restricted: bool,
+    ) {
+        let firm = &mut self.firms[firm as usize];
+        let (caps, open_orders_max) = (bounds.into(), cap(bounds, Limit::OpenOrders));
+        *firm = Firm { caps, open_orders_max, prevention, restricted, ..*firm };
     }
 
     /// Sets the limits of an account of ours, and whether the roster has other controls for it.
-    pub(super) fn control(&mut self, account: AccountSlot, limits: Limits, controlled: bool) {
+    pub(super) fn control(&mut self, account: AccountSlot, bounds: Bounds, controlled: bool) {
         let account = &mut self.accounts[account.0 as usize];
-        account.limits = limits;
-        account.marks = account.marks & DISABLED | if controlled { CONTROLLED } else { 0 };
+        account.caps = bounds.into();
+        let collared = if bounds.of(Limit::Collar) != 0 { COLLARED } else { 0 };
+        account.marks =
+            account.marks & DISABLED | collared | if controlled { CONTROLLED } else { 0 };
     }
 
     /// Disables or enables the order entry of an account of ours.
     pub(super) fn disable(&mut self, account: AccountSlot, disabled: bool) {
         let marks = &mut self.accounts[account.0 as usize].marks;
-        *marks = *marks & CONTROLLED | if disabled { DISABLED } else { 0 };
+        *marks = *marks & !DISABLED | if disabled { DISABLED } else { 0 };
     }
 
+    #[inline]
     pub(super) fn is_disabled(&self, account: AccountSlot) -> bool {
         self.accounts[account.0 as usize].marks & DISABLED != 0
     }
@@ -236,6 +311,7 @@ impl Wallet {
     }
 
     /// [`Wallet::day_shares`] of a firm or an account.
+    #[inline(always)]
     pub(super) fn shares_counted(&self, place: Place, locate: Locate) -> u64 {
         match place {
             Place::Firm(firm) => self.firm_shares[self.at(AccountSlot(firm), locate)],
@@ -259,7 +335,7 @@ impl Wallet {
         firm.open_orders = firm.open_orders.wrapping_add_signed(change);
     }
 
-    /// Follows a change of an account's `day_shares`, whose own arithmetic is checked, for its firm.
+    /// Follows a change of an account's `day_shares` for its firm.
     #[inline(always)]
     fn count_shares(&mut self, firm: u16, locate: Locate, change: i64) {
         let at = self.at(AccountSlot(firm), locate);
@@ -288,7 +364,7 @@ impl Wallet {
         amount <= TOTAL_MAX - self.totals[asset.map_or(0, |locate| locate.0 as usize)]
     }
 
-    /// A deposit, or below 0 a withdrawal, or one side of a fee or a bust, that [`Wallet::can_take`] or [`Wallet::free_of`] allows.
+    /// A deposit, or below 0 a withdrawal, or one side of a bust, that [`Wallet::can_take`] or [`Wallet::free_of`] allows.
     pub(super) fn transfer(&mut self, account: AccountSlot, asset: Option<Locate>, amount: i64) {
         let (balance, key) = match asset {
             None => (&mut self.accounts[account.0 as usize].cash, account_keys(account)[0]),
@@ -320,7 +396,8 @@ impl Wallet {
     #[inline(always)]
     pub(super) fn accept(&mut self, account: AccountSlot, locate: Locate, quantity: Quantity) {
         let at = self.at(account, locate);
-        self.positions[at].day_shares += quantity.0 as u64;
+        let counted = &mut self.positions[at].day_shares;
+        *counted = counted.wrapping_add(quantity.0.into());
         self.count_shares(self.firm(account), locate, quantity.0.into());
     }
 
@@ -341,10 +418,10 @@ impl Wallet {
         let (a, p) = self.rows_mut(account, locate);
         let (firm, accepted) = (a.firm, if is_new { open.0 } else { 0 });
         a.open_orders = a.open_orders.wrapping_add(1);
-        p.day_shares += u64::from(accepted);
+        p.day_shares = p.day_shares.wrapping_add(accepted.into());
         let balance = by_side(side, &mut a.cash, &mut p.shares);
         balance.free -= amount;
-        balance.held += amount;
+        balance.held = balance.held.wrapping_add(amount);
         let gained = balance.hold_key.wrapping_mul(amount);
         self.sum = self.sum.wrapping_add(gained);
         self.count_shares(firm, locate, accepted.into());
@@ -362,69 +439,42 @@ impl Wallet {
         p.day_shares -= quantity.0 as u64;
         let balance = by_side(side, &mut a.cash, &mut p.shares);
         balance.held -= amount;
-        balance.free += amount;
+        balance.free = balance.free.wrapping_add(amount);
         let lost = balance.hold_key.wrapping_mul(amount);
         self.sum = self.sum.wrapping_sub(lost);
         self.count_shares(firm, locate, -i64::from(quantity.0));
         self.count_of_firm(firm, -i32::from(is_gone));
     }
 
-    /// A resting order of `side` traded: pays or delivers out of what it held.
+    /// Books one side of a match. `held`: the cash that a resting buy held for each share, and for a resting sell any
+    /// price. `None` for an incoming order, which pays or delivers out of what is free.
     #[inline(always)]
-    pub(super) fn settle_maker(
-        &mut self,
-        account: AccountSlot,
-        locate: Locate,
-        side: Side,
-        quantity: Quantity,
-        cash: Notional,
-    ) {
-        let shares = quantity.0 as u64;
+    pub(super) fn settle(&mut self, executed: &Executed, held: Option<Price>) {
+        let Executed { account, locate, side, price, quantity, fee, .. } = *executed;
         let (a, p) = self.rows_mut(account, locate);
-        let in_cash = a.free_key.wrapping_mul(cash.0);
-        let in_shares = position_keys(account, locate)[0].wrapping_mul(shares);
-        let gained = match side {
-            Side::Buy => {
-                a.cash.held -= cash.0;
-                p.shares.free += shares;
-                in_shares.wrapping_sub(in_cash).wrapping_sub(a.cash.hold_key.wrapping_mul(cash.0))
-            }
-            Side::Sell => {
-                a.cash.free += cash.0;
-                p.shares.held -= shares;
-                in_cash.wrapping_sub(in_shares).wrapping_sub(p.shares.hold_key.wrapping_mul(shares))
-            }
-        };
-        self.sum = self.sum.wrapping_add(gained);
+        let released = held.map_or(0, |held| needs(side, held, quantity));
+        let balance = by_side(side, &mut a.cash, &mut p.shares);
+        balance.held -= released;
+        balance.free = balance.free.wrapping_add(released);
+        let lost = balance.hold_key.wrapping_mul(released);
+        let shares = by_side(side, i64::from(quantity.0), -i64::from(quantity.0));
+        // Prices are below 2^31 and quantities below 2^20.
+        let cash = shares.wrapping_mul(price.0.into()).wrapping_add(fee).wrapping_neg();
+        a.cash.free = a.cash.free.wrapping_add_signed(cash);
+        p.shares.free = p.shares.free.wrapping_add_signed(shares);
+        // No balance is above `TOTAL_MAX`, so one that fell below 0 has its highest bit set.
+        assert!((a.cash.free | p.shares.free) as i64 >= 0, "funds were checked");
+        let in_cash = a.free_key.wrapping_mul(cash as u64);
+        let in_shares = position_keys(account, locate)[0].wrapping_mul(shares as u64);
+        self.sum = self.sum.wrapping_sub(lost).wrapping_add(in_cash).wrapping_add(in_shares);
     }
 
-    /// An incoming order of `side` traded, in all its matches together: pays or delivers out of what
-    /// is free.
+    /// Gives the venue's account what [`Wallet::settle`] has taken from both sides of a match as fees.
     #[inline(always)]
-    pub(super) fn settle_taker(
-        &mut self,
-        account: AccountSlot,
-        locate: Locate,
-        side: Side,
-        quantity: Quantity,
-        cash: Notional,
-    ) {
-        let shares = quantity.0 as u64;
-        let (a, p) = self.rows_mut(account, locate);
-        let in_cash = a.free_key.wrapping_mul(cash.0);
-        let in_shares = position_keys(account, locate)[0].wrapping_mul(shares);
-        match side {
-            Side::Buy => {
-                a.cash.free -= cash.0;
-                p.shares.free += shares;
-                self.sum = self.sum.wrapping_sub(in_cash).wrapping_add(in_shares);
-            }
-            Side::Sell => {
-                a.cash.free += cash.0;
-                p.shares.free -= shares;
-                self.sum = self.sum.wrapping_add(in_cash).wrapping_sub(in_shares);
-            }
-        }
+    pub(super) fn collect(&mut self, account: AccountSlot, fees: i64) {
+        let row = &mut self.accounts[account.0 as usize];
+        row.cash.free = row.cash.free.checked_add_signed(fees).expect("no rebate exceeds the fee");
+        self.sum = self.sum.wrapping_add(row.free_key.wrapping_mul(fees as u64));
     }
 
     /// Free and held cash of every account. For snapshots.

@@ -21,8 +21,24 @@ fn a_buy_holds_cash_and_pays_out_of_it() {
     wallet.accept(A1, AAPL, Quantity(10));
     wallet.hold(&order(Side::Buy), false);
     assert_eq!(amounts(&wallet, A1), [start[0] - 5_000, 5_000, start[2], 0]);
-    wallet.settle_maker(A1, AAPL, Side::Buy, Quantity(4), Notional(2_000));
-    wallet.settle_taker(B1, AAPL, Side::Sell, Quantity(4), Notional(2_000));
+    let (quantity, price) = (Quantity(4), Price(500));
+    let bought = Executed {
+        order_ref: OrderRef(0),
+        match_number: MatchNumber(1),
+        urn: Urn(1),
+        quantity,
+        price,
+        leaves: Quantity(6),
+        locate: AAPL,
+        account: A1,
+        side: Side::Buy,
+        liquidity: b'A',
+        capacity: b'A',
+        zero: 0,
+        fee: 0,
+    };
+    wallet.settle(&bought, Some(price));
+    wallet.settle(&Executed { account: B1, side: Side::Sell, ..bought }, None);
     assert_eq!(amounts(&wallet, A1), [start[0] - 5_000, 3_000, start[2] + 4, 0]);
     wallet.release(&order(Side::Buy), Quantity(6), true);
     assert_eq!(amounts(&wallet, A1), [start[0] - 2_000, 0, start[2] + 4, 0]);

@@ -205,6 +205,35 @@ fn modules_name_only_what_the_table_allows() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
+#[test]
+fn modules_of_the_exchange_form_no_circle() {
+    let mut names = BTreeMap::<String, BTreeSet<String>>::new();
+    for file in sources_below("src/exchange") {
+        let module = module_path(&file);
+        let Some(own) = module.get(1) else { continue }; // mod.rs declares only
+        for named in named_modules(&product_code(&file), &module) {
+            let other = named.get(1).filter(|_| named[0] == "exchange");
+            // mod.rs re-exports `Exchange` and `Naive` from the modules of these names.
+            let other = other.map(|name| name.to_lowercase()).filter(|other| other != own);
+            names.entry(own.clone()).or_default().extend(other);
+        }
+    }
+    assert!(names["order_manager"].contains("risk"), "imports were not found");
+    // Remove the modules that name none of the rest, and those that none of the rest names. Only circles stay.
+    loop {
+        let before = names.clone();
+        let is_named = |own: &String| before.values().any(|others| others.contains(own));
+        names.retain(|own, others| {
+            others.retain(|other| before.contains_key(other));
+            !others.is_empty() && is_named(own)
+        });
+        if names == before {
+            break;
+        }
+    }
+    assert!(names.is_empty(), "these modules name each other: {names:#?}");
+}
+
 /// What the program beside the exchange may name of this one: the logs, `broker`, `subscriber`, and plain values.
 const SERVICES: &[&str] = &[
     "types",

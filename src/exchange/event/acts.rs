@@ -3,7 +3,7 @@
 //! An act makes [`ActReason`] for each part of its reason, then [`Enacted`] or [`Proposed`], then [`Acted`]. Its effects
 //! on feed, sessions and orders follow.
 
-use crate::exchange::act::{FirmName, Operator, Packed};
+use crate::exchange::deeds::{FirmName, Operator, Packed};
 use crate::types::*;
 
 layout! {

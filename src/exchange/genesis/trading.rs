@@ -4,8 +4,8 @@
 
 use super::stored::Reader;
 use super::*;
-use crate::exchange::act::WHOLE;
 use crate::exchange::command::{Conditions, Enter};
+use crate::exchange::deeds::WHOLE;
 use crate::exchange::fees::{Fees, RATE_MAX, Schedule};
 use crate::exchange::state_hash::mix;
 use crate::layout::put;

@@ -2,10 +2,10 @@
 //!
 //! The rules stand in `trading.md`. O(log orders) for each.
 
-use super::super::arena::kind;
-use super::super::calls::{self, Call};
+use super::super::calls;
 use super::super::command::GOOD_TILL_CANCELED;
 use super::super::genesis::Carried;
+use super::super::market::Call;
 use super::*;
 
 /// True when the order in `slot` is still good on the next day.
@@ -50,8 +50,11 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
     let row = out.sessions.row_mut(session);
     row.last_urn.0 += 1;
     let m = Enter { urn: row.last_urn, ..order };
-    let checked = risk::check_order(state, row, (&m, &conditions), Arrival::Carried, out.rules);
-    let names = state.market.locate(m.symbol).zip(risk::account_of(state, row, &m));
+    let (locate, echo) = (state.market.locate(m.symbol), conditions.echo());
+    let checked = locate.ok_or(RejectReason::Symbol.into()).and_then(|locate| {
+        risk::check_order(state, row, locate, &m, Some(&conditions), Arrival::Carried, out.rules)
+    });
+    let names = locate.zip(risk::account_of(state, row, &m));
     let refused = match checked {
         Ok(_) if void => None,
         Ok((terms, _)) if terms.crosses && state.trading.auctions.is_none() => {
@@ -62,9 +65,9 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
                 calls::set(state, out, terms.locate, Call::open(b'O'));
             }
             let terms = Terms { crosses: false, ..terms };
-            let incoming =
-                accept(state, out, session, &m, terms, Some((&shape, &conditions, earlier)));
-            return one_by_one::work(state, out, &incoming, &shape, true);
+            let incoming = accept(state, out, session, &m, (terms, &shape), echo, earlier);
+            work(state, out, &incoming, &shape, true);
+            return;
         }
         Err(reason) => Some(reason),
     };
@@ -78,6 +81,8 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
         side,
         quantity,
         limit,
+        held: Price(0),
+        is_large: false,
         day: false,
         fill_or_kill: false,
         crosses: false,
@@ -85,7 +90,7 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
     let Conditions { peak, stop, until: last_date } = conditions;
     let shape =
         Shape { kind: kind::LASTING, extra: Extra { peak, stop, last_date, ..Extra::NONE } };
-    let incoming = accept(state, out, session, &m, terms, Some((&shape, &conditions, earlier)));
+    let incoming = accept(state, out, session, &m, (terms, &shape), echo, earlier);
     state.wallet.accept(account, locate, quantity);
     let cause = Cause { refused, ..Cause::new(CancelReason::System, CanceledBy::Carry) };
     discard(state, out, &incoming, quantity, cause);

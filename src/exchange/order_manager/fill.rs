@@ -1,15 +1,17 @@
 //! One match: cash, shares and fees change hands, and both sides and the feed are told.
 //!
-//! For `one_by_one` and for auctions. The rules stand in `trading.md`. O(1) for ordinary orders, else O(log orders).
+//! For `trade` and for auctions. The rules stand in `trading.md`. O(1) for ordinary orders, else O(log orders).
 
-use super::super::arena::kind;
 use super::super::bands;
+use super::super::fees::Fees;
 use super::*;
 
 /// One side of a match.
 struct Fill {
     session: SessionSlot,
     executed: Executed,
+    /// For `Wallet::settle`.
+    held: Option<Price>,
     /// Entered with the shares that earn `add_large`.
     is_large: bool,
     /// `executed` is on the feed too.
@@ -18,25 +20,36 @@ struct Fill {
     traded: Option<Traded>,
 }
 
-/// Takes the shares of a match off a resting order; they stay counted for the day. `head` has what both sides share.
+/// Takes the shares of a match off the resting order in `slot`, of which `order` is a copy; they stay counted for the day.
+/// `head` has what both sides share.
+#[inline(always)]
 fn take<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     slot: u32,
+    order: &Order,
     head: &Executed,
 ) -> Fill {
     let Executed { quantity, price, locate, match_number, .. } = *head;
-    let order = state.books.arena.order_mut(slot);
-    order.executed.0 += quantity.0;
-    let order = *order;
-    let is_hidden = order.is(kind::HIDDEN) && !head.in_auction();
-    let shown = if order.reserve.0 > 0 && !head.in_auction() {
+    state.books.arena.order_mut(slot).executed.0 += quantity.0;
+    let (is_hidden, is_gone) =
+        (order.is(kind::HIDDEN) && !head.in_auction(), quantity == order.shares());
+    let mut shown = quantity;
+    if order.kind == 0 && !head.in_auction() {
+        // It is the first in its book, which makes it cheaper to remove.
+        resting::uncount(state, slot, order, quantity);
+        if is_gone {
+            resting::unlist(state, out.sessions, slot, order);
+        }
+        state.books.take(locate, order.side.opposite(), order.level, quantity, |_, _| {});
+    } else if order.reserve.0 > 0 && !head.in_auction() {
         resting::shrink_peak(state, slot, quantity);
-        quantity
     } else {
-        resting::shrink(state, out.sessions, slot, quantity)
-    };
-    state.wallet.accept(order.account, locate, quantity);
+        shown = resting::shrink(state, out.sessions, slot, order, quantity);
+    }
+    if is_gone {
+        state.wallet.count_order(order.account, -1);
+    }
     let liquidity = if is_hidden { b'J' } else { head.liquidity };
     let executed = Executed {
         order_ref: order.order_ref(slot),
@@ -56,11 +69,12 @@ fn take<S: EventSink>(
         };
         Traded { order_ref, match_number, symbol, quantity, price, leaves, locate, side, liquidity }
     });
-    let is_large = order.options & OPTION_LARGE != 0;
-    Fill { session: order.session, executed, is_large, on_feed: order.is_plain(), traded }
+    let (held, is_large) = (Some(order.held), order.options & OPTION_LARGE != 0);
+    Fill { session: order.session, executed, held, is_large, on_feed: order.is_plain(), traded }
 }
 
 /// What the two events of a match share.
+#[inline(always)]
 fn head<S: EventSink>(
     out: &mut Output<'_, S>,
     order: &Order,
@@ -84,39 +98,44 @@ fn head<S: EventSink>(
     }
 }
 
-/// Books both sides out of what is free, and says the match.
-fn settle<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut fills: [Fill; 2]) {
-    let Executed { locate, price, quantity, .. } = fills[0].executed;
-    let (cash, wallet) = (price.times(quantity), &mut state.wallet);
-    for Fill { executed, .. } in &fills {
-        wallet.settle_taker(executed.account, locate, executed.side, quantity, cash);
-    }
+/// What one side of a match would pay by its own rate.
+#[inline(always)]
+fn fee(state: &State, fees: &Fees, fill: &Fill) -> i64 {
+    let Executed { account, side, price, quantity, liquidity, .. } = fill.executed;
+    let rates = &state.wallet.firm_row(account).rates;
+    let rate = match liquidity {
+        b'R' => rates.remove,
+        b'A' if fill.is_large => rates.add_large,
+        b'A' => rates.add,
+        b'J' => rates.hidden,
+        _ => rates.auction,
+    };
+    let most = if side == Side::Sell { price.times(quantity).0 as i64 } else { i64::MAX };
+    fees.charge(rate, price, quantity).min(most)
+}
+
+/// Books both sides of a match with their fees, and says it. Only the first can have a rebate.
+#[inline(always)]
+fn settle<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut a: Fill, mut b: Fill) {
     if let Some(fees) = &state.trading.fees {
-        let [first, second] = fills.each_ref().map(|Fill { executed, is_large, .. }| {
-            let schedule = fees.of_firm(wallet.firm(executed.account));
-            let rate = match executed.liquidity {
-                b'R' => schedule.remove,
-                b'A' if *is_large => schedule.add_large,
-                b'A' => schedule.add,
-                b'J' => schedule.hidden,
-                _ => schedule.auction,
-            };
-            let fee = fees.charge(rate, price, quantity);
-            if executed.side == Side::Sell { fee.min(cash.0 as i64) } else { fee }
-        });
-        // Only the resting side can have a rebate.
-        let paid = [first.max(-second), second];
-        wallet.transfer(fees.account, None, paid[0] + paid[1]);
-        for (fill, fee) in fills.iter_mut().zip(paid) {
-            wallet.transfer(fill.executed.account, None, -fee);
-            fill.executed.fee = fee;
-        }
+        b.executed.fee = fee(state, fees, &b);
+        a.executed.fee = fee(state, fees, &a).max(-b.executed.fee);
+        state.wallet.collect(fees.account, a.executed.fee + b.executed.fee);
     }
-    fills.iter().for_each(|fill| out.report(fill.session, fill.on_feed, fill.executed));
-    fills.iter().filter_map(|fill| fill.traded).for_each(|traded| out.public(traded));
+    state.wallet.settle(&a.executed, a.held);
+    state.wallet.settle(&b.executed, b.held);
+    out.report(a.session, a.on_feed, a.executed);
+    out.report(b.session, b.on_feed, b.executed);
+    if let Some(traded) = a.traded {
+        out.public(traded);
+    }
+    if let Some(traded) = b.traded {
+        out.public(traded);
+    }
 }
 
 /// An incoming order with `left` open shares trades with the order in `slot`. Returns the shares left after it.
+#[inline(always)]
 pub(super) fn against<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -124,7 +143,36 @@ pub(super) fn against<S: EventSink>(
     left: Quantity,
     slot: u32,
 ) -> Quantity {
+    let maker = state.books.arena.order(slot);
+    if maker.kind != 0 {
+        return against_any(state, out, incoming, left, slot);
+    }
+    let maker = maker.ordinary();
+    against_order(state, out, incoming, left, slot, maker)
+}
+
+#[cold]
+#[inline(never)]
+fn against_any<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    incoming: &Incoming,
+    left: Quantity,
+    slot: u32,
+) -> Quantity {
     let maker = *state.books.arena.order(slot);
+    against_order(state, out, incoming, left, slot, maker)
+}
+
+#[inline(always)]
+fn against_order<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    incoming: &Incoming,
+    left: Quantity,
+    slot: u32,
+    maker: Order,
+) -> Quantity {
     let Order { locate, price, .. } = maker;
     let head = head(out, &maker, (left.min(maker.open), price, b'A'));
     let leaves = Quantity(left.0 - head.quantity.0);
@@ -138,10 +186,16 @@ pub(super) fn against<S: EventSink>(
         capacity: stored_capacity(out.rules, incoming.capacity),
         ..head
     };
-    let taker =
-        Fill { session: incoming.session, executed, is_large: false, on_feed: false, traded: None };
-    let fills = [take(state, out, slot, &head), taker];
-    settle(state, out, fills);
+    let taker = Fill {
+        session: incoming.session,
+        executed,
+        held: None,
+        is_large: false,
+        on_feed: false,
+        traded: None,
+    };
+    let taken = take(state, out, slot, &maker, &head);
+    settle(state, out, taken, taker);
     if maker.reserve.0 > 0 && head.quantity == maker.open {
         resting::renew(state, out, slot);
     }
@@ -149,7 +203,9 @@ pub(super) fn against<S: EventSink>(
     bands::count(state, locate, price);
     // Of incoming orders only a stop is in the index.
     let is_stop = || state.index.get(&state.books.arena, incoming.session, incoming.urn).is_some();
-    if state.aside.of(locate).stops > 0 && !(planted::is(Bug::StopChainEnds) && is_stop()) {
+    if state.aside.of(locate).is_stop_reached(price)
+        && !(planted::is(Bug::StopChainEnds) && is_stop())
+    {
         state.aside.trigger(&state.books.arena, locate, price, head.match_number);
     }
     leaves
@@ -163,9 +219,13 @@ pub(in crate::exchange) fn pair<S: EventSink>(
     price: Price,
     liquidity: u8,
 ) -> Quantity {
-    let [buy, sell] = slots.map(|slot| state.books.arena.order(slot));
-    let head = head(out, buy, (buy.shares().min(sell.shares()), price, liquidity));
-    let fills = slots.map(|slot| take(state, out, slot, &head));
-    settle(state, out, fills);
+    let [buy, sell] = slots.map(|slot| *state.books.arena.order(slot));
+    let head = head(out, &buy, (buy.shares().min(sell.shares()), price, liquidity));
+    // The second order is read anew: it may stand beside the first one in its session's list.
+    let [bought, sold] = slots.map(|slot| {
+        let order = *state.books.arena.order(slot);
+        take(state, out, slot, &order, &head)
+    });
+    settle(state, out, bought, sold);
     head.quantity
 }

@@ -1,11 +1,10 @@
 //! Resting orders of every kind: how they come to rest, lose shares and leave.
 //!
 //! Keeps the shown book, the sets beside it, index and session lists together, and says what the feed sees of an order that
-//! is not plain on it. Ordinary orders have a shorter way in `order_manager`. O(log orders) each.
+//! is not plain on it. O(1) for an ordinary order, else O(log orders).
 
-use super::super::arena::kind;
+use super::super::agenda;
 use super::super::session::Sessions;
-use super::super::steps;
 use super::*;
 
 const NO_ROOM: Cause = Cause {
@@ -13,117 +12,139 @@ const NO_ROOM: Cause = Cause {
     ..Cause::new(CancelReason::System, CanceledBy::Capacity)
 };
 
-/// Where an incoming order would stand in its queue.
-#[derive(Clone, Copy)]
-pub(super) struct Place {
-    /// Above its reference for a stop, which is in the index and its session's list already.
-    pub(super) rank: u32,
-    /// The feed has it already.
-    pub(super) said: bool,
-}
-
-/// Rests or drops the shares that are `left` after the matches.
-pub(super) fn finish<S: EventSink>(
+/// Puts the shares that are `left` of a day order into its book or set, the index and its session's list. `rank`: the place
+/// in the queue of a triggered stop, which is listed already. `is_new`: see `Wallet::hold`.
+#[inline(always)]
+pub(super) fn rest<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     incoming: &Incoming,
     left: Quantity,
     shape: &Shape,
-    place: Place,
+    rank: Option<u32>,
+    is_new: bool,
 ) {
     let (slot, terms) = (incoming.slot, &incoming.terms);
-    if left.0 == 0 || !terms.day {
-        return end(state, out, incoming, left);
-    }
-    let mut order = incoming.order(left);
-    (order.kind, order.held) = (shape.kind, state.held(order.account, order.price));
-    state.wallet.hold(&order, false);
-    state.orders_sum = state.orders_sum.wrapping_add(state_hash::order(incoming.order_ref(), left));
+    let mut order = Order { kind: shape.kind, ..incoming.order(left) };
+    state.wallet.hold(&order, is_new);
+    let key = order_key(incoming.order_ref());
+    state.orders_sum = state.orders_sum.wrapping_add(key.wrapping_mul(left.0.into()));
     if order.is(kind::ICEBERG) {
         let peak = shape.extra.peak.0;
         order.open.0 = left.0.min(peak - (terms.quantity.0 - left.0) % peak);
         order.reserve.0 = left.0 - order.open.0;
     }
-    if place.rank == order.reference {
+    if let Some(rank) = rank {
+        let Order { session_next, session_previous, .. } = *state.books.arena.order(slot);
+        order = Order { session_next, session_previous, rank, ..order };
+    } else {
         out.sessions.link(&mut state.books.arena, slot, &mut order);
         state.index.insert(order.session, order.urn, slot);
-    } else {
-        let Order { session_next, session_previous, .. } = *state.books.arena.order(slot);
-        order = Order { session_next, session_previous, rank: place.rank, ..order };
     }
     state.books.place(slot, order);
     if order.kind != 0 {
-        state.aside.add(slot, &order, shape.extra);
-        steps::refresh(state, order.locate);
-    }
-    let leaks = planted::is(Bug::HiddenOnFeed) && order.is(kind::HIDDEN);
-    if !place.said && !order.is(kind::UNSHOWN) || leaks {
-        show(state, out, slot);
+        state.aside.add(slot, state.books.arena.order(slot), shape.extra);
+        agenda::refresh(state, order.locate);
     }
 }
 
-fn show<S: EventSink>(state: &State, out: &mut Output<'_, S>, slot: u32) {
+/// Puts the resting order in `slot` on the feed, if it is one that is shown.
+#[inline(never)]
+pub(super) fn show<S: EventSink>(state: &State, out: &mut Output<'_, S>, slot: u32) {
     let order = state.books.arena.order(slot);
+    if order.is(kind::UNSHOWN) && !(planted::is(Bug::HiddenOnFeed) && order.is(kind::HIDDEN)) {
+        return;
+    }
     let Order { price, open: quantity, locate, side, .. } = *order;
     let (order_ref, symbol) = (order.shown_ref(slot), state.market.symbol(locate).spec.symbol);
     out.public(Rested { order_ref, price, quantity, symbol, locate, side, zero: 0 });
 }
 
-/// Takes an order out of the index and its session's list.
-fn unlist(state: &mut State, sessions: &mut Sessions, slot: u32) {
-    let order = *state.books.arena.order(slot);
-    if sessions.passed == slot {
+/// Takes an order out of the index and its session's list. `order` is a copy of it.
+#[inline(always)]
+pub(super) fn unlist(state: &mut State, sessions: &mut Sessions, slot: u32, order: &Order) {
+    // A mass cancel passes only orders that last several days.
+    if order.kind != 0 && sessions.passed == slot {
         sessions.passed = order.session_previous;
     }
-    sessions.unlink(&mut state.books.arena, slot, &order);
+    sessions.unlink(&mut state.books.arena, slot, order);
     state.index.remove(order.session, order.urn, slot);
 }
 
-/// Takes `by` shares off a resting order, from its reserve first, and frees what they held. With the last share it
-/// leaves. Returns how many of them were shown.
+/// Takes `by` open shares of the order in `slot` out of the entity sum.
+#[inline(always)]
+pub(super) fn uncount(state: &mut State, slot: u32, order: &Order, by: Quantity) {
+    let key = order_key(order.order_ref(slot));
+    state.orders_sum = state.orders_sum.wrapping_sub(key.wrapping_mul(by.0.into()));
+}
+
+/// [`shrink`] for shares that will not trade: frees what they held.
+#[inline(always)]
+pub(super) fn release(
+    state: &mut State,
+    sessions: &mut Sessions,
+    slot: u32,
+    order: &Order,
+    by: Quantity,
+) -> Quantity {
+    let freed = if planted::is(Bug::CancelReleasesAll) { order.shares() } else { by };
+    state.wallet.release(order, freed, by == order.shares());
+    shrink(state, sessions, slot, order, by)
+}
+
+/// Takes `by` shares off a resting order, from its reserve first. With the last share it leaves. Returns how many of them
+/// were shown. `order` is a copy of it.
+#[inline(always)]
 pub(super) fn shrink(
     state: &mut State,
     sessions: &mut Sessions,
     slot: u32,
+    order: &Order,
     by: Quantity,
 ) -> Quantity {
-    let order = *state.books.arena.order(slot);
-    let (is_gone, of_reserve) = (by == order.shares(), by.min(order.reserve));
+    let of_reserve = by.min(order.reserve);
     let of_open = Quantity(by.0 - of_reserve.0);
-    state.wallet.release(&order, by, is_gone);
-    state.orders_sum = state.orders_sum.wrapping_sub(state_hash::order(order.order_ref(slot), by));
-    if is_gone {
-        unlist(state, sessions, slot);
-        state.books.lift(slot);
+    uncount(state, slot, order, by);
+    if by == order.shares() {
+        unlist(state, sessions, slot, order);
+        state.books.lift(slot, order);
         state.books.arena.give_back(slot);
         if order.kind != 0 {
-            state.aside.remove(slot, &order);
-            steps::refresh(state, order.locate);
+            state.aside.remove(slot, order);
+            agenda::refresh(state, order.locate);
         }
-    } else if order.is(kind::UNSHOWN) {
-        state.books.arena.order_mut(slot).open.0 -= by.0;
-        state.aside.queued.reduce(slot, by.0.into());
     } else {
-        state.books.arena.order_mut(slot).reserve.0 -= of_reserve.0;
+        reduce(state, slot, of_open, of_reserve);
+    }
+    if order.is(kind::UNSHOWN) { Quantity(0) } else { of_open }
+}
+
+/// Takes shares, less than all, off a resting order.
+#[inline(never)]
+fn reduce(state: &mut State, slot: u32, of_open: Quantity, of_reserve: Quantity) {
+    let order = state.books.arena.order_mut(slot);
+    if order.is(kind::UNSHOWN) {
+        order.open.0 -= of_open.0;
+        state.aside.queued.reduce(slot, of_open.0.into());
+    } else {
+        order.reserve.0 -= of_reserve.0;
         state.aside.queued.reduce(slot, of_reserve.0.into());
         state.books.reduce(slot, of_open);
     }
-    if order.is(kind::UNSHOWN) { Quantity(0) } else { of_open }
 }
 
 /// Takes `by` of its shown shares off an iceberg that has a reserve. If none is left, the next peak goes to the back of the
 /// queue, and the caller must call [`renew`] when it has said the match.
 pub(super) fn shrink_peak(state: &mut State, slot: u32, by: Quantity) {
     let mut order = *state.books.arena.order(slot);
-    state.wallet.release(&order, by, false);
-    state.orders_sum = state.orders_sum.wrapping_sub(state_hash::order(order.order_ref(slot), by));
+    uncount(state, slot, &order, by);
     if by < order.open {
         return state.books.reduce(slot, by);
     }
     order.open = order.reserve.min(state.aside.extra(slot, &order).peak);
     order.reserve.0 -= order.open.0;
     state.aside.queued.reduce(slot, order.open.0.into());
-    state.books.lift(slot);
+    state.books.lift(slot, &order);
     state.books.place(slot, order);
 }
 
@@ -131,7 +152,7 @@ pub(super) fn shrink_peak(state: &mut State, slot: u32, by: Quantity) {
 pub(super) fn renew<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) {
     let order = *state.books.arena.order(slot);
     if state.books.references() == u32::MAX {
-        shrink(state, out.sessions, slot, order.shares());
+        release(state, out.sessions, slot, &order, order.shares());
         let canceled = canceled(&order, slot, order.shares(), Quantity(0), NO_ROOM, out.received);
         return out.report(order.session, false, Canceled { was_resting: 0, ..canceled });
     }
@@ -152,6 +173,7 @@ fn restate<S: EventSink>(out: &mut Output<'_, S>, slot: u32, order: &Order, reas
 }
 
 /// Says on the feed that `order`, which is not plain on it, has lost `shown` shares.
+#[inline(always)]
 pub(super) fn withdraw<S: EventSink>(
     out: &mut Output<'_, S>,
     slot: u32,
@@ -165,23 +187,22 @@ pub(super) fn withdraw<S: EventSink>(
     }
 }
 
-/// Cancels `by` shares of a resting order that has a kind, and says so.
-#[cold]
-#[inline(never)]
+/// Cancels `by` shares of a resting order, and says so. `order` is a copy of it.
+#[inline(always)]
 pub(super) fn take_off<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     slot: u32,
+    order: &Order,
     by: Quantity,
     cause: Cause,
 ) {
-    let order = *state.books.arena.order(slot);
-    let shown = shrink(state, out.sessions, slot, by);
+    let shown = release(state, out.sessions, slot, order, by);
     let canceled =
-        canceled(&order, slot, by, Quantity(order.shares().0 - by.0), cause, out.received);
+        canceled(order, slot, by, Quantity(order.shares().0 - by.0), cause, out.received);
     let was_resting = order.is_plain().into();
     out.report(order.session, order.is_plain(), Canceled { was_resting, ..canceled });
-    withdraw(out, slot, &order, shown);
+    withdraw(out, slot, order, shown);
 }
 
 /// A triggered stop enters like a new order. It keeps its reference and its place in its session's list, so that a mass
@@ -192,7 +213,7 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
     slot: u32,
 ) {
     let order = *state.books.arena.order(slot);
-    let Order { locate, account, side, open: quantity, price, level, .. } = order;
+    let Order { locate, account, side, open: quantity, price, level, held, .. } = order;
     let day = !order.is(kind::MARKET);
     if state.books.references() == u32::MAX || (day && !state.book(locate).has_room(level)) {
         return cancel_all(state, out, slot, NO_ROOM);
@@ -200,32 +221,33 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
     let extra = Extra { stop: Price(0), triggered: 0, ..state.aside.extra(slot, &order) };
     let shape = Shape { kind: order.kind & !(kind::STOP | kind::MARKET) | kind::ENTERED, extra };
     state.wallet.release(&order, quantity, true);
-    let part = state_hash::order(order.order_ref(slot), quantity);
-    state.orders_sum = state.orders_sum.wrapping_sub(part);
+    uncount(state, slot, &order, quantity);
     state.aside.remove(slot, &order);
-    state.books.lift(slot);
+    state.books.lift(slot, &order);
     let rank = state.books.next_reference();
     restate(out, slot, &Order { rank, ..order }, b'T');
 
     let limit = if day { Limit::Price(price, level) } else { Limit::Protected(price, level) };
-    let terms =
-        Terms { locate, account, side, quantity, limit, day, fill_or_kill: false, crosses: true };
-    let symbol = state.market.symbol(locate).spec.symbol;
-    let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;
-    let incoming = Incoming {
-        slot,
-        reference,
-        session,
-        urn,
-        symbol,
-        capacity,
-        cross,
-        options,
-        executed,
-        terms,
+    let is_large = order.options & OPTION_LARGE != 0;
+    let terms = Terms {
+        locate,
+        account,
+        side,
+        quantity,
+        limit,
+        held,
+        is_large,
+        day,
+        fill_or_kill: false,
+        crosses: true,
     };
-    one_by_one::trade(state, out, incoming, &shape, Place { rank, said: false });
+    let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;
+    let mut incoming =
+        Incoming { slot, reference, session, urn, capacity, cross, options, executed, terms };
+    // The step that enters it also does what its matches leave to do.
+    let _ = trade::trade(state, out, &mut incoming, &shape, Some(rank));
     if state.books.arena.get(slot).is_none() {
-        unlist(state, out.sessions, slot);
+        let gone = *state.books.arena.order(slot);
+        unlist(state, out.sessions, slot, &gone);
     }
 }

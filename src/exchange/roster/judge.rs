@@ -2,7 +2,7 @@
 //!
 //! The checks and their order stand in `acts.md`. Changes nothing. O(1).
 
-use super::super::risk::QUANTITY_END;
+use super::super::command::QUANTITY_END;
 use super::super::ticks::LEVELS_MAX;
 use super::*;
 use Refusal::*;

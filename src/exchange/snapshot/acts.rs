@@ -5,7 +5,7 @@
 use super::super::act::{Deed, Outcome, Record};
 use super::super::arena::NONE;
 use super::super::command::MassCancel;
-use super::super::sweep::{Owner, Sweep};
+use super::super::sweep_queue::{Owner, Sweep};
 use super::super::{Exchange, acts};
 use super::RestoreError::{self, Inconsistent};
 use crate::planted::{self, Bug};

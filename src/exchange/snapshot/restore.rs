@@ -2,10 +2,9 @@
 
 use super::super::Exchange;
 use super::super::arena::{Order, kind};
-use super::super::calls::Stage;
 use super::super::command::{FLAGS_OPTIONS, Mode, Phase};
 use super::super::genesis::{StoredGenesis, TOTAL_MAX};
-use super::super::market::Day;
+use super::super::market::{Day, Stage};
 use super::super::order_manager::OPTION_LARGE;
 use super::super::{auction, check, state_hash};
 use super::RestoreError::{Damaged, Inconsistent, Length};

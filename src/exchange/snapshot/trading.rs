@@ -10,10 +10,9 @@
 
 use super::super::arena::{NONE, Order, kind};
 use super::super::aside::Extra;
-use super::super::bands::{self, Breaker};
-use super::super::calls::{Call, Stage};
+use super::super::market::{Breaker, Call, Stage};
 use super::super::state::State;
-use super::super::{Exchange, steps};
+use super::super::{Exchange, agenda};
 use super::RestoreError::{self, Inconsistent, Length};
 use crate::layout::{Field, put};
 use crate::planted::{self, Bug};
@@ -79,7 +78,7 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<Vec<Kep
         sound &= if call.stage == Stage::None { call == Call::NONE } else { is_call };
         sound &= call.price <= Price::MAX && call.volume < 1 << 62;
         *state.call_mut(locate) = call;
-        bands::centre(state, locate, middle);
+        state.centre(locate, middle);
         // The table of symbols, which comes later, says if it is halted.
         state.market.roster.listing_mut(locate).halt = Some(get(bytes)?);
         let window = state.window_mut(locate);
@@ -118,7 +117,7 @@ impl Kept {
 
 /// With everything else restored: what follows from this part, and the place of a cancel that passes over orders.
 pub(super) fn finish(exchange: &mut Exchange) -> Result<(), RestoreError> {
-    steps::refresh_all(&mut exchange.state);
+    agenda::refresh_all(&mut exchange.state);
     let (state, passed) = (&exchange.state, exchange.sessions.passed);
     let fits = state.books.arena.get(passed).is_some_and(|order| order.is(kind::LASTING));
     if passed == NONE || fits { Ok(()) } else { Err(Inconsistent("the place of a mass cancel")) }

@@ -1,6 +1,5 @@
 //! The values that deeds are made of, each with its bytes in a log.
 
-use super::super::genesis::Limits;
 use crate::layout::{Field, Value};
 use crate::types::*;
 
@@ -221,13 +220,6 @@ impl Bounds {
         // Minus 1 makes "no limit" the largest value.
         let lower = |a: u64, b: u64| a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1);
         Bounds(std::array::from_fn(|at| lower(self.0[at], other.0[at])))
-    }
-}
-
-impl From<Limits> for Bounds {
-    fn from(limits: Limits) -> Bounds {
-        let Limits { order_quantity_max, order_notional_max, day_shares_max } = limits;
-        Bounds([order_quantity_max.into(), order_notional_max.0, day_shares_max, 0, 0])
     }
 }
 
