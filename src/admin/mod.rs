@@ -17,7 +17,7 @@ mod relay;
 mod rows;
 mod server;
 mod state;
-mod trading;
+mod calls;
 pub mod wire;
 
 pub use access::AdminCounters;

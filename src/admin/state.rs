@@ -2,8 +2,8 @@
 //!
 //! Consumes events; produces pages of rows. A risk officer's pages have the own firm only. Must not know keys or sockets.
 
+use super::calls::Trading;
 use super::rows::{AccountRow, FirmRow, Page, SessionRow, SymbolRow};
-use super::trading::Trading;
 use crate::board::SessionBoard;
 use crate::exchange::act::*;
 use crate::exchange::event::{EventBody, Looked, Shown, TradingAction};

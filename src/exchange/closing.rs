@@ -7,11 +7,12 @@
 
 mod acts;
 mod corporate;
-mod trading;
+mod orders;
+mod volumes;
 
 pub use acts::{Configured, Lasting, Setting};
 pub use corporate::{Adjustment, CorporateAction};
-pub use trading::OpenOrder;
+pub use orders::OpenOrder;
 
 use super::Exchange;
 use super::act::{Limit, Target, transfer_marks};
@@ -133,7 +134,7 @@ impl Closing {
             openings: roster.accounts.iter().map(|account| account.name).zip(openings).collect(),
             acts: acts::lasting(exchange),
             transfers,
-            volumes: trading::volumes(exchange),
+            volumes: volumes::volumes(exchange),
             ..Closing::empty()
         };
         closing.add_corporate_actions(roster);
@@ -146,7 +147,7 @@ impl Closing {
 
     /// Lists the orders of `exchange` that last several days.
     pub(crate) fn keep_orders(&mut self, exchange: &Exchange) {
-        self.orders = trading::orders(exchange, &self.actions);
+        self.orders = orders::orders(exchange, &self.actions);
     }
 
     /// Of a day that is over and had nothing.

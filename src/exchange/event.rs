@@ -40,10 +40,14 @@
 //! field's text says "from core version 2 on"; a reader takes 0 as "not known".
 
 mod acts;
-mod trading;
+mod auctions;
+mod busts;
+mod kinds;
 
 pub use acts::*;
-pub use trading::*;
+pub use auctions::*;
+pub use busts::*;
+pub use kinds::*;
 
 use super::rules::Rules;
 use crate::types::*;

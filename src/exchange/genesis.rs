@@ -5,6 +5,8 @@
 //! keys stay with the gateway and never reach a log.
 
 mod admin;
+mod calls;
+mod lasting;
 mod stored;
 mod trading;
 
@@ -12,10 +14,10 @@ pub use super::rules::CORE_VERSION;
 pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
+pub use calls::{Auctions, Breakers, Pauses};
+pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};
-pub use trading::{
-    Auctions, Breakers, Carried, LASTING_MAX, LastingOrders, Pauses, Trading, Volume,
-};
+pub use trading::{Trading, Volume};
 
 use super::deeds::Bounds;
 use super::rules::Rules;

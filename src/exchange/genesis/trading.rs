@@ -4,104 +4,10 @@
 
 use super::stored::Reader;
 use super::*;
-use crate::exchange::command::{Conditions, Enter};
 use crate::exchange::deeds::WHOLE;
 use crate::exchange::fees::{Fees, RATE_MAX, Schedule};
-use crate::exchange::state_hash::mix;
 use crate::layout::put;
 use bytes::BufMut;
-
-/// Orders that outlive a day, at most: the command that begins the next day enters all of them.
-pub const LASTING_MAX: u32 = 100_000;
-
-layout! {
-    /// Calls and their auctions.
-    pub struct Auctions: 9 {
-        /// Length of the call after a halt or a pause, s. 0 = trading goes on at once after a halt.
-        0 reopening_seconds: u32,
-        /// A timed call ends up to this much later, ms.
-        4 spread_ms: u32,
-        /// How often the call after a pause may be extended.
-        8 extensions_max: u8,
-    }
-}
-
-nested!(Auctions);
-
-impl Auctions {
-    /// How much later than its time a call ends that `command` gives an end, ns. `seed` is the day's, which members do not
-    /// know.
-    pub fn delay(&self, seed: u64, command: Seq, locate: Locate) -> u64 {
-        const ODD: u64 = 0x9E37_79B9_7F4A_7C15;
-        let drawn = mix(mix(seed ^ command.0, ODD) ^ u64::from(locate.0), ODD ^ seed);
-        drawn % u64::from(self.spread_ms.max(1)) * 1_000_000
-    }
-}
-
-/// Moving bands.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Pauses {
-    /// Distance of the band's ends from its middle, in 1/10,000 %; 0 = no band. Also for symbols that an act adds.
-    pub percent: u32,
-    /// Symbols with another distance, by locate.
-    pub symbols: Vec<(Locate, u32)>,
-    /// The middle is the mean price of this time, s.
-    pub window_seconds: u32,
-}
-
-impl Pauses {
-    /// The distance of a symbol.
-    pub fn percent_of(&self, locate: Locate) -> u32 {
-        let own = self.symbols.binary_search_by_key(&locate, |entry| entry.0);
-        own.map_or(self.percent, |at| self.symbols[at].1)
-    }
-
-    /// True when a symbol may have a band.
-    pub fn any(&self) -> bool {
-        self.percent != 0 || self.symbols.iter().any(|entry| entry.1 != 0)
-    }
-}
-
-/// Halts of the whole market.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Breakers {
-    /// What the index must lose for levels 1 to 3, rising, in 1/10,000 %.
-    pub percents: [u32; 3],
-    /// Length of the halt at levels 1 and 2, s.
-    pub halt_seconds: u32,
-    /// From this time on the index no longer brings levels 1 and 2; 0 = it always does.
-    pub until: Nanos,
-    /// Shares of each symbol in the index, by locate. Without any, only an operator declares a level.
-    pub weights: Vec<(Locate, u32)>,
-}
-
-/// Orders that last several days.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct LastingOrders {
-    /// How many the venue takes, at most [`LASTING_MAX`]; 0 = none.
-    pub orders_max: u32,
-    /// Their last date is at most this many days after [`LastingOrders::date`].
-    pub days: u32,
-    /// The trading date, days since 1970. A day with fees has it too.
-    pub date: u32,
-    /// Those of the day before, in the order in which they enter.
-    pub carried: Vec<Carried>,
-}
-
-/// An order that a day leaves to the next one.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Carried {
-    /// Its session.
-    pub session: SessionSlot,
-    /// As a new order for its open shares, with its account. The URN is not read.
-    pub order: Enter,
-    /// Peak, stop price and last date.
-    pub conditions: Conditions,
-    /// Its reference on the day before.
-    pub earlier: OrderRef,
-    /// It is only reported as canceled: its price means something else now.
-    pub void: bool,
-}
 
 layout! {
     /// What a firm has executed on one day.
@@ -117,7 +23,7 @@ layout! {
 
 nested!(Volume);
 
-/// See the module's head.
+/// The rules that a day has beyond continuous trading of ordinary orders. The default has none.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Trading {
     /// Orders with a peak are offered.

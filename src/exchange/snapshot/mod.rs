@@ -10,7 +10,8 @@ mod acts;
 mod restore;
 #[cfg(test)]
 mod tests;
-mod trading;
+mod calls;
+mod kinds;
 
 use super::Exchange;
 use super::ahead::DISTANCE;
@@ -123,7 +124,8 @@ impl Exchange {
         debug_assert_eq!(out.len() - start, HEAD_BYTES);
         out.put_slice(&of_acts);
         if state.has_trading {
-            trading::write(self, &orders, out);
+            calls::write(self, out);
+            kinds::write(&self.state, &orders, out);
         }
 
         let long = self.rules.long_snapshots();

@@ -61,7 +61,9 @@ impl Exchange {
             acts::read(&mut bytes, &mut exchange)?;
         }
         let kept = match exchange.state.has_trading {
-            true => trading::read(&mut bytes, &mut exchange)?,
+            true => {
+                calls::read(&mut bytes, &mut exchange).and_then(|()| kinds::read(&mut bytes))?
+            }
             false => Vec::new(),
         };
         let roster = exchange.roster();
@@ -93,7 +95,7 @@ impl Exchange {
         exchange.numbers.feed = bounded(head.feed)?;
         exchange.numbers.matches = bounded(head.matches)?;
         read_orders(&mut bytes, &head, &kept, &mut exchange)?;
-        trading::finish(&mut exchange)?;
+        kinds::finish(&mut exchange)?;
         check_holds(&exchange, &cash, &positions)?;
         acts::check(&exchange)?;
         let (built, said) = (exchange.state_hash(), bytes.try_get_u64_le()?);
@@ -280,7 +282,7 @@ fn read_wallet(
 fn read_orders(
     bytes: &mut &[u8],
     head: &Head,
-    kept: &[trading::Kept],
+    kept: &[kinds::Kept],
     exchange: &mut Exchange,
 ) -> Result<(), RestoreError> {
     let mut named = vec![false; head.fresh as usize];

@@ -8,7 +8,7 @@
 //! Everything else is the configuration's. Must not know where a day lies.
 
 use super::acts::{self, ActNotes};
-use super::trading;
+use super::lasting;
 use crate::config::Config;
 use crate::exchange::act::Deed;
 use crate::exchange::closing::{Closing, ClosingAccount};
@@ -69,8 +69,9 @@ pub(in crate::topology) fn carry(
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
     acts::add_references(closing, &mut genesis);
     acts::keep(config, closing, &added, &mut genesis, notes);
-    trading::set_tiers(config, closing, &mut genesis);
-    trading::carry_orders(closing, &mut genesis, notes);
+    genesis.trading.volumes.clone_from(&closing.volumes);
+    config.trading.tiers.assign(&genesis.firms, &mut genesis.trading);
+    lasting::carry_orders(closing, &mut genesis, notes);
     let mut faults = without_place(closing, &genesis);
     faults.extend(too_much(&genesis));
     if faults.is_empty() { Ok(genesis) } else { Err(CarryError::NoPlace(faults)) }

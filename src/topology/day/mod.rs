@@ -23,7 +23,7 @@ mod key_changes;
 pub(super) mod loss;
 pub(super) mod promise;
 pub(super) mod recover;
-mod trading;
+mod lasting;
 
 pub(super) use joined::{give_up_day, remove_unserved, write_first_records};
 

@@ -1,6 +1,7 @@
 //! Orders, volumes and prices from day to day: an exchange, its closing file, and the next Genesis.
 
 use super::*;
+use crate::config::Config;
 use crate::exchange::Exchange;
 use crate::exchange::act::{Act, Deed, Limit, Target, Why};
 use crate::exchange::command::*;

@@ -1,21 +1,14 @@
-//! Orders that last several days, and the firms' tiers of fees, in the next Genesis.
+//! Orders that last several days in the next Genesis.
 //!
-//! Consumes the closing file and a Genesis whose lists and reference prices are complete; produces its carried orders and
-//! tiers, and a sentence for each order that no session can be told about. The exchange checks everything else about an
+//! Consumes the closing file and a Genesis whose lists and reference prices are complete; produces its carried orders,
+//! and a sentence for each order that no session can be told about. The exchange checks everything else about an
 //! order. Must not know where a day lies.
 
 use super::acts::ActNotes;
-use crate::config::Config;
 use crate::exchange::closing::{Closing, OpenOrder};
 use crate::exchange::genesis::{Carried, Genesis};
 use crate::types::*;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Gives each firm the tier of its volume.
-pub(super) fn set_tiers(config: &Config, closing: &Closing, genesis: &mut Genesis) {
-    genesis.trading.volumes.clone_from(&closing.volumes);
-    config.trading.tiers.assign(&genesis.firms, &mut genesis.trading);
-}
 
 /// Lists the open orders of `closing` in their order.
 pub(super) fn carry_orders(closing: &Closing, genesis: &mut Genesis, notes: &mut ActNotes) {

@@ -1,13 +1,13 @@
-//! What trading leaves to the next day: the orders that last, and each firm's volume for its tier of fees.
+//! The orders that last into the next day.
 //!
-//! Consumes the exchange at its close; produces the lines `order` and `volume` of the closing file. Sessions and firms stand
-//! there by name, because the next day may number them otherwise. Must not know the next configuration.
+//! Consumes the exchange at its close; produces the lines `order` of the closing file. Sessions stand there by name, because
+//! the next day may number them otherwise. Must not know the next configuration.
 
 use super::{CorporateAction, hex, read_hex};
 use crate::exchange::Exchange;
 use crate::exchange::act::{Deed, Limit, Target};
 use crate::exchange::command::{Conditions, Enter};
-use crate::exchange::genesis::{Carried, Volume};
+use crate::exchange::genesis::Carried;
 use crate::types::*;
 use std::collections::BTreeSet;
 
@@ -45,25 +45,6 @@ pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<Op
         void: changed.contains(&order.symbol),
     };
     exchange.lasting().into_iter().map(named).collect()
-}
-
-/// Those that Genesis has, then those of this day. None in a day without fees. O(volumes + firms x symbols + open orders).
-pub(super) fn volumes(exchange: &Exchange) -> Vec<Volume> {
-    let (trading, roster) = (&exchange.genesis().trading, exchange.roster());
-    if trading.fees.is_none() {
-        return Vec::new();
-    }
-    let firms = 0..roster.firms.len() as u16;
-    let mut executed: Vec<u64> = firms.map(|firm| exchange.executed_by(firm)).collect();
-    // That count includes open shares.
-    for order in exchange.open_views() {
-        let firm = roster.accounts[usize::from(order.account.0)].firm;
-        executed[usize::from(firm)] -= u64::from(order.open.0);
-    }
-    let today = roster.firms.iter().zip(executed).filter(|(_, shares)| *shares > 0);
-    let date = trading.lasting.date;
-    let today = today.map(|(firm, shares)| Volume { firm: firm.name, date, shares });
-    trading.volumes.iter().copied().chain(today).collect()
 }
 
 impl OpenOrder {

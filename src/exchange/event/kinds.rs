@@ -1,0 +1,114 @@
+//! The events of orders that have conditions, or that the feed does not show as they are. All from core version 3 on.
+//!
+//! `trading.md` says when each is made.
+
+use super::Accepted;
+use crate::exchange::command::Conditions;
+use crate::types::*;
+
+layout! {
+    /// What Accepted or Replaced, which follows, does not say of its order. For readers of the log.
+    pub struct Conditioned: 48 {
+        /// Reference.
+        0 order_ref: OrderRef,
+        /// If it is carried over: its reference on the day before. Else 0.
+        8 earlier: OrderRef,
+        /// When it expires; 0 = its time in force is not `6`.
+        16 expires: Nanos,
+        /// Its last date, days since 1970; 0 = its time in force is not `1`.
+        24 last_date: u32,
+        /// Shares that it shows at most; 0 = all.
+        28 peak: Quantity,
+        /// Stop price; 0 = it is no stop, or one that has entered.
+        32 stop: Price,
+        /// How far it may trade: of a market order, the protection price.
+        36 limit: Price,
+        /// Client's reference.
+        40 urn: Urn,
+        /// Its session.
+        44 session: SessionSlot,
+        /// Zero.
+        46 zero: [u8; 2],
+    }
+}
+
+layout! {
+    /// An order has a new rank.
+    pub struct Restated: 28 {
+        /// Reference, as in Accepted.
+        0 order_ref: OrderRef,
+        /// The reference that the feed has for it from now on.
+        8 shown_ref: OrderRef,
+        /// Client's reference.
+        16 urn: Urn,
+        /// Shares of the new peak, or all shares of the stop.
+        20 quantity: Quantity,
+        /// Stock locate.
+        24 locate: Locate,
+        /// `R`: a new peak is shown. `T`: the stop was triggered and enters.
+        26 reason: u8,
+        /// Zero.
+        27 zero: u8,
+    }
+}
+
+layout! {
+    /// An order that is not plain on the feed shows fewer shares, without a match.
+    pub struct Withdrawn: 20 {
+        /// Reference on the feed.
+        0 order_ref: OrderRef,
+        /// Shown shares taken off.
+        8 decrement: Quantity,
+        /// Shown shares after it.
+        12 leaves: Quantity,
+        /// Stock locate.
+        16 locate: Locate,
+        /// Side.
+        18 side: Side,
+        /// Zero.
+        19 zero: u8,
+    }
+}
+
+layout! {
+    /// What the feed says of a match of a resting order that is not plain on the feed.
+    pub struct Traded: 40 {
+        /// Reference on the feed; 0 for a hidden order.
+        0 order_ref: OrderRef,
+        /// Match number.
+        8 match_number: MatchNumber,
+        /// Symbol.
+        16 symbol: Symbol,
+        /// Shares; in an auction only the shown ones.
+        24 quantity: Quantity,
+        /// Price.
+        28 price: Price,
+        /// Shown shares after it.
+        32 leaves: Quantity,
+        /// Stock locate.
+        36 locate: Locate,
+        /// Side; always buy for a hidden order.
+        38 side: Side,
+        /// As in the order's Executed.
+        39 liquidity: u8,
+    }
+}
+
+/// The two bits of [`Accepted::flags`] that say which condition stands in [`Accepted::min_quantity`].
+pub const FLAGS_ECHO: u8 = 3 << 6;
+
+impl Conditions {
+    /// The one condition that Accepted repeats: its bits of [`FLAGS_ECHO`], and its value. `None` = it has none.
+    pub fn echo(&self) -> Option<(u8, Quantity)> {
+        let values = [self.peak.0, self.stop.0, self.until];
+        (1..).zip(values).find(|&(_, value)| value != 0).map(|(n, value)| (n << 6, Quantity(value)))
+    }
+}
+
+impl Accepted {
+    /// The condition that it repeats: the order's peak, or else its stop price, or else its `until` as it was sent.
+    pub fn echoed(&self) -> Conditions {
+        let of = |number| if self.flags >> 6 == number { self.min_quantity.0 } else { 0 };
+        Conditions { peak: Quantity(of(1)), stop: Price(of(2)), until: of(3) }
+    }
+}
