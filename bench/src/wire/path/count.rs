@@ -55,6 +55,23 @@ fn rialto_pass_ends(name: &str, units: usize) {
     println!("{name} {units}");
 }
 
+/// Switches callgrind's instrumentation, under which the set-up of a pass takes many times as long. Does nothing
+/// without valgrind, or on another processor than x86-64. Source: valgrind.h and callgrind.h, client requests.
+fn instrument(is_on: bool) {
+    const START: u64 = 0x4354_0004;
+    const STOP: u64 = 0x4354_0005;
+    let _request = [if is_on { START } else { STOP }, 0, 0, 0, 0, 0];
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: the rotations add up to 128 bits, so rdi keeps its value. Valgrind reads the six words, and writes rdx.
+    unsafe {
+        std::arch::asm!(
+            "rol rdi, 3; rol rdi, 13; rol rdi, 61; rol rdi, 51; xchg rbx, rbx",
+            in("rax") _request.as_ptr(),
+            inout("rdx") 0u64 => _,
+        );
+    }
+}
+
 /// An agent whose duty cycles are counted while `is_on`.
 struct Counted {
     agent: Stage,
@@ -80,6 +97,7 @@ impl Agent for Counted {
 
 /// All passes: what the child does. Err: an engine or the venue gave a wrong result.
 pub fn passes() -> Result<(), String> {
+    instrument(false);
     let plan = Plan::of(generate(&Recipe { timed: COMMANDS, ..Preset::Single.recipe() }));
     scope(Matching::SCOPE, Matching::fresh(&plan), &plan)?;
     scope(Core::SCOPE, Core::fresh(&plan), &plan)?;
@@ -118,10 +136,12 @@ fn loads(
     loads: &[(&str, Load)],
     step: &mut dyn FnMut(&mut Runner, Nanos) -> usize,
 ) -> Result<(), String> {
+    instrument(true);
     for (load_name, load) in loads {
         rig.run(*load, ORDERS / load.units(), &mut *step)?;
         rialto_pass_ends(&format!("{name}/{load_name}"), ORDERS);
     }
+    instrument(false);
     Ok(())
 }
 
@@ -131,11 +151,13 @@ fn scope<E: Engine>(name: &str, mut engine: E, plan: &Plan) -> Result<(), String
     let (prefill, timed) = commands.split_at(plan.stream.prefill);
     engine.apply_all(prefill);
     engine.start_timed();
+    instrument(true);
     rialto_counted(&mut || {
         engine.apply_all(timed);
         0
     });
     rialto_pass_ends(name, timed.len());
+    instrument(false);
     match engine.outcome(plan) == plan.expected {
         true => Ok(()),
         false => Err(format!("{name}: fills or book are not the expected ones")),
