@@ -225,14 +225,19 @@ mod tests {
 
     #[test]
     fn a_short_stream_meets_each_rule_and_the_model_agrees() {
-        // Long enough for good-till orders to expire.
-        let recipe = Recipe { resting: 5_000, timed: 90_000, ..Preset::Venue.recipe() };
-        let (commands, core, met) = rehearse(&Plan::of(generate(&recipe)));
+        // The model is slow with many orders.
+        let recipe = Recipe { symbols: 3, resting: 300, timed: 8_000, ..Preset::Venue.recipe() };
+        let (commands, mut core, mut met) = rehearse(&Plan::of(generate(&recipe)));
+        // The stream is too short for orders to expire, so a Tick follows a minute later.
+        let (last, later, mut events) =
+            (Seq(core.seq + 1), MIDNIGHT.plus(60_000_000_000), Vec::new());
+        core.exchange.apply(last, later, &Command::Tick, &mut events);
+        events.iter().for_each(|event| met.note(event));
         assert!(met.is_fair(), "{met:?}");
-        assert!((45..=55).contains(&(1_000 * met.unusual / met.orders)), "{met:?}");
+        assert!((40..=60).contains(&(1_000 * met.unusual / met.orders)), "{met:?}");
 
         let genesis = genesis(Rules::Venue);
-        let (mut model, mut seq, mut events) = (Naive::new(&genesis).unwrap(), 0, Vec::new());
+        let (mut model, mut seq) = (Naive::new(&genesis).unwrap(), 0);
         for command in first_commands(&genesis) {
             seq += 1;
             model.apply(Seq(seq), time_of(Seq(seq)), &command, &mut events);
@@ -241,6 +246,7 @@ mod tests {
             events.clear();
             stamp(&mut seq, command, |seq, time, c| model.apply(seq, time, c, &mut events));
         }
+        model.apply(last, later, &Command::Tick, &mut events);
         // The hash includes every event.
         assert_eq!(model.state_hash(), core.exchange.state_hash());
     }

@@ -164,7 +164,7 @@ fn scope<E: Engine>(name: &str, mut engine: E, plan: &Plan) -> Result<(), String
     }
 }
 
-/// Runs [`passes`] in a child under callgrind, and returns the counts in its order. Takes some 20 s. The profiles stay
+/// Runs [`passes`] in a child under callgrind, and returns the counts in its order. Takes some 30 s. The profiles stay
 /// in `keep`, named after their counts. Err: there is no valgrind, or the child failed.
 pub fn under_valgrind(keep: Option<&Path>) -> Result<Vec<Count>, String> {
     let dir = tempfile::tempdir().map_err(|e| format!("make a temporary directory: {e}"))?;
