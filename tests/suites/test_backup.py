@@ -150,6 +150,17 @@ def test_a_day_of_a_wrong_year_waits_for_an_operator_and_can_be_taken_back(node)
     node.rialto("days", "verify")
 
 
+def test_a_day_that_is_taken_back_after_a_restore_does_not_begin_again(node):
+    node.rialto("backup", "--to", "b")
+    lose(node)
+    node.rialto("restore", "--from", "b")
+    node.start()
+    node.stop()
+    node.rialto("days", "take-back", node.days()[-1].name)
+    node.start()
+    assert node.days()[-1].name.endswith("-C")
+
+
 def test_a_jump_at_night_begins_no_day(node):
     clock = node.directory / "clock"
     clock.write_text("+8h")

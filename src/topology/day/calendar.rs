@@ -82,6 +82,13 @@ impl DayPlan {
         }
     }
 
+    /// Moves on to an incarnation that was not taken back: clients may have seen that one.
+    pub(in crate::topology) fn skip_taken_back(&mut self, config: &Config, storage: &dyn Storage) {
+        while self.incarnation < b'Z' && storage.exists(&taken_back(&config.data, &self.name())) {
+            self.incarnation += 1;
+        }
+    }
+
     /// Once the day's Genesis is known: the venue's zone may have changed since it was made. A date that has passed in
     /// the new zone only does not end the day.
     pub(in crate::topology) fn keep_date(
@@ -163,9 +170,7 @@ fn new_day(
 ) -> Result<Next, StartError> {
     let mut next = by_the_hours(config, now, plan)?;
     let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
-    while plan.incarnation < b'Z' && storage.exists(&taken_back(&config.data, &plan.name())) {
-        plan.incarnation += 1;
-    }
+    plan.skip_taken_back(config, storage);
     Ok(next)
 }
 
@@ -197,6 +202,7 @@ pub(in crate::topology) fn next_of_cluster(
     } else {
         plan.incarnation = plan.incarnation.max(b'A' + losses.min(25)).max(least);
     }
+    plan.skip_taken_back(config, storage);
     Ok(next)
 }
 

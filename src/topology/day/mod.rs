@@ -120,7 +120,8 @@ pub(super) fn open_day(
         Err(StartError::MemoryLost { day, wanted }) if char::from(config.incarnation) >= wanted => {
             give_up::complete(&spec(config, &storage, hot, &plan), config, clock.clone())?;
             let left = FoundDay { date: plan.name(), dir: day.clone(), ended: None };
-            let anew = plan.anew(config, now, left);
+            let mut anew = plan.anew(config, now, left);
+            anew.skip_taken_back(config, &*storage);
             tracing::warn!(
                 "{} is closed, as its newest records are lost; {} begins with the balances after \
                  its last archived command",
