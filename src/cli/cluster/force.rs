@@ -65,6 +65,7 @@ pub(super) fn run(
         ),
         None => say!("node {id} has {}", describe(&place)),
     }
+    let orders = if keeps_orders { "day orders end" } else { "all open orders end" };
     if force.with_loss == 0 {
         say!(
             "nothing is missing, unless the other voter was forced before: no command was committed without this node. The day continues"
@@ -76,11 +77,11 @@ pub(super) fn run(
         );
     } else if place.is_open() {
         say!(
-            "later commands may be missing. The day is given up: its trades stand, its open orders are canceled, and its next incarnation begins"
+            "later commands may be missing. The day is given up: its trades stand, {orders}, and its next incarnation begins"
         );
     } else {
         say!(
-            "later commands may be missing. The next day begins as a new incarnation, and the open orders end"
+            "later commands may be missing. The next day begins as a new incarnation, and {orders}"
         );
     }
     if let Some(day) = newest_days(&*storage, data)?.0.filter(|_| force.with_loss != 0) {
