@@ -17,6 +17,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::cluster::{DayLinks, Peer, Shared};
 use crate::config::{AgentName, Config, DayTimes};
 use crate::counters::{CounterSet, Distribution};
+use crate::exchange::act::Record;
 use crate::exchange::command::{Phase, kind};
 use crate::exchange::genesis::{AccountSpec, Genesis, SessionSpec};
 use crate::gateway::{self, Entropy, Network, Rate};
@@ -331,7 +332,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let sealer = sealer.map(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));
     let sealer = sealer.transpose()?.flatten();
     let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
-    let options = front_options(config, &genesis, key, day_times, begun);
+    let options = front_options(config, &genesis, &acts, key, day_times, begun);
     let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
@@ -493,6 +494,7 @@ fn front_ports(ports: Ports) -> Result<FrontPorts<AnyPort>, StartError> {
 fn front_options(
     config: &Config,
     genesis: &Genesis,
+    acts: &[Record],
     key: [u8; 32],
     times: DayTimes,
     begun: Nanos,
@@ -504,7 +506,7 @@ fn front_options(
         burst_bytes: (config.feed.repair_bytes_per_second / 8).max(REPAIR_BURST_MIN),
     };
     FrontOptions {
-        gateway: gateway_config(config, genesis, key),
+        gateway: gateway_config(config, genesis, acts, key),
         feed: PublisherConfig {
             group_a: config.feed.a,
             group_b: config.feed.b,
@@ -521,7 +523,13 @@ fn front_options(
     }
 }
 
-fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway::GatewayConfig {
+/// `acts`: those that stand in `genesis`, and those of the day so far.
+fn gateway_config(
+    config: &Config,
+    genesis: &Genesis,
+    acts: &[Record],
+    key: [u8; 32],
+) -> gateway::GatewayConfig {
     let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
     out.services_key = config.services_key;
     out.epoch = TERM;
@@ -531,7 +539,7 @@ fn gateway_config(config: &Config, genesis: &Genesis, key: [u8; 32]) -> gateway:
     out.conditions = genesis.trading.any();
     out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
     out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
-    let revoked = keys::revoked_sessions(config, &genesis.admin.standing);
+    let revoked = keys::revoked_sessions(config, acts);
     for (i, spec) in genesis.sessions.iter().enumerate() {
         let name = genesis.downstream_name(SessionSlot(i as u16)).unwrap_or_default();
         // Sessions are the day's (Genesis); keys and rates are the configuration's. A user that the
@@ -606,7 +614,7 @@ mod tests {
         let parse = |text: &str| Config::parse(Path::new("x.toml"), text).unwrap();
         let genesis = parse(text).genesis(Nanos(0), b'A', 1);
         let open = |text: &str| {
-            let sessions = gateway_config(&parse(text), &genesis, [0; 32]).sessions;
+            let sessions = gateway_config(&parse(text), &genesis, &[], [0; 32]).sessions;
             sessions.iter().take(4).map(|session| session.open).collect::<Vec<_>>()
         };
         assert_eq!(open(text), [true; 4]);

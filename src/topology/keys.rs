@@ -61,10 +61,13 @@ pub(super) fn gateway_key(
     Ok(key)
 }
 
-/// The sessions whose configured key is one that the `standing` deeds revoke. Two hashes for each session.
-pub(super) fn revoked_sessions(config: &Config, standing: &[Record]) -> BTreeSet<User> {
-    let revocations = standing.iter().filter(|record| record.deed.is_revocation());
-    let revocations: BTreeSet<_> = revocations.map(|record| record.deed.pack().0).collect();
+/// The sessions whose configured key is one that `acts` revoke or have replaced. Two hashes for each session.
+pub(super) fn revoked_sessions(config: &Config, acts: &[Record]) -> BTreeSet<User> {
+    let standing = acts.iter().map(|act| act.deed).filter(Deed::is_revocation);
+    // Today's acts get their revocations only when the day closes.
+    let replaced = acts.iter().filter_map(Record::replaced).filter(|keys| keys.in_force != 0);
+    let revocations = standing.chain(replaced.map(|keys| Deed::revocation(keys.in_force)));
+    let revocations: BTreeSet<_> = revocations.map(|deed| deed.pack().0).collect();
     let has = |user, key| revocations.contains(&Deed::revocation(key_mark(user, key)).pack().0);
     let sessions =
         config.sessions.iter().filter(|_| !revocations.is_empty() && !planted::is(Bug::TrustsKeys));

@@ -54,6 +54,18 @@ fn a_replaced_key_never_works_again() {
 }
 
 #[test]
+fn a_replaced_key_opens_no_other_session_on_the_same_day() {
+    let b = with_tables(TABLES);
+    let [given, last] = [1, 2].map(|id| b.act(ANNA, id, new_key()).key.unwrap());
+    for (key, works) in [([1; 32], false), (given, false), ([8; 32], true)] {
+        b.world().config.sessions[1].key = key;
+        b.restart();
+        assert_eq!(b.world().logs_in("BRVO01", key), works);
+    }
+    assert!(b.world().logs_in("ALFA01", last));
+}
+
+#[test]
 fn one_person_ends_a_key_and_a_new_one_needs_two() {
     let b = with_tables(&TABLES.must_replace("[admin]", "[admin]\ntwo_people_keys = true"));
     let asked = b.act(ANNA, 1, new_key());
