@@ -193,8 +193,14 @@ def test_a_cluster_continues_after_a_move_and_needs_force_after_a_restore():
         assert cluster.status()["generation"] == 1 and len(cluster[2].days()) == 1
 
         cluster[2].rialto("backup", "--to", "b")
-        for node in cluster.nodes:
-            lose(node)
+        cluster.promote(1)
+        cluster[3].stop()
+        until("an order without node 3", lambda: cluster.command("order", "buy", "ALPH", 78, "9.00")[0] == 0)
+        assert "stopped or behind" in refusal(cluster[3], "backup", "--to", "b")
+        lose(cluster[1])
+        lose(cluster[2])
+        assert "no leader" in refusal(cluster[3], "backup", "--to", "b")
+        cluster.erase(3, disk=True)
         cluster[2].rialto("restore", "--from", "b")
         cluster[2].start()
         cluster[2].rialto("cluster", "force", "--accept-loss", "--keep-orders")

@@ -3,6 +3,7 @@
 mod manifest;
 pub(super) mod restore;
 
+use super::cluster::Cluster;
 use super::days::{names, services, sum};
 use super::practice;
 use super::text::{counted, grouped, say, size, utc_text};
@@ -10,9 +11,10 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use manifest::{Entry, Manifest, changed, draft_of, transfer};
 use rialto::clock::{Clock, SystemClock};
+use rialto::cluster::{Place, day_name, day_number};
 use rialto::config::{Config, Value, serve};
 use rialto::store::{DayView, FileStorage, FoundDay, LogIndex, all_days, files};
-use rialto::topology::last_time;
+use rialto::topology::{Joining, last_time};
 use rialto::types::{Nanos, Seq};
 use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
@@ -80,6 +82,8 @@ struct Backup {
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (config, to) = (practice::load(&a.config)?, a.to.clone());
     rialto::host::aside::leave_order_path(&config);
+    let is_node = Joining::applies(&config, &FileStorage)?;
+    let leader = if is_node { leader_place(&config) } else { None };
     let days = all_days(&FileStorage, &config.data)?;
     let newest = days.last().with_context(|| {
         format!("{} has no day: there is nothing to back up", config.data.display())
@@ -100,7 +104,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     manifest.write(&to)?;
     refuse_other_history(&to, &config.data, newest)?;
 
-    let unarchived = await_archive(newest)?;
+    let unarchived = await_archive(newest, leader)?;
     let mut backup =
         Backup { a, manifest, present: BTreeSet::new(), progress: Progress::default() };
     let copied = backup.add_all(&config, &days)?;
@@ -139,16 +143,39 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         progress.text(),
         grouped(present.len() as u64 - progress.files)
     );
-    say!(
-        "the backup in {} ends with {}",
-        to.display(),
-        end_of(&to.join("data").join(&newest.date), &newest.date)?
-    );
+    let saved = to.join("data").join(&newest.date);
+    say!("the backup in {} ends with {}", to.display(), end_of(&saved, &newest.date)?);
     ensure!(
         unarchived == 0,
         "it lacks {unarchived} commands that are only in shared memory. Start the venue, or check its disk"
     );
+    if is_node {
+        let leader = leader.context(
+            "it may lack acknowledged orders: no leader of the cluster answers. See `rialto cluster status`",
+        )?;
+        let last = DayView::open(&saved)?.last(LogIndex::Command)?;
+        ensure!(
+            (day_number(&newest.date), last) >= (leader.day, leader.seq),
+            "this node is stopped or behind, so the backup may lack acknowledged orders: the leader had command {} \
+             of day {}. Repair this node, or back up another one",
+            grouped(leader.seq.0),
+            day_name(leader.day)
+        );
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Where the log of the cluster's leader ends; `None` if none answers. It asks for long enough to outlast an election.
+fn leader_place(config: &Config) -> Option<Place> {
+    let mut cluster = Cluster::open(config, &config.path).ok()?;
+    for _ in 0..5 {
+        let reports = cluster.look();
+        if let Some(leader) = cluster.view(&reports).leader {
+            return Some(leader.place);
+        }
+        std::thread::sleep(Duration::from_millis(500));
+    }
+    None
 }
 
 fn is_taken_back(data: &Path, day: &str) -> bool {
@@ -175,16 +202,19 @@ fn refuse_other_history(backup: &Path, data: &Path, newest: &FoundDay) -> anyhow
     Ok(())
 }
 
-/// Waits for up to 10 s until the disk has what is acknowledged now. Returns how many commands it still lacks.
-fn await_archive(day: &FoundDay) -> anyhow::Result<u64> {
+/// Waits for up to 10 s until the disk has what is acknowledged now, here and by a cluster's `leader`. Returns how many
+/// commands are still only in shared memory.
+fn await_archive(day: &FoundDay, leader: Option<Place>) -> anyhow::Result<u64> {
     let view = DayView::open(&day.dir)?;
     let Some(control) = view.control() else { return Ok(0) };
     let wanted = control.committed(LogIndex::Command).seq.0;
-    let lacking = || wanted.saturating_sub(control.archived(LogIndex::Command).seq.0);
-    for _ in (0..1_000).take_while(|_| lacking() > 0 && view.is_running()) {
+    let leader = leader.filter(|place| place.day == day_number(&day.date));
+    let awaited = leader.map_or(wanted, |place| place.seq.0.max(wanted));
+    let archived = || control.archived(LogIndex::Command).seq.0;
+    for _ in (0..1_000).take_while(|_| archived() < awaited && view.is_running()) {
         std::thread::sleep(Duration::from_millis(10));
     }
-    Ok(lacking())
+    Ok(wanted.saturating_sub(archived()))
 }
 
 /// Reads both logs of the day in `dir` after the records `from`. Each record has a checksum.
