@@ -2,12 +2,13 @@
 //!
 //! `rialto run` and the simulators call the same code. Must not know threads, or what is printed.
 
+use super::day::calendar::TAKEN_BACK;
 use super::{Ending, Facts};
 use crate::board::SessionBoard;
 use crate::clock::Clock;
 use crate::cluster::Shared;
 use crate::config::{Config, DayEnd, date_days};
-use crate::store::{DayView, LogIndex, Storage, newest_days};
+use crate::store::{DayView, FoundDay, LogIndex, Storage, newest_days};
 use crate::timekeeper::{ABSENCE_NS, Timekeeper, lead};
 use crate::types::Nanos;
 use std::path::Path;
@@ -28,8 +29,22 @@ pub fn timekeeper(
         let date = day.date.get(..10).and_then(date_days).unwrap_or(0);
         day.ended.is_some() || clock.now().since(config.midnight(date)) > ABSENCE_NS / 2
     });
-    let last = newest.and_then(|day| last_time(storage, &day.dir)).unwrap_or_default();
+    let last = newest.and_then(|day| believed_time(config, storage, &day)).unwrap_or_default();
     Timekeeper::open(clock, (storage.clone(), &config.data), last, !config.test_keys)
+}
+
+/// The time of the last command of `day`, or its date if a wrong clock has ended it: that was long after the date, and
+/// a later day was taken back. A late end alone proves nothing. It follows each long outage, whose clock was confirmed.
+fn believed_time(config: &Config, storage: &Arc<dyn Storage>, day: &FoundDay) -> Option<Nanos> {
+    let last = last_time(storage, &day.dir)?;
+    let midnight =
+        day.date.get(..10).and_then(date_days).map_or(last, |date| config.midnight(date));
+    let is_disowned = || {
+        let names = storage.list(&config.data).unwrap_or_default();
+        let mut taken = names.iter().filter_map(|name| name.to_str()?.strip_suffix(TAKEN_BACK));
+        taken.any(|name| name > day.date.as_str())
+    };
+    Some(if last.since(midnight) > ABSENCE_NS && is_disowned() { midnight } else { last })
 }
 
 /// The time of the last command of the day in `dir`; `None` if it cannot be read. Cost: reads a segment.

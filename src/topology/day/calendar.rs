@@ -22,6 +22,9 @@ const UNENDED_DAYS: u64 = 3;
 
 const DAY_NS: u64 = 24 * 3_600 * 1_000_000_000;
 
+/// Ends the name of the directory of a day that was taken back.
+pub(in crate::topology) const TAKEN_BACK: &str = ".taken-back";
+
 /// What a venue does now.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Next {
@@ -158,7 +161,7 @@ pub fn next_day(config: &Config, storage: &dyn Storage, now: Nanos) -> Result<Ne
 
 /// Where the day `name` lies in the data directory `data` after it was taken back.
 pub fn taken_back(data: &Path, name: &str) -> PathBuf {
-    data.join(format!("{name}.taken-back"))
+    data.join(format!("{name}{TAKEN_BACK}"))
 }
 
 /// As [`by_the_hours`]. The names of a day that was taken back are not used again.
