@@ -62,9 +62,11 @@ GROUPS = {
               "nice -n 19 python3 tests/sim.py cluster", BACKGROUND, 30),
         Suite("fresh", "2,000 new seeds of each simulator; prints those that fail for tests/seeds.txt",
               "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True),
-        Suite("sim_planted", "the simulators find each planted bug of the cluster, and five of one machine",
+        Suite("sim_planted", "the simulators find each planted bug of the cluster, and five of one machine; a venue shows that of keys",
               f"for bugs in '--cluster --bugs' '--bugs {SOME_BUGS}'; do "
-              "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done", BACKGROUND, 200, programs="", build=PLANTED),
+              "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
+              'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 220,
+              programs="", build=PLANTED),
         Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
               "nice -n 19 target/planted/release/rialto sim --bugs --jobs 2", BACKGROUND, 420, programs="", long=True,
               build=f"{PLANTED} --release"),
