@@ -93,7 +93,7 @@ impl<T: Copy> Shared<T> {
     #[inline]
     fn entry(&self, index: u32) -> NonNull<T> {
         // SAFETY: masked with size - 1 (a power of two), so it lies within the entries.
-        unsafe { self.entries.add((index & (self.size - 1)) as usize) }
+        unsafe { self.entries.add((index & self.size.wrapping_sub(1)) as usize) }
     }
 }
 
@@ -152,7 +152,7 @@ impl<T: Copy> Producer<T> {
     /// Writes one entry; false when the ring is full. The kernel sees it after `publish`.
     #[inline]
     pub(crate) fn push(&mut self, value: T) -> bool {
-        if self.room() == 0 {
+        if self.produced.wrapping_sub(self.consumed) >= self.shared.size && self.room() == 0 {
             return false;
         }
         // SAFETY: the entry lies within the ring, and it is not the kernel's: there is room.
@@ -233,11 +233,12 @@ impl<T: Copy> Consumer<T> {
     /// Entries that can be popped. Looks at the kernel's index only when the copy says none.
     #[inline]
     pub(crate) fn available(&mut self) -> u32 {
-        if self.consumed == self.produced {
+        let consumed = self.consumed;
+        if consumed == self.produced {
             // Pairs with the kernel's releasing store: entries up to the index are written.
             self.produced = self.shared.producer().load(Ordering::Acquire);
         }
-        let available = self.produced.wrapping_sub(self.consumed);
+        let available = self.produced.wrapping_sub(consumed);
         // A producer index that cannot be counts as "nothing there".
         if available > self.shared.size { 0 } else { available }
     }

@@ -58,6 +58,10 @@ struct Inner {
     id: u32,
     frame_size: u32,
     frame_count: u32,
+    /// Of all chunks.
+    bytes: u64,
+    /// The bits of an address that are the offset in its chunk.
+    offset_mask: u32,
     pages: Pages,
     free: Mutex<Vec<u32>>,
     /// Bound sockets that have this memory registered: the next one shares their registration.
@@ -71,16 +75,16 @@ struct Inner {
 #[must_use = "a frame that is dropped is lost to its pool"]
 pub struct Frame {
     umem: u32,
-    index: u32,
-    offset: u16,
-    length: u16,
+    /// Where the window begins, bytes from the start of the UMEM. That has at most 2^20 chunks of 2^12 bytes.
+    address: u32,
+    length: u32,
 }
 
 impl Frame {
     /// Bytes in the window.
     #[inline]
     pub fn len(&self) -> usize {
-        usize::from(self.length)
+        self.length as usize
     }
 
     /// Whether the window is empty.
@@ -113,6 +117,8 @@ impl Umem {
                 id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
                 frame_size,
                 frame_count,
+                bytes: bytes as u64,
+                offset_mask: frame_size - 1,
                 pages,
                 free: Mutex::new(free),
                 sockets: Mutex::new(Vec::new()),
@@ -153,7 +159,7 @@ impl Umem {
         let start = self.window(frame);
         // SAFETY: `window` checked that the range lies in the chunk; the chunk is this frame's
         // alone, and nobody can get `&mut` to it while `frame` is borrowed.
-        unsafe { std::slice::from_raw_parts(start, usize::from(frame.length)) }
+        unsafe { std::slice::from_raw_parts(start, frame.len()) }
     }
 
     /// The bytes in the frame's window, to be changed. Panics when the frame is another UMEM's.
@@ -161,14 +167,14 @@ impl Umem {
     pub fn data_mut<'a>(&'a self, frame: &'a mut Frame) -> &'a mut [u8] {
         let start = self.window(frame);
         // SAFETY: as in `data`, and `frame` is borrowed exclusively.
-        unsafe { std::slice::from_raw_parts_mut(start, usize::from(frame.length)) }
+        unsafe { std::slice::from_raw_parts_mut(start, frame.len()) }
     }
 
     /// The whole chunk, to be written; the window becomes empty at its start. Old content.
     /// Panics when the frame is another UMEM's.
     #[inline]
     pub fn buffer<'a>(&'a self, frame: &'a mut Frame) -> &'a mut [u8] {
-        frame.offset = 0;
+        frame.address &= !self.inner.offset_mask;
         frame.length = 0;
         let start = self.window(frame);
         // SAFETY: a whole chunk, this frame's alone, and `frame` is borrowed exclusively.
@@ -179,14 +185,10 @@ impl Umem {
     fn window(&self, frame: &Frame) -> *mut u8 {
         let inner = &*self.inner;
         assert!(frame.umem == inner.id, "frame of another UMEM");
-        debug_assert!(
-            frame.index < inner.frame_count
-                && u32::from(frame.offset) + u32::from(frame.length) <= inner.frame_size
-        );
-        let at = frame.index as usize * inner.frame_size as usize + usize::from(frame.offset);
+        debug_assert!(self.received(frame.address.into(), frame.length).is_some());
         // SAFETY: a frame is made by `frame` and `received` only, which check that its window lies
         // within a chunk of the memory.
-        unsafe { inner.memory.start().as_ptr().add(at) }
+        unsafe { inner.memory.start().as_ptr().add(frame.address as usize) }
     }
 
     /// Address of the frame's window, as rings name it: bytes from the start of the UMEM.
@@ -194,7 +196,7 @@ impl Umem {
     #[inline]
     pub(crate) fn address(&self, frame: &Frame) -> u64 {
         assert!(frame.umem == self.inner.id, "frame of another UMEM");
-        u64::from(frame.index) * u64::from(self.inner.frame_size) + u64::from(frame.offset)
+        u64::from(frame.address)
     }
 
     /// Where the kernel puts a frame that it receives into the chunk at `address`. Not checked: for prefetches only.
@@ -214,28 +216,25 @@ impl Umem {
     /// The frame with the window that a descriptor names; None when it is not within one chunk.
     #[inline]
     pub(crate) fn received(&self, address: u64, length: u32) -> Option<Frame> {
-        let size = u64::from(self.inner.frame_size);
-        let index = address >> self.inner.frame_size.trailing_zeros();
-        let offset = address & (size - 1);
-        if index >= u64::from(self.inner.frame_count) || u64::from(length) > size - offset {
-            return None;
-        }
-        Some(Frame {
-            umem: self.inner.id,
-            index: index as u32,   // < frame_count
-            offset: offset as u16, // < frame_size <= 4096
-            length: length as u16, // <= frame_size
-        })
+        let frame = Frame { umem: self.inner.id, address: address as u32, length };
+        (address < self.inner.bytes && self.fits(&frame, length as usize)).then_some(frame)
+    }
+
+    /// Whether a window of `length` bytes that begins where the frame's does ends within its chunk.
+    #[inline]
+    fn fits(&self, frame: &Frame, length: usize) -> bool {
+        // The mask less the offset: so many bytes follow the window's first one.
+        length <= (!frame.address & self.inner.offset_mask) as usize + 1
     }
 
     /// Sets the window of a frame that was written from the start of its chunk. False when it is
     /// longer than the chunk.
     #[inline]
     pub(crate) fn set_length(&self, frame: &mut Frame, length: usize) -> bool {
-        if length > self.inner.frame_size as usize - usize::from(frame.offset) {
+        if !self.fits(frame, length) {
             return false;
         }
-        frame.length = length as u16; // <= 4096
+        frame.length = length as u32; // <= 4096
         true
     }
 
@@ -250,13 +249,14 @@ impl Umem {
         Ok(free
             .drain(rest..)
             .rev()
-            .map(|index| Frame { umem, index, offset: 0, length: 0 })
+            .map(|index| Frame { umem, address: index * self.inner.frame_size, length: 0 })
             .collect())
     }
 
     /// Puts back frames that no kernel has seen.
     pub(crate) fn put_back(&self, frames: Vec<Frame>) {
-        self.free().extend(frames.into_iter().rev().map(|frame| frame.index));
+        self.free()
+            .extend(frames.into_iter().rev().map(|frame| frame.address / self.inner.frame_size));
     }
 
     fn free(&self) -> MutexGuard<'_, Vec<u32>> {
@@ -278,7 +278,7 @@ impl Umem {
 
     /// Registers the memory with a socket that is not bound yet.
     pub(crate) fn register(&self, socket: &OwnedFd) -> Result<()> {
-        let length = u64::from(self.inner.frame_size) * u64::from(self.inner.frame_count);
+        let length = self.inner.bytes;
         let registration = libc::xdp_umem_reg {
             addr: self.inner.memory.start().as_ptr() as u64,
             len: length,

@@ -75,7 +75,7 @@ impl Parser {
     /// Takes a frame apart. `Ok` only when it is exactly one IPv4/UDP datagram, perhaps with
     /// padding behind it. Reads headers only (and the payload, when its checksum is verified);
     /// never panics.
-    #[inline]
+    #[inline(always)]
     pub fn parse<'a>(&self, frame: &'a [u8]) -> Result<Datagram<'a>, Refused> {
         let (ethernet, rest) =
             frame.split_first_chunk::<ETHERNET_HEADER_BYTES>().ok_or(Refused::Short)?;
@@ -93,7 +93,7 @@ impl Parser {
         if ethertype != ETHERTYPE_IPV4 {
             return Err(Refused::NotIpv4);
         }
-        let (ip, behind) = rest.split_first_chunk::<IPV4_HEADER_BYTES>().ok_or(Refused::Short)?;
+        let (ip, datagram) = rest.split_first_chunk::<IPV4_HEADER_BYTES>().ok_or(Refused::Short)?;
         if ip[0] != 0x45 {
             return Err(Refused::IpHeader);
         }
@@ -103,15 +103,15 @@ impl Parser {
         if ip[9] != 17 {
             return Err(Refused::NotUdp);
         }
-        let (udp, behind) = behind.split_first_chunk::<UDP_HEADER_BYTES>().ok_or(Refused::Short)?;
+        let udp = datagram.first_chunk::<UDP_HEADER_BYTES>().ok_or(Refused::Short)?;
         let total = usize::from(u16::from_be_bytes([ip[2], ip[3]]));
         let udp_bytes = u16::from_be_bytes([udp[4], udp[5]]);
-        let payload = usize::from(udp_bytes).checked_sub(UDP_HEADER_BYTES);
-        let payload = payload.and_then(|bytes| behind.get(..bytes)).ok_or(Refused::Length)?;
+        let datagram = datagram.get(..usize::from(udp_bytes)).ok_or(Refused::Length)?;
+        let payload = datagram.get(UDP_HEADER_BYTES..).ok_or(Refused::Length)?;
         if total != IPV4_HEADER_BYTES + usize::from(udp_bytes) {
             return Err(Refused::Length);
         }
-        if fold(sum(ip, 0)) != 0xffff {
+        if sum(ip, 0) != 0xffff {
             return Err(Refused::IpChecksum);
         }
         let source_mac = mac(&ethernet[6..]);
@@ -122,7 +122,7 @@ impl Parser {
         if self.verify_udp_checksum && [udp[6], udp[7]] != [0, 0] {
             let pseudo = pseudo_header(&ip[12..20], udp_bytes);
             let unfinished = fold(pseudo) == u16::from_be_bytes([udp[6], udp[7]]);
-            if !unfinished && fold(sum(payload, sum(udp, pseudo))) != 0xffff {
+            if !unfinished && sum(datagram, pseudo) != 0xffff {
                 return Err(Refused::UdpChecksum);
             }
         }

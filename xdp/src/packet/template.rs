@@ -46,11 +46,10 @@ pub struct Address {
 pub struct Template {
     headers: [u8; HEADERS_BYTES_MAX],
     headers_bytes: usize,
-    ip_at: usize,
     /// Sum of the IPv4 header without total length and checksum.
-    ip_sum: u32,
+    ip_sum: u16,
     /// Sum of addresses, protocol and ports; the UDP length is to be added twice.
-    udp_sum: u32,
+    udp_sum: u16,
     checksum: UdpChecksum,
 }
 
@@ -77,14 +76,13 @@ impl Template {
         ip[12..16].copy_from_slice(&address.source.ip().octets());
         ip[16..20].copy_from_slice(&address.destination.ip().octets());
         let ip_sum = sum(ip, 0);
-        let udp_sum = pseudo_header(&ip[12..20], 0)
-            + u32::from(address.source.port())
-            + u32::from(address.destination.port());
         let udp_at = ip_at + IPV4_HEADER_BYTES;
         headers[udp_at..udp_at + 2].copy_from_slice(&address.source.port().to_be_bytes());
         headers[udp_at + 2..udp_at + 4].copy_from_slice(&address.destination.port().to_be_bytes());
+        let udp_sum =
+            sum(&headers[udp_at..udp_at + 4], pseudo_header(&headers[ip_at + 12..udp_at], 0));
         let headers_bytes = udp_at + UDP_HEADER_BYTES;
-        Template { headers, headers_bytes, ip_at, ip_sum, udp_sum, checksum }
+        Template { headers, headers_bytes, ip_sum, udp_sum, checksum }
     }
 
     /// Bytes before the payload: 42, or 46 with a tag. Write the payload there, then call
@@ -96,38 +94,47 @@ impl Template {
 
     /// Writes the headers before a payload of `payload_bytes` that stands at [`Template::payload_at`]
     /// of `frame`, pads to Ethernet's minimum, and returns the frame's length. None when `frame` is
-    /// too short for it, or the payload longer than IPv4 can say. 6 to 11 ns
-    /// with a zero checksum (2.4 GHz EPYC).
-    #[inline]
+    /// too short for it, or the payload longer than IPv4 can say.
+    #[inline(always)]
     pub fn finish(&self, frame: &mut [u8], payload_bytes: usize) -> Option<usize> {
-        let ip_at = self.ip_at;
-        let end = self.headers_bytes.checked_add(payload_bytes)?;
-        let total = u16::try_from(end - ip_at).ok()?;
-        let udp = total - IPV4_HEADER_BYTES as u16;
-        let length = end.max(FRAME_BYTES_MIN);
-        let frame = frame.get_mut(..length)?;
-        // Of fixed size, so that it becomes a few moves.
-        if ip_at == ETHERNET_HEADER_BYTES {
-            const BYTES: usize = HEADERS_BYTES_MAX - VLAN_TAG_BYTES;
-            frame[..BYTES].copy_from_slice(&self.headers[..BYTES]);
-        } else {
-            frame[..HEADERS_BYTES_MAX].copy_from_slice(&self.headers);
+        const UNTAGGED: usize = HEADERS_BYTES_MAX - VLAN_TAG_BYTES;
+        match self.headers_bytes {
+            UNTAGGED => self.finish_at::<UNTAGGED>(frame, payload_bytes),
+            _ => self.finish_tagged(frame, payload_bytes),
         }
-        if end < length {
-            frame[end..].fill(0);
+    }
+
+    #[inline(never)]
+    fn finish_tagged(&self, frame: &mut [u8], payload_bytes: usize) -> Option<usize> {
+        self.finish_at::<HEADERS_BYTES_MAX>(frame, payload_bytes)
+    }
+
+    /// [`Template::finish`] for headers of `AT` bytes. With constant offsets no bounds are checked.
+    #[inline(always)]
+    fn finish_at<const AT: usize>(&self, frame: &mut [u8], payload_bytes: usize) -> Option<usize> {
+        const BOTH: usize = IPV4_HEADER_BYTES + UDP_HEADER_BYTES;
+        if payload_bytes > usize::from(u16::MAX) - BOTH {
+            return None;
         }
-        let ip_checksum = !fold(self.ip_sum + u32::from(total));
-        frame[ip_at + 2..ip_at + 4].copy_from_slice(&total.to_be_bytes());
-        frame[ip_at + 10..ip_at + 12].copy_from_slice(&ip_checksum.to_be_bytes());
-        let udp_at = ip_at + IPV4_HEADER_BYTES;
-        frame[udp_at + 4..udp_at + 6].copy_from_slice(&udp.to_be_bytes());
+        let (total, udp) =
+            ((payload_bytes + BOTH) as u16, (payload_bytes + UDP_HEADER_BYTES) as u16);
+        let length = (AT + payload_bytes).max(FRAME_BYTES_MIN);
+        let (headers, rest) = frame.get_mut(..length)?.split_first_chunk_mut::<AT>()?;
+        let (payload, padding) = rest.split_at_mut_checked(payload_bytes)?;
+        if !padding.is_empty() {
+            padding.fill(0);
+        }
+        headers.copy_from_slice(&self.headers[..AT]);
+        let mut put =
+            |at: usize, word: u16| headers[at..at + 2].copy_from_slice(&word.to_be_bytes());
+        let (ip_at, udp_at) = (AT - BOTH, AT - UDP_HEADER_BYTES);
+        put(ip_at + 2, total);
+        put(ip_at + 10, !fold(u32::from(self.ip_sum) + u32::from(total)));
+        put(udp_at + 4, udp);
         if self.checksum == UdpChecksum::Full {
-            let start = self.udp_sum + 2 * u32::from(udp);
-            let udp_checksum = match !fold(sum(&frame[self.headers_bytes..end], start)) {
-                0 => 0xffff, // 0 would say "none"
-                checksum => checksum,
-            };
-            frame[udp_at + 6..udp_at + 8].copy_from_slice(&udp_checksum.to_be_bytes());
+            let checksum = !sum(payload, u32::from(self.udp_sum) + 2 * u32::from(udp));
+            // 0 would say "none".
+            put(udp_at + 6, if checksum == 0 { 0xffff } else { checksum });
         }
         Some(length)
     }

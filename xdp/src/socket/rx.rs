@@ -79,6 +79,12 @@ impl Rx {
         self.next()
     }
 
+    /// Whether no received frame waits.
+    #[inline]
+    pub fn is_drained(&mut self) -> bool {
+        self.ring.available() == 0
+    }
+
     /// The bytes of a frame.
     #[inline]
     pub fn data<'a>(&'a self, frame: &'a Frame) -> &'a [u8] {
@@ -93,13 +99,11 @@ impl Rx {
 
     /// Tells the kernel about taken and released frames, and wakes it when it wants that. Costs two
     /// comparisons when there is nothing to tell.
-    #[inline]
+    #[inline(always)]
     pub fn publish(&mut self) {
         self.ring.publish();
-        while !self.spare.is_empty() && self.fill.room() != 0 {
-            if let Some(frame) = self.spare.pop() {
-                self.give(frame);
-            }
+        if !self.spare.is_empty() {
+            self.give_spare();
         }
         if self.fill.publish() != 0 {
             if self.shared.need_wakeup && self.fill.needs_wakeup_after_publish() {
@@ -127,7 +131,7 @@ impl Rx {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Frame> {
         loop {
             let descriptor = self.ring.pop()?;
@@ -143,14 +147,23 @@ impl Rx {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn give(&mut self, frame: Frame) {
         // The fill ring names chunks; where in the chunk a frame starts is the kernel's choice.
         let address = self.shared.umem.address(&frame);
-        let chunk = address & !(u64::from(self.shared.umem.frame_size()) - 1);
+        let chunk = address & u64::from(self.shared.umem.frame_size()).wrapping_neg();
         if !self.fill.push(chunk) {
             // Within capacity: there are no more frames than the UMEM has.
             self.spare.push(frame);
+        }
+    }
+
+    #[cold]
+    fn give_spare(&mut self) {
+        while self.fill.room() != 0
+            && let Some(frame) = self.spare.pop()
+        {
+            self.give(frame);
         }
     }
 

@@ -148,7 +148,7 @@ impl Tx {
 
     /// A frame to write into with [`Tx::buffer`], then to [`Tx::commit`] or [`Tx::cancel`]. Reaps
     /// completions when none is free. None: all are on their way; kick, and try later.
-    #[inline]
+    #[inline(always)]
     pub fn reserve(&mut self) -> Option<Frame> {
         if self.free.is_empty() && self.complete() == 0 {
             self.counters.exhausted += 1;
@@ -167,7 +167,7 @@ impl Tx {
     /// Queues a reserved frame of which `length` bytes were written. The kernel sees it after
     /// [`Tx::kick`]. `Err`: too long for the interface, and counted; nothing was queued. Of length 0 it goes
     /// back to the pool, as with [`Tx::cancel`].
-    #[inline]
+    #[inline(always)]
     pub fn commit(&mut self, mut frame: Frame, length: usize) -> std::result::Result<(), TooLong> {
         if !self.shared.umem.set_length(&mut frame, length) {
             return Err(self.too_long(frame, length));
@@ -179,7 +179,7 @@ impl Tx {
     /// Queues a frame with the window it has: a received one (of any socket on this UMEM) after its
     /// bytes were changed in place. Its chunk joins this half's pool when it is sent; when all
     /// places on the way are taken it does so at once, unsent, and counts as dropped.
-    #[inline]
+    #[inline(always)]
     pub fn submit(&mut self, frame: Frame) -> std::result::Result<(), TooLong> {
         let length = frame.len();
         if length > self.frame_max as usize && !self.fits_with_tag(&frame) {
@@ -190,20 +190,26 @@ impl Tx {
             self.free.push(frame);
             return Ok(());
         }
-        if self.in_flight == self.in_flight_max {
-            self.complete();
-        }
         let address = self.shared.umem.address(&frame);
         let descriptor = libc::xdp_desc { addr: address, len: length as u32, options: 0 };
-        if self.in_flight == self.in_flight_max || !self.ring.push(descriptor) {
+        if (self.in_flight == self.in_flight_max && !self.make_room())
+            || !self.ring.push(descriptor)
+        {
             self.counters.dropped += 1;
             self.free.push(frame);
             return Ok(());
         }
         // The chunk is the kernel's now: this handle ends here, the completion makes a new one.
-        self.in_flight += 1;
-        self.counters.frames += 1;
+        self.in_flight = self.in_flight.wrapping_add(1);
+        self.counters.frames = self.counters.frames.wrapping_add(1);
         Ok(())
+    }
+
+    /// Reaps completions; true if one more frame may be on its way.
+    #[cold]
+    fn make_room(&mut self) -> bool {
+        self.complete();
+        self.in_flight != self.in_flight_max
     }
 
     /// Gives a reserved frame back unsent. (Or takes a frame of the same UMEM into the pool.)
@@ -243,7 +249,7 @@ impl Tx {
     /// Shows queued frames to the kernel and wakes it if it wants that. Returns how many frames it
     /// has not read yet: they go with the next kick. Call it at the end of every duty cycle, also
     /// when nothing was queued in it; costs two comparisons when nothing is on its way.
-    #[inline]
+    #[inline(always)]
     pub fn kick(&mut self) -> u32 {
         if self.in_flight == 0 {
             return 0;
@@ -298,10 +304,10 @@ impl Tx {
     /// Takes frames back that were sent. Returns how many.
     #[inline]
     pub fn complete(&mut self) -> usize {
-        let mut count = 0;
+        let (mut count, umem) = (0usize, &self.shared.umem);
         while let Some(address) = self.completion.pop() {
-            count += 1;
-            match self.shared.umem.frame(address) {
+            count = count.wrapping_add(1);
+            match umem.frame(address) {
                 // Within capacity: there are no more frames than the UMEM has.
                 Some(frame) if self.free.len() < self.free.capacity() => self.free.push(frame),
                 _ => self.counters.invalid += 1,
