@@ -66,41 +66,50 @@ pub fn lane<T: Send>(places: usize) -> (Sender<T>, Receiver<T>) {
 
 impl<T: Send> Sender<T> {
     /// Hands `value` over at once; gives it back when the lane is full.
-    #[inline]
+    #[inline(always)]
     pub fn push(&mut self, value: T) -> Result<(), T> {
-        let places = self.shared.places.len();
-        if self.tail.wrapping_sub(self.head) == places {
-            self.head = self.shared.head.0.load(Ordering::Acquire);
-            if self.tail.wrapping_sub(self.head) == places {
+        let (shared, tail) = (&*self.shared, self.tail);
+        let places = &*shared.places;
+        if tail.wrapping_sub(self.head) == places.len() {
+            self.head = shared.head.0.load(Ordering::Acquire);
+            if tail.wrapping_sub(self.head) == places.len() {
                 return Err(value);
             }
         }
         // SAFETY: outside `head..tail`, so it is the producer's, and empty.
-        self.shared.places[self.tail & (places - 1)].with_mut(|place| unsafe {
+        places[tail & (places.len() - 1)].with_mut(|place| unsafe {
             (*place).write(value);
         });
-        self.tail = self.tail.wrapping_add(1);
-        self.shared.tail.0.store(self.tail, Ordering::Release);
+        self.tail = tail.wrapping_add(1);
+        shared.tail.0.store(tail.wrapping_add(1), Ordering::Release);
         Ok(())
     }
 }
 
 impl<T: Send> Receiver<T> {
+    /// Whether nothing waits.
+    #[inline(always)]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.head == self.shared.tail.0.load(Ordering::Acquire)
+    }
+
     /// The oldest value.
-    #[inline]
+    #[inline(always)]
     pub fn pop(&mut self) -> Option<T> {
-        if self.head == self.tail {
-            self.tail = self.shared.tail.0.load(Ordering::Acquire);
-            if self.head == self.tail {
+        let (shared, head) = (&*self.shared, self.head);
+        if head == self.tail {
+            let tail = shared.tail.0.load(Ordering::Acquire);
+            if head == tail {
                 return None;
             }
+            self.tail = tail;
         }
-        let place = &self.shared.places[self.head & (self.shared.places.len() - 1)];
+        let place = &shared.places[head & (shared.places.len() - 1)];
         // SAFETY: inside `head..tail`, so it is the consumer's and was written before `tail` was
         // stored; it is read out once, as `head` moves on.
         let value = place.with(|place| unsafe { (*place).assume_init_read() });
-        self.head = self.head.wrapping_add(1);
-        self.shared.head.0.store(self.head, Ordering::Release);
+        self.head = head.wrapping_add(1);
+        shared.head.0.store(head.wrapping_add(1), Ordering::Release);
         Some(value)
     }
 }
@@ -118,8 +127,10 @@ mod tests {
             }
             assert_eq!(sender.push(Box::new(0)), Err(Box::new(0)));
             for i in 0..4 {
+                assert!(!receiver.is_empty());
                 assert_eq!(receiver.pop(), Some(Box::new(round * 4 + i)));
             }
+            assert!(receiver.is_empty());
             assert_eq!(receiver.pop(), None);
         }
     }

@@ -80,15 +80,15 @@ impl AnyPort {
 }
 
 impl Port for AnyPort {
-    #[inline]
+    #[inline(always)]
     fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
         xdp_first!(self, port => port.receive(on_datagram))
     }
-    #[inline]
+    #[inline(always)]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
         xdp_first!(self, port => port.send(to, fill))
     }
-    #[inline]
+    #[inline(always)]
     fn flush(&mut self) {
         xdp_first!(self, port => port.flush())
     }

@@ -38,7 +38,7 @@ use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Frame, MacAddress, Umem};
 use beside::{Beside, epoll};
 use lanes::{Lanes, PORT_FRAMES};
-use neighbours::{NeighbourTable, Peers, unpack};
+use neighbours::{NeighbourTable, Peers, pack, unpack};
 use nic::NicShared;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -102,7 +102,7 @@ struct Headers {
 
 /// Headers by destination: a small cache, where one takes the place of another.
 struct Templates {
-    places: Box<[Option<Headers>]>,
+    places: Box<[Option<Headers>; TEMPLATES]>,
     own_mac: MacAddress,
     own: SocketAddrV4,
     ttl: u8,
@@ -110,7 +110,7 @@ struct Templates {
 
 impl Templates {
     /// The interface has this Ethernet address now.
-    #[inline]
+    #[cold]
     fn follow(&mut self, own_mac: MacAddress) {
         if self.own_mac != own_mac {
             self.own_mac = own_mac;
@@ -119,7 +119,7 @@ impl Templates {
     }
 
     /// Headers for `to`; `None` when its Ethernet address is not known.
-    #[inline]
+    #[inline(always)]
     fn find(
         &mut self,
         to: SocketAddrV4,
@@ -131,13 +131,14 @@ impl Templates {
         let at = ((ip ^ port << 16).wrapping_mul(0x9E37_79B9) >> 24) as usize % TEMPLATES;
         let key = u64::from(ip) << 16 | u64::from(port);
         if !matches!(&self.places[at], Some(known) if known.to == key && known.mac == mac) {
-            self.places[at] = Some(Headers { to: key, mac, template: self.make(to, mac) });
+            return Some(self.make(at, key, to, mac));
         }
         self.places[at].as_ref().map(|headers| &headers.template)
     }
 
     #[cold]
-    fn make(&self, to: SocketAddrV4, mac: u64) -> Template {
+    #[inline(never)]
+    fn make(&mut self, at: usize, key: u64, to: SocketAddrV4, mac: u64) -> &Template {
         let address = Address {
             source_mac: self.own_mac,
             destination_mac: MacAddress::of_group(*to.ip()).unwrap_or(unpack(mac)),
@@ -149,7 +150,7 @@ impl Templates {
         };
         let template = Template::new(&address, UdpChecksum::Full);
         assert_eq!(template.payload_at(), PAYLOAD_AT);
-        template
+        &self.places[at].insert(Headers { to: key, mac, template }).template
     }
 }
 
@@ -162,6 +163,10 @@ pub struct XdpPort {
     /// Frames to write into. The last one came back last, so it is likely in the cache.
     empty: Vec<Frame>,
     templates: Templates,
+    /// [`NicShared::own_mac`] as `templates` know it, packed.
+    own_mac: u64,
+    /// Longest payload that fits a frame, bytes.
+    payload_max: usize,
     peers: Peers,
     kernel: CapturedPort<UdpPort>,
     kernel_waits: Arc<AtomicBool>,
@@ -198,10 +203,14 @@ impl XdpPort {
             plan.kernel.push(Beside { fd, waits, bell });
         }
         drop(plan);
-        let places = vec![None; TEMPLATES].into_boxed_slice();
+        let places = Box::new([const { None }; TEMPLATES]);
         let own_mac = shared.interface.mac;
         Ok(XdpPort {
             umem: shared.umem.clone(),
+            own_mac: pack(own_mac),
+            payload_max: (shared.interface.frame_max() as usize)
+                .saturating_sub(PAYLOAD_AT)
+                .min(DATAGRAM_BYTES_MAX),
             shared,
             lanes,
             lane,
@@ -245,7 +254,7 @@ impl XdpPort {
         self
     }
 
-    #[inline]
+    #[inline(never)]
     fn receive_frames(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
         let (Some(received), Some(emptied)) = (&mut self.lanes.received, &mut self.lanes.emptied)
         else {
@@ -268,15 +277,16 @@ impl XdpPort {
     }
 
     /// Takes the frames that the transmitting duty has given back.
-    #[inline]
+    #[inline(never)]
     fn take_empty(&mut self) {
         while let Some(frame) = self.lanes.empty.pop() {
-            self.empty.push(frame); // within its capacity: the port has no more
+            assert!(self.empty.len() < self.empty.capacity(), "more frames than the port has");
+            self.empty.push(frame);
         }
     }
 
     /// Where the next datagram is written: into the last empty frame, or into `scratch` if there is none.
-    #[inline]
+    #[inline(always)]
     fn buffer(&mut self) -> &mut [u8] {
         if self.empty.is_empty() {
             self.take_empty();
@@ -290,34 +300,40 @@ impl XdpPort {
     /// Sends the first `length` bytes of [`XdpPort::buffer`]. One copy of the code serves all senders.
     #[inline(never)]
     fn post(&mut self, to: SocketAddrV4, length: usize) {
-        assert!(length <= DATAGRAM_BYTES_MAX, "{length} bytes claimed");
-        let XdpPort {
-            shared, umem, lanes, empty, templates, peers, kernel, dropped, scratch, ..
-        } = self;
+        let XdpPort { shared, umem, lanes, empty, templates, peers, .. } = self;
         let template = templates.find(to, &shared.table, *peers);
-        if length == 0 {
-            return;
-        }
-        let Some(mut frame) = empty.pop() else {
-            match template {
-                Some(_) => *dropped += 1,
-                None => send_through_kernel(kernel, to, &scratch[..length]),
-            }
-            return;
-        };
-        let buffer = umem.buffer(&mut frame);
-        // The kernel sends a longer one in fragments, as it does for ordinary sockets.
-        let fits = PAYLOAD_AT + length <= shared.interface.frame_max() as usize;
-        match template.filter(|_| fits).and_then(|template| template.finish(buffer, length)) {
+        if length > 0
+            && length <= self.payload_max
+            && let (Some(template), Some(frame)) = (template, empty.last_mut())
+            && let Some(bytes) = template.finish(umem.buffer(frame), length)
+            && let Some(frame) = empty.pop()
+        {
             // As many places as frames.
-            Some(bytes) => {
-                *dropped += u64::from(lanes.written.push((frame, bytes as u16)).is_err())
+            if lanes.written.push((frame, bytes as u16)).is_err() {
+                self.dropped += 1;
             }
-            None => {
-                send_through_kernel(kernel, to, &buffer[PAYLOAD_AT..][..length]);
-                empty.push(frame);
-            }
+            return;
         }
+        let is_known = template.is_some();
+        self.post_without_frame(to, length, is_known);
+    }
+
+    /// [`XdpPort::post`] of what the queues cannot carry. `is_known`: the receiver's Ethernet address is known.
+    #[cold]
+    #[inline(never)]
+    fn post_without_frame(&mut self, to: SocketAddrV4, length: usize, is_known: bool) {
+        assert!(length <= DATAGRAM_BYTES_MAX, "{length} bytes claimed");
+        let payload = match self.empty.last_mut() {
+            _ if length == 0 => return,
+            // The kernel sends a longer one in fragments, as it does for ordinary sockets.
+            Some(frame) => &self.umem.buffer(frame)[PAYLOAD_AT..][..length],
+            None if is_known => return self.dropped += 1,
+            None => &self.scratch[..length],
+        };
+        self.kernel.send(to, |out| {
+            out[..length].copy_from_slice(payload);
+            length
+        });
     }
 
     /// What waits in the kernel's socket; seldom anything.
@@ -334,16 +350,8 @@ impl XdpPort {
     }
 }
 
-#[cold]
-fn send_through_kernel(kernel: &mut CapturedPort<UdpPort>, to: SocketAddrV4, payload: &[u8]) {
-    kernel.send(to, |out| {
-        out[..payload.len()].copy_from_slice(payload);
-        payload.len()
-    });
-}
-
 impl Port for XdpPort {
-    #[inline]
+    #[inline(always)]
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
         use crate::agent::Agent;
         if let Some(duties) = &mut self.duties {
@@ -360,7 +368,8 @@ impl Port for XdpPort {
                 return count;
             }
         }
-        let count = self.receive_frames(&mut on_datagram);
+        let waits = self.lanes.received.as_ref().is_some_and(|lane| !lane.is_empty());
+        let count = if waits { self.receive_frames(&mut on_datagram) } else { 0 };
         self.had_frames = count > 0;
         if kernel_waits && count == 0 {
             return self.receive_through_kernel(on_datagram);
@@ -368,22 +377,28 @@ impl Port for XdpPort {
         count
     }
 
-    #[inline]
+    #[inline(always)]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
         let length = fill(self.buffer());
         self.post(to, length);
     }
 
-    #[inline]
+    #[inline(always)]
     fn flush(&mut self) {
         use crate::agent::Agent;
         // Here, and not for each datagram: it seldom changes.
-        self.templates.follow(self.shared.own_mac());
+        let own_mac = self.shared.own_mac.load(Ordering::Relaxed);
+        if own_mac != self.own_mac {
+            self.own_mac = own_mac;
+            self.templates.follow(unpack(own_mac));
+        }
         self.kernel.flush();
         if let Some(duties) = &mut self.duties {
             duties.1.duty_cycle(crate::types::Nanos(0));
         }
-        self.take_empty();
+        if !self.lanes.empty.is_empty() {
+            self.take_empty();
+        }
     }
 
     #[inline]
@@ -409,7 +424,7 @@ mod tests {
         let own = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 1), 9_001);
         let group = SocketAddrV4::new(Ipv4Addr::new(239, 1, 2, 3), 9_101);
         let [before, after] = [7, 8].map(|last| MacAddress([2, 0, 0, 0, 0, last]));
-        let places = vec![None; TEMPLATES].into_boxed_slice();
+        let places = Box::new([const { None }; TEMPLATES]);
         let mut templates = Templates { places, own_mac: before, own, ttl: 1 };
         let neighbours = NeighbourTable::new(1_500);
         for mac in [before, after, before] {

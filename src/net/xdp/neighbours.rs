@@ -60,7 +60,7 @@ struct Place {
 
 /// Up to 1,024 destinations. Shared by every port of a NIC.
 pub(super) struct NeighbourTable {
-    rows: Box<[[Place; WAYS]]>,
+    rows: Box<[[Place; WAYS]; ROWS]>,
     /// Somebody new is to be looked up.
     wanted: AtomicBool,
     /// Where the next round begins. Cold side only.
@@ -72,11 +72,12 @@ pub(super) struct NeighbourTable {
 impl NeighbourTable {
     /// For an interface with this MTU.
     pub(super) fn new(mtu: u32) -> NeighbourTable {
-        let rows = (0..ROWS).map(|_| Default::default()).collect();
+        let rows = Box::new(std::array::from_fn(|_| Default::default()));
         let (wanted, turn) = (AtomicBool::new(false), AtomicU32::new(0));
         NeighbourTable { rows, wanted, turn, packet_max: mtu.min(PACKET_BYTES_MAX) }
     }
 
+    #[inline]
     fn row(&self, ip: u32) -> &[Place; WAYS] {
         // Fibonacci hashing: neighbours in one network spread over the rows.
         &self.rows[(ip.wrapping_mul(0x9E37_79B9) >> 25) as usize]

@@ -355,7 +355,7 @@ impl Nic {
             kernel: kernel.clone(),
             present,
         };
-        let transmit = Transmit { tx, lanes, counters: counters.clone(), tap: sent };
+        let transmit = Transmit { tx, lanes, owes: false, counters: counters.clone(), tap: sent };
         let park_fds = vec![arrivals.as_raw_fd()];
         let next_refresh = Nanos(0);
         let told = counters.clone();

@@ -43,6 +43,22 @@ pub struct Receive {
 }
 
 impl Receive {
+    /// Takes a burst from each queue, and wakes the ports that got some of it.
+    #[inline(never)]
+    fn deliver_all(&mut self, now: Nanos) -> usize {
+        let mut taken = 0;
+        for queue in 0..self.rx.len() {
+            taken += self.deliver(queue, now);
+        }
+        for endpoint in &mut self.endpoints {
+            if let (true, Some(bell)) = (std::mem::take(&mut endpoint.has_new), &endpoint.bell) {
+                bell.ring();
+            }
+        }
+        taken
+    }
+
+    #[inline(always)]
     fn deliver(&mut self, queue: usize, now: Nanos) -> usize {
         let Receive { endpoints, burst, parser, own_mac, counters, rx, tap, shared, .. } = self;
         let rx = &mut rx[queue];
@@ -108,29 +124,25 @@ impl Agent for Receive {
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         for endpoint in &mut self.endpoints {
-            while let Some((frame, queue)) = endpoint.emptied.pop() {
+            while endpoint.held > 0
+                && let Some((frame, queue)) = endpoint.emptied.pop()
+            {
                 self.rx[usize::from(queue)].release(frame);
                 endpoint.held -= 1;
             }
         }
-        let mut taken = 0;
-        for queue in 0..self.rx.len() {
+        let mut is_drained = true;
+        for rx in &mut self.rx {
             // What the cycle before has taken: these stores go to lines that the kernel reads on another CPU, and no order
             // should wait for them.
-            self.rx[queue].publish();
-            taken += self.deliver(queue, now);
+            rx.publish();
+            is_drained &= rx.is_drained();
         }
-        if taken == 0 {
-            self.rx.iter().for_each(Rx::prefetch);
-        } else {
-            for endpoint in &mut self.endpoints {
-                if let (true, Some(bell)) = (std::mem::take(&mut endpoint.has_new), &endpoint.bell)
-                {
-                    bell.ring();
-                }
-            }
+        if !is_drained {
+            return self.deliver_all(now);
         }
-        taken
+        self.rx.iter().for_each(Rx::prefetch);
+        0
     }
 
     fn housekeeping(&mut self, now: Nanos) {
