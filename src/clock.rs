@@ -6,10 +6,11 @@
 mod stopwatch;
 
 pub use stopwatch::Stopwatch;
+use stopwatch::monotonic_ns;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::types::Nanos;
 
@@ -41,15 +42,15 @@ pub trait Clock {
 /// given copies of one clock speak the same time.
 #[derive(Clone, Copy, Debug)]
 pub struct SystemClock {
-    anchor: Instant,
+    /// The host's monotonic clock at the anchor.
+    anchor_ns: u64,
     wall_at_anchor_ns: u64,
 }
 
 impl SystemClock {
     /// Anchors to the present wall time. A wall clock before 1970 counts as 1970.
-    #[allow(clippy::disallowed_methods)] // the one place for it
     pub fn new() -> SystemClock {
-        SystemClock { anchor: Instant::now(), wall_at_anchor_ns: wall_ns() }
+        SystemClock { anchor_ns: monotonic_ns(), wall_at_anchor_ns: wall_ns() }
     }
 
     /// Anchors to the present wall time if that is within a second of `time`, and otherwise to `time`.
@@ -82,8 +83,7 @@ impl Default for SystemClock {
 impl Clock for SystemClock {
     #[inline]
     fn now(&self) -> Nanos {
-        // 2^64 ns are 584 years: the cast holds for any uptime.
-        Nanos(self.wall_at_anchor_ns.saturating_add(self.anchor.elapsed().as_nanos() as u64))
+        Nanos(self.wall_at_anchor_ns.saturating_add(monotonic_ns().saturating_sub(self.anchor_ns)))
     }
 
     fn wall(&self) -> Nanos {

@@ -1,8 +1,8 @@
 //! A stopwatch for durations inside one thread, at a third of the price of a clock reading.
 //!
 //! Consumes the processor's own counter, and now and then the clock, which says how long a tick is; produces
-//! nanoseconds. Must not know what is measured. Unsafe, unlike the rest of the clock, for the one instruction that
-//! reads the counter.
+//! nanoseconds. Must not know what is measured. Unsafe, unlike the rest of the clock, for the instruction that
+//! reads the counter and the call that reads the monotonic clock.
 
 use super::{Clock, SystemClock};
 use crate::types::Nanos;
@@ -55,6 +55,18 @@ impl Stopwatch {
             self.tick = u64::try_from((u128::from(ns) << 32) / u128::from(ticks)).unwrap_or(0);
         }
     }
+}
+
+/// The host's monotonic clock, which `Instant` reads too. `Instant::elapsed` adds 60 instructions to each reading, and a
+/// runner reads the clock in every cycle.
+#[inline]
+pub(super) fn monotonic_ns() -> u64 {
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: `time` lives through the call, which writes nothing else.
+    let result = unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };
+    assert!(result == 0, "the host has no monotonic clock");
+    // 2^64 ns are 584 years: this holds for any uptime.
+    (time.tv_sec as u64).wrapping_mul(1_000_000_000).wrapping_add(time.tv_nsec as u64)
 }
 
 #[cfg(target_arch = "x86_64")]
