@@ -138,7 +138,7 @@ const SUBS: usize = 1 << SUB_BITS;
 /// Distribution of a duration in nanoseconds, in fixed buckets of at most 3% width. One writer.
 #[derive(Debug)]
 pub struct Distribution {
-    buckets: Box<[Counter]>,
+    buckets: [Counter; 64 * SUBS],
     count: Counter,
     max: Counter,
 }
@@ -147,7 +147,7 @@ impl Distribution {
     /// Empty; 64 x 32 buckets, allocated and touched here.
     pub fn new() -> Arc<Distribution> {
         Arc::new(Distribution {
-            buckets: (0..64 * SUBS).map(|_| Counter::default()).collect(),
+            buckets: std::array::from_fn(|_| Counter::default()),
             count: Counter::default(),
             max: Counter::default(),
         })
@@ -156,8 +156,8 @@ impl Distribution {
     #[inline]
     fn index(ns: u64) -> usize {
         // Values below 2 * SUBS are their own index. Above, each power of two adds SUBS buckets.
-        let shift = (ns | SUBS as u64).ilog2() - SUB_BITS;
-        shift as usize * SUBS + (ns >> shift) as usize
+        let shift = (ns | SUBS as u64).ilog2().wrapping_sub(SUB_BITS);
+        (shift as usize * SUBS).wrapping_add((ns >> shift) as usize)
     }
 
     /// Largest value of a bucket.

@@ -143,8 +143,8 @@ pub struct Runner {
     counters: Arc<RunnerCounters>,
     stages: Arc<Stages>,
     watch: Stopwatch,
-    /// Each agent that has worked in this cycle: its index, and the stopwatch's ticks behind it.
-    worked: Vec<(usize, u64)>,
+    /// For each agent: the stopwatch's ticks behind it if it has worked in this cycle, else 0.
+    ends: Box<[u64]>,
     parking: Parking,
     /// Index of the agent that runs now: tells whose panic it was.
     current: usize,
@@ -164,7 +164,7 @@ impl Runner {
         let stages = Stages::new(agents.iter().map(|agent| (agent.name(), CYCLE_BUDGET_NS)));
         Runner {
             name: name.into(),
-            worked: Vec::with_capacity(agents.len()),
+            ends: vec![0; agents.len()].into(),
             agents,
             counters: Arc::new(RunnerCounters::default()),
             stages,
@@ -277,7 +277,8 @@ impl Runner {
     /// work done. Does not idle. For single-threaded tests with time of their own.
     #[inline]
     pub fn step(&mut self, now: Nanos) -> usize {
-        if let Some(start) = self.busy_since.take() {
+        if let Some(start) = self.busy_since {
+            self.busy_since = None;
             let took = now.since(start);
             raise(&self.counters.longest_cycle_ns, took);
             if took > self.options.cycle_budget_ns {
@@ -308,7 +309,7 @@ impl Runner {
             let done = agent.duty_cycle(now);
             if done > 0 {
                 work = work.wrapping_add(done);
-                self.worked.push((index, self.watch.ticks()));
+                self.ends[index] = self.watch.ticks();
             }
         }
         if work > 0 {
@@ -321,19 +322,21 @@ impl Runner {
     #[inline(never)]
     fn record(&mut self, begun: u64) {
         let ns = |from: u64, to: u64| self.watch.ns(to.saturating_sub(from));
-        let mut last = begun;
-        for (turn, &(index, end)) in self.worked.iter().enumerate() {
-            // One who worked alone had nothing before it that an order waited for.
-            if self.options.stages && index + 1 == self.agents.len() && turn > 0 {
-                self.stages.record_before_last(ns(begun, last));
+        let (mut last, mut before_last, mut end) = (begun, begun, 0);
+        for (duty, noted) in self.stages.duties().iter().zip(&mut self.ends) {
+            end = std::mem::take(noted);
+            if end != 0 {
+                duty.record(ns(last, end));
+                (before_last, last) = (last, end);
             }
-            self.stages.record(index, ns(last, end));
-            last = end;
         }
         if self.options.stages {
+            // Only if the last agent has worked. If it worked alone, the time is 0 and is not recorded.
+            if end != 0 {
+                self.stages.record_before_last(ns(begun, before_last));
+            }
             self.stages.record_cycle(ns(begun, last));
         }
-        self.worked.clear();
     }
 
     #[cold]

@@ -25,6 +25,17 @@ pub struct Duty {
 }
 
 impl Duty {
+    /// The agent has worked for `ns`; 0 = nobody knows how long.
+    #[inline]
+    pub(super) fn record(&self, ns: u64) {
+        if ns > 0 {
+            self.took.record(ns);
+        }
+        if ns > self.budget_ns {
+            self.overruns.add(1);
+        }
+    }
+
     /// The agent's name.
     pub fn agent(&self) -> &'static str {
         self.agent
@@ -59,18 +70,7 @@ impl Stages {
         Arc::new(Stages { agents, cycle: Distribution::new(), before_last: Distribution::new() })
     }
 
-    /// Agent `index` of the runner has worked for `ns`; 0 = nobody knows how long.
-    #[inline]
-    pub(super) fn record(&self, index: usize, ns: u64) {
-        if ns == 0 {
-            return;
-        }
-        let duty = &self.agents[index];
-        duty.took.record(ns);
-        duty.overruns.add(u64::from(ns > duty.budget_ns));
-    }
-
-    /// A busy cycle took `ns`; 0 as in [`Stages::record`].
+    /// A busy cycle took `ns`; 0 as in [`Duty::record`].
     #[inline]
     pub(super) fn record_cycle(&self, ns: u64) {
         if ns > 0 {
@@ -78,7 +78,7 @@ impl Stages {
         }
     }
 
-    /// It took `ns` before its last agent; 0 as in [`Stages::record`].
+    /// It took `ns` before its last agent; 0 as in [`Duty::record`].
     #[inline]
     pub(super) fn record_before_last(&self, ns: u64) {
         if ns > 0 {
@@ -87,6 +87,7 @@ impl Stages {
     }
 
     /// Each agent, in the order of a cycle.
+    #[inline]
     pub fn duties(&self) -> &[Duty] {
         &self.agents
     }
