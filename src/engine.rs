@@ -252,7 +252,7 @@ const LONG_AGO: Nanos = Nanos(1);
 
 /// Applies one record and notes what the status shows of it. `now` by this run's clock: the stamps of
 /// the log are ahead of it while it makes up for a clock that ran fast in an earlier run.
-#[inline]
+#[inline(always)]
 fn apply(
     applier: &mut Applier,
     outbound: &mut Outbound,
@@ -321,10 +321,10 @@ impl Agent for Engine {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        match catch_unwind(AssertUnwindSafe(|| self.apply_committed(now))) {
-            Ok(done) => done,
-            Err(panic) => self.die(panic),
+        if !self.outbound.has_spilled() && self.commands.is_caught_up() {
+            return 0;
         }
+        self.apply_or_die(now)
     }
 
     fn housekeeping(&mut self, now: Nanos) {
@@ -339,7 +339,16 @@ impl Agent for Engine {
 }
 
 impl Engine {
+    #[inline(never)]
+    fn apply_or_die(&mut self, now: Nanos) -> usize {
+        match catch_unwind(AssertUnwindSafe(|| self.apply_committed(now))) {
+            Ok(done) => done,
+            Err(panic) => self.die(panic),
+        }
+    }
+
     /// Applies what is committed, at most [`BATCH`] commands.
+    #[inline(always)]
     fn apply_committed(&mut self, now: Nanos) -> usize {
         if self.status.halted_before().is_some() {
             return 0;

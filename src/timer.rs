@@ -180,6 +180,7 @@ impl Timer {
         (self.reachable_since, self.last_cycle) = (now, now);
     }
 
+    #[inline(never)]
     fn push(&mut self, command: &Command) -> bool {
         let (kind, len) = command.size();
         let pushed = self.commands.try_push(kind, len, |out| command.write(out)).is_ok();
@@ -217,6 +218,7 @@ impl Timer {
         }
     }
 
+    #[inline(never)]
     fn change_phase(&mut self, now: Nanos) -> usize {
         if self.status.day_ended() {
             return 0;
@@ -251,6 +253,7 @@ impl Timer {
         late_ns < end_wait_ns(auctions) && (is_trading || self.status.has_calls())
     }
 
+    #[inline(never)]
     fn change_mode(&mut self) -> usize {
         let Some(marks) = &self.marks else { return 0 };
         // What is on its way is the mode that the next one follows: a halt that is not applied yet must
@@ -287,6 +290,7 @@ impl Timer {
     }
 
     /// Goes on with the scan; the cycle before was `elapsed_ns` ago.
+    #[inline(never)]
     fn end_silent_sessions(&mut self, now: Nanos, elapsed_ns: u64) -> usize {
         if self.board.is_link_down() {
             self.reachable_since = now;
@@ -334,8 +338,7 @@ impl Agent for Timer {
             return 0;
         }
         let elapsed_ns = now.since(self.last_cycle);
-        let deaf = elapsed_ns.max(now.since(self.board.last_listened()));
-        if deaf >= STALL_NS {
+        if elapsed_ns >= STALL_NS || now.since(self.board.last_listened()) >= STALL_NS {
             // First cycle, or this process did not run: clients could not be heard meanwhile.
             self.counters.stalls.add((self.reachable_since != self.last_cycle) as u64);
             self.reachable_since = now;

@@ -70,6 +70,12 @@ impl Coming {
         Ok(Some(Record { seq, time, term, kind, flags, payload, position }))
     }
 
+    /// True when [`Coming::next`] would give `None`. Reads no record.
+    #[inline(always)]
+    pub(crate) fn is_caught_up(&mut self) -> bool {
+        self.read == self.taken && self.reader.is_caught_up()
+    }
+
     /// Fills the ring, as far as the log has records.
     #[inline(never)]
     fn read_ahead(&mut self, exchange: &Exchange) -> Result<(), ReadError> {

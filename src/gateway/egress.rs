@@ -234,6 +234,8 @@ impl<P: Port, C: Clock> Egress<P, C> {
         Ok(done)
     }
 
+    /// Takes some events into the tables, and sends their reports.
+    #[inline(never)]
     fn follow_events(&mut self, now: Nanos) -> usize {
         let mut done = 0;
         let last = match &mut self.behind {
@@ -258,6 +260,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             }
         }
         self.counters.events.add(done as u64);
+        self.send_dirty(now);
         done
     }
 
@@ -346,6 +349,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// Reports of one session that were not sent yet, to who is bound.
+    #[inline(never)]
     fn send_live(&mut self, slot: SessionSlot, now: Nanos) {
         let Table { clients, memory, deadlines, .. } = &mut self.table;
         let Some(client) = clients.get_mut(slot.0 as usize) else { return };
@@ -363,6 +367,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         deadlines.note(slot.0 as usize, client.deadline());
     }
 
+    #[inline(always)]
     fn send_dirty(&mut self, now: Nanos) {
         while let Some(slot) = self.table.dirty.pop_front() {
             self.table.clients[slot.0 as usize].dirty = false;
@@ -371,6 +376,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// Heartbeat, K and end of the sessions whose time has come.
+    #[inline(never)]
     fn send_due(&mut self, now: Nanos) -> usize {
         let mut sent = 0;
         while let Some(slot) = self.table.urgent.pop_front() {
@@ -384,7 +390,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// Serves sessions that are due, from where the last cycle stopped.
-    #[inline(never)]
+    #[inline]
     fn scan(&mut self, now: Nanos) -> usize {
         let (mut sent, mut served) = (0, 0);
         let most = TIMED_PER_CYCLE + self.table.clients.len() / 32;
@@ -420,16 +426,18 @@ impl<P: Port, C: Clock> Egress<P, C> {
         due.heartbeat as usize + due.applied as usize + due.end as usize
     }
 
+    #[inline(never)]
     fn measure(&mut self) {
         if self.table.measured.is_empty() {
             return;
         }
         let sent = self.clock.now();
-        for seq in self.table.measured.drain(..) {
+        for &seq in &self.table.measured {
             if let Some(received) = self.receipts.received(seq) {
                 self.latency.record(sent.since(received));
             }
         }
+        self.table.measured.clear();
     }
 }
 
@@ -439,13 +447,17 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        let mut done = self.follow_events(now);
+        let mut done = 0;
+        if self.behind.is_some() || !self.events.is_caught_up() || !self.table.dirty.is_empty() {
+            done = self.follow_events(now);
+        }
         let drained = done < BATCH;
-        self.send_dirty(now);
         if !self.asks.is_empty() {
             done += self.take_asks(now);
         }
-        done += self.send_due(now);
+        if !self.table.urgent.is_empty() || self.table.deadlines.is_scanning(now) {
+            done += self.send_due(now);
+        }
         if !self.table.replaying.is_empty() {
             done += self.replay();
         }

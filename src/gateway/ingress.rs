@@ -199,6 +199,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         self.port.poll_fd()
     }
 
+    #[inline(always)]
     fn poll(&mut self, now: Nanos) -> usize {
         let Ingress { port, state, bytes: kept } = self;
         if !state.burst.is_done() && !state.sequence_burst(kept, now) {
@@ -249,7 +250,7 @@ impl<C: Commands> IngressState<C> {
     }
 
     /// Slot whose latest binding, live or dead, has this token.
-    #[inline]
+    #[inline(always)]
     fn slot_of_token(&mut self, token: &Token) -> Option<SessionSlot> {
         let slot = token_slot(token)?;
         if slot.0 as usize >= self.sessions.len() {
@@ -316,7 +317,7 @@ impl<C: Commands> IngressState<C> {
     }
 
     /// Address and MAC of a session's datagram; the datagram without its tag.
-    #[inline]
+    #[inline(always)]
     fn admit<'a>(
         &mut self,
         slot: SessionSlot,
@@ -329,6 +330,12 @@ impl<C: Commands> IngressState<C> {
             return None;
         }
         let Some(keys) = &session.keys else { return Some(bytes) };
+        self.open(keys, bytes)
+    }
+
+    /// The datagram without its tag, if that is right.
+    #[inline(never)]
+    fn open<'a>(&self, keys: &PacketKeys, bytes: &'a [u8]) -> Option<&'a [u8]> {
         if bytes.len() > mold::PAYLOAD_BYTES_MAX + PACKET_TAG_BYTES {
             self.counters.malformed_datagrams.add(1);
             return None;
@@ -340,7 +347,7 @@ impl<C: Commands> IngressState<C> {
         opened
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_token(
         &mut self,
         slot: SessionSlot,

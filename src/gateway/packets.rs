@@ -19,7 +19,7 @@ use std::net::SocketAddrV4;
 const _: () = assert!(mold::PAYLOAD_BYTES_MAX + PACKET_TAG_BYTES <= SENT_BYTES_MAX);
 
 /// Adds the packet MAC where it was granted.
-#[inline]
+#[inline(always)]
 pub(super) fn seal(key: &Option<[u8; 16]>, out: &mut [u8], len: usize) -> usize {
     match key {
         Some(key) => seal_packet(key, out, len),
@@ -29,7 +29,7 @@ pub(super) fn seal(key: &Option<[u8; 16]>, out: &mut [u8], len: usize) -> usize 
 
 /// One datagram of reports `from ..` out of memory, as many as fit and are before `end`; returns
 /// the next number. `from < end`, and both within what the memory keeps.
-#[inline]
+#[inline(always)]
 pub(super) fn send_reports(
     port: &mut impl Port,
     client: &Client,
@@ -39,18 +39,24 @@ pub(super) fn send_reports(
     end: u64,
 ) -> u64 {
     let mut next = from;
-    port.send(client.address, |out| {
-        let mut packet = PacketBuilder::new(&mut *out, client.name, from);
-        while next < end {
-            let (len, report) = memory.get(slot, next);
-            if !packet.push_first(len, report) {
-                break;
+    port.send(
+        client.address,
+        #[cfg_attr(not(debug_assertions), inline(always))]
+        |out| {
+            let mut packet = PacketBuilder::new(&mut *out, client.name, from);
+            let mut number = from;
+            while number < end {
+                let (len, report) = memory.get(slot, number);
+                if !packet.push_first(len, report) {
+                    break;
+                }
+                number += 1;
             }
-            next += 1;
-        }
-        let len = packet.finish();
-        seal(&client.seal, out, len)
-    });
+            next = number;
+            let len = packet.finish();
+            seal(&client.seal, out, len)
+        },
+    );
     next
 }
 

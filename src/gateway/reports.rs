@@ -49,7 +49,7 @@ impl ReportMemory {
         fill: impl FnOnce(&mut [u8]) -> usize,
     ) {
         let start = self.start(slot, number);
-        let place = &mut self.bytes[start..start + STRIDE];
+        let place = &mut self.bytes[start..start.wrapping_add(STRIDE)];
         let len = fill(&mut place[1..]);
         debug_assert!(len < STRIDE);
         place[0] = len as u8;

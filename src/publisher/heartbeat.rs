@@ -34,6 +34,12 @@ impl Heartbeat {
         self.due = now.plus(if lost { EVERY_NS } else { AFTER_NS[0] });
     }
 
+    /// When the next heartbeat is to be sent.
+    #[inline]
+    pub(super) fn due(&self) -> Nanos {
+        self.due
+    }
+
     /// True when a heartbeat is to be sent now; counts it as sent. Times missed by a late caller
     /// are not made up for.
     #[inline]

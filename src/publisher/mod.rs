@@ -131,7 +131,7 @@ impl<P: Port> Lines<P> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn flush(&mut self) {
         self.port_a.flush();
         if let Some(port_b) = &mut self.port_b {
@@ -271,6 +271,7 @@ impl<P: Port> Publisher<P> {
     }
 
     /// Reads what is committed; returns the records read and whether the log is drained.
+    #[inline(never)]
     fn follow(&mut self) -> (usize, bool) {
         let Publisher {
             config,
@@ -340,7 +341,7 @@ impl<P: Port> Publisher<P> {
     }
 
     /// Counts and releases what has left since `before` packets had.
-    #[inline]
+    #[inline(always)]
     fn note_left(&mut self, before: u64) {
         // Messages still in the open packet have not left.
         let left = self.packet.first() - 1;
@@ -352,6 +353,7 @@ impl<P: Port> Publisher<P> {
     }
 
     /// Heartbeats while the day lasts, then the end of session for 30 s, then silence.
+    #[inline(never)]
     fn speak_when_silent(&mut self, now: Nanos) {
         let over = self.end_said.is_some_and(|said| now.since(said) > END_REPEATED_NS);
         let first_end = self.ended && self.end_said.is_none();
@@ -404,11 +406,12 @@ impl<P: Port> Agent for Publisher<P> {
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         let packets = self.packets;
-        let (read, drained) = self.follow();
+        let is_idle = self.reader.is_caught_up() && self.packet.is_empty();
+        let (read, drained) = if is_idle { (0, true) } else { self.follow() };
         if self.packets > packets {
             self.heartbeat.on_message(now);
         }
-        if drained {
+        if drained && (self.ended || now >= self.heartbeat.due()) {
             self.speak_when_silent(now);
         }
         self.lines.flush();

@@ -43,6 +43,7 @@ impl Released {
         Released { left: Inner::Page(control, index), end: Arc::default() }
     }
 
+    #[inline]
     fn cell(&self) -> &AtomicU64 {
         match &self.left {
             Inner::Memory(cell) => cell,

@@ -250,9 +250,28 @@ impl Inbound {
         self.log.writer.position()
     }
 
+    /// The ring whose turn follows that of ring `index`.
+    #[inline]
+    fn after(&self, index: usize) -> usize {
+        let next = index.wrapping_add(1);
+        if next < self.rings.len() { next } else { 0 }
+    }
+
+    /// Gives each ring its turn; returns the commands taken.
+    #[inline(never)]
+    fn drain_all(&mut self, now: Nanos) -> usize {
+        let (mut done, mut index) = (0, self.turn);
+        for _ in 0..self.rings.len() {
+            if !self.drain(index, now, &mut done) {
+                break;
+            }
+            index = self.after(index);
+        }
+        done
+    }
+
     /// Takes up to `BATCH` commands from ring `index`, out of the ring straight into the log; false =
     /// the log is full, and the command that found it so stays in its ring.
-    #[inline(never)]
     fn drain(&mut self, index: usize, now: Nanos, done: &mut usize) -> bool {
         for _ in 0..BATCH {
             let log = &mut self.log;
@@ -298,6 +317,7 @@ impl Commands for Inbound {
         true
     }
 
+    #[inline(always)]
     fn proceed(&mut self, now: Nanos) -> usize {
         std::mem::take(&mut self.own) + self.duty_cycle(now)
     }
@@ -308,18 +328,10 @@ impl Agent for Inbound {
         "sequencer_inbound"
     }
 
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        let mut done = 0;
-        let rings = self.rings.len();
-        let after = |index: usize| if index + 1 < rings { index + 1 } else { 0 };
-        let mut index = self.turn;
-        for _ in 0..rings {
-            if !self.rings[index].is_empty() && !self.drain(index, now, &mut done) {
-                break;
-            }
-            index = after(index);
-        }
-        self.turn = after(self.turn);
+        let done = if self.rings.iter().all(Consumer::is_empty) { 0 } else { self.drain_all(now) };
+        self.turn = self.after(self.turn);
         self.policy.advance(&self.control, LogIndex::Command);
         done
     }

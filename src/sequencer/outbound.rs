@@ -131,6 +131,12 @@ impl Outbound {
         self.spill.is_empty()
     }
 
+    /// True while events wait in memory for room in the log.
+    #[inline]
+    pub(crate) fn has_spilled(&self) -> bool {
+        !self.spill.is_empty()
+    }
+
     /// The command is done: its events may be read. Nothing is shown while a part of them waits.
     #[inline]
     pub fn end_of_command(&mut self) {
@@ -254,6 +260,7 @@ impl Outbound {
         }
     }
 
+    #[cold]
     fn drain_spill(&mut self) {
         while let Some(first) = self.spill.pop_front() {
             if !self.append_any(first.time, &first.event) {

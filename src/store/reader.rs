@@ -8,7 +8,7 @@ use super::pool::Lookup;
 use super::record::{Header, KIND_PAD};
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name};
 use super::window::Window;
-use super::{Copied, Damage, Log, ReadError, Record, StoreError};
+use super::{Control, Copied, Damage, Log, LogIndex, ReadError, Record, StoreError};
 use crate::types::{Nanos, Seq};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -39,6 +39,10 @@ const NONE: u64 = u64::MAX;
 pub struct Reader {
     log: Log,
     bound: Bound,
+    /// As in the options of `log`: every poll needs it.
+    segment_bytes: u64,
+    /// Where the mark is, if `bound` is the committed mark.
+    committed: Option<(Arc<Control>, LogIndex)>,
     check: bool,
     /// Waits for a thread that looks for a segment just now, instead of ending there.
     waits: bool,
@@ -72,6 +76,12 @@ impl Reader {
         Reader {
             log: log.clone(),
             bound,
+            segment_bytes: log.options.segment_bytes,
+            committed: log
+                .control
+                .clone()
+                .filter(|_| bound == Bound::Committed)
+                .map(|control| (control, log.options.log)),
             check: true,
             waits: false,
             source: None,
@@ -123,7 +133,7 @@ impl Reader {
     /// Goes to the next record, if there is one: [`Reader::take`] takes it.
     #[inline(always)]
     pub(super) fn find(&mut self) -> Result<Option<Header>, ReadError> {
-        if self.position() >= self.limit && !self.extend() {
+        if self.is_caught_up() {
             return Ok(None);
         }
         // Nearly every record: whole, with the expected number, in the segment of the one before.
@@ -144,16 +154,25 @@ impl Reader {
         Ok(Some(header))
     }
 
-    /// Looks at the bound again; true when it lies behind the reader's position.
-    #[inline]
-    fn extend(&mut self) -> bool {
-        self.limit = self.bound();
-        let has_more = self.position() < self.limit;
-        if has_more && let Some(Source::Archived(window)) = &mut self.source {
+    /// True when the reader has reached its bound, so that [`Reader::next`] would give `None`. Reads no record.
+    #[inline(always)]
+    pub(crate) fn is_caught_up(&mut self) -> bool {
+        let position = self.position();
+        if position < self.limit {
+            return false;
+        }
+        self.limit = match &self.committed {
+            Some((control, log)) => control.committed_position(*log),
+            None => self.bound(),
+        };
+        if position >= self.limit {
+            return true;
+        }
+        if let Some(Source::Archived(window)) = &mut self.source {
             // It holds more than could be read when it was filled: that may have changed.
             window.forget();
         }
-        has_more
+        false
     }
 
     /// [`Reader::find`] in all cases: other segments, pads, damage.
@@ -161,7 +180,7 @@ impl Reader {
     fn find_anywhere(&mut self) -> Result<Option<Header>, ReadError> {
         loop {
             let position = self.position();
-            if position >= self.limit && !self.extend() {
+            if self.is_caught_up() {
                 return Ok(None);
             }
             if self.source_index != self.index && !self.enter()? {
@@ -189,7 +208,8 @@ impl Reader {
     pub(super) fn take(&mut self, header: Header) -> Record<'_> {
         let position = self.position();
         let offset = self.offset;
-        self.offset += header.stride();
+        // Cannot wrap: the record lies within its segment.
+        self.offset = offset.wrapping_add(header.stride());
         self.expected = header.seq + 1;
         let payload = match &self.source {
             Some(Source::Hot(segment)) => segment.payload(offset, &header),
@@ -214,7 +234,8 @@ impl Reader {
     }
 
     /// End of what may be read now.
-    #[inline]
+    #[cold]
+    #[inline(never)]
     fn bound(&self) -> u64 {
         let log = self.log.options.log;
         match (self.bound, &self.log.control) {
@@ -322,7 +343,7 @@ impl Reader {
     #[inline]
     pub fn position(&self) -> u64 {
         // Cannot wrap: index and offset come from a position, and go on only where there are records.
-        self.index.wrapping_mul(self.log.options.segment_bytes).wrapping_add(self.offset as u64)
+        self.index.wrapping_mul(self.segment_bytes).wrapping_add(self.offset as u64)
     }
 
     /// Goes to `position`, the start of a record (`Record::position`, `Appended::position`), or the

@@ -137,12 +137,12 @@ pub(crate) fn checksum(bytes: &[u8]) -> u32 {
 unsafe fn checksum_short(bytes: &[u8]) -> u32 {
     use std::arch::x86_64::{_mm_crc32_u8, _mm_crc32_u32, _mm_crc32_u64};
     let word = |crc, word: &[u8; 8]| _mm_crc32_u64(crc, u64::from_le_bytes(*word));
-    let (words, mut rest) = bytes.as_chunks::<8>();
-    // Four words a turn: a loop over single words spends most of its instructions on itself.
-    let (fours, words) = words.as_chunks::<4>();
-    let mut crc = fours.iter().fold(u64::from(u32::MAX), |crc, four| four.iter().fold(crc, word));
-    for at in 0..3 {
-        crc = words.get(at).map_or(crc, |next| word(crc, next));
+    let (mut crc, mut rest) = (u64::from(u32::MAX), bytes);
+    // No loop over words: it would spend most of its instructions on itself.
+    for size in [128, 64, 32, 16, 8] {
+        if let Some((part, behind)) = rest.split_at_checked(size) {
+            (crc, rest) = (part.as_chunks().0.iter().fold(crc, word), behind);
+        }
     }
     let mut crc = crc as u32;
     if let Some((half, behind)) = rest.split_first_chunk::<4>() {

@@ -233,7 +233,9 @@ impl Segment {
     /// Payload of the record at `offset`, whose header this is.
     #[inline(always)]
     pub(super) fn payload(&self, offset: usize, header: &Header) -> &[u8] {
-        self.published(offset + HEADER_BYTES, header.len as usize - HEADER_BYTES)
+        // A length that wraps is outside the mapping.
+        let len = (header.len as usize).wrapping_sub(HEADER_BYTES);
+        self.published(offset.wrapping_add(HEADER_BYTES), len)
     }
 
     /// `len` bytes that were published, or that nobody writes now. Panics outside the mapping.

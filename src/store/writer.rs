@@ -145,8 +145,9 @@ impl Writer {
         // process; records up to `offset` are published and nothing behind it: prepared segments
         // and cleared tails are zero, and every append moves `offset` behind what it wrote.
         unsafe { self.segment.publish(offset, &header) };
-        self.segment.soon(offset + PREFETCH_BYTES);
-        self.offset = offset + header.stride();
+        // Cannot wrap: the record lies within its segment.
+        self.segment.soon(offset.wrapping_add(PREFETCH_BYTES));
+        self.offset = offset.wrapping_add(header.stride());
         self.next_seq = seq + 1;
         self.control.set_written(self.log, Mark { seq: Seq(seq), position: self.position() });
         Appended { seq: Seq(seq), position: self.base + offset as u64 }

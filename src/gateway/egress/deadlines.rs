@@ -60,6 +60,7 @@ impl Deadlines {
 
     /// The scan's next session that is due; `None` ends the scan. The caller gives that session a later deadline before
     /// it asks again. A whole scan costs O(groups + sessions in groups that are due).
+    #[inline]
     pub(super) fn next_due(
         &mut self,
         now: Nanos,
@@ -68,7 +69,8 @@ impl Deadlines {
         // A scan that stopped behind a group's last session has not finished that group.
         let from = self.scan.take()?;
         let skipped = from.saturating_sub(1) / GROUP;
-        for (group, deadline) in self.groups.iter_mut().enumerate().skip(skipped) {
+        for group in skipped..self.groups.len() {
+            let deadline = &mut self.groups[group];
             if *deadline <= now {
                 let (first, end) = (group * GROUP, self.sessions.min((group + 1) * GROUP));
                 if let Some(due) = (first.max(from)..end).find(|at| deadline_of(*at) <= now) {

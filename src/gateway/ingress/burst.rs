@@ -90,6 +90,7 @@ impl<C: Commands> IngressState<C> {
 
     /// Puts each session's datagrams of the burst in order of sequence, in the turns that this
     /// session has; other sessions' turns stay where they arrived.
+    #[inline(never)]
     pub(super) fn order_burst(&mut self) {
         let Burst { kept, order, .. } = &mut self.burst;
         for index in 0..kept.len() {
@@ -116,6 +117,7 @@ impl<C: Commands> IngressState<C> {
     }
 
     /// Sequences what is kept; false when there is no room for all of it.
+    #[inline(never)]
     pub(super) fn sequence_burst(&mut self, kept: &KeptBytes, now: Nanos) -> bool {
         while !self.burst.is_done() {
             let index = self.burst.order[self.burst.next] as usize;

@@ -39,6 +39,7 @@ pub(super) fn login_in<'a>(
 }
 
 impl<P: Port, C: Commands> Ingress<P, C> {
+    #[inline(never)]
     pub(super) fn send_replies(&mut self, epoch: u32) {
         for reply in self.state.replies.drain(..) {
             match reply {
