@@ -232,6 +232,8 @@ impl Member {
         let (own, raft, ms) = (self.config.node, self.voter.raft(), self.ticks.ms);
         let (has_leader, is_candidate, term) =
             (raft.leader_id != 0, raft.state == StateRole::Candidate, raft.term);
+        // A candidate that a majority has refused is a follower again, and still has its own vote.
+        let has_lost = raft.vote == u64::from(own) && !has_leader && !self.led_last();
         let stands_in = self.must_stand_in();
         let promoted = instruction
             .filter(|instruction| instruction.verb == Verb::Promote)
@@ -278,7 +280,7 @@ impl Member {
             + 2 * round_trip * (before + usize::from(!has_leader))
             + match () {
                 // After a split vote the candidates must not ask at the same time again.
-                _ if is_candidate => {
+                _ if is_candidate || has_lost => {
                     (term.wrapping_mul(u64::from(own) + 3) % 11) as usize + 3 * before
                 }
                 _ if self.led_last() => 0,
