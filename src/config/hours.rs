@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 pub(super) const DAY_S: u32 = 24 * 3_600;
-const SECOND_NS: u64 = 1_000_000_000;
+pub(super) const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: i64 = DAY_S as i64 * SECOND_NS as i64;
 /// A day ends so long after the close when nothing else is said, seconds.
 const END_AFTER_CLOSE: u32 = 3_600;

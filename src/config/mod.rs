@@ -9,6 +9,8 @@ mod accounts;
 mod added;
 mod address;
 mod admin;
+mod auctions;
+mod breakers;
 mod calendar;
 mod cluster;
 mod controls;

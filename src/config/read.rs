@@ -2,6 +2,8 @@
 
 use super::accounts::{Firms, read_accounts, read_firms, read_sessions};
 use super::admin::{Beside, of_venue, read_admin, read_operators};
+use super::auctions::read_auctions;
+use super::breakers::read_breakers;
 use super::cluster::{Node, read_cluster};
 use super::controls::{read_matches, read_spare};
 use super::fees::read_fees;
@@ -10,7 +12,7 @@ use super::placement::{Layout, read_threads};
 use super::ports::UsedPorts;
 use super::symbols::{Symbols, read_symbols};
 use super::table::{Fault, Section, directory};
-use super::trading::{read_auctions, read_breakers, read_orders};
+use super::trading::read_orders;
 use super::value::Table;
 use super::*;
 

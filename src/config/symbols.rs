@@ -3,8 +3,8 @@
 //! Consumes tables; produces what Genesis needs of each symbol, and the rule by which a day's band is made from the last
 //! price of the day before. Must not know days.
 
+use super::auctions::read_pause;
 use super::table::{Fault, Section, at_most};
-use super::trading::read_pause;
 use super::value::Table;
 use crate::exchange::act::WHOLE;
 use crate::exchange::genesis::{Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders};

@@ -2,8 +2,11 @@
 
 use super::*;
 use crate::config::date_days;
+use crate::config::hours::SECOND_NS;
+use crate::exchange::command::Phase;
 use crate::exchange::genesis::Volume;
 use crate::testing::MustReplace;
+use crate::types::*;
 use std::path::Path;
 
 const EXAMPLE: &str = include_str!("../../../rialto.toml");
