@@ -31,12 +31,12 @@ def number(text: str) -> float:
 
 def market_is_live(shown: Page) -> None:
     """Symbols, last price, a book that is not crossed, trades; and all of it moves."""
-    expect(shown.get_by_role("option").first).to_be_visible()
+    # As long as any other wait for the page: on a busy host the browser alone needs 5 s to start it.
+    shown.get_by_role("option").first.wait_for()
     expect(shown.locator(".connection")).to_contain_text("live")
     expect(shown.locator(".head .big")).to_have_text(re.compile(r"^[\d,]+\.\d\d"))
-    sellers = shown.locator(".sellers .price").all_text_contents()
-    buyers = shown.locator(".buyers .price").all_text_contents()
-    prices = [number(text) for text in sellers + buyers]
+    # Both sides in one call: between two calls the book moves.
+    prices = [number(text) for text in shown.locator(".sellers .price, .buyers .price").all_text_contents()]
     assert len(prices) > 4 and prices == sorted(prices, reverse=True), prices
     expect(shown.get_by_role("img", name=re.compile("last .* high .* low"))).to_be_visible()
     for part in (".ladder", ".trades tbody"):
