@@ -50,6 +50,8 @@ pub(in crate::topology) fn complete(
     // The balances were noted without a command that killed the exchange, and without those behind it.
     recovered.guard.stand();
     recovered.take_back_events_of_crash()?;
+    // After a power cut, a hot tier on the disk can have events whose commands it has lost.
+    recovered.take_back_events_from(recovered.commands.next_seq)?;
     let link = recovered.genesis.as_ref().and_then(|(genesis, _)| genesis.link());
     let voids = recovered.guard.voids().clone();
     let (node, _) = Node::start(recovered, None, &mut StartTimes::new(clock))?;

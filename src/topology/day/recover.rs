@@ -119,7 +119,12 @@ impl RecoveredDay {
     /// Takes back what a dead run wrote of the events of the command that killed it: they were never
     /// committed.
     pub(in crate::topology) fn take_back_events_of_crash(&mut self) -> Result<(), StartError> {
-        let Some(command) = self.guard.crash().map(|crash| crash.command) else { return Ok(()) };
+        let command = self.guard.crash().map(|crash| crash.command);
+        command.map_or(Ok(()), |command| self.take_back_events_from(command))
+    }
+
+    /// Takes back the events of `command` and of all later ones. Cost: reads the event log behind the snapshot.
+    pub(super) fn take_back_events_from(&mut self, command: Seq) -> Result<(), StartError> {
         let log = self.day.log(LogIndex::Event);
         let mut reader = log.reader_unbounded()?;
         // A snapshot is kept only if it ends before that command.
