@@ -187,12 +187,7 @@ impl Repairs {
             && now > owed.since.plus(SLACK_NS)
         {
             let (since, due) = (owed.since, owed.since.plus(SLACK_NS));
-            // After a power cut the venue does not know which of its last messages had left. It repairs them when the
-            // publisher has sent them again.
-            let is_unsent = owed.first + crate::publisher::RESENT_MESSAGES > owed.exists
-                && faults.stood_still("publisher", self.up_since, self.up_since.plus(START_NS))
-                && faults.stood_still("publisher", since, due);
-            if !faults.stood_still(AGENT, since, due) && !is_unsent {
+            if !faults.stood_still(AGENT, since, due) {
                 let what = format!("{}: {} from {}", owed.from, owed.count, owed.first);
                 faults.at("a request for repair was not answered", what, now);
             }
