@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::exchange::command::Phase;
+use crate::exchange::event::EventBody;
 use crate::shadow::Shadow;
 use crate::store::{Faults, Tier};
 use crate::topology::{DayPlan, Next, close_day, next_day};
@@ -219,4 +220,30 @@ fn a_day_with_its_last_seal_is_neither_served_nor_signed_again() {
     world.start().unwrap();
     assert!(world.venue().facts.carried_from.is_some());
     assert_eq!(names.map(|name| file(&world, name)), before);
+}
+
+/// A power cut keeps any pages of a hot tier on the disk, so the event log can be ahead of the command log.
+#[test]
+fn a_day_whose_events_outlived_their_commands_is_given_up() {
+    let accepted = |world: &World| {
+        let is_accepted = |event: &Event| matches!(event.body, EventBody::Accepted(_));
+        Vec::from_iter(world.events().into_iter().filter(is_accepted).map(|e| e.head.command))
+    };
+    let mut world = World::started(config("", "/memory/hot"));
+    world.rest_orders(10);
+    world.run(S);
+    let orders = accepted(&world);
+    let day = world.venue.take().unwrap().day;
+    let log = day.log(LogIndex::Command);
+    let mut reader = log.reader().unwrap();
+    reader.seek_seq(orders[4]).unwrap();
+    let position = reader.next().unwrap().unwrap().position;
+    drop(reader);
+    log.cut(log.recover().unwrap(), position, orders[4]).unwrap();
+    drop(day);
+    world.storage.lose_power();
+
+    world.config = config("incarnation = \"B\"", "/memory/hot");
+    world.start().unwrap();
+    assert_eq!(accepted(&world), orders[..4]);
 }
