@@ -248,7 +248,7 @@ impl DayWatch {
             match (&self.feed, super::bytes::packet(&bytes[..20])) {
                 (Some(feed), Some((head, _))) if repair => {
                     if feed.is_named(&head.session) {
-                        self.repairs.asked(from, &head, feed.left_on_both(), at);
+                        self.repairs.asked(from, &head, feed.repairable(), at);
                     }
                 }
                 _ => self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at)),

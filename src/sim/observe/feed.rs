@@ -46,7 +46,9 @@ pub struct FeedWatch {
     commands: Vec<u64>,
     /// Which messages left on A, on B.
     left: [Vec<bool>; 2],
-    /// When each left last.
+    /// The last message of which the venue knows that it left on A, on B.
+    noted: [u64; 2],
+    /// When each message left last.
     left_at: Vec<Nanos>,
     rhythm: [Rhythm; 2],
     beats: [Beats; 2],
@@ -76,6 +78,7 @@ impl FeedWatch {
             messages: Stream::default(),
             commands: Vec::new(),
             left: Default::default(),
+            noted: [0; 2],
             left_at: Vec::new(),
             rhythm: [Rhythm::of("publisher"), Rhythm::of("publisher")],
             beats: Default::default(),
@@ -242,6 +245,7 @@ impl FeedWatch {
             faults.at("the feed goes on elsewhere after a start", what, sent.at);
         }
         self.live[line].left(first, first + count - 1);
+        self.noted[line] = self.noted[line].max(first + count - 1);
         let command = |number: u64| self.commands.get((number as usize).wrapping_sub(1)).copied();
         let (last, next) = (command(first + count - 1), command(first + count));
         let room = self
@@ -260,8 +264,14 @@ impl FeedWatch {
     }
 
     /// Last message that left on both lines.
-    pub fn left_on_both(&self) -> u64 {
+    fn left_on_both(&self) -> u64 {
         self.left[0].len().min(self.left[1].len()) as u64
+    }
+
+    /// Last message that can be repaired: the venue knows that it left on both lines. After a power cut it does not know
+    /// that of its last messages until it has sent them again (feed.md).
+    pub fn repairable(&self) -> u64 {
+        self.noted[0].min(self.noted[1])
     }
 
     /// The message that a subscriber who is at `last` of `session` should have heard long ago.
@@ -371,6 +381,9 @@ impl FeedWatch {
         // With the machine's memory goes the note of what had left. Where a life began that sent nothing is
         // what it noted.
         self.resumes.extend([next, if power_lost { resent } else { next }]);
+        if power_lost {
+            self.noted = self.noted.map(|noted| noted.min(resent - 1));
+        }
         (self.half, self.first_on) = (None, None);
         self.beats.iter_mut().for_each(Beats::restart);
         // An ended day that is served again says so again.
@@ -402,6 +415,24 @@ mod tests {
             assert!(feed.on_sent(&sent, path, false, &mut faults));
         }
         faults.found.iter().map(|fault| fault.rule).collect()
+    }
+
+    #[test]
+    fn after_a_power_cut_the_last_messages_are_repairable_when_they_have_left_again() {
+        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
+        (0..RESENT + 5).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
+        let send = |feed: &mut FeedWatch, first, count| {
+            let sent =
+                Sent { at: Nanos(0), local: REPAIR, peer: GROUP_A, bytes: Vec::new(), archived: 0 };
+            (0..2).for_each(|line| feed.on_line(line, first, count, &sent, &mut Faults::default()));
+            feed.repairable()
+        };
+        assert_eq!(send(&mut feed, 1, RESENT + 5), RESENT + 5);
+        feed.excuse(Nanos(0), false);
+        assert_eq!(feed.repairable(), RESENT + 5, "a crash keeps the note");
+        feed.excuse(Nanos(0), true);
+        assert_eq!(feed.repairable(), 5);
+        assert_eq!(send(&mut feed, 6, 10), 15);
     }
 
     #[test]

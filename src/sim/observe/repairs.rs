@@ -62,7 +62,7 @@ struct Owed {
     first: u64,
     /// Messages asked for.
     count: u16,
-    /// Last message that had left on both lines.
+    /// Last message that could be repaired.
     exists: u64,
     since: Nanos,
 }
@@ -108,8 +108,7 @@ impl Repairs {
         self.clients.entry(ip).or_insert_with(|| Bucket::new(rate, at))
     }
 
-    /// A request of this feed was taken from the port. `exists`: last message that had left on both
-    /// lines.
+    /// A request of this feed was taken from the port. `exists`: last message that can be repaired.
     pub fn asked(&mut self, from: SocketAddrV4, head: &Head, exists: u64, at: Nanos) {
         let (first, count) = (head.sequence, head.count);
         let (counts, most) = self.asked.entry((from, first)).or_default();
