@@ -218,7 +218,9 @@ fn core(args: &CoreArgs) -> Result<(), String> {
     let mut real = None;
     if args.preset == Preset::Venue {
         let (with_rules, met) = scope::venue::with_rules(&plan)?;
-        eprintln!("{met:?}");
+        let plain = plan.expected.fills;
+        eprintln!("core runs with the rules: {met}");
+        eprintln!("other rows run without: {} fills, digest {:016x}", plain.fills, plain.digest);
         real = Some(with_rules);
     }
     let expected = real.as_ref().unwrap_or(&plan).expected;

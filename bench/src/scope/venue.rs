@@ -75,7 +75,7 @@ fn plain_commands(plan: &Plan) -> Vec<Command<'static>> {
 }
 
 /// How often the timed commands have met each rule.
-#[derive(Default, Debug)]
+#[derive(Default)]
 pub struct Met {
     orders: u64,
     unusual: u64,
@@ -88,6 +88,19 @@ pub struct Met {
     triggered_stops: u64,
     expired: u64,
     prevented: u64,
+}
+
+impl std::fmt::Display for Met {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Met { orders, unusual, refused, pauses, fees, rebates, .. } = self;
+        let Met { hidden_fills, new_peaks, triggered_stops, expired, prevented, .. } = self;
+        write!(
+            f,
+            "{orders} orders, {unusual} unusual, {refused} refused, {expired} expired; {fees} fills with a fee, \
+             {rebates} with a rebate, {hidden_fills} of hidden orders; {new_peaks} new peaks, \
+             {triggered_stops} triggered stops, {prevented} prevented self-matches, {pauses} pauses"
+        )
+    }
 }
 
 impl Met {
@@ -182,7 +195,7 @@ pub fn with_rules(plain: &Plan) -> Result<(Plan, Met), String> {
     match met.is_fair() && fills.abs_diff(plain_fills) <= plain_fills / 10 {
         true => Ok((Plan { expected, ..plain.clone() }, met)),
         false => Err(format!(
-            "the stream is no fair load for the real venue: {fills} fills, {plain_fills} without rules; {met:?}"
+            "the stream is no fair load for the real venue: {fills} fills, {plain_fills} without rules; {met}"
         )),
     }
 }
@@ -233,8 +246,8 @@ mod tests {
             (Seq(core.seq + 1), MIDNIGHT.plus(60_000_000_000), Vec::new());
         core.exchange.apply(last, later, &Command::Tick, &mut events);
         events.iter().for_each(|event| met.note(event));
-        assert!(met.is_fair(), "{met:?}");
-        assert!((40..=60).contains(&(1_000 * met.unusual / met.orders)), "{met:?}");
+        assert!(met.is_fair(), "{met}");
+        assert!((40..=60).contains(&(1_000 * met.unusual / met.orders)), "{met}");
 
         let genesis = genesis(Rules::Venue);
         let (mut model, mut seq) = (Naive::new(&genesis).unwrap(), 0);
