@@ -179,7 +179,8 @@ try:
     services = serve()
     until("rialto-serve", lambda: "ready" in read("serve.log"))
     end_day(day, 1)
-    until("the report", lambda: is_done(day))
+    # The line comes after the tables are complete, so an earlier kill could prevent it.
+    until("the report", lambda: is_done(day) and "the report of day " + day in read("serve.log"))
     kill(services)
     assert read("serve.log").index("ready") < read("serve.log").index("the report of day " + day)
     check_sums()
