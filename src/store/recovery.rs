@@ -360,13 +360,17 @@ fn clear_archive(
         sync_dir(storage, dir)?;
     }
     let path = dir.join(file_name(options.log, index));
-    if !storage.exists(&path) {
-        // The log can end with the pad of the segment before, whose last group may be in the page cache only.
-        let before = dir.join(file_name(options.log, index.saturating_sub(1)));
-        if storage.exists(&before) {
-            let synced = storage.open(&before, OpenMode::Write).and_then(|file| file.sync_data());
-            synced.map_err(|e| StoreError::io("sync", &before, e))?;
-        }
+    let exists = storage.exists(&path);
+    // The log can end with the pad of the segment before, whose last group may be in the page cache only. The file behind
+    // it may exist all the same: the archiver makes it ahead.
+    if let Some(before) = index.checked_sub(1).map(|at| dir.join(file_name(options.log, at)))
+        && (!exists || offset <= SEGMENT_HEADER_BYTES)
+        && storage.exists(&before)
+    {
+        let synced = storage.open(&before, OpenMode::Write).and_then(|file| file.sync_data());
+        synced.map_err(|e| StoreError::io("sync", &before, e))?;
+    }
+    if !exists {
         return Ok(false);
     }
     let file =

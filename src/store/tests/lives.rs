@@ -311,12 +311,18 @@ fn random_lives(hot: &str) {
 /// cache counts as archived from then on, so a power cut must not take it.
 #[test]
 fn what_a_start_finds_in_the_archive_survives_a_power_cut() {
-    for syncs in 1..=6 {
+    for (syncs, is_next_file_made) in (1..=6).flat_map(|syncs| [(syncs, false), (syncs, true)]) {
         let (storage, spec) = simulated(syncs, 16 << 10);
         let next_process =
             || DaySpec { storage: std::sync::Arc::new(storage.process()), ..spec.clone() };
         let mut store = Fixture::open(&spec).unwrap();
-        (1..=150).for_each(|seq| _ = store.append(seq).unwrap());
+        for seq in 1..=150 {
+            store.append(seq).unwrap();
+            // The archiver makes the next file when one is half full.
+            if is_next_file_made && store.writer.position() < spec.segment_bytes * 3 / 4 {
+                store.step();
+            }
+        }
         assert!(store.writer.position() > spec.segment_bytes);
         storage.crash_at_sync(syncs);
         let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| store.step()));
