@@ -282,6 +282,11 @@ impl Node {
         ledger.on_serving(cursor, term, status.applied(), now).map(|()| Some(term))
     }
 
+    /// True when its disk has a directory for the day with this name.
+    pub(super) fn has_day(&self, name: &str) -> bool {
+        self.outside.exists(&self.config.data.join(name))
+    }
+
     /// Compares the days that the node has ended with the ledger, from its disk.
     pub(super) fn check_days(&self, ledger: &mut Ledger) -> Checked {
         let days =

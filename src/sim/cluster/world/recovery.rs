@@ -1,7 +1,7 @@
 //! What the cluster must do after the faults end: answer orders, finish mass cancels and days, bring all nodes up to date.
 
 use super::{Machine, World};
-use crate::cluster::Role;
+use crate::cluster::{Role, day_name};
 use crate::sim::Actor;
 use crate::sim::cluster::plan::START;
 use crate::sim::cluster::{Checked, SECOND, ensure};
@@ -35,11 +35,24 @@ impl World {
                 .iter_mut()
                 .for_each(|trader| trader.winding_down_from = Some(trader.entered));
         }
+        self.empty_stranded_node();
         let Some(what) = self.unfinished() else { return Ok(true) };
         let moved = faults_end.max(self.ledger.last_time().0);
         let limit = (faults_end + RECOVERY_NS).min(moved + STANDSTILL_NS);
         ensure!(self.now < limit, "no progress after the faults ended", "{what}");
         Ok(false)
+    }
+
+    /// Follows the advice of `cluster status` for a node that cannot finish a day, if indeed no other disk has that day.
+    fn empty_stranded_node(&mut self) {
+        let is_stranded = |&index: &usize| {
+            let day = self.machines[index].node.report().map_or(0, |report| report.unavailable_day);
+            let mut others = (0..self.machines.len()).filter(|&other| other != index);
+            day != 0 && !others.any(|other| self.machines[other].node.has_day(&day_name(day)))
+        };
+        if let Some(index) = (0..self.machines.len()).find(is_stranded) {
+            self.replace(index, "has a day that all others have lost, and is emptied");
+        }
     }
 
     fn unfinished(&mut self) -> Option<String> {
