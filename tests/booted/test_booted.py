@@ -58,6 +58,9 @@ def journal_after_a_failure(request, host):
     yield
     if request.session.testsfailed > failed:
         print(host.guest.ssh("journalctl -b -n 25 -u 'rialto*' -o cat; dmesg | tail -n 5").stdout)
+        # Where did packets end: in the venue, in the guest's driver, or in this host's kernel?
+        print(host.guest.ssh(f"cat /var/lib/rialto/2*/status.json; ip -s link show {host.card.name}").stdout)
+        print(run("ip", "-s", "link", "show", host.card.tap), run("nstat", "-as"))
 
 
 def gateway(host):

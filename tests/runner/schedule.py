@@ -56,9 +56,10 @@ class Job:
     def __init__(self, suite: Suite, options: Options) -> None:
         self.suite, self.began = suite, time.monotonic()
         # Only a suite that hangs reaches it, also on a slow and busy host.
-        self.deadline = self.began + max(1800, suite.seconds * 10) * (4 if options.long else 1)
+        self.limit: float = max(1800, suite.seconds * 10) * (4 if options.long else 1)
         if suite.long and options.arguments:  # they may ask for any length
-            self.deadline = math.inf
+            self.limit = math.inf
+        self.deadline = self.began + self.limit
         self.built = self.began
         self.interrupted: str | None = None
         self.directory = Path(tempfile.mkdtemp(prefix=f"rialto-{suite.name}-"))
@@ -111,13 +112,19 @@ class Job:
             self.shown += sys.stdout.buffer.write(log.read())
         sys.stdout.flush()
 
-    def poll(self) -> Result | None:
+    def is_building(self) -> bool:
+        return (self.directory / "building").exists()
+
+    def poll(self, *, some_build_runs: bool) -> Result | None:
         """The result, once the suite has ended."""
+        # A suite that calls cargo waits for the lock that another one's build holds. That is no hang.
+        if some_build_runs and not self.is_building() and not self.interrupted:
+            self.deadline = time.monotonic() + self.limit
         if time.monotonic() > self.deadline:
             if self.interrupted:
                 self.signal(signal.SIGKILL)
             self.interrupt("over its time limit")
-        if (self.directory / "building").exists():
+        if self.is_building():
             self.built = time.monotonic()
         pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
         if not pid:
@@ -158,10 +165,11 @@ def run(suites: list[Suite], options: Options) -> list[Result]:
                     running.append(Job(suite, options))
                     print(f"--- {suite.name} starts", flush=True)
             time.sleep(0.1)
+            some_build_runs = any(job.is_building() for job in running)
             for job in list(running):
                 if signals:
                     job.interrupt("interrupted")
-                result = job.poll()
+                result = job.poll(some_build_runs=some_build_runs)
                 if result:
                     running.remove(job)
                     results.append(result)
