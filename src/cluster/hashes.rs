@@ -22,9 +22,20 @@ struct Comparison {
     differs: Option<(Seq, Nanos)>,
 }
 
-/// See the module's head.
+/// The comparisons with all other nodes that have this node's history.
 #[derive(Default)]
-pub(super) struct Hashes(BTreeMap<u8, Comparison>);
+pub(super) struct Hashes {
+    /// The history that `nodes` are about. A command's number means nothing in another one.
+    history: History,
+    nodes: BTreeMap<u8, Comparison>,
+}
+
+/// Day, log and count of void commands. Nodes with different void commands differ until one has started again.
+type History = (u32, u32, u32);
+
+fn history(report: &Report) -> History {
+    (report.place.day, report.place.log, report.voids)
+}
 
 impl Hashes {
     /// Compares what `others` report with what `engine` has noted. Returns why this node must stop.
@@ -35,14 +46,13 @@ impl Hashes {
         others: &[Report],
         now: Nanos,
     ) -> Option<Stop> {
-        // Nodes with different void commands differ until one has started again.
-        let is_comparable = |other: &&Report| {
-            (other.place.day, other.place.log, other.voids)
-                == (own.place.day, own.place.log, own.voids)
-        };
-        self.0.retain(|id, _| others.iter().filter(is_comparable).any(|other| other.id == *id));
+        if self.history != history(own) {
+            *self = Hashes { history: history(own), ..Hashes::default() };
+        }
+        let is_comparable = |other: &&Report| history(other) == history(own);
+        self.nodes.retain(|id, _| others.iter().filter(is_comparable).any(|other| other.id == *id));
         for other in others.iter().filter(is_comparable).filter(|other| other.tick.0 != 0) {
-            let known = self.0.entry(other.id).or_default();
+            let known = self.nodes.entry(other.id).or_default();
             let (tick, hash) = *known.ahead.get_or_insert((other.tick, other.tick_hash));
             if tick > own.tick {
                 continue;
@@ -54,10 +64,10 @@ impl Hashes {
                 None => {}
             }
         }
-        let mut different = self.0.iter().filter_map(|(id, known)| Some((*id, known.differs?)));
+        let mut different = self.nodes.iter().filter_map(|(id, known)| Some((*id, known.differs?)));
         let (from, (command, since)) = different.next()?;
         let leads = others.iter().any(|other| other.id == from && other.role == Role::Leader);
-        let is_confirmed = self.0.values().any(|known| known.equal >= command);
+        let is_confirmed = self.nodes.values().any(|known| known.equal >= command);
         let loses = different.next().is_some() || leads && now.since(since) >= THIRD_NS;
         (loses && !is_confirmed).then_some(Stop::Diverged { command, from })
     }

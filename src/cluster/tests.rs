@@ -226,6 +226,24 @@ fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
 }
 
 #[test]
+fn a_hash_of_the_day_before_is_not_compared_with_one_of_today() {
+    let engine = crate::board::EngineStatus::default();
+    let mut hashes = hashes::Hashes::default();
+    let mut compare = |place: Place, own_tick: u64, (tick, tick_hash): (u64, u64)| {
+        let report =
+            |id, tick| Report { id, place, tick: Seq(tick), tick_hash, ..Report::default() };
+        hashes.compare(&engine, &report(1, own_tick), &[report(2, tick), report(3, tick)], Nanos(0))
+    };
+    // The new day's engine runs, and all three still report the end of the day before.
+    assert_eq!(compare(Place { state: DayState::Ended, ..place(18) }, 0, (18, 0xAA)), None);
+    let today = Place { day: day_number("2026-12-24"), ..place(18) };
+    engine.note_tick(Seq(18), 0xBB);
+    assert_eq!(compare(today, 18, (18, 0xBB)), None);
+    engine.note_tick(Seq(19), 0xBB);
+    assert_eq!(compare(today, 19, (19, 0xCC)), Some(Stop::Diverged { command: Seq(19), from: 2 }));
+}
+
+#[test]
 fn a_batch_is_full_before_it_outgrows_a_datagram() {
     let (mut draft, size) =
         (Draft::new(place(0), Nanos(9)), crate::exchange::command::PLAIN_COMMAND_BYTES_MAX);
