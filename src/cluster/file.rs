@@ -378,6 +378,15 @@ impl RaftFile {
         (entry, point.after(term, &entry, self.state.group.origin))
     }
 
+    /// True if reports have named newer voters than its entries do. O(1), and O(entries not applied) during a change.
+    pub fn lacks_change_of_voters(&self) -> bool {
+        let (voters, mut point) = (self.state.group.voters, self.applied);
+        while point.voters.index < voters.index && point.index < self.state.last {
+            point = self.entry_after(&point).1;
+        }
+        point.voters.index <= voters.index && point.voters != voters
+    }
+
     /// Drops applied entries until a quarter of the ring is free; true if it dropped any. At level `disk` an entry stays
     /// until `archived` reaches it. Save the file before the next append.
     pub fn compact(&mut self, archived: &Place) -> bool {

@@ -182,7 +182,9 @@ pub(super) fn review(
         return Some(change);
     }
     let has_told = |report: &Report| report.joined != 0 && report.seen == state.id;
-    if state.joined == 0 && voters.count() > 1 && tellers().all(has_told) {
+    // A teller that lacks entries may not know how many: a voter that is now removed may have confirmed them.
+    let one_knows = tellers().any(|report| report.forgotten == 0);
+    if state.joined == 0 && one_knows && tellers().all(has_told) {
         let (floor_term, floor_index) = tellers().map(|r| (r.last_term, r.last_index)).max()?;
         // It may have voted in the highest term. A vote for itself prevents a second one.
         let (term, vote) = (tellers().map(|r| r.term).max()?, own.id);

@@ -206,6 +206,28 @@ fn a_voter_without_its_file_waits_for_every_other_voter() {
 }
 
 #[test]
+fn a_voter_that_missed_a_removal_cannot_tell_the_other_what_it_has_forgotten() {
+    // Nodes 1 and 3 have committed entry 4 and the removal of node 3. Node 2 hears of that in a report.
+    let mut file = file(&MemoryStorage::new(1, Path::new("/memory")), &[1, 2, 3], 3);
+    assert!(!file.lacks_change_of_voters());
+    file.state.group.voters = Voters { index: 5, ids: [1, 2, 0] };
+    file.append(&message::to_raft(4, 1, &commands(2)));
+    assert!(file.lacks_change_of_voters());
+
+    let group = file.state.group;
+    let own = Report { id: 1, group, place: place(5), ..Report::default() };
+    let joins = |forgotten| {
+        let two = Report { id: 2, joined: 1, seen: 77, forgotten, ..own };
+        review(&State::default().emptied(group, 77), &own, &[two], (true, 3), 1).is_some()
+    };
+    assert_eq!([joins(1), joins(0)], [false, true]);
+
+    let removal = VoterChange { origin: 9, id: 3, ids: [1, 2, 0] };
+    file.append(&message::to_raft(5, 1, &entry::changing(removal)));
+    assert!(!file.lacks_change_of_voters(), "it need not know that the entry is committed");
+}
+
+#[test]
 fn an_accepted_loss_outlasts_a_generation_that_began_no_day() {
     let start = Place { state: DayState::Ended, ..place(5) };
     let group = Group { start, after_loss: 2, ..group(&[1]) };

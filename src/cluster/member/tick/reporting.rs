@@ -13,6 +13,9 @@ impl Member {
     pub(in crate::cluster::member) fn publish(&mut self, now: Nanos) {
         let (raft, state, place) = (self.voter.raft(), self.voter.state(), self.log.place);
         let (last, floor) = (self.voter.last(), self.voter.floor());
+        // The voter that was removed may have confirmed entries in this one's place.
+        let lacks_entries =
+            last < floor || state.joined != 0 && self.voter.file().lacks_change_of_voters();
         let members =
             || self.others.iter().filter(|other| other.group.origin == state.group.origin);
         let wanted = self.voter.wanted().later(self.log.wanted);
@@ -22,7 +25,7 @@ impl Member {
         let mut report = Report {
             role: match raft.state {
                 _ if !state.group.voters.has(self.config.node) => Role::Copy,
-                _ if state.joined == 0 || last < floor => Role::Recovering,
+                _ if state.joined == 0 || lacks_entries => Role::Recovering,
                 StateRole::Leader => Role::Leader,
                 StateRole::Candidate | StateRole::PreCandidate if self.ticks.may_ask => {
                     Role::Candidate
@@ -56,8 +59,8 @@ impl Member {
             last_term: last.max(floor).0,
             last_index: last.max(floor).1,
             // A long Genesis that has left the Raft file is forgotten too, if no node has written it.
-            forgotten: match last < floor {
-                true => floor.1.saturating_sub(last.1).max(1),
+            forgotten: match lacks_entries {
+                true => floor.1.max(state.group.voters.index).saturating_sub(last.1).max(1),
                 false => (!self.ticks.is_recent(Some(self.ticks.had_genesis))).into(),
             },
             place,
