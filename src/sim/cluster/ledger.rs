@@ -122,7 +122,7 @@ impl Ledger {
         if !self.days.contains_key(day) {
             self.days.insert(day.into(), DayRecords::default());
         }
-        let is_newest = self.days.keys().next_back().is_some_and(|newest| newest == day);
+        let is_newest = self.kept().next_back().is_some_and(|(newest, _)| newest == day);
         let records = self.days.get_mut(day).expect("inserted above");
         let known = &mut records.logs[log as usize];
         if let Some(first) = known.get(seq.0 as usize - 1) {
@@ -253,7 +253,7 @@ impl Ledger {
     ) -> Checked {
         let applied = (cursor.day.clone(), applied.0);
         self.serving.entry(term).or_insert(now);
-        let earlier = self.days.iter().rev().find_map(|(day, records)| {
+        let earlier = self.kept().rev().find_map(|(day, records)| {
             let last = records.logs[0].iter().rposition(|record| record.term < term)?;
             Some((day.clone(), last as u64 + 1))
         });
@@ -327,24 +327,24 @@ impl Ledger {
 
     /// The last command that any node has.
     pub(super) fn end(&self) -> Place {
-        let newest = self.days.iter().next_back();
+        let newest = self.kept().next_back();
         newest.map(|(day, records)| (day.clone(), records.logs[0].len() as u64)).unwrap_or_default()
     }
 
     /// Time of that command.
     pub(super) fn last_time(&self) -> Nanos {
-        let last = self.days.values().next_back().and_then(|records| records.logs[0].last());
+        let last = self.kept().next_back().and_then(|(_, records)| records.logs[0].last());
         last.map_or(Nanos(0), |record| record.time)
     }
 
     /// Session of the newest day's feed.
     pub(super) fn feed(&self) -> Option<SessionName> {
-        Some(self.days.values().next_back()?.genesis.as_ref()?.genesis().feed_session())
+        Some(self.kept().next_back()?.1.genesis.as_ref()?.genesis().feed_session())
     }
 
     /// What the newest day's feed shows.
     pub(super) fn public(&self) -> Option<&Public> {
-        self.days.values().next_back().map(|records| &records.public)
+        self.kept().next_back().map(|(_, records)| &records.public)
     }
 
     /// What all days have of auctions, stops and the like. A new term interrupts an auction.
@@ -360,9 +360,14 @@ impl Ledger {
         sum
     }
 
-    /// Names of the days that were not lost, the oldest first.
+    /// The days that were not lost, the oldest first. A lost one can have a later name than the newest of these.
+    fn kept(&self) -> impl DoubleEndedIterator<Item = (&String, &DayRecords)> {
+        self.days.iter().filter(|(_, records)| !records.is_lost)
+    }
+
+    /// Their names.
     pub(super) fn days(&self) -> impl Iterator<Item = &String> {
-        self.days.iter().filter(|(_, records)| !records.is_lost).map(|(day, _)| day)
+        self.kept().map(|(day, _)| day)
     }
 
     /// The cluster continues after the day `last` of one node, or within it.
