@@ -42,6 +42,8 @@ pub(super) struct Trader {
     unsettled: BTreeMap<u64, ClOrdId>,
     act_at: Nanos,
     silent_until: Nanos,
+    /// The newest day when its login was last refused for want of a session, until it logs in.
+    shut_out_of: Option<SessionName>,
     pub entered: u64,
     /// The last order that was accepted, counted like `entered`.
     pub accepted: u64,
@@ -83,6 +85,7 @@ impl Trader {
             unsettled: BTreeMap::new(),
             act_at: Nanos(0),
             silent_until: Nanos(0),
+            shut_out_of: None,
             entered: 0,
             accepted: 0,
             winding_down_from: None,
@@ -100,6 +103,11 @@ impl Trader {
             self.slot == BROKERS && !self.office.borrow().keys.contains_key(&user(self.slot));
         if now < self.silent_until || is_unknown {
             return Ok(0);
+        }
+        // A broker knows the hours. The library alone tries every 5 s, and may miss any number of trial days of 1 s.
+        let has_opened = |day: &mut SessionName| ledger.feed() != Some(*day);
+        if self.winding_down_from.is_some() && self.shut_out_of.take_if(has_opened).is_some() {
+            self.broker.set_key(self.key);
         }
         let mut events = Vec::new();
         let done = self.broker.poll_with_bytes(now, |e, block| events.push((e, block.to_vec())));
@@ -129,7 +137,7 @@ impl Trader {
 
     fn on_event(&mut self, event: BrokerEvent, block: &[u8], ledger: &mut Ledger) -> Checked {
         match event {
-            BrokerEvent::LoggedIn(login) => self.name = login.name,
+            BrokerEvent::LoggedIn(login) => (self.name, self.shut_out_of) = (login.name, None),
             BrokerEvent::SessionChanged { new, .. } => {
                 (self.name, self.next_report, self.own) = (new, 1, OwnOrders::new());
             }
@@ -149,6 +157,9 @@ impl Trader {
                 self.on_report(number, block, ledger)?;
             }
             BrokerEvent::Refused { why, .. } => {
+                if why == RefusedCode::NoSession {
+                    self.shut_out_of = ledger.feed();
+                }
                 if let Some(key) =
                     self.office.borrow_mut().on_refused(user(self.slot), self.key, why)
                 {
