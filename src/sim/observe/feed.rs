@@ -10,6 +10,7 @@ use super::stream::{Stream, hex};
 use super::{Faults, Sent};
 use crate::exchange::event::{Event, EventBody};
 use crate::types::*;
+use std::ops::RangeInclusive;
 
 /// Longest packet.
 const PACKET_BYTES: usize = 1_400;
@@ -37,6 +38,17 @@ pub enum FeedPath {
     Repair,
 }
 
+/// What a start finds of the venue's note of how far the feed has left.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Note {
+    /// As it was: only the process ended.
+    Kept,
+    /// It went with the machine's memory.
+    Lost,
+    /// Any earlier state that had reached the disk before a power cut. The venue then repeats from there.
+    Older,
+}
+
 /// The feed of a day.
 pub struct FeedWatch {
     name: [u8; 10],
@@ -57,7 +69,7 @@ pub struct FeedWatch {
     /// The line that had the last datagram first.
     first_on: Option<usize>,
     /// First messages that may leave next, after a start.
-    resumes: Vec<u64>,
+    resumes: Vec<RangeInclusive<u64>>,
     quiet: bool,
     ended: bool,
     /// Since when each line owes the end of session.
@@ -240,7 +252,7 @@ impl FeedWatch {
             return;
         }
         let may = std::mem::take(&mut self.resumes);
-        if !may.is_empty() && !may.contains(&first) {
+        if !may.is_empty() && !may.iter().any(|range| range.contains(&first)) {
             let what = format!("line {name}: {first} is the first, {may:?} may be");
             faults.at("the feed goes on elsewhere after a start", what, sent.at);
         }
@@ -261,11 +273,6 @@ impl FeedWatch {
     /// True for this feed's name.
     pub fn is_named(&self, session: &[u8; 10]) -> bool {
         *session == self.name
-    }
-
-    /// Last message that left on both lines.
-    fn left_on_both(&self) -> u64 {
-        self.left[0].len().min(self.left[1].len()) as u64
     }
 
     /// Last message that can be repaired: the venue knows that it left on both lines. After a power cut it does not know
@@ -374,15 +381,19 @@ impl FeedWatch {
     }
 
     /// The exchange was away: silence until now is nobody's fault.
-    pub fn excuse(&mut self, now: Nanos, power_lost: bool) {
+    pub fn excuse(&mut self, now: Nanos, note: Note) {
         let told = self.messages.told();
         let resent = (told + 1).saturating_sub(RESENT).max(1);
-        let next = resent.min(self.left_on_both() + 1);
-        // With the machine's memory goes the note of what had left. Where a life began that sent nothing is
-        // what it noted.
-        self.resumes.extend([next, if power_lost { resent } else { next }]);
-        if power_lost {
-            self.noted = self.noted.map(|noted| noted.min(resent - 1));
+        let next = resent.min(self.repairable() + 1);
+        let earliest = match note {
+            Note::Kept => next,
+            Note::Lost => resent,
+            Note::Older => 1,
+        };
+        // Ranges of earlier starts stay while nothing was sent: a start notes where it begins.
+        self.resumes.push(earliest..=if note == Note::Kept { next } else { resent });
+        if note != Note::Kept {
+            self.noted = self.noted.map(|noted| noted.min(earliest - 1));
         }
         (self.half, self.first_on) = (None, None);
         self.beats.iter_mut().for_each(Beats::restart);
@@ -428,11 +439,14 @@ mod tests {
             feed.repairable()
         };
         assert_eq!(send(&mut feed, 1, RESENT + 5), RESENT + 5);
-        feed.excuse(Nanos(0), false);
+        feed.excuse(Nanos(0), Note::Kept);
         assert_eq!(feed.repairable(), RESENT + 5, "a crash keeps the note");
-        feed.excuse(Nanos(0), true);
+        feed.excuse(Nanos(0), Note::Lost);
         assert_eq!(feed.repairable(), 5);
         assert_eq!(send(&mut feed, 6, 10), 15);
+        (0..100).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
+        feed.excuse(Nanos(0), Note::Kept);
+        assert_eq!(feed.resumes, [16..=16], "a crash in the repetition: it goes on from the note");
     }
 
     #[test]

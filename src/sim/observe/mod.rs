@@ -230,6 +230,7 @@ impl Observers {
                 wait_ns: (u64::from(auctions.spread_ms) + 10_000) * 1_000_000,
             }),
             repair_rate: config.feed.repair_bytes_per_second,
+            hot_on_disk: plan.has(Feature::HotOnDisk),
             reports_kept: plan.reports_in_memory(),
         };
         Observers {

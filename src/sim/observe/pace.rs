@@ -130,6 +130,11 @@ impl Pace {
         self.last_applied.is_some_and(|last| at.since(last) <= ns)
     }
 
+    /// True when a K at `at` has not waited for its millisecond.
+    pub fn is_early(&self, at: Nanos) -> bool {
+        self.last_applied.is_some_and(|last| at.since(last) < APPLIED_NS)
+    }
+
     /// A datagram under a dead token was taken: J 'S' is due, at most once a second.
     pub fn dead(&mut self, at: Nanos) {
         if self.last_dead.is_none_or(|last| at.since(last) > SECOND_NS) {

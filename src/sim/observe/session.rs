@@ -74,6 +74,8 @@ pub struct SessionWatch {
     end_told: Option<Nanos>,
     /// Generation of the last A.
     accepted_as: u32,
+    /// Logins that acts have ended, less the K that did not wait because of it.
+    hasty_answers: u32,
     /// The end that answers a logoff left then, and nobody logged in since.
     over: Option<Nanos>,
     live: Live,
@@ -123,6 +125,7 @@ impl SessionWatch {
             end_left: 0,
             end_told: None,
             accepted_as: 0,
+            hasty_answers: 0,
             over: None,
             live: Live::default(),
             on_time: false,
@@ -211,6 +214,7 @@ impl SessionWatch {
                     login.dead = m.by != EndedBy::EndOfDay as u8;
                     let told = (time, login.address, login.event.client_nonce, b'S');
                     self.expelled.extend(by_act.then_some(told));
+                    self.hasty_answers += u32::from(by_act);
                 }
                 self.pace.unbound(time);
                 self.replays.unbound();
@@ -392,6 +396,7 @@ impl SessionWatch {
         self.rhythm.excuse(now);
         self.replays.up();
         self.expelled.clear();
+        self.hasty_answers = 0;
         self.pace.up();
         self.live.up();
         self.ends.restart();

@@ -205,8 +205,14 @@ impl SessionWatch {
                     faults.at("K says what the log does not", what, sent.at);
                 }
                 self.said.push((sent.at, place.0));
-                // The last K of a login that an act ends waits for nothing.
-                let is_last = self.expelled.iter().any(|e| e.0 <= sent.at || !self.on_time);
+                // The last K of a login that an act ends waits for nothing. With a wrong clock only their number is
+                // known: a refusal of that same login, before it succeeded, looks like the J that follows this K.
+                let is_last = match self.on_time {
+                    true => self.expelled.iter().any(|e| e.0 <= sent.at),
+                    false => self.hasty_answers > 0,
+                };
+                let is_hasty = is_last && self.pace.is_early(sent.at);
+                self.hasty_answers = self.hasty_answers.saturating_sub(is_hasty.into());
                 let before = self.pace.said((sent.at, is_last), place.0, who, faults);
                 while let Some(&(command, applied)) = self.alone.front()
                     && applied <= place.0
