@@ -23,6 +23,8 @@ use rialto::store::{
     Bookmark, DayView, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
 };
 use rialto::types::*;
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::io::Errno;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -303,14 +305,20 @@ impl Draft {
         Ok(Draft { path, wanted })
     }
 
-    /// Gives the directory its name.
+    /// Gives the directory its name. It swaps places with the day's earlier files, so readers always find one of the two.
     fn publish(&self) -> anyhow::Result<()> {
         File::open(&self.path)?.sync_all()?;
-        if self.wanted.exists() {
-            // Of an attempt that ended between two directories.
-            std::fs::remove_dir_all(&self.wanted)?;
+        match renameat_with(CWD, &self.path, CWD, &self.wanted, RenameFlags::EXCHANGE) {
+            Ok(()) => {}
+            // There are no earlier files, or the file system cannot swap (NFS).
+            Err(Errno::NOENT | Errno::INVAL | Errno::NOSYS) => {
+                if self.wanted.exists() {
+                    std::fs::remove_dir_all(&self.wanted)?;
+                }
+                std::fs::rename(&self.path, &self.wanted)?;
+            }
+            Err(error) => return Err(error).with_context(|| self.wanted.display().to_string()),
         }
-        std::fs::rename(&self.path, &self.wanted)?;
         let parent = self.wanted.parent().unwrap_or(Path::new("."));
         Ok(File::open(parent)?.sync_all()?)
     }
@@ -430,6 +438,25 @@ mod tests {
             (1..=5).flat_map(|n| [Side::Buy, Side::Sell].map(|side| random.rows(Locate(n), side)));
         assert_eq!(shown as u64, books.flatten().map(|(_, shares, _)| shares).sum::<u64>());
         assert_eq!(trades, random.records.tally.totals().trades);
+    }
+
+    #[test]
+    fn a_day_whose_files_are_made_again_is_never_without_them() {
+        let home = tempfile::tempdir().unwrap();
+        let file = home.path().join("days").join(DAY).join(LOG);
+        let draft = |text: &str| {
+            let draft = Draft::new(home.path(), DAY).unwrap();
+            std::fs::write(draft.path.join(LOG), text).unwrap();
+            draft.publish().unwrap();
+            draft
+        };
+        drop(draft("earlier"));
+        let later = draft("later");
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), "later");
+        // They were swapped, not removed before the later ones came.
+        assert_eq!(std::fs::read_to_string(later.path.join(LOG)).unwrap(), "earlier");
+        drop(later);
+        assert_eq!(std::fs::read_dir(home.path().join("days")).unwrap().count(), 1);
     }
 
     #[test]
