@@ -315,8 +315,10 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     // A restart just after the end does not take the closing auctions away.
     let wait_ns =
         genesis.trading.auctions.filter(|_| status.has_calls()).map_or(0, timer::end_wait_ns);
-    let ended_late =
-        ends.is_some_and(|end| trusted.now() >= end.plus(wait_ns)) && !status.day_ended();
+    // While it stands before a command, nothing is sequenced, and the log may have the end already.
+    let ended_late = halted.is_none()
+        && ends.is_some_and(|end| trusted.now() >= end.plus(wait_ns))
+        && !status.day_ended();
     if ended_late && switch.is_on() {
         // Before anything that clients may have sent meanwhile.
         inbound.append_now(kind::END_OF_DAY, &[], clock.now()).map_err(StartError::FirstRecord)?;

@@ -80,6 +80,22 @@ fn dead_twice() -> (World, Seq) {
 }
 
 #[test]
+fn a_day_that_is_overdue_in_a_halt_ends_after_the_void() {
+    let (mut world, _) = dead_twice();
+    world.clock.advance(24 * 3_600 * S);
+    let written = |world: &mut World| {
+        world.start().unwrap();
+        let seq = world.venue().day.control().written(LogIndex::Command).seq;
+        world.kill();
+        seq
+    };
+    assert_eq!(written(&mut world), written(&mut world), "a start in a halt sequences nothing");
+    assert!(world.void(&operator("ANNA")) && world.void(&operator("BERT")));
+    world.start().unwrap();
+    assert!(world.venue().facts.ended_late);
+}
+
+#[test]
 fn twice_dead_it_stands_halted_until_two_people_void_the_command() {
     let (mut world, command) = dead_twice();
     let seen = world.firms[0].reports.len();
