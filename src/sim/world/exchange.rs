@@ -180,6 +180,12 @@ impl World<'_> {
                 }
                 let committed = day.control().committed(LogIndex::Event);
                 work += agent.duty_cycle(own_now);
+                // The events of the whole cycle pass for those of one command. No message makes a segment of them.
+                killer = killer.filter(|_| {
+                    let bytes =
+                        day.control().written(LogIndex::Event).position - committed.position;
+                    bytes < day.log(LogIndex::Event).options().segment_bytes
+                });
                 if killer.is_some() {
                     // It died before it committed them.
                     day.control().lower_committed(LogIndex::Event, committed);
