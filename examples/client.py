@@ -46,7 +46,7 @@ REJECTED = {
     0x0003: "display must be Y: hidden orders are not offered",
     0x0007: "the symbol or the venue is halted",
     0x0008: "intermarket sweep orders are not offered",
-    0x0009: "side must be B or S",
+    0x0009: "side must be B or S, or T or E for a short sale",
     0x000A: "a table of the exchange is full; try later",
     0x000C: "the account is unknown or not this firm's",
     0x000D: "minimum quantity must be the quantity, with immediate or cancel",

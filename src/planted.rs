@@ -92,6 +92,13 @@ bugs! {
     }
     /// Those that a test must find.
     TESTED {
+        ExpiredOrderTrades: "rules: an order trades after its time",
+        AuctionWithoutCall: "rules: an auction follows an outage or a halt at once",
+        AuctionInHalt: "rules: an auction that was due begins in a halt, or after the close",
+        MatchOutsideBand: "rules: orders trade outside a band that has moved",
+        BustKeepsPrice: "rules: the price of a busted match stays the price of record",
+        OrderBeforeStop: "rules: a new order trades before stops that were triggered",
+        OddLotStays: "rules: shares below one lot cannot be sold",
         TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
     }
 }

@@ -142,6 +142,11 @@ impl Producer {
         self.mask + 1 - used
     }
 
+    /// True when the consumer has taken every record.
+    pub(crate) fn is_drained(&self) -> bool {
+        self.free() > self.mask
+    }
+
     /// Whether one more record fits. Looks at the consumer's index only where there seems to be no room.
     #[inline]
     pub fn has_room(&self) -> bool {

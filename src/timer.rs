@@ -3,18 +3,21 @@
 //! Consumes the clock (as `now`), the session board, the engine's status and the logs' marks; produces
 //! Tick every 100 ms, the Phase changes of the day's schedule, SessionDown for sessions that were
 //! silent for their dead time or whose key was withdrawn, Continue while the exchange wants it and egress keeps
-//! up, and Mode as the archiver falls behind or catches up (`backpressure`). Must not know orders.
+//! up, and Mode as the archiver falls behind or catches up (`backpressure`). Time comes first: at a start, a take-over and
+//! each change of the phase, ingress waits until the timer's commands are sequenced. Must not know orders.
 
 pub mod backpressure;
+mod schedule;
 
 #[doc(hidden)]
 pub use self::backpressure as ladder;
+pub use schedule::{Schedule, end_wait_ns};
 
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::counters::counters;
 use crate::exchange::command::{Command, Mode, Phase, SessionDown};
-use crate::exchange::genesis::Auctions;
+use crate::exchange::genesis::FAILOVER_NS;
 use crate::planted::{self, Bug};
 use crate::ring::Producer;
 use crate::store::{Control, LogIndex};
@@ -32,6 +35,7 @@ counters! {
         sessions_down: "SessionDown commands pushed",
         continues: "Continue commands pushed",
         modes: "Mode commands pushed",
+        missed_calls: "opening calls that took place late, and closing calls that were missed and had no auction",
         ring_full: "commands that found the ring full; tried again next cycle",
         stalls: "times nobody could be heard for 200 ms or more: dead times start anew",
     }
@@ -54,24 +58,6 @@ const RETRY_NS: u64 = 200_000_000;
 /// and its own pause together are no dead time yet.
 const STALL_NS: u64 = 200_000_000;
 
-/// When the market opens and closes.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Schedule {
-    /// Opens as soon as the exchange is up.
-    OpenAtOnce,
-    /// Phases by time, rising; before the first it is PreOpen.
-    Times(Vec<(Nanos, Phase)>),
-    /// The same for a day with auctions. The market closes at the day's end at the latest, and the end waits for the closing
-    /// auctions, at most [`end_wait_ns`].
-    Calls(Vec<(Nanos, Phase)>, Auctions),
-}
-
-/// How long the end of a day waits for calls at most, ns. The call of a halted symbol never ends, so there is a limit: the
-/// latest random end, and 10 s for a restart or a failover.
-pub fn end_wait_ns(auctions: Auctions) -> u64 {
-    (u64::from(auctions.spread_ms) + 10_000) * 1_000_000
-}
-
 /// The timer. See the module's head.
 pub struct Timer {
     commands: Producer,
@@ -81,7 +67,11 @@ pub struct Timer {
     /// End of the day; `None` = it has none.
     end: Option<Nanos>,
     end_pushed: Option<Nanos>,
+    /// When it pushed the last Tick; `None` = it has pushed none in this turn.
+    ticked: Option<Nanos>,
     next_tick: Nanos,
+    /// The trusted time at which a late opening call ends.
+    late_opening: Option<Nanos>,
     next_scan: Nanos,
     /// Slots that the scan under way has still to look at.
     unscanned: Range<usize>,
@@ -119,7 +109,9 @@ impl Timer {
             schedule,
             end: None,
             end_pushed: None,
+            ticked: None,
             next_tick: Nanos(0),
+            late_opening: None,
             next_scan: Nanos(0),
             unscanned: 0..0,
             last_cycle: Nanos(0),
@@ -174,7 +166,7 @@ impl Timer {
             self.modes_pushed = self.status.modes();
         }
         (self.phase_pushed, self.end_pushed) = (None, None);
-        self.continue_after = None;
+        (self.ticked, self.late_opening, self.continue_after) = (None, None, None);
         self.downs.fill((0, Nanos(0)));
         (self.next_tick, self.next_scan, self.unscanned) = (now, now, 0..0);
         (self.reachable_since, self.last_cycle) = (now, now);
@@ -207,41 +199,90 @@ impl Timer {
         self.push(&Command::Continue)
     }
 
-    fn phase_due(&self, wall: Nanos) -> Phase {
-        match &self.schedule {
-            Schedule::OpenAtOnce => Phase::Open,
-            Schedule::Times(times) | Schedule::Calls(times, _) => times
-                .iter()
-                .take_while(|(at, _)| *at <= wall)
-                .last()
-                .map_or(Phase::PreOpen, |&(_, phase)| phase),
-        }
+    /// Market hours go by the trusted time.
+    fn wall(&self, time: Nanos) -> Nanos {
+        Nanos(time.0.saturating_add_signed(self.board.wall_ahead()))
     }
 
-    #[inline(never)]
-    fn change_phase(&mut self, now: Nanos) -> usize {
-        if self.status.day_ended() {
-            return 0;
+    /// The phase of the schedule, except that an opening call which the venue has missed takes place late.
+    fn phase_due(&mut self, wall: Nanos) -> Phase {
+        let ((since, due), phase) = (self.schedule.phase_at(wall), self.status.phase());
+        let late_ns = self.schedule.late_opening_ns();
+        if due != Phase::Open || late_ns == 0 {
+            return due;
         }
-        // Market hours go by the trusted time.
-        let wall = Nanos(now.0.saturating_add_signed(self.board.wall_ahead()));
-        let mut due = self.phase_due(wall);
+        // Only a late call has commands after the time of the opening. Nobody knows how long it had lasted.
+        let was_late = phase == Phase::OpeningCall
+            && self.phase_pushed.is_none()
+            && self.wall(self.status.time()) > since.plus(TICK_NS);
+        if self.late_opening.is_none() && (phase == Phase::PreOpen || was_late) {
+            self.late_opening = Some(wall.plus(late_ns));
+            self.counters.missed_calls.add(1);
+        }
+        if self.late_opening.is_some_and(|ends| wall < ends) { Phase::OpeningCall } else { due }
+    }
+
+    /// Says what the hours ask for, and tells ingress how long it may go on. Returns the commands pushed.
+    #[inline(never)]
+    fn follow_hours(&mut self, now: Nanos) -> usize {
+        let (wall, is_held) = (self.wall(now), now >= self.board.hours_until());
+        let is_sequenced = self.commands.is_drained() && now < self.next_tick;
+        let pushed = self.change_phase(now, wall);
+        let changes = [self.schedule.next_change(wall), self.late_opening, self.end];
+        let next = changes.into_iter().flatten().filter(|&at| at > wall).min();
+        let until = match next {
+            _ if pushed != Some(0) || (is_held && !is_sequenced) => Nanos(0),
+            Some(next) => now.plus(next.since(wall)),
+            None => Nanos(u64::MAX),
+        };
+        self.board.set_hours_until(until);
+        pushed.unwrap_or(0)
+    }
+
+    /// Returns the commands pushed; `None` = one is due, and the ring is full.
+    fn change_phase(&mut self, now: Nanos, wall: Nanos) -> Option<usize> {
+        if self.status.day_ended() {
+            return Some(0);
+        }
+        let (mut due, phase) = (self.phase_due(wall), self.status.phase());
         if let Some(end) = self.end.filter(|end| wall >= *end) {
             if !self.waits_for_auctions(wall.since(end)) {
                 return self.end_day(now);
             }
             due = Phase::Closed;
         }
-        if due == self.status.phase() || self.status.closed_early() {
-            return 0;
-        }
         let waiting =
             self.phase_pushed.is_some_and(|(phase, at)| phase == due && now.since(at) < RETRY_NS);
-        if waiting || !self.push(&Command::Phase(due)) {
+        if due == phase || self.status.closed_early() || waiting {
+            return Some(0);
+        }
+        // A market that closes out of PreOpen has no closing auction.
+        let is_missed = due == Phase::Closed
+            && matches!(phase, Phase::OpeningCall | Phase::Open)
+            && self.schedule.call_ns(Phase::ClosingCall) > 0;
+        let phases = &[Phase::PreOpen, due][usize::from(!is_missed)..];
+        phases.iter().all(|&phase| self.push(&Command::Phase(phase))).then_some(())?;
+        self.phase_pushed = Some((due, now));
+        self.counters.phases.add(phases.len() as u64);
+        self.counters.missed_calls.add(is_missed.into());
+        Some(phases.len())
+    }
+
+    /// After an outage it says mode Normal again, so the exchange prolongs its calls. The end of another mode does the same.
+    #[inline(never)]
+    fn say_return(&mut self, now: Nanos) -> usize {
+        let away_ns = now.since(self.ticked.unwrap_or(self.status.time()));
+        let modes = self.status.modes();
+        let is_due = matches!(self.schedule, Schedule::Calls(..))
+            && away_ns > FAILOVER_NS
+            && modes >= self.modes_pushed
+            && self.status.mode() == Mode::Normal
+            && !self.status.day_ended();
+        if !is_due || !self.push(&Command::Mode(Mode::Normal)) {
             return 0;
         }
-        self.phase_pushed = Some((due, now));
-        self.counters.phases.add(1);
+        self.modes_pushed = modes + 1;
+        self.counters.modes.add(1);
         1
     }
 
@@ -279,14 +320,14 @@ impl Timer {
     }
 
     /// EndOfDay instead of any phase; again when its effect does not show.
-    fn end_day(&mut self, now: Nanos) -> usize {
-        let waiting = self.end_pushed.is_some_and(|at| now.since(at) < RETRY_NS);
-        if waiting || !self.push(&Command::EndOfDay) {
-            return 0;
+    fn end_day(&mut self, now: Nanos) -> Option<usize> {
+        if self.end_pushed.is_some_and(|at| now.since(at) < RETRY_NS) {
+            return Some(0);
         }
+        self.push(&Command::EndOfDay).then_some(())?;
         self.end_pushed = Some(now);
         self.counters.ends.add(1);
-        1
+        Some(1)
     }
 
     /// Goes on with the scan; the cycle before was `elapsed_ns` ago.
@@ -335,6 +376,8 @@ impl Agent for Timer {
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         if self.status.halted_before().is_some() {
+            // Ingress sequences nothing then, but it answers.
+            self.board.set_hours_until(Nanos(u64::MAX));
             return 0;
         }
         let elapsed_ns = now.since(self.last_cycle);
@@ -345,6 +388,19 @@ impl Agent for Timer {
         }
         self.last_cycle = now;
         let mut done = 0;
+        // In this order: no auction, stop or expiry goes by a phase or an end of a call that is out of date.
+        let is_tick_due = now >= self.next_tick;
+        if is_tick_due {
+            done += self.say_return(now);
+        }
+        if now >= self.next_scan.min(self.board.hours_until()) {
+            done += self.follow_hours(now);
+        }
+        if is_tick_due && self.push(&Command::Tick) {
+            (self.ticked, self.next_tick) = (Some(now), now.plus(TICK_NS));
+            self.counters.ticks.add(1);
+            done += 1;
+        }
         // The count first: whoever sees a Continue counted also sees whether another is wanted.
         let continues = self.status.continues();
         let is_stuck = planted::is(Bug::TimerKeepsCounts) && continues != self.continues_pushed;
@@ -357,16 +413,11 @@ impl Agent for Timer {
             self.counters.continues.add(1);
             done += 1;
         }
-        if now >= self.next_tick && self.push(&Command::Tick) {
-            self.next_tick = now.plus(TICK_NS);
-            self.counters.ticks.add(1);
-            done += 1;
-        }
         if now >= self.next_scan {
             self.next_scan = now.plus(SCAN_NS);
             self.unscanned = 0..self.downs.len();
             done += self.end_silent_sessions(now, elapsed_ns);
-            done += self.change_phase(now) + self.change_mode();
+            done += self.change_mode();
         } else if !self.unscanned.is_empty() {
             done += self.end_silent_sessions(now, elapsed_ns);
         }
@@ -375,300 +426,4 @@ impl Agent for Timer {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::board::Binding;
-    use crate::exchange::command::kind;
-    use crate::ring::{Consumer, ring};
-    use crate::store::{Day, DaySpec, MemoryStorage};
-    use std::path::Path;
-
-    const START: Nanos = Nanos(1_000_000_000_000);
-    const MS: u64 = 1_000_000;
-
-    struct Bench {
-        timer: Timer,
-        ring: Consumer,
-        board: Arc<SessionBoard>,
-        status: Arc<EngineStatus>,
-    }
-
-    fn bench(schedule: Schedule, slots: usize) -> Bench {
-        let (producer, ring) = ring(slots);
-        let (board, status) = (SessionBoard::new(2), EngineStatus::new());
-        let timer = Timer::new(producer, board.clone(), status.clone(), schedule);
-        Bench { timer, ring, board, status }
-    }
-
-    impl Bench {
-        /// Kinds of the commands pushed up to `ms` after the start, one cycle per millisecond.
-        fn run(&mut self, from_ms: u64, to_ms: u64) -> Vec<(u64, u16)> {
-            let mut seen = Vec::new();
-            for ms in from_ms..to_ms {
-                self.board.listen(START.plus(ms * MS));
-                self.timer.duty_cycle(START.plus(ms * MS));
-                while let Some(kind) = self.ring.pop(|kind, _| kind) {
-                    seen.push((ms, kind));
-                }
-            }
-            seen
-        }
-    }
-
-    fn only(wanted: u16, seen: &[(u64, u16)]) -> Vec<u64> {
-        seen.iter().filter(|(_, kind)| *kind == wanted).map(|(ms, _)| *ms).collect()
-    }
-
-    #[test]
-    fn ticks_and_phases_by_the_schedule() {
-        let times = vec![(START.plus(50 * MS), Phase::Open), (START.plus(350 * MS), Phase::Closed)];
-        let mut b = bench(Schedule::Times(times), 64);
-        let seen = b.run(0, 320);
-        assert_eq!(only(kind::TICK, &seen), [0, 100, 200, 300]);
-        // Not applied yet: said again after 200 ms, not before.
-        assert_eq!(only(kind::PHASE, &seen), [60, 260]);
-        b.status.set_phase(Phase::Open);
-        assert_eq!(only(kind::PHASE, &b.run(320, 400)), [360]);
-        b.status.set_phase(Phase::Closed);
-        assert_eq!(only(kind::PHASE, &b.run(400, 900)), [0u64; 0]);
-    }
-
-    #[test]
-    fn the_end_waits_for_the_closing_auctions_but_not_for_ever() {
-        let auctions = Auctions { reopening_seconds: 0, spread_ms: 500, extensions_max: 0 };
-        for (complete_ms, ends_ms) in [(700, 700), (20_000, 10_660)] {
-            let mut b = bench(Schedule::Calls(vec![(START, Phase::Open)], auctions), 64);
-            b.timer = b.timer.ends(Some(START.plus(150 * MS)));
-            b.status.set_phase(Phase::Open);
-            let seen = b.run(0, 200);
-            assert_eq!(only(kind::PHASE, &seen), [160]);
-            assert_eq!(only(kind::END_OF_DAY, &seen), [0u64; 0]);
-            b.status.set_calls(true);
-            b.status.set_phase(Phase::Closed);
-            let mut seen = b.run(200, complete_ms);
-            b.status.set_calls(false);
-            seen.extend(b.run(complete_ms, complete_ms + 100));
-            assert_eq!(only(kind::END_OF_DAY, &seen)[0], ends_ms);
-            assert_eq!(only(kind::PHASE, &seen), [0u64; 0]);
-        }
-    }
-
-    #[test]
-    fn the_day_ends_at_its_time_and_once() {
-        let mut b = bench(Schedule::Times(vec![(START.plus(150 * MS), Phase::Closed)]), 64);
-        b.timer = b.timer.ends(Some(START.plus(150 * MS)));
-        let seen = b.run(0, 400);
-        // Not applied yet: said again after 200 ms; no phase beside it.
-        assert_eq!(only(kind::END_OF_DAY, &seen), [160, 360]);
-        assert_eq!(only(kind::PHASE, &seen), [0u64; 0]);
-        assert_eq!(b.status.day_over(), None);
-        b.status.set_continue_wanted(true);
-        b.status.set_day_ended(START.plus(160 * MS));
-        assert_eq!(b.status.day_over(), None, "orders are still to expire");
-        assert_eq!(only(kind::END_OF_DAY, &b.run(400, 900)), [0u64; 0]);
-        b.status.set_continue_wanted(false);
-        b.status.set_day_ended(START.plus(360 * MS));
-        assert_eq!(b.status.day_over(), Some(START.plus(160 * MS)));
-    }
-
-    #[test]
-    fn market_hours_follow_the_trusted_time() {
-        let hours = [(3_600_000, Phase::Open), (5_400_000, Phase::Closed)];
-        let times = hours.map(|(ms, phase)| (START.plus(ms * MS), phase)).to_vec();
-        let mut b = bench(Schedule::Times(times), 64);
-        assert_eq!(only(kind::PHASE, &b.run(0, 100)), [0u64; 0]);
-        b.board.set_wall_ahead(3_600_000 * MS as i64);
-        assert_eq!(only(kind::PHASE, &b.run(100, 200)), [100]);
-        b.status.set_phase(Phase::Open);
-        // Set back: it is not yet time to open.
-        b.board.set_wall_ahead(0);
-        assert_eq!(only(kind::PHASE, &b.run(200, 300)), [200]);
-        b.timer = b.timer.ends(Some(START.plus(7_200_000 * MS)));
-        b.board.set_wall_ahead(7_200_000 * MS as i64);
-        assert_eq!(only(kind::END_OF_DAY, &b.run(300, 400)), [300]);
-    }
-
-    #[test]
-    fn one_continue_at_a_time() {
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.status.set_phase(Phase::Open);
-        b.status.set_continue_wanted(true);
-        assert_eq!(only(kind::CONTINUE, &b.run(0, 50)), [0]);
-        b.status.count_continue();
-        assert_eq!(only(kind::CONTINUE, &b.run(50, 100)), [50]);
-        b.status.set_continue_wanted(false);
-        b.status.count_continue();
-        assert_eq!(only(kind::CONTINUE, &b.run(100, 150)), [0u64; 0]);
-    }
-
-    #[test]
-    fn a_continue_waits_for_egress_but_not_for_later_events() {
-        let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
-        let day = DaySpec::small(Path::new("/disk"));
-        let spec = DaySpec { storage, hot: "/memory/hot".into(), ..day };
-        let day = Day::open(&spec, START).unwrap();
-        let (marks, reported) = (day.control().clone(), Arc::new(AtomicU64::new(0)));
-        let commit = |seq| {
-            let mut mark = marks.committed(LogIndex::Event);
-            (mark.seq, mark.position) = (Seq(seq), 4_096 + 64 * seq);
-            marks.set_committed(LogIndex::Event, mark);
-        };
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.timer = b.timer.with_backpressure(marks.clone()).paced_by(reported.clone());
-        b.status.set_continue_wanted(true);
-        for (ms, step_end) in [(0, 300), (20, 700)] {
-            commit(step_end);
-            reported.store(step_end - 1, Ordering::Relaxed);
-            assert_eq!(only(kind::CONTINUE, &b.run(ms, ms + 10)), [0u64; 0]);
-            commit(step_end + 100);
-            reported.store(step_end, Ordering::Relaxed);
-            assert_eq!(only(kind::CONTINUE, &b.run(ms + 10, ms + 20)), [ms + 10]);
-            b.status.count_continue();
-        }
-    }
-
-    #[test]
-    fn a_take_over_waits_for_no_command_of_an_earlier_turn() {
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.status.set_continue_wanted(true);
-        let kinds = |seen: Vec<(u64, u16)>| seen.iter().map(|(_, kind)| *kind).collect::<Vec<_>>();
-        let all = [kind::CONTINUE, kind::TICK, kind::PHASE];
-        assert_eq!(kinds(b.run(0, 10)), all);
-        b.timer.take_over(START.plus(10 * MS));
-        assert_eq!(kinds(b.run(10, 20)), all, "all three were lost");
-        // The first Continue was not lost after all. One at a time is pushed nevertheless.
-        b.status.count_continue();
-        b.status.count_continue();
-        assert_eq!(only(kind::CONTINUE, &b.run(20, 50)), [20]);
-    }
-
-    #[test]
-    fn session_timeouts_start_again_after_the_shortest_outage() {
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        let bound = Binding { bound: true, generation: 3, dead_time_ms: 1_000, ..Binding::NONE };
-        b.board.bind(SessionSlot(1), &bound);
-        b.run(0, 900);
-        b.timer.take_over(START.plus(950 * MS));
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(950, 2_000)), [1_970]);
-    }
-
-    #[test]
-    fn a_mode_on_its_way_is_followed_by_none_before_it_is_applied() {
-        let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
-        let day = DaySpec::small(Path::new("/disk"));
-        let spec = DaySpec { storage, hot: "/memory/hot".into(), ..day };
-        let day = Day::open(&spec, START).unwrap();
-        let marks = day.control().clone();
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.timer = b.timer.with_backpressure(marks.clone());
-        b.status.set_phase(Phase::Open);
-        b.status.set_mode(Mode::CancelOnly);
-        marks.pretend_backlog(90);
-        assert_eq!(only(kind::MODE, &b.run(0, 20)), [0]);
-        // That one is lost with its turn.
-        b.timer.take_over(START.plus(20 * MS));
-        assert_eq!(only(kind::MODE, &b.run(20, 50)), [20]);
-        // All is archived before the halt is applied: CancelOnly would end in trading now, a halt not.
-        marks.pretend_backlog(0);
-        assert_eq!(only(kind::MODE, &b.run(50, 900)), [0u64; 0]);
-        for (mode, next) in
-            [(Mode::Halt, Some(900)), (Mode::CancelOnly, Some(960)), (Mode::Normal, None)]
-        {
-            b.status.set_mode(mode);
-            b.status.count_mode();
-            let from = next.unwrap_or(1_020);
-            let seen = only(kind::MODE, &b.run(from, from + 60));
-            assert_eq!(seen.first().copied(), next, "after {mode:?}");
-            assert!(seen.len() < 2);
-        }
-    }
-
-    #[test]
-    fn silence_counts_from_when_the_exchange_is_back() {
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.status.set_phase(Phase::Open);
-        let bound = Binding { bound: true, generation: 3, dead_time_ms: 1_000, ..Binding::NONE };
-        b.board.bind(SessionSlot(1), &bound);
-        // Never heard by this process: one whole dead time from the first cycle.
-        let down = only(kind::SESSION_DOWN, &b.run(0, 1_100));
-        assert_eq!(down, [1_020]);
-        b.board.hear(SessionSlot(1), START.plus(1_100 * MS));
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(1_100, 2_050)), [0u64; 0]);
-        // The process stands still for two seconds: that silence was its own.
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(4_000, 4_990)), [0u64; 0]);
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(4_990, 5_100)).len(), 1);
-        b.board.bind(SessionSlot(1), &Binding { bound: false, ..bound });
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(5_100, 6_000)), [0u64; 0]);
-    }
-
-    #[test]
-    fn a_withdrawn_session_is_ended_at_once() {
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.status.set_phase(Phase::Open);
-        let dead_time_ms = 15_000;
-        let binding = Binding { withdrawn: true, generation: 3, dead_time_ms, ..Binding::NONE };
-        b.board.bind(SessionSlot(1), &binding);
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(0, 100)), [0]);
-        b.board.bind(SessionSlot(1), &Binding { withdrawn: false, ..binding });
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(100, 1_000)), [0u64; 0]);
-    }
-
-    #[test]
-    fn many_sessions_are_looked_at_in_several_short_cycles_or_after_one_sleep() {
-        // Cycles in which the first and the last of 1,000 sessions are ended.
-        for (cycle_ns, ended) in [(100, [0, 15]), (10_000, [0, 9]), (MS, [0, 0])] {
-            let (producer, mut ring) = ring(64);
-            let (board, status) = (SessionBoard::new(1_000), EngineStatus::new());
-            status.set_phase(Phase::Open);
-            let mut timer = Timer::new(producer, board.clone(), status, Schedule::OpenAtOnce);
-            timer.duty_cycle(START);
-            timer.duty_cycle(START.plus(SCAN_NS - cycle_ns));
-            let withdrawn = Binding { withdrawn: true, generation: 3, ..Binding::NONE };
-            board.bind(SessionSlot(0), &withdrawn);
-            board.bind(SessionSlot(999), &withdrawn);
-            let mut seen = Vec::new();
-            for cycle in 0..19 {
-                timer.duty_cycle(START.plus(SCAN_NS + cycle * cycle_ns));
-                while let Some(kind) = ring.pop(|kind, _| kind) {
-                    seen.push((cycle, kind));
-                }
-            }
-            assert_eq!(only(kind::SESSION_DOWN, &seen), ended, "cycles of {cycle_ns} ns");
-        }
-    }
-
-    #[test]
-    fn silence_does_not_count_while_nobody_listens() {
-        let mut b = bench(Schedule::OpenAtOnce, 64);
-        b.status.set_phase(Phase::Open);
-        let bound = Binding { bound: true, generation: 3, dead_time_ms: 1_000, ..Binding::NONE };
-        b.board.bind(SessionSlot(1), &bound);
-        b.run(0, 500);
-        b.board.hear(SessionSlot(1), START.plus(500 * MS));
-        // The timer runs, but the network is not read (the command ring is full, say).
-        for ms in 500..2_000 {
-            b.timer.duty_cycle(START.plus(ms * MS));
-        }
-        while b.ring.pop(|kind, _| assert_ne!(kind, kind::SESSION_DOWN)).is_some() {}
-        assert_eq!(b.timer.counters().stalls.get(), 1);
-        // One whole dead time from when it is read again.
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(2_000, 2_990)), [0u64; 0]);
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(2_990, 3_100)).len(), 1);
-        // Away for less than a second, with what a client sent meanwhile still to be read.
-        b.board.hear(SessionSlot(1), START.plus(3_100 * MS));
-        assert_eq!(only(kind::SESSION_DOWN, &b.run(4_090, 5_000)), [0u64; 0]);
-        assert_eq!(b.timer.counters().stalls.get(), 2);
-    }
-
-    #[test]
-    fn a_full_ring_is_tried_again() {
-        let mut b = bench(Schedule::OpenAtOnce, 1);
-        b.timer.duty_cycle(START);
-        assert_eq!(b.ring.len(), 1);
-        b.timer.duty_cycle(START.plus(30 * MS));
-        assert!(b.timer.counters().ring_full.get() > 0);
-        assert_eq!(b.ring.pop(|kind, _| kind), Some(kind::TICK));
-        b.timer.duty_cycle(START.plus(60 * MS));
-        assert_eq!(b.ring.pop(|kind, _| kind), Some(kind::PHASE));
-    }
-}
+mod tests;

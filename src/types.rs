@@ -97,6 +97,43 @@ pub struct OrderRef(pub u64);
 #[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
 pub struct MatchNumber(pub u64);
 
+/// Marks a sell of borrowed shares. The account holds them, so the order is a [`Side::Sell`] in all else.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+pub enum ShortMark {
+    /// A short sale: side `T` on the wire.
+    Short = 1,
+    /// A short sale that is exempt from price tests: side `E`.
+    Exempt = 2,
+}
+
+impl ShortMark {
+    const ALL: [ShortMark; 2] = [ShortMark::Short, ShortMark::Exempt];
+
+    /// From the side letter of an order; `None` for every other letter.
+    #[inline]
+    pub fn from_letter(letter: u8) -> Option<ShortMark> {
+        ShortMark::ALL.into_iter().find(|mark| mark.letter() == letter)
+    }
+
+    /// From its number, as events have it; `None` for 0.
+    #[inline]
+    pub fn from_number(number: u8) -> Option<ShortMark> {
+        ShortMark::ALL.into_iter().find(|&mark| mark as u8 == number)
+    }
+
+    /// The side letter of an order with this mark.
+    #[inline]
+    pub fn letter(self) -> u8 {
+        if self == ShortMark::Short { b'T' } else { b'E' }
+    }
+
+    /// `short` or `exempt`, as records have it.
+    pub fn word(self) -> &'static str {
+        if self == ShortMark::Short { "short" } else { "exempt" }
+    }
+}
+
 /// Side of an order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash)]
 #[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
@@ -116,6 +153,12 @@ impl Side {
         const SIDES: &[Side] = &[Side::Buy, Side::Sell];
         let side = SIDES[letter as usize & 1];
         (side.letter() == letter).then_some(side)
+    }
+
+    /// From the letter of a new order, which may be that of a [`ShortMark`].
+    #[inline]
+    pub fn of_order(letter: u8) -> Option<Side> {
+        Side::from_letter(letter).or(ShortMark::from_letter(letter).map(|_| Side::Sell))
     }
 
     /// The wire's letter.

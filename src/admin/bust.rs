@@ -3,9 +3,10 @@
 //! Consumes the logs on this host; produces the deed. Match numbers rise through the log, so it halves the list of
 //! segments, and then reads on from one of them. Must not know whether the bust is possible.
 
-use crate::exchange::act::{Deed, Party};
+use crate::exchange::act::open::{Deed, Party, Standing};
 use crate::exchange::event::{Event, EventBody, Executed};
-use crate::store::{DayView, LogIndex, ReadError, Reader, StoreError};
+use crate::exchange::roster::Roster;
+use crate::store::{DayView, Log, LogIndex, ReadError, Reader, StoreError};
 use crate::types::*;
 
 /// Why a number gives no deed.
@@ -20,6 +21,9 @@ pub enum NoMatch {
          of its own, which the reports of both sides have"
     )]
     Auction(u64, Symbol),
+    /// No match that stands is in a range.
+    #[error("{0} has no match at these times and prices that is not busted")]
+    None(Symbol),
     /// The logs are not those of the day that the venue has.
     #[error("the logs on this host are not those of the venue's day")]
     OtherDay,
@@ -42,15 +46,11 @@ impl Match {
     /// Looks in the day of `view`, which must have the id `day` ([`Venue::day`](super::Venue::day)). Reads the beginnings of
     /// log2(segments) segments, and about two whole ones; more only where whole segments have no match.
     pub fn find(view: &DayView, day: u64, number: MatchNumber) -> Result<Match, NoMatch> {
-        if view.log(LogIndex::Command).options().log_id as u32 != day as u32 {
-            return Err(NoMatch::OtherDay);
-        }
-        let (log, last) =
-            (view.log(LogIndex::Event), view.last(LogIndex::Event).map_err(NoMatch::Open)?);
-        let mut events = log.reader().map_err(NoMatch::Open)?;
-        seek(&mut events, log.options().segment_bytes, last, number).map_err(NoMatch::Read)?;
+        check_day(view, day)?;
+        let last = view.last(LogIndex::Event).map_err(NoMatch::Open)?;
+        let mut events = near(view.log(LogIndex::Event), last, |_, found| found < number)?;
         let mut first = None;
-        while let Some((found, event)) = next(&mut events, u64::MAX).map_err(NoMatch::Read)?
+        while let Some((_, found, event)) = next(&mut events, u64::MAX).map_err(NoMatch::Read)?
             && found <= number
         {
             match (event.body, first) {
@@ -60,9 +60,7 @@ impl Match {
                 }
                 (EventBody::Executed(report), None) => first = Some((event.head.session, report)),
                 (EventBody::Executed(report), Some(first)) => {
-                    let mut sides = [first, (event.head.session, report)];
-                    sides.sort_by_key(|(_, report)| report.side != Side::Buy);
-                    return Ok(Match { sides });
+                    return Ok(Match::of([first, (event.head.session, report)]));
                 }
                 _ => {}
             }
@@ -70,49 +68,75 @@ impl Match {
         Err(NoMatch::Unknown(number.0))
     }
 
-    /// The deed. `names`: account and user of each of [`Match::sides`].
+    pub(super) fn of(mut sides: [(SessionSlot, Executed); 2]) -> Match {
+        sides.sort_by_key(|(_, report)| report.side != Side::Buy);
+        Match { sides }
+    }
+
+    /// The deed, with the names of `roster`; `None` if it lacks one.
+    pub fn bust_in(&self, roster: &Roster) -> Option<Deed> {
+        let [buyer, seller] = self.sides.map(|(session, report)| {
+            let account = roster.accounts.get(usize::from(report.account.0))?;
+            Some((account.name, roster.sessions.get(usize::from(session.0))?.spec.user))
+        });
+        let listing = roster.symbols.get(usize::from(self.sides[0].1.locate.0).checked_sub(1)?)?;
+        Some(self.bust(listing.spec.symbol, [buyer?, seller?]))
+    }
+
+    /// The deed, without a standing price. `names`: account and user of each of [`Match::sides`].
     pub fn bust(&self, symbol: Symbol, names: [(AccountName, User); 2]) -> Deed {
         let [buyer, seller] = [0, 1].map(|at| {
             let ((_, Executed { fee, urn, .. }), (account, user)) = (self.sides[at], names[at]);
             Party { fee, urn, account, user }
         });
         let Executed { match_number: number, price, quantity, .. } = self.sides[0].1;
-        Deed::Bust { number, symbol, price, quantity, buyer, seller }
+        Deed::Bust { number, symbol, price, quantity, buyer, seller, standing: Standing::NONE }
     }
 }
 
-/// Goes to the last segment that has a number below `number`, or to the first one. The two reports of a match may be in
-/// two segments.
-fn seek(
-    events: &mut Reader,
-    segment: u64,
+/// Err unless `view` has the day with the id `day`.
+pub(super) fn check_day(view: &DayView, day: u64) -> Result<(), NoMatch> {
+    let is_it = view.log(LogIndex::Command).options().log_id as u32 == day as u32;
+    if is_it { Ok(()) } else { Err(NoMatch::OtherDay) }
+}
+
+/// A reader at the last segment whose first match `is_before` by its time and number, or at the first segment. The two reports
+/// of a match may be in two segments. `last`: the last event of the log.
+pub(super) fn near(
+    log: &Log,
     last: Seq,
-    number: MatchNumber,
-) -> Result<(), ReadError> {
-    events.seek_seq(last.max(Seq(1)))?;
+    is_before: impl Fn(Nanos, MatchNumber) -> bool,
+) -> Result<Reader, NoMatch> {
+    let (mut events, segment) = (log.reader().map_err(NoMatch::Open)?, log.options().segment_bytes);
+    events.seek_seq(last.max(Seq(1))).map_err(NoMatch::Read)?;
     let (mut low, mut high) = (0, events.position() / segment + 1);
     while low + 1 < high {
         let middle = low + (high - low) / 2;
         events.seek(middle * segment);
-        match next(events, high * segment)? {
-            Some((found, _)) if found < number => low = middle,
+        match next(&mut events, high * segment).map_err(NoMatch::Read)? {
+            Some((time, found, _)) if is_before(time, found) => low = middle,
             _ => high = middle,
         }
     }
     events.seek(low * segment);
-    Ok(())
+    Ok(events)
 }
 
-/// The next event that takes a match number, with that number; `None` at the position `end`, and at the end of the log.
-fn next(events: &mut Reader, end: u64) -> Result<Option<(MatchNumber, Event)>, ReadError> {
+/// The next event that takes a match number, with its time and that number; `None` at the position `end`, and at the end of the log.
+pub(super) fn next(
+    events: &mut Reader,
+    end: u64,
+) -> Result<Option<(Nanos, MatchNumber, Event)>, ReadError> {
     while events.position() < end
         && let Some(record) = events.next()?
     {
         let Some(event) = Event::decode(record.kind, record.payload) else { continue };
         match event.body {
-            EventBody::Executed(report) => return Ok(Some((report.match_number, event))),
+            EventBody::Executed(report) => {
+                return Ok(Some((record.time, report.match_number, event)));
+            }
             EventBody::Crossed(crossed) if crossed.volume > 0 => {
-                return Ok(Some((crossed.match_number, event)));
+                return Ok(Some((record.time, crossed.match_number, event)));
             }
             _ => {}
         }

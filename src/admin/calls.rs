@@ -3,7 +3,7 @@
 //! Consumes the events that follow from trading; produces values for rows and answers. Must not know keys or sockets.
 
 use super::wire::Sequel;
-use crate::exchange::act::{Deed, Outcome, Record, Refusal};
+use crate::exchange::act::open::{Deed, Outcome, Record, Refusal};
 use crate::exchange::event::{EventBody, TradingAction};
 use crate::types::*;
 use std::collections::BTreeMap;

@@ -8,7 +8,9 @@ use super::line::{Error, Failure, Line, Socket, Transport};
 use super::rows::{self, AccountRow, FirmRow, Row, SessionRow, SymbolRow, Venue};
 use super::wire::{Head, Sequel, Settled, Topic, Wish, mask};
 use crate::config::Config;
-use crate::exchange::act::{Deed, Operator, Outcome, Record, Refusal, Target, Why};
+use crate::exchange::act::open::{
+    Deed, MatchRange, Operator, Outcome, Record, Refusal, Standing, Target, Why,
+};
 use crate::exchange::event::Shown;
 use crate::types::*;
 use std::net::SocketAddrV4;
@@ -29,6 +31,25 @@ pub struct Answer {
     /// The session's key, if this act made `NewKey` or `AddSession` take effect, at most 5 minutes ago, and no later act
     /// has replaced the key.
     pub key: Option<[u8; 32]>,
+}
+
+impl Answer {
+    /// The range that this act takes back, with its progress.
+    pub fn range(&self) -> Option<MatchRange> {
+        let Deed::BustRange { range, .. } = self.record.deed else { return None };
+        self.record.is_done().then_some(range)
+    }
+
+    /// What has followed from the act, as sentences; `None` if there is nothing to say.
+    pub fn outcome_text(&self) -> Option<String> {
+        let sentences = [self.range().map(|range| range.progress()), self.sequel.text()];
+        sentences.into_iter().flatten().reduce(|first, second| format!("{first} {second}"))
+    }
+
+    fn goes_on(&self) -> bool {
+        let unwinds = self.range().is_some_and(|range| range.is_under_way());
+        self.sweep == Sweep::Running || self.sequel == Sequel::Awaited || unwinds
+    }
 }
 
 impl std::fmt::Debug for Answer {
@@ -108,7 +129,8 @@ impl<T: Transport> Client<T> {
 
     /// Performs an act, and waits for its record. A refusal by the exchange is a record, too. `id` comes from [`new_id`];
     /// after [`Error::Unknown`], call again with the same one. For `Deed::Show` use [`Client::show`].
-    pub fn act(&mut self, id: u64, deed: Deed, why: Why) -> Result<Answer, Error> {
+    pub fn act(&mut self, id: u64, deed: impl Into<Deed>, why: Why) -> Result<Answer, Error> {
+        let deed = deed.into();
         let (day, key) = (self.venue()?.day, self.key);
         let head = Head::request(Topic::Act, self.operator, day, new_id()?);
         let body = Wish { id, deed: deed.pack(), why }.bytes();
@@ -189,7 +211,7 @@ impl<T: Transport> Client<T> {
         Ok(found)
     }
 
-    /// The deed that busts `found`, with the names that the port has for its numbers. Only for an operator of the venue:
+    /// The deed that busts `found`, with the names that the port has for its numbers, and without a standing price. Only for an operator of the venue:
     /// a risk officer's lists have gaps.
     pub fn bust_of(&mut self, found: &Match) -> Result<Deed, Error> {
         let venue = self.venue()?;
@@ -265,9 +287,7 @@ pub(super) fn settle<T: Transport>(
         return Err(Error::IdUsed(Box::new(answer.record)));
     }
     let deadline = line.now().plus(line.timeout_ns);
-    while (answer.sweep == Sweep::Running || answer.sequel == Sequel::Awaited)
-        && line.now() < deadline
-    {
+    while answer.goes_on() && line.now() < deadline {
         line.pause(SWEEP_POLL_NS);
         // The act is done, whatever happens to this question.
         answer = ask(line).unwrap_or(answer);
@@ -293,22 +313,17 @@ fn answer(body: &[u8]) -> Option<Answer> {
 
 /// False when `record` is that of another deed with the same id.
 fn is_record_of(asked: Deed, record: &Record) -> bool {
-    // Without the fields that the exchange sets.
+    // A repeated command may find another price that stands.
     let plain = |mut deed: Deed| {
-        deed.set_key(0);
-        match &mut deed {
-            Deed::Block { own, .. }
-            | Deed::Unblock { own, .. }
-            | Deed::SetLimit { own, .. }
-            | Deed::Restrict { own, .. } => *own = false,
-            _ => {}
+        if let Deed::Bust { standing, .. } | Deed::BustRange { standing, .. } = &mut deed {
+            *standing = Standing::NONE;
         }
-        deed
+        deed.as_asked()
     };
     let decides = !record.acted.asked_by.is_blank();
     let is_declined = record.acted.outcome() == Outcome::Declined;
     match asked {
-        Deed::Approve { request } if decides => request == record.acted.request && !is_declined,
+        Deed::Approve { request, .. } if decides => request == record.acted.request && !is_declined,
         Deed::Decline { request } if decides => request == record.acted.request && is_declined,
         _ => plain(asked) == plain(record.deed),
     }

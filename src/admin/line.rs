@@ -5,7 +5,7 @@
 use super::wire::{ANSWER, Datagram, Denial, Head};
 use crate::clock::{Clock, SystemClock};
 use crate::config::Config;
-use crate::exchange::act::{Record, Refusal};
+use crate::exchange::act::open::{Record, Refusal};
 use crate::net::DATAGRAM_BYTES_MAX;
 use crate::status::{self, Status};
 use crate::store::{FileStorage, newest_days};

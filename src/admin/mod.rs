@@ -6,7 +6,8 @@
 //! ```
 //!
 //! The [`Server`] checks who sent a datagram, and makes a command of an act. It answers from committed events only. It has
-//! a thread of its own, so it may allocate. `admin.md` specifies the datagrams. Must not know what a deed does.
+//! a thread of its own, so it may allocate. `admin.md` specifies the datagrams. It also sends
+//! the matches of an approved range (`unwind`). Must not know what another deed does.
 
 mod access;
 mod bust;
@@ -17,6 +18,8 @@ mod relay;
 mod rows;
 mod server;
 mod state;
+mod tape;
+mod unwind;
 mod calls;
 pub mod wire;
 
@@ -28,4 +31,5 @@ pub use relay::{Prepared, Relay};
 pub use rows::{AccountRow, FirmRow, SessionRow, SymbolRow, Venue};
 pub use server::{Links, RING_SLOTS, Server, Service, Summary};
 pub use state::State;
+pub use tape::{Selection, Tape, time_of};
 pub use wire::{Denial, Sequel};

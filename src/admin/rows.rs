@@ -2,7 +2,7 @@
 //!
 //! Plain values with their bytes. Prices are in 1/10,000, and times in ns since 1970 UTC.
 
-use crate::exchange::act::{FirmName, Operator, Prevention, Record};
+use crate::exchange::act::open::{FirmName, Operator, Prevention, Record};
 use crate::exchange::closing::CorporateAction;
 use crate::exchange::event::Shown;
 use crate::types::*;

@@ -8,11 +8,13 @@ use super::access::{Access, AdminCounters, Signer, Stopped};
 use super::keys::Keys;
 use super::rows::{Page, Row, Venue};
 use super::state::{Answered, State, from};
+use super::unwind::Unwinder;
 use super::wire::*;
 use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::config::{AdminConfig, Config, key_mark};
-use crate::exchange::act::{Act, Deed, OldKeys, Outcome, Record, Refusal, Why};
+use crate::exchange::act::OldKeys;
+use crate::exchange::act::open::{Act, Deed, Outcome, Record, Refusal, Why};
 use crate::exchange::command::Command;
 use crate::exchange::event::{Event, EventBody};
 use crate::exchange::genesis::Genesis;
@@ -21,7 +23,7 @@ use crate::net::Port;
 use crate::ring::Producer;
 use crate::sequencer::inbound::submit;
 use crate::status;
-use crate::store::{ReadError, Reader};
+use crate::store::{Log, ReadError, Reader};
 use crate::types::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
@@ -49,6 +51,8 @@ pub struct Links {
     pub commands: Producer,
     /// The committed event log, not behind the first event that the [`State`] lacks.
     pub events: Reader,
+    /// The same log, for the matches of a range.
+    pub log: Log,
     /// Bindings of the sessions, and the wall clock.
     pub board: Arc<SessionBoard>,
     /// Where the engine stands.
@@ -94,6 +98,7 @@ pub struct Service {
     has_services_key: bool,
     /// `None` in a day of core version 3.
     keys: Option<Keys>,
+    unwinder: Unwinder,
     /// By operator and id.
     pending: BTreeMap<(usize, u64), Pending>,
     /// By operator: ids and their answers, oldest first.
@@ -140,6 +145,7 @@ impl Service {
                 .map(|s| (s.spec.user, Rate { per_second: s.rate, burst: s.burst }))
                 .collect(),
             has_services_key: config.services_key.is_some(),
+            unwinder: Unwinder::default(),
             pending: BTreeMap::new(),
             unrecorded: admin.operators.iter().map(|_| VecDeque::new()).collect(),
             outgoing: Vec::new(),
@@ -318,14 +324,17 @@ impl Service {
         from: SocketAddrV4,
         now: Nanos,
     ) -> Result<Option<Page>, Denial> {
-        let (Wish { id, deed, why }, _) = Wish::read(request.body).ok_or(Denial::Unreadable)?;
+        let (Wish { id, deed, why }, asked) = Wish::read(request.body).ok_or(Denial::Unreadable)?;
         if let Some(page) = self.outcome(signer.index, id, request.head.cursor, now) {
             return Ok(Some(page));
         }
         if let Some(denial) = self.no_acts() {
             return Err(denial);
         }
-        if !self.has_services_key && deed.deed().is_some_and(|deed| deed.adds_services_session()) {
+        if self.keys.is_none() && !asked.is_released() {
+            return Err(Denial::OldDay);
+        }
+        if !self.has_services_key && asked.adds_services_session() {
             return Err(Denial::NoServicesKey);
         }
         let earlier = self.pending.get(&(signer.index, id)).map(|pending| pending.sequenced);
@@ -353,7 +362,7 @@ impl Service {
 
     /// What the exchange gets for `act`, with what only the port knows: the keys, and who is an operator.
     fn commands_of(&self, act: Act, now: Nanos) -> Vec<Act> {
-        match (act.deed.deed(), &self.keys) {
+        match (act.deed.open(), &self.keys) {
             (Some(Deed::NewKey { user, .. }), Some(keys)) => {
                 let with = |id, replaced: OldKeys| Act {
                     id,
@@ -368,7 +377,7 @@ impl Service {
                     false => vec![with(act.id, replaced)],
                 }
             }
-            (Some(Deed::Approve { request }), _) => {
+            (Some(Deed::Approve { request, .. }), _) => {
                 let asked = self.state.journal.waiting(now).find(|r| r.acted.number == request);
                 let asker = asked.map(|asked| asked.acted.by.text());
                 let Some(gone) = asker.filter(|name| self.config.operator(name).is_none()) else {
@@ -472,6 +481,10 @@ impl<P: Port> Agent for Server<P> {
                 port.receive(|_, _| {})
             }
         };
+        let unwound = match (service.links.serves)() && service.no_acts().is_none() {
+            true => service.unwinder.cycle(&service.state, &mut service.links, now),
+            false => 0,
+        };
         for (to, bytes) in service.outgoing.drain(..) {
             port.send(to, |out| {
                 out[..bytes.len()].copy_from_slice(&bytes);
@@ -479,7 +492,7 @@ impl<P: Port> Agent for Server<P> {
             });
         }
         port.flush();
-        done
+        done + unwound
     }
 
     fn housekeeping(&mut self, now: Nanos) {

@@ -5,7 +5,7 @@
 use super::calls::Trading;
 use super::rows::{AccountRow, FirmRow, Page, SessionRow, SymbolRow};
 use crate::board::SessionBoard;
-use crate::exchange::act::*;
+use crate::exchange::act::open::*;
 use crate::exchange::event::{EventBody, Looked, Shown, TradingAction};
 use crate::exchange::genesis::Genesis;
 use crate::exchange::roster::{Place, Roster};
@@ -59,12 +59,8 @@ impl State {
             recorder: Recorder::default(),
             shown: Vec::new(),
         };
-        genesis
-            .admin
-            .standing
-            .iter()
-            .chain(journal.records())
-            .for_each(|record| state.note(record));
+        let standing = genesis.admin.standing.iter().map(|&record| record.into());
+        standing.chain(journal.records().iter().copied()).for_each(|record| state.note(&record));
         journal.records().iter().for_each(|record| state.journal.push(*record));
         state
     }
@@ -85,6 +81,7 @@ impl State {
         match *event {
             EventBody::Shown(shown) => self.shown.push(shown),
             EventBody::Looked(looked) => {
+                self.journal.follow_part(&looked);
                 return Some(Answered::Looked(looked, std::mem::take(&mut self.shown)));
             }
             EventBody::Swept(swept) => drop(self.swept.insert(swept.act, swept.count)),

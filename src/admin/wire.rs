@@ -2,7 +2,7 @@
 //!
 //! Consumes and produces bytes. Must not know who may do what.
 
-use crate::exchange::act::{Deed, Limit, Operator, Packed, Why};
+use crate::exchange::act::open::{Deed, Limit, Operator, Packed, Why};
 use crate::types::*;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
@@ -234,7 +234,7 @@ pub enum Denial {
     /// The operator's rate is used up.
     #[error("too many requests: an operator may send 100 acts and 2,000 datagrams a second")]
     TooFast,
-    /// The day has core version 1 or 2.
+    /// The day has core version 1 or 2; or 3, and the deed is a later one.
     #[error("this day was begun by an older release: acts are possible from the next day on")]
     OldDay,
     /// The day's Genesis has no room for acts.
@@ -329,7 +329,10 @@ impl Wish {
     pub fn read(body: &[u8]) -> Option<(Wish, Deed)> {
         let wish = Wish::get(body).filter(|_| body.len() == Wish::SIZE)?;
         let is_text = Why::new(&wish.why.to_string()) == Some(wish.why);
-        Some((wish, wish.deed.deed().filter(|_| is_text)?))
+        Some((
+            wish,
+            wish.deed.open().filter(|deed| is_text && !matches!(deed, Deed::BustPart { .. }))?,
+        ))
     }
 }
 

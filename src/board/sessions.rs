@@ -170,6 +170,8 @@ pub struct SessionBoard {
     listened: Heard,
     /// See [`SessionBoard::is_link_down`].
     link_down: AtomicBool,
+    /// See [`SessionBoard::hours_until`].
+    hours_until: AtomicU64,
     /// See [`SessionBoard::wall_ahead`].
     wall_ahead: AtomicI64,
     /// See [`SessionBoard::clock_doubt`].
@@ -193,9 +195,22 @@ impl SessionBoard {
             halted: AtomicBool::new(false),
             listened: Heard::default(),
             link_down: AtomicBool::new(false),
+            hours_until: AtomicU64::new(u64::MAX),
             wall_ahead: AtomicI64::new(0),
             clock_doubt: AtomicI64::new(0),
         })
+    }
+
+    /// Until this time the log has the phase that the market's hours ask for. From then on ingress reads nothing, so no order
+    /// is sequenced before the timer has said the next phase.
+    #[inline]
+    pub(crate) fn hours_until(&self) -> Nanos {
+        Nanos(self.hours_until.load(Ordering::Acquire))
+    }
+
+    /// See [`SessionBoard::hours_until`]. The timer moves it on; a start and a take-over set it to 0.
+    pub(crate) fn set_hours_until(&self, until: Nanos) {
+        self.hours_until.store(until.0, Ordering::Release);
     }
 
     /// How far the trusted time is ahead of the venue's own, ns; 0 unless the host's clock was set since the venue's

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::{Decimal, cancel_text};
-use crate::types::gregorian;
+use crate::types::{ShortMark, gregorian};
 use crate::wire::ouch::{Cross, GoodTill, Instructions, Notice};
 
 /// Shows the kind of an order, to stand behind its price: `, shows 100 at a time, good till canceled`. Nothing for a plain
@@ -17,7 +17,12 @@ pub struct NoticeWords<'a>(pub &'a Notice);
 
 impl fmt::Display for KindWords<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Instructions { hidden, cross, peak, stop, good_till, .. } = *self.0;
+        let Instructions { hidden, cross, peak, stop, good_till, short, .. } = *self.0;
+        f.write_str(match short {
+            Some(ShortMark::Short) => ", short",
+            Some(ShortMark::Exempt) => ", short exempt",
+            None => "",
+        })?;
         if hidden {
             f.write_str(", hidden")?;
         }

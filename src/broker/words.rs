@@ -224,7 +224,7 @@ const REASONS: [(RejectReason, &str); 19] = [
     ),
     (RejectReason::Display, "display must be Y: hidden orders are not offered"),
     (RejectReason::Halted, "the symbol or the venue is halted"),
-    (RejectReason::Side, "side must be B or S"),
+    (RejectReason::Side, "side must be B or S, or T or E for a short sale"),
     (RejectReason::ProcessingError, "a table of the exchange is full; try later"),
     (RejectReason::FirmNotAuthorised, "the account is unknown or not this firm's"),
     (RejectReason::Other, "the message is not one that is offered here"),

@@ -123,7 +123,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         say!("    disk    {:>9}  files of the capture, at most", size(most));
     }
     let keys = config.weak_keys().into_iter().chain(config.two_people_warning().map(Into::into));
-    for note in keys.chain(config.calendar_warnings(now)) {
+    for note in keys.chain(config.calendar_warnings(now)).chain(config.pages_warning()) {
         say!("  warning: {note}");
     }
     if let Some(note) = repair_note(&config) {

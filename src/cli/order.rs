@@ -325,6 +325,7 @@ fn contradiction(verb: &Verb) -> Option<&'static str> {
         Verb::Cancel { which: Which::All, keep: 1.., .. } => {
             "--keep works only with the number of one order"
         }
+        Verb::Buy(order) if order.kind.short => "--short works only with `sell`",
         Verb::Buy(order) | Verb::Sell(order) => return order.contradiction(),
         _ => return None,
     })

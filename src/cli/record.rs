@@ -3,7 +3,7 @@
 //! Consumes the fields of a command or an event; produces one line. Must not decode.
 
 use super::text::money;
-use rialto::exchange::act::{FirmName, Operator, Outcome, Record, Why};
+use rialto::exchange::act::open::{FirmName, Operator, Outcome, Record, Why};
 use rialto::exchange::event::{Acted, Barred};
 use rialto::layout::{Fields, Value};
 use rialto::types::{Price, Side};
@@ -74,7 +74,7 @@ pub fn outcome_text(acted: &Acted) -> String {
 }
 
 /// An act in one line.
-pub fn act_text(Record { acted, deed, why }: &Record) -> String {
+pub fn act_text(Record { acted, deed, why, .. }: &Record) -> String {
     format!("act {}: {deed}{}, {}", acted.number.0, why_text(*why), outcome_text(acted))
 }
 

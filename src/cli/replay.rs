@@ -100,7 +100,7 @@ fn state_json(done: &Replayed) -> serde_json::Value {
         "feed_next": done.feed_next,
         "halted_before": done.halted_before.map(|seq| seq.0),
         "resting": done.exchange.open_orders(),
-        "acts": done.exchange.journal().records().len(),
+        "acts": done.exchange.acts().records().len(),
         "state_hash": format!("{:016x}", done.exchange.state_hash()),
     })
 }
@@ -121,7 +121,7 @@ fn print_state(done: &Replayed, verify: bool) {
         }
     }
     say!("  resting orders {:>15}", grouped(x.open_orders() as u64));
-    if let acts @ 1.. = x.journal().records().len() {
+    if let acts @ 1.. = x.acts().records().len() {
         say!("  acts           {:>15}", grouped(acts as u64));
     }
     say!("  next on feed   {:>15}", grouped(done.feed_next));

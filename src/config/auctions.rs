@@ -10,7 +10,7 @@ use crate::exchange::command::Phase;
 use crate::exchange::genesis::{Auctions, Pauses};
 use crate::types::Nanos;
 
-/// As at KRX. The timer ends a day at most 10 s after the last random end, and `topology` allows it a minute.
+/// As at KRX.
 const RANDOM_MS_MAX: u32 = 30_000;
 
 /// `pause_percent` in 1/10,000 %; `None` when it is absent or has a fault.
@@ -96,7 +96,12 @@ impl Config {
             None if opening == 0 => (Nanos(0), Nanos(0), times.ends),
             None => (Nanos(0), begun.plus(opening), times.ends),
         };
-        let mut phases = vec![(call, Phase::OpeningCall), (opens, Phase::Open)];
+        // The timer takes the length of the call from its last entry.
+        let mut phases = Vec::from(
+            [call, Nanos(opens.0.saturating_sub(opening))].map(|at| (at, Phase::OpeningCall)),
+        );
+        phases.dedup();
+        phases.push((opens, Phase::Open));
         if let Some(closes) = closes.filter(|_| closing > 0 || times.market.is_some()) {
             let call = Nanos(closes.0.saturating_sub(closing)).max(opens);
             phases.extend([(call, Phase::ClosingCall), (closes.max(call), Phase::Closed)]);

@@ -4,7 +4,8 @@
 //! balances and prices over.
 
 use super::{Config, DayEnd, civil_date, symbols};
-use crate::exchange::genesis::{CORE_VERSION, Genesis, GenesisError};
+use crate::exchange::genesis::{CORE_VERSION, Genesis, GenesisError, ladders};
+use crate::exchange::order_book::OrderBook;
 use crate::types::{Nanos, Price, Symbol};
 
 impl Config {
@@ -55,6 +56,25 @@ impl Config {
         last: impl Fn(Symbol, Price) -> Option<Price>,
     ) {
         symbols::set_bands(genesis, &self.symbols, &self.bands, last);
+    }
+
+    /// A sentence if the band of some symbol, around its configured reference, has more prices than its book can hold at once.
+    /// O(symbols).
+    pub fn pages_warning(&self) -> Option<String> {
+        let ladders = Vec::from_iter(ladders(&self.symbols, &self.tick_ranges));
+        let needs = self.bands.iter().filter(|band| band.percent > 0).map(|band| {
+            let at = usize::from(band.locate.0) - 1;
+            let (spec, ladder) = (&self.symbols[at], &ladders[at]);
+            let (low, high) =
+                ladder.band((spec.price_min, spec.price_max), band.reference, band.percent);
+            (OrderBook::pages_needed(ladder, low, high), spec.symbol)
+        });
+        let most = self.capacities.price_pages_max as usize;
+        let (pages, symbol) = needs.max_by_key(|need| need.0).filter(|need| need.0 > most)?;
+        Some(format!(
+            "the band of {symbol} needs capacity.price_pages_max = {pages}. With {most}, orders inside it can be rejected \
+             (0x000A), most likely in a call"
+        ))
     }
 
     /// Whether a day can begin with these values, as the exchange judges it. Copies no accounts: they may be hundreds

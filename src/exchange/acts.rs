@@ -3,12 +3,12 @@
 //! Consumes act commands; changes roster, journal and the tables that orders read, and emits what happened. The checks
 //! stand in `acts.md`, in this order. Each act is O(1), O(symbols) or O(sessions), plus one step of a mass cancel.
 
-use super::act::*;
-use super::bust::Bust;
+use super::act::open::*;
+use super::bust::{self, Bust};
 use super::calls;
 use super::command::{Mode, Phase};
 use super::event::*;
-use super::market::{Call, Stage};
+use super::market::{Call, HELD, LAPSED, NO_END, Stage};
 use super::output::Output;
 use super::roster::Place;
 use super::session::Sessions;
@@ -29,8 +29,15 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
         let refusal = verdict.err().map_or(0, |refusal| refusal as u8);
         Looked { id: act.id, by: act.by, refusal, zero: [0; 7] }
     };
-    let Some(mut deed) = act.deed.deed() else {
+    let Some(sent) =
+        act.deed.open().filter(|deed| out.rules.price_of_record() || deed.is_released())
+    else {
         return out.note(looked(Err(Refusal::Unreadable)));
+    };
+    let mut deed = match sent {
+        Deed::BustPart { .. } if act.by.is_blank() => return bust::part(state, out, act.id, sent),
+        Deed::NewKey { .. } if out.rules.revokes_keys() => sent,
+        _ => sent.as_asked(),
     };
     if let Deed::Show { target } = deed {
         let place = permits(state, act, &deed).and_then(|()| state.market.roster.place(target));
@@ -46,9 +53,6 @@ pub(super) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
     | Deed::Restrict { own, .. } = &mut deed
     {
         *own = !act.member.is_blank();
-    }
-    if !(matches!(deed, Deed::NewKey { .. }) && out.rules.revokes_keys()) {
-        deed.set_key(0);
     }
     let (number, time) = (out.command(), out.time());
     let acted = Acted { number, time, id: act.id, by: act.by, member: act.member, ..Acted::NONE };
@@ -96,7 +100,7 @@ fn decide<S: EventSink>(
     }
     permits(state, act, &record.deed)?;
     let mut second = false;
-    if let Deed::Approve { request } | Deed::Decline { request } = record.deed {
+    if let Deed::Approve { request, .. } | Deed::Decline { request } = record.deed {
         let mut waiting = journal.waiting(now);
         let asked =
             waiting.find(|asked| asked.acted.number == request).ok_or(Refusal::NoRequest)?;
@@ -105,7 +109,13 @@ fn decide<S: EventSink>(
             return Err(Refusal::SamePerson);
         }
         (record.acted.asked_by, record.acted.request) = (asked.acted.by, request);
-        record.deed = asked.deed;
+        let sent = std::mem::replace(&mut record.deed, asked.deed);
+        if let Deed::Approve { standing: newer, .. } = sent
+            && let Deed::Bust { standing, .. } | Deed::BustRange { standing, .. } = &mut record.deed
+            && newer != Standing::NONE
+        {
+            *standing = newer;
+        }
         if record.why.is_empty() {
             record.why = asked.why;
         }
@@ -178,11 +188,30 @@ fn is_possible<S: EventSink>(
             let prices = [market.symbol(locate).last, market.roster.listing(locate).reference];
             (prices.iter().all(|&price| price.0 == 0 || per_share < price), Refusal::AbovePrice)
         }
-        Deed::Call { .. } | Deed::Uncross { .. } if state.trading.auctions.is_none() => {
+        Deed::Call { .. } | Deed::Uncross { .. } | Deed::Hold { .. }
+            if state.trading.auctions.is_none() =>
+        {
             (false, Refusal::NoAuctions)
         }
-        Deed::Call { .. } | Deed::Uncross { .. } if state.market.phase != Phase::Open => {
+        Deed::Call { .. } if state.market.phase != Phase::Open => (false, Refusal::NotOpen),
+        Deed::Uncross { symbol }
+            if state.market.phase != Phase::Open && !is_closing(state, symbol) =>
+        {
             (false, Refusal::NotOpen)
+        }
+        Deed::Hold { symbol } if state.market.phase == Phase::Closed => {
+            (is_closing(state, symbol), Refusal::NotOpen)
+        }
+        Deed::Hold { symbol } => {
+            (state.call(locate(state, symbol)).stage < Stage::Due, Refusal::NoCall)
+        }
+        Deed::BustRange { range, .. }
+            if range.first.0 == 0 || range.last.0 > out.numbers.matches =>
+        {
+            (false, Refusal::NoMatch)
+        }
+        Deed::BustRange { .. } => {
+            (state.journal.range_under_way().is_none(), Refusal::TooManyCancels)
         }
         Deed::Call { symbol } => {
             (state.call(locate(state, symbol)).stage == Stage::None, Refusal::InCall)
@@ -197,6 +226,16 @@ fn is_possible<S: EventSink>(
         _ => return Ok(()),
     };
     if good { Ok(()) } else { Err(otherwise) }
+}
+
+/// True while a symbol's closing call takes orders after the close.
+fn is_closing(state: &State, symbol: Symbol) -> bool {
+    let (call, market) = (state.call(locate(state, symbol)), &state.market);
+    let collects = call.stage == Stage::Collecting && call.ends != LAPSED;
+    collects
+        && market.phase == Phase::Closed
+        && !market.roster.closed
+        && state.rules.price_of_record()
 }
 
 /// Changes the roster by a deed that took effect, and the tables that orders read with it. No events: a snapshot is
@@ -261,9 +300,21 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
             calls::set(state, out, locate(state, symbol), Call::open(b'H'));
             steps::of_symbol(state, out, locate(state, symbol));
         }
+        Deed::Hold { symbol } => match locate(state, symbol) {
+            locate if state.call(locate).stage != Stage::None => state.call_mut(locate).ends = HELD,
+            locate => {
+                let cross = if state.market.phase == Phase::PreOpen { b'O' } else { b'H' };
+                calls::set(state, out, locate, Call::until(cross, HELD));
+                steps::of_symbol(state, out, locate);
+            }
+        },
+        Deed::Price { symbol, price, source } => {
+            state.market.note_price(locate(state, symbol), (source, price));
+            bands::restart(state, locate(state, symbol), price);
+        }
         Deed::Uncross { symbol } => {
             let call = state.call_mut(locate(state, symbol));
-            (call.stage, call.passed) = (Stage::Due, Price(0));
+            (call.stage, call.ends, call.passed) = (Stage::Due, NO_END, Price(0));
             steps::of_symbol(state, out, locate(state, symbol));
         }
         Deed::Breaker { level } => bands::reach(state, out, level),

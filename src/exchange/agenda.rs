@@ -13,6 +13,7 @@ pub const STEP_ORDERS: u32 = 256;
 /// One unit of a symbol's work; `steps` does it.
 #[derive(Clone, Copy)]
 pub(super) enum Work {
+    Expire,
     CancelPostOnly,
     SayImbalance,
     FindPrice,
@@ -21,17 +22,21 @@ pub(super) enum Work {
     EnterStop,
 }
 
-/// What a symbol of ours has to do next. O(1).
+/// What a symbol of ours has to do next. O(log its orders that expire).
 #[inline(always)]
 pub(super) fn next_work(state: &State, locate: Locate) -> Option<Work> {
     let (call, queues, market) = (state.call(locate), state.aside.of(locate), &state.market);
+    let has_expired = || state.aside.expired(Some(locate), state.agenda.ticked).is_some();
+    let stops_join = !queues.triggered.is_empty() && state.rules.stops_protect();
     match call.stage {
+        stage if stage <= Stage::Due && has_expired() => Some(Work::Expire),
         Stage::None => {
             let trades = market.phase == Phase::Open && market.mode == Mode::Normal;
             let enters = !queues.triggered.is_empty() && trades && !market.symbol(locate).halted;
             enters.then_some(Work::EnterStop)
         }
         _ if !queues.post_only.is_empty() => Some(Work::CancelPostOnly),
+        Stage::Collecting | Stage::Due if stops_join => Some(Work::EnterStop),
         _ if call.asked => Some(Work::SayImbalance),
         Stage::Collecting => None,
         Stage::Due => Some(Work::FindPrice),
@@ -43,6 +48,8 @@ pub(super) fn next_work(state: &State, locate: Locate) -> Option<Work> {
 /// Follows any change of a symbol's call, halt, or orders with a kind. O(log orders that expire).
 pub(super) fn refresh(state: &mut State, locate: Locate) {
     let (stage, busy) = (state.call(locate).stage, next_work(state, locate).is_some());
+    let stops_wait = stage == Stage::None && !state.aside.of(locate).triggered.is_empty();
+    let refuses = stage >= Stage::Due || (stops_wait && state.rules.stops_first());
     let (row, agenda) =
         (state.market.symbol_mut(locate).expect("a symbol of ours"), &mut state.agenda);
     let follow =
@@ -51,14 +58,14 @@ pub(super) fn refresh(state: &mut State, locate: Locate) {
     follow(&mut agenda.running, row.stage >= Stage::Due, stage >= Stage::Due);
     let was_busy = std::mem::replace(&mut agenda.busy[usize::from(locate.0) - 1], busy);
     follow(&mut agenda.busy_count, was_busy, busy);
-    row.stage = stage;
+    (row.stage, row.is_busy) = (stage, refuses);
     note_wanted(state);
 }
 
 /// Notes whether a step would do something. O(log orders that expire).
 pub(super) fn note_wanted(state: &mut State) {
     let agenda = &mut state.agenda;
-    agenda.wanted = agenda.busy_count > 0 || state.aside.expired(agenda.ticked).is_some();
+    agenda.wanted = agenda.busy_count > 0 || state.aside.expired(None, agenda.ticked).is_some();
 }
 
 /// [`refresh`] for every symbol.

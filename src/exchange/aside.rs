@@ -6,6 +6,7 @@
 use super::arena::{Arena, Order, kind};
 use super::forest::{Forest, Key, Tree};
 use super::genesis::{Genesis, Trading};
+use super::rules::Rules;
 use crate::table::Table;
 use crate::types::*;
 use std::collections::BTreeMap;
@@ -86,6 +87,8 @@ pub(super) struct Queues {
     pub(super) triggered: Tree,
     /// Post-only orders, which a call cancels.
     pub(super) post_only: Tree,
+    /// Its orders with seconds to live, by their time. Empty in days without [`Rules::expires_on_time`].
+    expiring: Tree,
     /// Its orders that have a kind.
     pub(super) orders: u32,
     /// Its stops that have not entered.
@@ -160,7 +163,9 @@ pub(super) struct Aside {
     /// The nodes of [`Queues::post_only`].
     pub(super) posted: Forest,
     timed: Forest,
+    /// In place of [`Queues::expiring`] in older days, for all symbols.
     expiring: Tree,
+    expires_on_time: bool,
     symbols: Vec<Queues>,
     /// Orders with [`kind::LASTING`].
     pub(super) lasting: u32,
@@ -183,19 +188,28 @@ impl Aside {
     }
 
     /// Without symbols. Allocates and touches.
-    pub(super) fn new(genesis: &Genesis) -> Aside {
+    pub(super) fn new(genesis: &Genesis, rules: Rules) -> Aside {
         let [extras, forests @ ..] = Aside::slots(&genesis.trading, genesis.capacities.orders_max);
         let [queued, posted, timed] = forests.map(|slots| Forest::new(slots, genesis.hash_seed));
         let (extras, symbols) =
             (Table::new(extras, Extra::NONE), Vec::with_capacity(genesis.symbols_max()));
-        Aside { extras, queued, posted, timed, expiring: Tree::EMPTY, symbols, lasting: 0 }
+        let (expiring, expires_on_time) = (Tree::EMPTY, rules.expires_on_time());
+        Aside { extras, queued, posted, timed, expiring, expires_on_time, symbols, lasting: 0 }
     }
 
     /// Empty sets for the next locate.
     pub(super) fn add_symbol(&mut self) {
-        let (sides, triggered, post_only) = ([[Tree::EMPTY; 7]; 2], Tree::EMPTY, Tree::EMPTY);
-        let lowest = [[u64::MAX; 2]; 2];
-        self.symbols.push(Queues { lowest, sides, triggered, post_only, orders: 0, stops: 0 });
+        let [triggered, post_only, expiring] = [Tree::EMPTY; 3];
+        let (sides, lowest) = ([[Tree::EMPTY; 7]; 2], [[u64::MAX; 2]; 2]);
+        self.symbols.push(Queues {
+            lowest,
+            sides,
+            triggered,
+            post_only,
+            expiring,
+            orders: 0,
+            stops: 0,
+        });
     }
 
     /// The sets of a symbol of ours.
@@ -221,9 +235,15 @@ impl Aside {
         if order.kind == 0 { Extra::NONE } else { self.extras[slot as usize] }
     }
 
-    /// The order that expires first, if it does so by `now`.
-    pub(super) fn expired(&self, now: Nanos) -> Option<u32> {
-        self.timed.first(self.expiring).filter(|&slot| self.extras[slot as usize].expires <= now)
+    /// The order that expires first, if it does so by `now`: of a symbol, or with `None` of all symbols in an older day.
+    pub(super) fn expired(&self, locate: Option<Locate>, now: Nanos) -> Option<u32> {
+        let expiring = locate.map_or(self.expiring, |locate| self.of(locate).expiring);
+        self.timed.first(expiring).filter(|&slot| self.extras[slot as usize].expires <= now)
+    }
+
+    /// True when the order in `slot` must not trade at `now`, although no step has canceled it yet.
+    pub(super) fn has_expired(&self, slot: u32, order: &Order, now: Nanos) -> bool {
+        order.is(kind::TIMED) && self.expires_on_time && self.extras[slot as usize].expires <= now
     }
 
     /// Adds an order that has a kind.
@@ -241,7 +261,9 @@ impl Aside {
             self.posted.insert(&mut queues.post_only, slot, (0, order.reference), 0);
         }
         if order.is(kind::TIMED) {
-            self.timed.insert(&mut self.expiring, slot, (extra.expires.0, order.reference), 0);
+            let expiring =
+                if self.expires_on_time { &mut queues.expiring } else { &mut self.expiring };
+            self.timed.insert(expiring, slot, (extra.expires.0, order.reference), 0);
         }
     }
 
@@ -259,7 +281,9 @@ impl Aside {
             self.posted.remove(&mut queues.post_only, slot);
         }
         if order.is(kind::TIMED) {
-            self.timed.remove(&mut self.expiring, slot);
+            let expiring =
+                if self.expires_on_time { &mut queues.expiring } else { &mut self.expiring };
+            self.timed.remove(expiring, slot);
         }
     }
 

@@ -47,6 +47,16 @@ pub(super) fn is_crossed(state: &State, locate: Locate) -> bool {
     best(Side::Buy).zip(best(Side::Sell)).is_some_and(|(bid, offer)| bid >= offer)
 }
 
+/// Of a crossed book, the best bid if it is above the day's band, else the best offer if it is below.
+pub(super) fn crossing_outside(state: &State, locate: Locate) -> Option<u32> {
+    let (low, high) = state.day_band(locate);
+    let best = |side| first_resting(state, locate, side).filter(|_| is_crossed(state, locate));
+    let price = |&slot: &u32| state.books.arena.order(slot).price;
+    best(Side::Buy)
+        .filter(|bid| price(bid) > high)
+        .or(best(Side::Sell).filter(|offer| price(offer) < low))
+}
+
 /// The first of `levels` for which `holds`, which then holds for all higher ones; else the one behind them.
 fn first_where(levels: RangeInclusive<u32>, holds: impl Fn(u32) -> bool) -> u32 {
     let (mut low, mut high) = (*levels.start(), levels.end() + 1);
@@ -57,8 +67,13 @@ fn first_where(levels: RangeInclusive<u32>, holds: impl Fn(u32) -> bool) -> u32 
     low
 }
 
-/// The auction of a symbol with this cross.
-pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
+/// The auction of a symbol's call, at a price from `lowest` to `highest`.
+pub(super) fn clearing(
+    state: &State,
+    locate: Locate,
+    (lowest, highest): (Price, Price),
+) -> Clearing {
+    let cross = state.call(locate).cross;
     let (book, waiting) = (state.book(locate), Queue::of_auction(cross));
     let shares = |side, level| {
         let queues = waiting.iter().chain(&[Queue::Hidden, Queue::Reserves]);
@@ -74,8 +89,12 @@ pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
     let market = [markets(Side::Buy, 0), markets(Side::Sell, u32::MAX)];
     let none = Clearing { market, ..Clearing::default() };
     let best = |side| Some(state.books.arena.order(first(state, locate, side, cross)?).level);
-    let crossed = best(Side::Sell).zip(best(Side::Buy)).filter(|(offer, bid)| offer <= bid);
-    let Some((low, high)) = crossed else { return none };
+    let Some((offer, bid)) = best(Side::Sell).zip(best(Side::Buy)) else { return none };
+    let (low, high) =
+        (offer.max(book.ladder().ceil(lowest)), bid.min(book.ladder().floor(highest)));
+    if low > high {
+        return none;
+    }
 
     // Below `turn` the buyers are at least as many as the sellers. Volume and surplus are best on one side of it.
     let turn = first_where(low..=high, |level| surplus(level) < 0);
@@ -97,8 +116,7 @@ pub(super) fn clearing(state: &State, locate: Locate, cross: u8) -> Clearing {
         if turn <= high && presses(Side::Sell, ceiling) { ceiling } else { high },
     );
 
-    let last = state.market.symbol(locate).last;
-    let reference = if last.0 > 0 { last } else { state.market.roster.listing(locate).reference };
+    let reference = state.market.price(locate);
     let level = match market.map(|shares| shares >= volume) {
         _ if reference.0 > 0 => {
             let reference = reference.clamp(book.price(low), book.price(high));

@@ -1,14 +1,16 @@
 //! Busts: a match of the day is taken back, with its cash, shares and fees.
 //!
-//! Consumes the deed, which has both sides; changes the wallet, and cancels orders that hold what must go back. The rules
+//! Consumes the deed, which has both sides; changes the wallet and the price of record, and cancels orders that hold what must go back. The rules
 //! stand in `trading.md`. O(acts of the day), and O(open orders of a firm) up to [`FIRM_ORDERS_MAX`].
 
-use super::act::{Deed, Party, Refusal};
+use super::act::open::{Deed, Party, Refusal, Standing};
+use super::bands;
 use super::event::*;
 use super::order_manager::{Cause, cancel_all};
 use super::output::Output;
 use super::roster::Place;
 use super::state::State;
+use crate::planted::{self, Bug};
 use crate::types::*;
 
 /// Open orders of a firm up to which a bust cancels those of one of its accounts itself.
@@ -31,12 +33,14 @@ pub(super) struct Bust {
     sides: [(SessionSlot, Broken); 2],
     /// In the order in which they are checked. Each account and asset has its whole change in one of them.
     changes: [Change; 5],
+    symbol: Symbol,
+    standing: Standing,
 }
 
 impl Bust {
     /// `None` for another deed.
     pub(super) fn of(state: &State, deed: &Deed) -> Option<Bust> {
-        let Deed::Bust { number, symbol, price, quantity, buyer, seller } = *deed else {
+        let Deed::Bust { number, symbol, price, quantity, buyer, seller, standing } = *deed else {
             return None;
         };
         let roster = &state.market.roster;
@@ -67,7 +71,7 @@ impl Bust {
                 changes[later].amount = 0;
             }
         }
-        Some(Bust { sides, changes })
+        Some(Bust { sides, changes, symbol, standing })
     }
 
     /// The changes for which `has` is too little, each with what is missing.
@@ -86,8 +90,7 @@ impl Bust {
 
     /// Whether it can be done now. `matches`: the last match number.
     pub(super) fn judge(&self, state: &State, matches: u64) -> Result<(), Refusal> {
-        let number = self.sides[0].1.match_number;
-        let mut done = state.journal.records().iter().filter(|record| record.is_done());
+        let Broken { match_number: number, price, .. } = self.sides[0].1;
         let has_fees = self.sides.iter().any(|(_, broken)| broken.fee != 0);
         let is_large = |account| {
             state.wallet.open_orders(Place::Firm(state.wallet.firm(account))) > FIRM_ORDERS_MAX
@@ -95,7 +98,7 @@ impl Bust {
         let mut held = self.short(|c| state.wallet.free_of(c.account, c.asset));
         if !(1..=matches).contains(&number.0) {
             Err(Refusal::NoMatch)
-        } else if done.any(|r| matches!(r.deed, Deed::Bust { number: n, .. } if n == number)) {
+        } else if self.is_busted(state, (number, price)) {
             Err(Refusal::Busted)
         } else if has_fees && state.trading.fees.is_none() {
             Err(Refusal::BadValue)
@@ -106,6 +109,26 @@ impl Bust {
         } else {
             Ok(())
         }
+    }
+
+    fn is_busted(&self, state: &State, of_match: (MatchNumber, Price)) -> bool {
+        state.journal.records().iter().any(|record| record.has_busted(self.symbol, of_match))
+    }
+
+    /// If the match has the price of record, the one that stands takes its place. The moving band forgets it in any case.
+    fn restore_price<S: EventSink>(&self, state: &mut State, out: &mut Output<'_, S>) {
+        let Broken { match_number, locate, .. } = self.sides[0].1;
+        if state.market.symbol(locate).source == match_number && !planted::is(Bug::BustKeepsPrice) {
+            let (standing, (low, high)) =
+                (self.standing.of(match_number), state.market.roster.listing(locate).book);
+            // Another bust may have come since the sender looked.
+            let stands = (low..=high).contains(&standing.1) && !self.is_busted(state, standing);
+            state.market.note_price(locate, if stands { standing } else { Default::default() });
+        }
+        bands::restart(state, locate, state.market.price(locate));
+        let row = state.market.symbol(locate);
+        let deed = Deed::Price { symbol: self.symbol, price: row.last, source: row.source };
+        out.note(Enacted { deed: deed.pack() });
     }
 
     /// Does what [`Bust::judge`] has passed.
@@ -121,7 +144,44 @@ impl Bust {
         for (session, broken) in self.sides {
             out.report(session, broken.side == Side::Buy, broken);
         }
+        if out.rules.price_of_record() {
+            self.restore_price(state, out);
+        }
     }
+}
+
+/// Takes back the next match of the range that is under way, or stops the range there. `after`: the id of the part's act.
+pub(super) fn part<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    after: u64,
+    part: Deed,
+) {
+    let Deed::BustPart { number, price, quantity, buyer, seller, standing } = part else { return };
+    let Some((act, range, _)) = state.journal.range_under_way() else { return };
+    if after != range.through.0 || !(after + 1..=range.last.0).contains(&number.0) {
+        return;
+    }
+    let deed =
+        Deed::Bust { number, symbol: range.symbol, price, quantity, buyer, seller, standing };
+    let is_approved = range.has_price(price) && range.done < range.count;
+    let bust =
+        state.market.roster.judge(&deed).map(|()| Bust::of(state, &deed).expect("it was judged"));
+    let verdict = bust.as_ref().map_err(|refusal| *refusal).and_then(|bust| {
+        bust.judge(state, out.numbers.matches)?;
+        if is_approved { Ok(bust) } else { Err(Refusal::BadValue) }
+    });
+    let refusal = verdict.err().map_or(0, |refusal| refusal as u8);
+    let looked = Looked { id: number.0, by: Alpha::BLANK, refusal, zero: [0; 7] };
+    state.journal.follow_part(&looked);
+    match (verdict, &bust) {
+        (Ok(bust), _) => bust.perform(state, out),
+        (Err(Refusal::Lacks), Ok(bust)) => {
+            out.note(Lacking { act, ..bust.lacking(state).expect("it was refused for this") })
+        }
+        _ => {}
+    }
+    out.note(looked);
 }
 
 fn cancel_orders<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, account: AccountSlot) {

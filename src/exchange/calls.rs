@@ -5,26 +5,33 @@
 
 use super::agenda;
 use super::aside::Queue;
-use super::auction::Clearing;
+use super::auction::{Clearing, is_crossed};
 use super::command::{Mode, Phase};
 use super::event::*;
-use super::market::{Call, NO_END, Stage};
+use super::genesis::FAILOVER_NS;
+use super::market::{Call, LAPSED, NO_END, Stage};
 use super::output::Output;
 use super::state::State;
 use crate::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
-/// The command's time plus a random part.
-fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
+/// `seconds` from now, or when members have had their time after an outage if that is later; plus a random part.
+fn after<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, seconds: u32) -> Nanos {
     let delay = state.trading.auctions.map(|rules| rules.delay(state.seed, out.command(), locate));
-    out.time().plus(delay.unwrap_or(0))
+    let time = out.time().plus(u64::from(seconds) * NANOS_PER_SECOND);
+    time.max(state.agenda.usable).plus(delay.unwrap_or(0))
+}
+
+/// The end of a call whose time has come.
+fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
+    after(state, out, locate, 0)
 }
 
 /// The end of a re-opening call that begins now; `None` = the day has no such calls.
 fn reopening<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
     let seconds = state.trading.auctions.map(|rules| rules.reopening_seconds).filter(|&s| s > 0)?;
-    Some(soon(state, out, locate).plus(u64::from(seconds) * NANOS_PER_SECOND))
+    Some(after(state, out, locate, seconds))
 }
 
 /// Gives a symbol this call, and says its state.
@@ -46,44 +53,90 @@ pub(super) fn of_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate:
         Phase::OpeningCall => Call::open(b'O'),
         Phase::ClosingCall => Call::open(b'C'),
         Phase::Closed if queues.has(Queue::CloseMarket) || queues.has(Queue::CloseLimit) => {
-            Call::until(b'C', closing(state, out, locate))
+            let call = in_phase(state, out, locate, Call::open(b'C'));
+            if call.ends == LAPSED { Call::NONE } else { call }
         }
         _ => Call::NONE,
     }
 }
 
-/// When the closing auction is due in a market that has just closed.
-fn closing<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
-    if state.market.roster.closed { out.time() } else { soon(state, out, locate) }
+/// The call that follows a complete auction. Only the collars of a closing auction leave a crossed book.
+pub(super) fn after_auction<S: EventSink>(
+    state: &State,
+    out: &Output<'_, S>,
+    locate: Locate,
+) -> Call {
+    match is_crossed(state, locate) {
+        true => in_phase(state, out, locate, Call::until(b'C', LAPSED)),
+        false => of_phase(state, out, locate),
+    }
+}
+
+/// What the phase makes of a call that takes orders.
+fn in_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, call: Call) -> Call {
+    let (market, soon) = (&state.market, soon(state, out, locate));
+    let (cross, ends) = match (market.phase, call.cross) {
+        (Phase::OpeningCall, b'C') => (b'O', NO_END),
+        (Phase::OpeningCall, cross) => (cross, NO_END),
+        (Phase::Open, b'O') => (b'O', soon),
+        (Phase::Open, b'C') => (b'H', soon),
+        // One that has no end, or lost it in the opening call, ends with the opening auctions.
+        (Phase::Open, _) if call.ends == NO_END => (b'H', soon),
+        (Phase::ClosingCall, _) => (b'C', NO_END),
+        (Phase::Closed, _) => (b'C', if market.roster.closed { out.time() } else { soon }),
+        (Phase::Open | Phase::PreOpen, cross) => (cross, call.ends),
+    };
+    let mut next = Call { cross, ends, ..call };
+    if cross == b'C' && call.cross != b'C' && state.rules.collars_every_call() {
+        (next.passed, next.extensions) = (Price(0), 0);
+    }
+    if state.rules.usable_calls() {
+        let is_unusable = market.symbol(locate).halted || state.agenda.missed_close;
+        next.ends = match call.ends {
+            _ if market.phase == Phase::Closed && (is_unusable || call.ends == LAPSED) => LAPSED,
+            _ if market.roster.closed => ends,
+            LAPSED => ends,
+            promised => ends.max(promised),
+        };
+    }
+    next
 }
 
 /// The phase has changed.
 pub(super) fn follow_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     for locate in state.locates() {
         let call = *state.call(locate);
-        let (cross, ends) = match (call.stage, state.market.phase, call.cross) {
-            (Stage::None, ..) => {
+        match call.stage {
+            Stage::None => {
                 let call = of_phase(state, out, locate);
                 if call != Call::NONE {
                     set(state, out, locate, call);
                 }
-                (call.cross, call.ends)
             }
-            (Stage::Collecting, Phase::OpeningCall, b'C') => (b'O', NO_END),
-            (Stage::Collecting, Phase::OpeningCall, cross) => (cross, NO_END),
-            (Stage::Collecting, Phase::Open, b'O') => (b'O', soon(state, out, locate)),
-            (Stage::Collecting, Phase::Open, b'C') => (b'H', soon(state, out, locate)),
-            // One that lost its end in the opening call ends with the opening auctions.
-            (Stage::Collecting, Phase::Open, _) if call.ends == NO_END => {
-                (b'H', soon(state, out, locate))
-            }
-            (Stage::Collecting, Phase::ClosingCall, _) => (b'C', NO_END),
-            (Stage::Collecting, Phase::Closed, _) => (b'C', closing(state, out, locate)),
-            _ => (call.cross, call.ends),
-        };
-        let call = state.call_mut(locate);
-        (call.cross, call.ends) = (cross, ends);
+            Stage::Collecting => *state.call_mut(locate) = in_phase(state, out, locate, call),
+            Stage::Due | Stage::Matching | Stage::Clearing => {}
+        }
         agenda::refresh(state, locate);
+    }
+}
+
+/// Mode Normal is said. If members could not trade for longer than a failover takes, they get as much time before any timed
+/// call ends, at most that of a re-opening call.
+pub(super) fn follow_outage<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
+    let Some(auctions) = state.trading.auctions.filter(|_| state.rules.usable_calls()) else {
+        return;
+    };
+    let away_ns = out.time().since(state.agenda.served);
+    if state.agenda.served.0 == 0 || away_ns <= FAILOVER_NS || state.market.roster.closed {
+        return;
+    }
+    state.agenda.usable =
+        state.agenda.usable.max(out.time().plus(away_ns.min(auctions.grace_ns())));
+    for locate in state.locates() {
+        let (soon, call) = (soon(state, out, locate), state.call_mut(locate));
+        if call.ends != NO_END {
+            call.ends = call.ends.max(soon);
+        }
     }
 }
 
@@ -94,13 +147,20 @@ pub(super) fn follow_halt<S: EventSink>(
     locate: Locate,
     was_halted: bool,
 ) -> TradingAction {
-    let resumes = was_halted && !state.market.symbol(locate).halted;
-    let ends =
-        reopening(state, out, locate).filter(|_| resumes && state.market.phase == Phase::Open);
+    let (halted, usable_calls) = (state.market.symbol(locate).halted, state.rules.usable_calls());
+    let (phase, ends) = (state.market.phase, reopening(state, out, locate));
     let call = state.call_mut(locate);
-    match (call.stage, ends) {
-        (Stage::None, Some(ends)) => *call = Call::until(b'H', ends),
-        (Stage::Collecting, Some(ends)) if call.ends != NO_END => call.ends = call.ends.max(ends),
+    match (call.stage, phase, ends.filter(|_| was_halted && !halted)) {
+        (Stage::None, Phase::Open, Some(ends)) => *call = Call::until(b'H', ends),
+        (Stage::Collecting, Phase::Open, Some(ends)) if call.ends != NO_END => {
+            call.ends = call.ends.max(ends);
+        }
+        (Stage::Collecting, Phase::OpeningCall | Phase::ClosingCall, Some(ends))
+            if usable_calls =>
+        {
+            call.ends = call.ends.max(ends);
+        }
+        (Stage::Collecting, Phase::Closed, _) if halted && usable_calls => call.ends = LAPSED,
         _ => {}
     }
     agenda::refresh(state, locate);
@@ -134,18 +194,53 @@ pub(super) fn pause<S: EventSink>(
     set(state, out, locate, call);
 }
 
-/// Extends a call whose auction is due, if `clearing` asks for it and the rules allow it.
+/// Lets a call whose auction is due go on, if a halt, a mode, a phase or an outage has come between.
+pub(super) fn postpone<S: EventSink>(
+    state: &mut State,
+    out: &Output<'_, S>,
+    locate: Locate,
+) -> bool {
+    let (call, market) = (Call { stage: Stage::Collecting, ..*state.call(locate) }, &state.market);
+    let own = if call.cross == b'C' { Phase::Closed } else { Phase::Open };
+    let may_begin = market.phase == own
+        && market.mode == Mode::Normal
+        && !market.symbol(locate).halted
+        && call.ends <= out.time();
+    if may_begin || !state.rules.auctions_wait() {
+        return false;
+    }
+    *state.call_mut(locate) = in_phase(state, out, locate, call);
+    true
+}
+
+/// A call whose auction is due, with its collars; `None` = it has none. A call that an operator ends has none.
+pub(super) fn with_collars(state: &State, locate: Locate) -> Option<Call> {
+    let call = *state.call(locate);
+    if !state.rules.collars_every_call() {
+        return (call.passed.0 > 0 && call.cross == b'H').then_some(call);
+    }
+    if call.ends == NO_END || state.market.roster.closed {
+        return None;
+    }
+    let of_band =
+        |(lower, upper)| Call { passed: state.window(locate).middle, lower, upper, ..call };
+    if call.passed.0 > 0 { Some(call) } else { state.moving_band(locate).map(of_band) }
+}
+
+/// Extends `call`, which is [`with_collars`], if `clearing` asks for it and the rules allow it.
 pub(super) fn extend<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     locate: Locate,
+    mut call: Call,
     clearing: &Clearing,
 ) -> bool {
-    let mut call = *state.call(locate);
     let most = state.trading.auctions.map_or(0, |rules| rules.extensions_max);
-    let allowed = call.passed.0 > 0 && call.cross == b'H' && call.extensions < most;
-    let Some(ends) = reopening(state, out, locate).filter(|_| allowed) else { return false };
-    let [buys, sells] = clearing.market.map(|shares| shares > clearing.volume());
+    let Some(ends) = reopening(state, out, locate).filter(|_| call.extensions < most) else {
+        return false;
+    };
+    let is_pause = call.cross == b'H' && state.call(locate).passed.0 > 0;
+    let [buys, sells] = clearing.market.map(|shares| is_pause && shares > clearing.volume());
     if buys || clearing.price.is_some_and(|price| price > call.upper) {
         call.upper = state.around(locate, call.upper).1;
     } else if sells || clearing.price.is_some_and(|price| price < call.lower) {
@@ -154,15 +249,10 @@ pub(super) fn extend<S: EventSink>(
         return false;
     }
     (call.stage, call.ends, call.extensions) = (Stage::Collecting, ends, call.extensions + 1);
-    // The phase may have moved on while the auction was due.
-    match state.market.phase {
-        Phase::OpeningCall => call.ends = NO_END,
-        Phase::ClosingCall => (call.cross, call.ends) = (b'C', NO_END),
-        Phase::Closed => (call.cross, call.ends) = (b'C', closing(state, out, locate)),
-        Phase::PreOpen | Phase::Open => {}
-    }
     say_collars(state, out, locate, &call);
-    *state.call_mut(locate) = call;
+    // In older days the phase may have moved on while the auction was due.
+    let keeps_phase = state.rules.auctions_wait();
+    *state.call_mut(locate) = if keeps_phase { call } else { in_phase(state, out, locate, call) };
     true
 }
 

@@ -2,7 +2,7 @@
 //! and shares are conserved, held = what resting orders may cost, the entity sum equals the sum over
 //! the entities. Panics with what is wrong. Walks everything and allocates.
 
-use super::act::Deed;
+use super::act::open::Deed;
 use super::auction::is_crossed;
 use super::genesis::Genesis;
 use super::market::Stage;

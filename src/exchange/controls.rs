@@ -21,7 +21,10 @@ pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) 
             (1..=roster.symbols.len() as u16)
                 .for_each(|locate| state.market.refresh(Locate(locate)));
         }
-        Place::Symbol(locate) => state.market.refresh(locate),
+        Place::Symbol(locate) => {
+            state.market.refresh(locate);
+            state.centre(locate, state.window(locate).middle);
+        }
         Place::Firm(index) => {
             let firm = &roster.firms[usize::from(index)];
             let bounds = firm.controls.bounds();

@@ -4,12 +4,12 @@
 //! session's sequence rules (session.md 8 to 10, 18) and the commands about the day; orders are
 //! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
 
-use super::act::{Act, Journal};
+use super::act::{Act, Journal, open};
 use super::aside::Aside;
 use super::command::*;
 use super::event::*;
 use super::genesis::{Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec};
-use super::market::{Day, Market, Stage};
+use super::market::{Day, LAPSED, Market, Stage};
 use super::matching::Books;
 use super::order_index::OrderIndex;
 use super::output::{Numbers, Output};
@@ -24,6 +24,7 @@ use super::wallet::Wallet;
 use super::{acts, agenda, bands, calls, controls, mass, order_manager, steps, sweep};
 use crate::planted::{self, Bug};
 use crate::types::*;
+use std::sync::OnceLock;
 
 /// A block this far above the next is dropped without a word. Source: session.md 9.
 const JUMP_MAX: u64 = 65_536;
@@ -40,6 +41,8 @@ pub struct Exchange {
     pub(super) state: State,
     pub(super) sessions: Sessions,
     pub(super) numbers: Numbers,
+    /// For [`Exchange::journal`], until the next act.
+    released_journal: OnceLock<Journal>,
 }
 
 impl Exchange {
@@ -80,18 +83,19 @@ impl Exchange {
         };
         let weights = genesis.trading.breakers.iter().flat_map(|breakers| &breakers.weights);
         let mut state = State {
+            rules: genesis.rules()?,
             market,
             books,
             wallet: Wallet::new(genesis)?,
             index: OrderIndex::new(genesis.sessions_max(), orders_max, genesis.hash_seed),
             orders_sum: 0,
             orders_max,
-            journal: Journal::of(genesis),
+            journal: open::Journal::of(genesis),
             sweeps: Sweeps::new(),
             trading: genesis.trading.clone(),
             has_trading: genesis.trading.any(),
             seed: genesis.hash_seed,
-            aside: Aside::new(genesis),
+            aside: Aside::new(genesis, genesis.rules()?),
             agenda: Default::default(),
             calls: Vec::with_capacity(genesis.symbols_max()),
             windows: Vec::with_capacity(genesis.symbols_max()),
@@ -115,6 +119,7 @@ impl Exchange {
             state,
             sessions,
             numbers: Numbers::new(),
+            released_journal: OnceLock::new(),
         })
     }
 
@@ -188,6 +193,7 @@ impl Exchange {
             (Day::Running, Command::SymbolState(m)) => symbol_state(state, &mut out, m),
             (Day::Running, Command::Mode(mode)) => change_mode(state, &mut out, *mode),
             (Day::Running, Command::Act(bytes)) if out.rules.acts() => {
+                self.released_journal.take();
                 acts::act(state, &mut out, &Act::get(*bytes).expect("any bytes are an act"));
             }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
@@ -266,8 +272,13 @@ impl Exchange {
     }
 
     /// The day's acts.
-    pub fn journal(&self) -> &Journal {
+    pub fn acts(&self) -> &open::Journal {
         &self.state.journal
+    }
+
+    /// The day's acts that have a released deed. The first call after an act is O(acts), and allocates.
+    pub fn journal(&self) -> &Journal {
+        self.released_journal.get_or_init(|| Journal::showing(self.genesis(), self.acts()))
     }
 
     /// The day's Genesis with its bytes.
@@ -286,7 +297,8 @@ impl Exchange {
         self.prices_known
     }
 
-    /// Price of the last match in a symbol; `None` before the first, and for an unknown symbol. O(1).
+    /// The price of record: that of the last match that stands, or what an operator has set since. `None` without either,
+    /// and for an unknown symbol. O(1).
     pub fn last_price(&self, locate: Locate) -> Option<Price> {
         let last = self.state.market.get(locate)?.last;
         (last.0 > 0).then_some(last)
@@ -298,9 +310,10 @@ impl Exchange {
         (row.stage != Stage::None).then(|| self.state.call(locate).cross)
     }
 
-    /// Symbols in a call or an auction.
+    /// Symbols in an auction, or in a call that can still have one. O(symbols).
     pub fn calls(&self) -> usize {
-        self.state.agenda.calls as usize
+        let lapsed = self.state.calls.iter().filter(|call| call.ends == LAPSED).count();
+        self.state.agenda.calls as usize - lapsed
     }
 
     /// What the feed says of each symbol's state, and whether it is in the re-opening call of a pause.
@@ -731,12 +744,16 @@ fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase:
         Phase::Closed => mass::say_closed(state, out),
     }
     if phase != before {
+        state.agenda.missed_close = (before, phase) == (Phase::PreOpen, Phase::Closed);
         calls::follow_phase(state, out);
     }
 }
 
 /// The exchange's mode: every symbol that is not halted itself says its new state on the feed.
 fn change_mode<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mode: Mode) {
+    if mode == Mode::Normal {
+        calls::follow_outage(state, out);
+    }
     if state.market.mode == mode {
         return;
     }

@@ -14,6 +14,7 @@ pub use super::rules::CORE_VERSION;
 pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
+pub(crate) use calls::FAILOVER_NS;
 pub use calls::{Auctions, Breakers, Pauses};
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};

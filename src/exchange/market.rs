@@ -7,7 +7,7 @@ mod band;
 mod call;
 
 pub(super) use band::{Breaker, PARTS, Window};
-pub(super) use call::{Call, NO_END, Stage};
+pub(super) use call::{Call, HELD, LAPSED, NO_END, Stage};
 
 use super::command::{Mode, Phase};
 use super::event::TradingAction;
@@ -32,12 +32,16 @@ pub(super) enum Day {
 #[repr(C, align(64))]
 pub(super) struct SymbolRow {
     pub(super) spec: SymbolSpec,
-    /// Price of the last match of the day, 0 = none.
+    /// The price of record, 0 = none: that of the last match that stands, or what an operator has set since.
     pub(super) last: Price,
+    /// The match that has this price; 0 = none has.
+    pub(super) source: MatchNumber,
     /// By itself or with the market.
     pub(super) halted: bool,
     /// Of its call; `agenda::refresh` copies it.
     pub(super) stage: Stage,
+    /// Its auction runs or its triggered stops wait, so it takes no order; `agenda::refresh` sets it.
+    pub(super) is_busy: bool,
 }
 
 const _: () = assert!(size_of::<SymbolRow>() == 64);
@@ -94,8 +98,8 @@ impl Market {
         match self.symbol_mut(locate) {
             Some(row) => (row.spec, row.halted) = (spec, halted),
             None => {
-                let (last, stage) = (Price(0), Stage::None);
-                self.symbols.push(SymbolRow { spec, last, halted, stage });
+                let (last, source, stage) = (Price(0), MatchNumber(0), Stage::None);
+                self.symbols.push(SymbolRow { spec, last, source, halted, stage, is_busy: false });
             }
         }
     }
@@ -143,10 +147,18 @@ impl Market {
         &self.symbols[(locate.0 as usize).wrapping_sub(1)]
     }
 
-    /// The last match of a symbol of ours was at `price`.
+    /// The last price of a symbol of ours, or before it the reference price; 0 = it has neither.
     #[inline(always)]
-    pub(super) fn note_price(&mut self, locate: Locate, price: Price) {
-        self.symbols[(locate.0 as usize).wrapping_sub(1)].last = price;
+    pub(super) fn price(&self, locate: Locate) -> Price {
+        let last = self.symbol(locate).last;
+        if last.0 > 0 { last } else { self.roster.listing(locate).reference }
+    }
+
+    /// Sets the price of record of a symbol of ours.
+    #[inline(always)]
+    pub(super) fn note_price(&mut self, locate: Locate, (source, price): (MatchNumber, Price)) {
+        let row = &mut self.symbols[(locate.0 as usize).wrapping_sub(1)];
+        (row.source, row.last) = (source, price);
     }
 
     /// A symbol that somebody outside named.

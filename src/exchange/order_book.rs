@@ -107,6 +107,12 @@ impl OrderBook {
         pages_max.min(page(price_max) + 1 - page(price_min)) as usize
     }
 
+    /// The lowest `price_pages_max` with which orders can rest at all prices from `low` to `high` at once.
+    pub(crate) fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
+        let band = OrderBook::pages_of(ladder, low, high, NO_PAGE as u32 - 1);
+        band + if band > RESERVE_FROM { RESERVED_PAGES } else { 0 }
+    }
+
     /// As [`OrderBook::with_ladder`], in `pages` empty pages ([`OrderBook::pages_of`]). `may_cross`: twice as many.
     pub(super) fn with_pages(
         ladder: Ladder,

@@ -33,6 +33,8 @@ use crate::types::*;
 
 /// Among an order's options: it was entered with the shares that earn the rate for large orders.
 pub(super) const OPTION_LARGE: u8 = 1 << 6;
+/// The bits of an order's options that have the number of its [`ShortMark`].
+pub(super) const OPTIONS_MARK: u8 = 3;
 
 /// The symbol in which an order has made a match or caused a pause, if it has. The caller then lets that symbol make a step.
 pub(super) type Moved = Option<Locate>;
@@ -123,8 +125,11 @@ pub(super) const WOULD_TRADE: Cause =
     Cause { reason: CancelCode::POST_ONLY, by: CanceledBy::Terms, refused: None };
 /// What an immediate order, or one for an auction, could not trade.
 pub(super) const IMMEDIATE: Cause = Cause::new(CancelReason::Immediate, CanceledBy::Terms);
-/// What a market order could not trade.
-const BEYOND_PROTECTION: Cause = Cause::new(CancelReason::Collar, CanceledBy::Terms);
+/// Its seconds to live are over.
+pub(super) const EXPIRED: Cause =
+    Cause { reason: CancelCode::TIMEOUT, by: CanceledBy::Terms, refused: None };
+/// What a market order could not trade, and an order that would trade outside the day's band.
+pub(super) const BEYOND_PROTECTION: Cause = Cause::new(CancelReason::Collar, CanceledBy::Terms);
 
 /// Price as entered: 0x7FFFFFFF for a market order.
 #[inline(always)]
@@ -225,7 +230,20 @@ fn say_conditions<S: EventSink>(
 /// The options of an order with these `flags`.
 #[inline(always)]
 fn options(flags: u8, terms: &Terms) -> u8 {
-    flags & FLAGS_OPTIONS | if terms.is_large { OPTION_LARGE } else { 0 }
+    flags & FLAGS_OPTIONS | terms.mark | if terms.is_large { OPTION_LARGE } else { 0 }
+}
+
+/// The side letter with which `order` came.
+#[inline(always)]
+fn side_letter(order: &Order) -> u8 {
+    ShortMark::from_number(order.options & OPTIONS_MARK)
+        .map_or(order.side.letter(), ShortMark::letter)
+}
+
+/// What is left of `options` when an order of `account` is reduced to `open` shares.
+fn reduced(state: &State, options: u8, account: AccountSlot, open: u32) -> u8 {
+    let is_small = open < state.wallet.firm_row(account).rates.large_shares;
+    if is_small && state.rules.reduction_ends_rebate() { options & !OPTION_LARGE } else { options }
 }
 
 /// Accepts a new order that has passed every check. `echo`: [`Conditions::echo`]. `earlier`: its reference on the day before.
@@ -263,7 +281,7 @@ fn accept<S: EventSink>(
         state: b'L',
         on_book: on_book as u8,
         flags: m.flags | echo,
-        zero: 0,
+        zero: terms.mark,
         account_name: m.account,
         min_quantity,
         received: out.received,
@@ -345,8 +363,7 @@ pub(super) fn replace<S: EventSink>(
     let symbol = state.market.symbol(old.locate);
     let refused = if row.entry_closed {
         Some(RejectReason::DestinationClosed.into())
-    } else if !risk::is_open(state, Some(old.locate)) || symbol.halted || symbol.stage >= Stage::Due
-    {
+    } else if !risk::is_open(state, Some(old.locate)) || symbol.halted || symbol.is_busy {
         Some(RejectReason::ReplaceNotAllowed.into())
     } else if let Some(reason) = state.market.mode.refuses() {
         Some(reason.into())
@@ -359,8 +376,8 @@ pub(super) fn replace<S: EventSink>(
         reject_replace(state, out, session, m, &old, reason);
         return None;
     }
-    let new = as_new(state, &old, m);
-    match old.kind == 0 && risk::is_ordinary(&new) {
+    let new = Enter { side: old.side.letter(), ..as_new(state, &old, m) };
+    match old.kind == 0 && old.options & OPTIONS_MARK == 0 && risk::is_ordinary(&new) {
         true => replace_order(state, out, (old_slot, &old.ordinary()), m, &new, None),
         false => replace_any(state, out, old_slot, m),
     }
@@ -377,7 +394,7 @@ fn as_new(state: &State, old: &Order, m: &Replace) -> Enter {
         account: state.market.account_name(old.account),
         min_quantity: Quantity(0),
         cl_ord_id: m.cl_ord_id,
-        side: old.side.letter(),
+        side: side_letter(old),
         tif: m.tif,
         display: m.display,
         capacity: old.capacity,
@@ -496,7 +513,7 @@ fn accept_replace<S: EventSink>(
         cross: old.cross,
         state: b'L',
         on_book: on_book as u8,
-        zero: [0; 2],
+        zero: [terms.mark, 0],
         received: out.received,
     };
     // On the feed U, or D of the old order.
@@ -524,12 +541,18 @@ pub(super) fn cancel<S: EventSink>(
 ) {
     let Some(slot) = state.index.get(&state.books.arena, session, m.urn) else { return };
     let order = *state.books.arena.order(slot);
-    let keep = m.quantity.0.saturating_sub(order.executed.0);
+    let mut keep = m.quantity.0.saturating_sub(order.executed.0);
     if keep >= order.shares().0 {
         return;
     }
     if refuses_cancels(state, order.locate) {
         return out.report(session, false, CancelRefused { urn: m.urn });
+    }
+    if keep > 0 && state.rules.sells_odd_lots() {
+        let lot = state.market.symbol(order.locate).spec.lot;
+        if lot != 1 && keep % lot != order.shares().0 % lot {
+            keep -= keep % lot;
+        }
     }
     take_off(state, out, slot, &order, Quantity(order.shares().0 - keep), BY_CLIENT);
 }
@@ -676,7 +699,7 @@ fn reject_replace<S: EventSink>(
         quantity: m.quantity,
         symbol: state.market.symbol(old.locate).spec.symbol,
         account: state.market.account_name(old.account),
-        side: old.side.letter(),
+        side: side_letter(old),
         capacity: old.capacity,
         barred: (reason.0 >> 8) as u8,
         request: 0,

@@ -7,12 +7,14 @@
 mod kinds;
 mod members;
 
+pub(super) use members::collar;
+
 use super::arena::{Order, kind};
 use super::aside::{Extra, Queue, by_price, reaches};
 use super::command::{self, Conditions, Enter, FLAG_POST_ONLY, Phase, QUANTITY_END, Replace};
 use super::event::Barred;
 use super::genesis::{LastingOrders, SymbolSpec};
-use super::market::{Call, Stage};
+use super::market::{Call, LAPSED, Stage};
 use super::order_book::OrderBook;
 use super::rules::Rules;
 use super::session::Session;
@@ -23,6 +25,10 @@ use RejectReason as R;
 
 /// Stops that wait in one symbol, at most: one match may trigger them all.
 const STOPS_MAX: u32 = 10_000;
+/// Stops that a firm may have in a symbol even if others have taken all of [`STOPS_MAX`].
+const STOPS_OF_FIRM: u32 = 100;
+/// Without a band, a market buy for an auction pays at least up to this part above the last price.
+const AUCTION_REACH: u32 = 5;
 /// Time in force: day.
 pub(super) const DAY: u8 = b'0';
 /// Time in force: immediate or cancel.
@@ -65,6 +71,8 @@ pub(super) struct Terms {
     pub(super) locate: Locate,
     pub(super) account: AccountSlot,
     pub(super) side: Side,
+    /// The number of its [`ShortMark`], or 0.
+    pub(super) mark: u8,
     pub(super) quantity: Quantity,
     pub(super) limit: Limit,
     /// Cash that a buy holds for each share while it rests.
@@ -141,6 +149,16 @@ pub(super) fn is_ordinary(m: &Enter) -> bool {
         && matches!(m.capacity, b'A' | b'P' | b'R' | b'O')
         && matches!(m.tif, DAY | IOC)
         && m.flags & FLAG_POST_ONLY == 0
+        && Side::from_letter(m.side).is_some()
+}
+
+/// The side of an order of any kind, and the number of its mark.
+#[inline(always)]
+pub(super) fn side_of(m: &Enter, rules: Rules) -> Option<(Side, u8)> {
+    match ShortMark::from_letter(m.side).filter(|_| rules.short_sales()) {
+        Some(mark) => Some((Side::Sell, mark as u8)),
+        None => Some((Side::from_letter(m.side)?, 0)),
+    }
 }
 
 #[inline(always)]
@@ -160,7 +178,8 @@ pub(super) fn is_open(state: &State, locate: Option<Locate>) -> bool {
         return true;
     }
     seldom();
-    let in_call = |locate| state.market.symbol(locate).stage != Stage::None;
+    let in_call =
+        |locate| state.call(locate).stage != Stage::None && state.call(locate).ends != LAPSED;
     match state.market.phase {
         Phase::Open | Phase::OpeningCall | Phase::ClosingCall => true,
         Phase::Closed => !state.market.roster.closed && locate.is_some_and(in_call),
@@ -181,7 +200,7 @@ pub(super) fn check_entry(
     let locate = locate.ok_or(R::Symbol)?;
     let symbol = state.market.symbol(locate);
     ensure(!symbol.halted, R::Halted)?;
-    ensure(symbol.stage < Stage::Due, barred(R::Halted, Barred::Uncrossing))?;
+    ensure(!symbol.is_busy, barred(R::Halted, Barred::Uncrossing))?;
     Ok(locate)
 }
 
@@ -198,13 +217,22 @@ pub(super) fn check_order(
     rules: Rules,
 ) -> Result<(Terms, Shape), RejectCode> {
     let old = if let Arrival::Replace(old, _) = arrival { Some(old) } else { None };
-    let side = old.map(|old| old.side).or(Side::from_letter(m.side)).ok_or(R::Side)?;
+    let (side, mark) = match conditions {
+        None => (old.map(|old| old.side).or(Side::from_letter(m.side)).ok_or(R::Side)?, 0),
+        Some(_) => side_of(m, rules).ok_or(R::Side)?,
+    };
     let (symbol, book) = (state.market.symbol(locate), state.book(locate));
     let (spec, in_call, mut shape) = (&symbol.spec, symbol.stage != Stage::None, Shape::PLAIN);
     if let Some(conditions) = conditions {
         shape.kind = kinds::check_offered(state, m, conditions, old, rules)?;
     }
-    ensure(good_quantity(m.quantity, spec), R::Quantity)?;
+    ensure((1..QUANTITY_END).contains(&m.quantity.0), R::Quantity)?;
+    // Most lots are 1: spare the division.
+    if spec.lot != 1 && !m.quantity.0.is_multiple_of(spec.lot) {
+        seldom();
+        let seller = account_of(state, session, m).filter(|_| side == Side::Sell);
+        ensure(may_be_odd(state, locate, m.quantity, seller, arrival), R::Quantity)?;
+    }
     let fill_or_kill = is_fill_or_kill(m);
     if fill_or_kill {
         let whole = m.tif == IOC && m.min_quantity == m.quantity;
@@ -225,17 +253,22 @@ pub(super) fn check_order(
     }
 
     let stop = shape.extra.stop;
+    let protects = shape.is(kind::STOP) && rules.stops_protect();
+    let band = match arrival {
+        Arrival::Carried if protects => state.market.roster.listing(locate).book,
+        _ => (spec.price_min, spec.price_max),
+    };
     if old.is_none() && shape.is(kind::STOP) {
-        check_price(book, spec, stop.0.into())?;
+        check_price(book, band, stop.0.into())?;
         let reached = symbol.last.0 > 0 && reaches(side, symbol.last, stop);
         ensure(!reached, barred(R::Price, Barred::StopReached))?;
     }
     let mut limit = if m.price != u64::from(Price::MARKET.0) {
-        check_price(book, spec, m.price)?
+        check_price(book, band, m.price)?
     } else if shape.is(kind::STOP | kind::AUCTION) {
         shape.kind |= kind::MARKET;
-        let end = if side == Side::Buy { spec.price_max } else { spec.price_min };
-        protection(book, spec, side, if shape.is(kind::STOP) { stop } else { end })
+        let from = if shape.is(kind::STOP) { stop } else { auction_end(state, locate, side) };
+        protection(book, spec, side, from)
     } else {
         ensure(m.tif == IOC, R::Price)?;
         let best = first_resting(state, locate, side.opposite());
@@ -250,7 +283,11 @@ pub(super) fn check_order(
     let is_guarded = session.disabled | session.guarded | state.wallet.is_guarded(account);
     if is_guarded {
         members::check_admitted(state, session, account, locate)?;
-        limit = members::collar(state, account, locate, side, limit)?;
+        // A market stop gets its collar when it enters, and an auction has collars of its own.
+        if !(shape.is(kind::MARKET) && rules.market_orders_in_calls()) {
+            let middle = if protects { stop } else { state.market.price(locate) };
+            limit = collar(state, (account, locate, side), middle, limit)?;
+        }
     }
     if shape.is(kind::MARKET) {
         // It rests, and so needs a price of its book.
@@ -264,6 +301,7 @@ pub(super) fn check_order(
         locate,
         account,
         side,
+        mark,
         quantity,
         limit,
         held,
@@ -279,7 +317,9 @@ pub(super) fn check_order(
 
     // The arena has one slot more than orders_max: an order that cannot rest finds one even in a full venue.
     let full = (day && state.books.open_orders() >= state.orders_max)
-        || (shape.is(kind::STOP) && state.aside.of(locate).stops >= STOPS_MAX)
+        || (shape.is(kind::STOP)
+            && state.aside.of(locate).stops >= STOPS_MAX
+            && (!protects || state.wallet.stops_of_firm(account, locate) >= STOPS_OF_FIRM))
         || (shape.is(kind::LASTING) && state.aside.lasting >= state.trading.lasting.orders_max);
     let has_page = match limit {
         Limit::Price(_, level) if day && !shape.is(kind::UNSHOWN) => book.has_room(level),
@@ -290,10 +330,15 @@ pub(super) fn check_order(
     if let Some(level) = limit.level()
         && !(shape.is(kind::STOP | kind::AUCTION) || in_call)
     {
-        terms.crosses =
-            book.crosses(side, level) || state.aside.of(locate).hides(side.opposite(), level);
+        terms.crosses = crosses(state, locate, side, level);
     }
     Ok((terms, shape))
+}
+
+/// True when an order of `side` with the limit `level` meets a shown or hidden one. O(1).
+#[inline(always)]
+pub(super) fn crosses(state: &State, locate: Locate, side: Side, level: u32) -> bool {
+    state.book(locate).crosses(side, level) || state.aside.of(locate).hides(side.opposite(), level)
 }
 
 /// The slot of the resting order of `side` that an incoming order meets first. O(1), or O(log hidden orders) if it is hidden.
@@ -334,20 +379,51 @@ pub(super) fn account_of(state: &State, session: &Session, m: &Enter) -> Option<
     (state.wallet.firm(account) == session.firm).then_some(account)
 }
 
+/// Check 8, for a quantity that is no multiple of the lot. Its part below one lot must be that of the order that it continues,
+/// or that of the shares that `seller` has free.
 #[inline(always)]
-fn good_quantity(quantity: Quantity, spec: &SymbolSpec) -> bool {
-    // Most lots are 1: spare the division.
-    (1..QUANTITY_END).contains(&quantity.0)
-        && (spec.lot == 1 || quantity.0.is_multiple_of(spec.lot))
+fn may_be_odd(
+    state: &State,
+    locate: Locate,
+    quantity: Quantity,
+    seller: Option<AccountSlot>,
+    arrival: Arrival<'_>,
+) -> bool {
+    let lot = u64::from(state.market.symbol(locate).spec.lot);
+    let has_its_rest = |shares: u64| shares % lot == u64::from(quantity.0) % lot;
+    let before = match arrival {
+        Arrival::New(_) => 0,
+        Arrival::Carried => quantity.0.into(),
+        Arrival::Replace(old, _) => old.shares().0.into(),
+    };
+    let sells_rest =
+        |account| has_its_rest(state.wallet.free(account, locate, Side::Sell) + before);
+    state.rules.sells_odd_lots() && (has_its_rest(before) || seller.is_some_and(sells_rest))
+}
+
+/// The price from which the protection of a market order for an auction counts.
+fn auction_end(state: &State, locate: Locate, side: Side) -> Price {
+    let (listing, Price(last)) = (state.market.roster.listing(locate), state.market.price(locate));
+    match side {
+        Side::Buy if listing.band == 0 && last > 0 && state.rules.market_orders_in_calls() => {
+            Price(last + (last / AUCTION_REACH).saturating_sub(listing.spec.protection))
+        }
+        Side::Buy => listing.spec.price_max,
+        Side::Sell => listing.spec.price_min,
+    }
 }
 
 /// Checks 10b and 10c. `price` is the 8 bytes of the wire.
 #[inline(always)]
-fn check_price(book: &OrderBook, spec: &SymbolSpec, price: u64) -> Result<Limit, RejectCode> {
+fn check_price(
+    book: &OrderBook,
+    (low, high): (Price, Price),
+    price: u64,
+) -> Result<Limit, RejectCode> {
     ensure((1..=Price::MAX.0.into()).contains(&price), R::Price)?;
     let price = Price(price as u32); // at most Price::MAX
     let level = book.ladder().level(price).ok_or(R::Price)?;
-    ensure((spec.price_min..=spec.price_max).contains(&price), R::FatFinger)?;
+    ensure((low..=high).contains(&price), R::FatFinger)?;
     Ok(Limit::Price(price, level))
 }
 

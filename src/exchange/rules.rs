@@ -5,6 +5,8 @@
 //! version gives the same events, byte for byte, and the same state hash. One version per release: until
 //! the release, the newest one may still change. The table of versions stands in `exchange.md`.
 
+use crate::planted::{self, Bug};
+
 /// Version of the rules and layouts of days that begin now.
 pub const CORE_VERSION: u16 = 4;
 
@@ -91,6 +93,74 @@ impl Rules {
 
     /// A `NewKey` keeps what its sender says about the replaced keys, and the closing file revokes them for good.
     pub(crate) fn revokes_keys(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// An order never trades after its time, and expiry comes before an auction. Before, it traded until a step canceled it.
+    pub(crate) fn expires_on_time(self) -> bool {
+        self.at_least(4) && !planted::is(Bug::ExpiredOrderTrades)
+    }
+
+    /// A call is prolonged after an outage or a halt, and ends without an auction if members could not use it at the close.
+    pub(crate) fn usable_calls(self) -> bool {
+        self.at_least(4) && !planted::is(Bug::AuctionWithoutCall)
+    }
+
+    /// An auction that is due does not begin in a halt, or in a phase that is not its own.
+    pub(crate) fn auctions_wait(self) -> bool {
+        self.at_least(4) && !planted::is(Bug::AuctionInHalt)
+    }
+
+    /// Every timed call has collars. Before, only the call after a pause had.
+    pub(crate) fn collars_every_call(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// No match is outside the day's band. Before, orders that were older than a change of the band traded there.
+    pub(crate) fn keeps_band(self) -> bool {
+        self.at_least(4) && !planted::is(Bug::MatchOutsideBand)
+    }
+
+    /// A bust takes its price out of the record, and an operator can set the price, hold a call and bust a range. Before, the
+    /// last price stayed, and those deeds could not be read.
+    pub(crate) fn price_of_record(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// A stop's collar counts from its trigger, its rest stays in the book, it joins a call, and it waits outside the band.
+    /// Each firm has places for stops of its own.
+    pub(crate) fn stops_protect(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// A symbol refuses orders while its triggered stops wait to enter.
+    pub(crate) fn stops_first(self) -> bool {
+        self.at_least(4) && !planted::is(Bug::OrderBeforeStop)
+    }
+
+    /// A reduction keeps to the lot, and an account can sell what it has below one lot.
+    pub(crate) fn sells_odd_lots(self) -> bool {
+        self.at_least(4) && !planted::is(Bug::OddLotStays)
+    }
+
+    /// A sell may be marked short or exempt. Before, these side letters were refused.
+    pub(crate) fn short_sales(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// An order that meets its own firm outside the moving band is prevented. Before, it paused the symbol.
+    pub(crate) fn prevents_before_pause(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// An order that is reduced below `large_shares` loses the rate for large orders.
+    pub(crate) fn reduction_ends_rebate(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// A market order for an auction has no firm's collar, and without a band a buy has a limit near the last price. An
+    /// Imbalance without a price has the surplus of these orders.
+    pub(crate) fn market_orders_in_calls(self) -> bool {
         self.at_least(4)
     }
 

@@ -4,7 +4,7 @@
 //! Built by `exchange`, changed by `order_manager`, `mass` and `steps`, read by `risk` and `check`. Holds no
 //! rule of its own.
 
-use super::act::Journal;
+use super::act::open::Journal;
 use super::aside::Aside;
 use super::command::Mode;
 use super::genesis::Trading;
@@ -12,6 +12,7 @@ use super::market::{Call, Market, Window};
 use super::matching::Books;
 use super::order_book::OrderBook;
 use super::order_index::OrderIndex;
+use super::rules::Rules;
 use super::sweep_queue::Sweeps;
 use super::wallet::Wallet;
 use crate::planted::{self, Bug};
@@ -29,12 +30,19 @@ pub(super) struct Agenda {
     pub(super) running: u32,
     /// Time of the last Tick.
     pub(super) ticked: Nanos,
+    /// Time of the last Tick in mode Normal.
+    pub(super) served: Nanos,
+    /// After an outage no timed call ends before this.
+    pub(super) usable: Nanos,
+    /// The market has closed out of the phase PreOpen, so without a call that members could use.
+    pub(super) missed_close: bool,
     /// A step would do something.
     pub(super) wanted: bool,
 }
 
 /// The state behind every order.
 pub(super) struct State {
+    pub(super) rules: Rules,
     pub(super) market: Market,
     pub(super) books: Books,
     pub(super) wallet: Wallet,
@@ -70,12 +78,28 @@ impl State {
         self.centre(locate, self.market.roster.listing(locate).reference);
     }
 
-    /// Puts the moving band of a symbol of ours around `middle`.
+    /// Puts the moving band of a symbol of ours around `middle`. Also call it when the day's band has changed.
     pub(super) fn centre(&mut self, locate: Locate, middle: Price) {
-        let has_band = self.window(locate).on && middle.0 > 0;
-        let band = if has_band { self.around(locate, middle) } else { (Price(0), Price::MAX) };
-        let window = self.window_mut(locate);
-        (window.middle, window.band) = (middle, band);
+        self.window_mut(locate).middle = middle;
+        let ((low, high), moving) = (self.day_band(locate), self.moving_band(locate));
+        self.window_mut(locate).band =
+            moving.map_or((low, high), |band| (low.max(band.0), high.min(band.1)));
+    }
+
+    /// Lowest and highest price of any match in a symbol of ours.
+    pub(super) fn day_band(&self, locate: Locate) -> (Price, Price) {
+        let spec = &self.market.symbol(locate).spec;
+        if self.rules.keeps_band() {
+            (spec.price_min, spec.price_max)
+        } else {
+            (Price(0), Price::MAX)
+        }
+    }
+
+    /// The ends of the moving band of a symbol of ours; `None` = it has none, or none yet.
+    pub(super) fn moving_band(&self, locate: Locate) -> Option<(Price, Price)> {
+        let Window { on, middle, .. } = *self.window(locate);
+        (on && middle.0 > 0).then(|| self.around(locate, middle))
     }
 
     pub(super) fn locates(&self) -> impl Iterator<Item = Locate> + use<> {

@@ -10,7 +10,7 @@ use super::calls;
 use super::command::Mode;
 use super::event::*;
 use super::market::{Call, Stage};
-use super::order_manager::{self, Cause, Moved, cancel_all};
+use super::order_manager::{self, EXPIRED, Moved, cancel_all};
 use super::output::Output;
 use super::state::State;
 use super::state_hash::fold;
@@ -19,15 +19,21 @@ use crate::types::*;
 /// Units of finding an auction's price: among 10,000 orders it takes about as long as so many matches.
 const PRICE_UNITS: u32 = 64;
 
-const EXPIRED: Cause = Cause { reason: CancelCode::TIMEOUT, by: CanceledBy::Terms, refused: None };
-
 /// A Tick of a day with rules of `trading.md`.
 pub(super) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_new_second: bool) {
     let before = std::mem::replace(&mut state.agenda.ticked, out.time());
+    if state.market.mode == Mode::Normal {
+        state.agenda.served = out.time();
+    }
     bands::tick(state, before, out.time());
     bands::watch_index(state, out);
     if state.agenda.calls > 0 {
         calls::tick(state, out.time(), is_new_second);
+    }
+    for locate in state.locates() {
+        if state.aside.expired(Some(locate), out.time()).is_some() {
+            refresh(state, locate);
+        }
     }
     note_wanted(state);
     if state.market.mode != Mode::Halt {
@@ -35,7 +41,7 @@ pub(super) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_
     }
 }
 
-/// One step for all symbols, and for the orders that have expired.
+/// One step for all symbols, and in older days for the orders that have expired.
 pub(super) fn of_all<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     let mut units = STEP_ORDERS;
     while units > 0 && state.agenda.busy_count > 0 {
@@ -44,7 +50,7 @@ pub(super) fn of_all<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     }
     while units > 0
         && state.agenda.running == 0
-        && let Some(slot) = state.aside.expired(state.agenda.ticked)
+        && let Some(slot) = state.aside.expired(None, state.agenda.ticked)
     {
         cancel_all(state, out, slot, EXPIRED);
         units -= 1;
@@ -63,7 +69,8 @@ pub(super) fn of_symbol<S: EventSink>(state: &mut State, out: &mut Output<'_, S>
 #[inline(always)]
 pub(super) fn after_order<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, moved: Moved) {
     if let Some(locate) = moved
-        && (state.agenda.calls > 0 || !state.aside.of(locate).triggered.is_empty())
+        && (state.market.symbol(locate).stage != Stage::None
+            || !state.aside.of(locate).triggered.is_empty())
     {
         of_symbol(state, &mut out.lend(), locate);
     }
@@ -78,6 +85,10 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate
         *units = units.saturating_sub(if finds_price { PRICE_UNITS } else { 1 });
         let (aside, queues) = (&state.aside, state.aside.of(locate));
         match work {
+            Work::Expire => {
+                let slot = aside.expired(Some(locate), state.agenda.ticked).expect("it has work");
+                cancel_all(state, out, slot, EXPIRED);
+            }
             Work::CancelPostOnly => {
                 let slot = aside.posted.first(queues.post_only).expect("it has work");
                 cancel_all(state, out, slot, order_manager::WOULD_TRADE);
@@ -97,12 +108,13 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate
 
 fn say_imbalance<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
     let cross = state.call(locate).cross;
-    let clearing = auction::clearing(state, locate, cross);
-    let [demand, supply] = clearing.shares;
+    let clearing = auction::clearing(state, locate, state.day_band(locate));
+    let of_markets = clearing.price.is_none() && state.rules.market_orders_in_calls();
+    let [demand, supply] = if of_markets { clearing.market } else { clearing.shares };
     let direction = match demand.cmp(&supply) {
-        _ if clearing.price.is_none() => b'O',
         std::cmp::Ordering::Greater => b'B',
         std::cmp::Ordering::Less => b'S',
+        std::cmp::Ordering::Equal if clearing.price.is_none() => b'O',
         std::cmp::Ordering::Equal => b'N',
     };
     let imbalance = Imbalance {
@@ -123,11 +135,27 @@ fn say_imbalance<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locat
     }
 }
 
+/// An auction is due: it gets its price, or its call goes on.
 fn find_price<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
-    let clearing = auction::clearing(state, locate, state.call(locate).cross);
-    if !calls::extend(state, out, locate, &clearing) {
-        let call = state.call_mut(locate);
-        (call.stage, call.price) = (Stage::Matching, clearing.price.unwrap_or_default());
+    if calls::postpone(state, out, locate) {
+        return;
+    }
+    let (low, high) = state.day_band(locate);
+    let mut clearing = auction::clearing(state, locate, (low, high));
+    if let Some(call) = calls::with_collars(state, locate) {
+        if calls::extend(state, out, locate, call, &clearing) {
+            return;
+        }
+        if call.cross == b'C' {
+            clearing =
+                auction::clearing(state, locate, (low.max(call.lower), high.min(call.upper)));
+        }
+    }
+    let call = state.call_mut(locate);
+    (call.stage, call.price) = (Stage::Matching, clearing.price.unwrap_or_default());
+    // No outage, halt or expiry comes between these checks and the first match.
+    if state.rules.auctions_wait() {
+        next_match(state, out, locate);
     }
 }
 
@@ -150,7 +178,9 @@ fn next_match<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: 
     let symbol = state.market.symbol(locate).spec.symbol;
     out.public(Crossed { volume, match_number, symbol, price, locate, cross, zero: 0 });
     if volume > 0 {
-        state.market.note_price(locate, price);
+        if !out.rules.price_of_record() {
+            state.market.note_price(locate, (match_number, price));
+        }
         bands::restart(state, locate, price);
         if cross != b'C' {
             state.aside.trigger(&state.books.arena, locate, price, match_number);
@@ -163,8 +193,11 @@ fn cancel_left<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate:
     let cross = state.call(locate).cross;
     let of_side =
         |side| Queue::of_auction(cross).iter().find_map(|&q| state.aside.first(locate, side, q));
-    match of_side(Side::Buy).or_else(|| of_side(Side::Sell)) {
-        Some(slot) => cancel_all(state, out, slot, order_manager::IMMEDIATE),
-        None => calls::set(state, out, locate, calls::of_phase(state, out, locate)),
+    if let Some(slot) = of_side(Side::Buy).or_else(|| of_side(Side::Sell)) {
+        cancel_all(state, out, slot, order_manager::IMMEDIATE);
+    } else if let Some(slot) = auction::crossing_outside(state, locate) {
+        cancel_all(state, out, slot, order_manager::BEYOND_PROTECTION);
+    } else {
+        calls::set(state, out, locate, calls::after_auction(state, out, locate));
     }
 }

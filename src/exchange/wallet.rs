@@ -8,7 +8,7 @@
 //! Subtractions are checked, because they find a state that contradicts itself. Additions are not: no balance is above
 //! `TOTAL_MAX`, and a day has at most 2^32 orders of 2^20 shares.
 
-use super::arena::Order;
+use super::arena::{Order, kind};
 use super::deeds::{Bounds, Limit, Prevention, WHOLE};
 use super::event::Executed;
 use super::fees::Schedule;
@@ -147,6 +147,8 @@ pub(super) struct Wallet {
     firms: Vec<Firm>,
     /// `day_shares` of each firm and symbol, over all its accounts.
     firm_shares: Table<u64>,
+    /// Stops of each firm and symbol that have not entered.
+    firm_stops: Table<u32>,
     /// Cash of all accounts, then their shares by locate.
     totals: Vec<u64>,
     /// Places for symbols in a row of `positions` and `firm_shares`.
@@ -176,6 +178,10 @@ impl Wallet {
             positions: Table::new(count, Position::default()),
             firms: (0..genesis.firms_max()).map(|index| Firm::new(genesis, index as u16)).collect(),
             firm_shares: Table::new(genesis.firms_max() * symbols, 0),
+            firm_stops: Table::new(
+                genesis.firms_max() * symbols * usize::from(genesis.trading.stops),
+                0,
+            ),
             totals: vec![0; 1 + symbols],
             symbols,
             sum: 0,
@@ -320,6 +326,20 @@ impl Wallet {
         }
     }
 
+    /// Stops of an account's firm that wait in a symbol, in a day with stops.
+    pub(super) fn stops_of_firm(&self, account: AccountSlot, locate: Locate) -> u32 {
+        self.firm_stops[self.at(AccountSlot(self.firm(account)), locate)]
+    }
+
+    /// Counts `order` for [`Wallet::stops_of_firm`] if it is a stop: it comes (1) or leaves (-1).
+    #[inline(always)]
+    pub(super) fn count_stop(&mut self, order: &Order, change: i32) {
+        if order.is(kind::STOP) {
+            let at = self.at(AccountSlot(self.firm(order.account)), order.locate);
+            self.firm_stops[at] = self.firm_stops[at].wrapping_add_signed(change);
+        }
+    }
+
     /// A resting order of the account is restored (1), or filled (-1).
     #[inline(always)]
     pub(super) fn count_order(&mut self, account: AccountSlot, change: i32) {
@@ -426,6 +446,7 @@ impl Wallet {
         self.sum = self.sum.wrapping_add(gained);
         self.count_shares(firm, locate, accepted.into());
         self.count_of_firm(firm, 1);
+        self.count_stop(order, 1);
     }
 
     /// Frees what `quantity` of a resting order held; it no longer counts against the day. `is_gone`: the order leaves.
@@ -444,6 +465,7 @@ impl Wallet {
         self.sum = self.sum.wrapping_sub(lost);
         self.count_shares(firm, locate, -i64::from(quantity.0));
         self.count_of_firm(firm, -i32::from(is_gone));
+        self.count_stop(order, -i32::from(is_gone));
     }
 
     /// Books one side of a match. `held`: the cash that a resting buy held for each share, and for a resting sell any

@@ -202,6 +202,9 @@ impl<P: Port, C: Commands> Ingress<P, C> {
     #[inline(always)]
     fn poll(&mut self, now: Nanos) -> usize {
         let Ingress { port, state, bytes: kept } = self;
+        if now >= state.board.hours_until() {
+            return 0;
+        }
         if !state.burst.is_done() && !state.sequence_burst(kept, now) {
             return 0; // still no room: the network is not read
         }

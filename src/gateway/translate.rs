@@ -127,11 +127,12 @@ fn flags_of(instructions: Instructions) -> u8 {
     post_only | prevention.map_or(0, Prevention::flags)
 }
 
-/// Adds the instructions in an order's `flags`, and the condition that is `echoed`, to its Accepted in `out[..len]`; returns
-/// the new length.
+/// Adds an order's instructions, its mark and the condition that it echoes to its Accepted in `out[..len]`; returns the new
+/// length.
 #[cold]
 #[inline(never)]
-fn put_instructions(flags: u8, tif: u8, echoed: Conditions, out: &mut [u8], len: usize) -> usize {
+fn put_instructions(m: &crate::exchange::event::Accepted, out: &mut [u8], len: usize) -> usize {
+    let (flags, tif, echoed) = (m.flags, m.tif, m.echoed());
     let self_match = Prevention::of_flags(flags).map(|prevention| match prevention {
         Prevention::None => SelfMatch::None,
         Prevention::Newest => SelfMatch::Newest,
@@ -143,6 +144,7 @@ fn put_instructions(flags: u8, tif: u8, echoed: Conditions, out: &mut [u8], len:
     instructions.peak = (echoed.peak.0 != 0).then_some(echoed.peak);
     instructions.stop = (echoed.stop.0 != 0).then_some(echoed.stop);
     instructions.good_till = GoodTill::new(tif, echoed.until);
+    instructions.short = m.short_mark();
     instructions.put(out, len)
 }
 
@@ -303,8 +305,12 @@ pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize 
     let len = report.encode(out);
     match &event.body {
         EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
-        EventBody::Accepted(m) if m.flags & INSTRUCTIONS != 0 => {
-            put_instructions(m.flags, m.tif, m.echoed(), out, len)
+        EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.zero != 0 => {
+            put_instructions(m, out, len)
+        }
+        EventBody::Replaced(m) if m.zero[0] != 0 => {
+            m.short_mark().into_iter().for_each(|mark| ouch::put_short_mark(out, mark));
+            len
         }
         _ => len,
     }

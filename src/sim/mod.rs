@@ -14,6 +14,7 @@
 //! | `shrink` | a failing plan -> a smaller one |
 //! | `actors` | brokers, subscribers, hostile peers, operators |
 //! | `observe` | what must hold, checked from outside |
+//! | `oversight` | what a supervisor demands of the matches |
 //! | `cluster` | a second, small world: several nodes, failovers |
 
 pub mod actors;
@@ -25,6 +26,7 @@ mod outcome;
 mod panics;
 pub mod plan;
 mod shrink;
+pub mod oversight;
 mod traded;
 mod world;
 

@@ -66,7 +66,7 @@ impl Parts {
         let state = State::of(
             genesis,
             exchange.roster(),
-            exchange.journal(),
+            exchange.acts(),
             exchange.trading_states(),
             status.applied(),
         );
@@ -76,6 +76,7 @@ impl Parts {
         let links = Links {
             commands: self.commands,
             events: self.events,
+            log: day.log(LogIndex::Event).clone(),
             board: board.clone(),
             engine: status,
             serves: Box::new(move || switch.is_on()),

@@ -293,7 +293,9 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let last = recovered.commands.last_time.min(trusted.now());
     // A follower's log may end between the commands with which a late leader ended the day.
     let may_lead = joined.as_ref().is_none_or(|joined| joined.member.led_last());
-    let passed_minutes = plan.passed_minutes(ends, recovered.begun, last).filter(|_| may_lead);
+    let latest_end =
+        ends.map(|end| end.plus(config.trading.rules.auctions.map_or(0, timer::end_wait_ns)));
+    let passed_minutes = plan.passed_minutes(latest_end, begun, last).filter(|_| may_lead);
     let voids = recovered.guard.voids().clone();
     let halted = recovered.halted_before();
 

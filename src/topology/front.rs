@@ -95,6 +95,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
 
         let ingress =
             Ingress::new(&gateway, ports.ingress, commands, ingress_egress, board.clone());
+        ingress.wait_for_hours();
         let egress_links = EgressLinks {
             events: events.reader()?.trusted(),
             asks,

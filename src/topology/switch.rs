@@ -153,6 +153,7 @@ impl<P: Port, K: Commands> Standby for Ingress<P, K> {
 
     fn take_over(&mut self, term: u32, now: Nanos) {
         Ingress::take_over(self, term, now);
+        self.wait_for_hours();
     }
 }
 

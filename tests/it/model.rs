@@ -18,7 +18,9 @@ use proptest::prelude::*;
 use rialto::exchange::act::*;
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::{Auctions, CORE_VERSION, SessionSpec, SymbolSpec};
+use rialto::sim::oversight::Breach::*;
 use rialto::types::*;
+use std::collections::BTreeSet;
 
 use crate::length;
 use day::Kind;
@@ -106,6 +108,28 @@ fn wide_days() {
 #[test]
 fn crowded_days() {
     run_days(Kind::Crowded);
+}
+
+/// Oversight finds nothing in a day of the newest rules, or `Pair` fails. Here it must find what older rules allow.
+#[test]
+fn oversight_finds_the_faults_of_core_version_3() {
+    let mut missing =
+        BTreeSet::from([Band, Halt, Expired, NoCall, BustedPrice, AheadOfStop, Unsellable]);
+    for (seed, kind) in (0..400).zip(KINDS.into_iter().cycle()) {
+        let mut source = Xorshift::new(seed);
+        let pair = Pair::new(&day::draw(kind, &[3], &mut source));
+        let found = play(kind, Flow::draw(kind, &mut source), pair, &mut source).breaches;
+        missing.retain(|breach| {
+            !found.contains(breach) || {
+                eprintln!("{seed} {kind:?} {breach:?}");
+                false
+            }
+        });
+        if missing.is_empty() {
+            return;
+        }
+    }
+    panic!("not found: {missing:?}");
 }
 
 /// Saved and restored at many points, in the midst of mass cancels and the day's end too: what goes on
@@ -455,7 +479,9 @@ fn auction_price(reference: u64, orders: &[(u8, u32, u64, u64)]) -> Option<u32> 
 fn market_orders_do_not_leave_a_better_limit_unfilled() {
     let (buy, sell) = ((b'B', 200, MARKET, 0), (b'S', 100, 500, 0));
     assert_eq!(auction_price(500, &[buy, sell]), Some(500));
-    assert_eq!(auction_price(500, &[buy, sell, (b'B', 10, 1_000, 0)]), Some(1_000));
+    assert_eq!(auction_price(500, &[buy, sell, (b'B', 10, 550, 0)]), Some(560));
+    // Without a band a market buy pays a fifth above the last price. A higher limit trades before it.
+    assert_eq!(auction_price(500, &[buy, sell, (b'B', 10, 1_000, 0)]), Some(600));
     // This market buy came when the band ended at 400.
     assert_eq!(
         auction_price(500, &[(b'B', 200, MARKET, 400), sell, (b'B', 150, 600, 0)]),

@@ -90,7 +90,8 @@ function wrongShares(text, count, spec, buying, cost, { available }) {
   if (count == null) return text.includes(",") ? "Whole shares only: a comma separates thousands." : "Whole shares only.";
   if (count === 0) return "Enter the number of shares.";
   if (count > SHARES_MAX) return `At most ${shares(SHARES_MAX)} shares an order.`;
-  if (count % spec.lot) return `Multiples of ${shares(spec.lot)} only.`;
+  const sellsRest = !buying && available != null && count % spec.lot === available % spec.lot;
+  if (count % spec.lot && !sellsRest) return `Multiples of ${shares(spec.lot)} only.`;
   if (available == null) return "";
   if (!buying && count > available) return `You can sell ${shares(available)} at most.`;
   if (buying && cost > available) return `Costs ${decimal(cost)}; ${decimal(available)} are available.`;
@@ -132,7 +133,7 @@ function most({ available, limits, left }, limit, net, buying, spec) {
   if (limits?.order_value && limit) sums.push(Number(money(limits.order_value) / BigInt(limit)));
   if (left != null) sums.push(left);
   const count = Math.max(Math.min(...sums), 0);
-  return count - (count % spec.lot);
+  return !buying && count === available ? count : count - (count % spec.lot);
 }
 
 /** What will happen, as parts of text. It says only what the visible levels of the book prove. */

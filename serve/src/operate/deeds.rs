@@ -1,15 +1,23 @@
 //! The texts of the page's form -> a deed. Checks the form of names and values; the exchange checks everything else.
 
 use rialto::config::{self, Addition, Fault, Value};
-use rialto::exchange::act::{Deed, Limit, Target};
+use rialto::exchange::act::open::{Deed, Limit, Standing, Target};
 use rialto::types::*;
 use std::collections::BTreeMap;
 
 /// `act`, and the fields of that act.
 pub type Fields = BTreeMap<String, String>;
 
-/// Makes the deed that busts a match of a symbol.
-type Buster<'a> = &'a dyn Fn(Symbol, MatchNumber) -> Result<Deed, String>;
+/// The matches of a symbol that a form names.
+pub enum Matches {
+    /// One, by its number.
+    One(MatchNumber),
+    /// The texts of the first and the last time, and the prices below and above; 0 = none.
+    Range([String; 2], [Price; 2]),
+}
+
+/// Makes the deed that busts them.
+type Buster<'a> = &'a dyn Fn(Symbol, Matches) -> Result<Deed, String>;
 
 /// The deed, or a sentence that names the field. A field that the act does not have is an error.
 pub fn read(fields: Fields, bust: Buster<'_>) -> Result<Deed, String> {
@@ -36,7 +44,21 @@ impl Form {
             "breaker" if self.target()? == Target::Market => {
                 Deed::Breaker { level: self.number("level", 0)? }
             }
-            "bust" => bust(self.name("symbol")?, MatchNumber(self.number("match", 0)?))?,
+            "hold" => Deed::Hold { symbol: self.name("symbol")? },
+            "price" => {
+                let (price, source) = (Price(self.number("price", 4)?), MatchNumber(0));
+                Deed::Price { symbol: self.name("symbol")?, price, source }
+            }
+            "bust" if self.0.contains_key("from") => {
+                let prices = [self.price_or_none("below")?, self.price_or_none("above")?];
+                bust(
+                    self.name("symbol")?,
+                    Matches::Range([self.text("from")?, self.text("to")?], prices),
+                )?
+            }
+            "bust" => {
+                bust(self.name("symbol")?, Matches::One(MatchNumber(self.number("match", 0)?)))?
+            }
             "add" => self.addition()?,
             "verify" => {
                 Deed::Verify { account: self.name("account")?, verified: self.flag("verified")? }
@@ -80,7 +102,9 @@ impl Form {
                 symbol: self.name("symbol")?,
                 per_share: Price(self.number("per_share", 4)?),
             },
-            "approve" => Deed::Approve { request: Seq(self.number("request", 0)?) },
+            "approve" => {
+                Deed::Approve { request: Seq(self.number("request", 0)?), standing: Standing::NONE }
+            }
             "decline" => Deed::Decline { request: Seq(self.number("request", 0)?) },
             "show" => Deed::Show { target: self.target()? },
             _ => return Err(format!("act = {act:.40?}: there is no such act for this target")),
@@ -108,7 +132,7 @@ impl Form {
         });
         let told =
             |faults: Vec<Fault>| faults.into_iter().map(sentence).collect::<Vec<_>>().join(". ");
-        config::added(kind, &name, keys.collect()).map_err(told)
+        config::added(kind, &name, keys.collect()).map(Deed::from).map_err(told)
     }
 
     /// A missing name never means the market.
@@ -148,6 +172,18 @@ impl Form {
 
     fn name_or_blank<const N: usize>(&mut self, field: &str) -> Result<Alpha<N>, String> {
         if self.0.contains_key(field) { self.name(field) } else { Ok(Alpha::BLANK) }
+    }
+
+    /// 0 if the field is absent. A price of 0 is refused: it would select every match.
+    fn price_or_none(&mut self, field: &str) -> Result<Price, String> {
+        let read = |text: &str| {
+            parse_decimal(text, 4)?.try_into().ok().filter(|&units| units > 0).map(Price)
+        };
+        if self.0.contains_key(field) {
+            self.value(field, "a price above 0", read)
+        } else {
+            Ok(Price(0))
+        }
     }
 
     fn flag(&mut self, field: &str) -> Result<bool, String> {
@@ -204,6 +240,16 @@ mod tests {
             ("act=uncross symbol=S", "End the call in S"),
             ("act=breaker market=true level=2", "Halt the market at breaker level 2"),
             ("act=bust symbol=S match=7", "match 7 of S"),
+            (
+                "act=bust symbol=S from=10:00 to=10:01 below=9.5",
+                "10:00 to 10:01 of S, [Price(95000), Price(0)]",
+            ),
+            (
+                "act=bust symbol=S from=10:00 to=10:01 above=0",
+                "above = \"0\": must be a price above 0",
+            ),
+            ("act=hold symbol=S", "Hold S in a call"),
+            ("act=price symbol=S price=10", "Set the price of S to 10.00"),
             ("act=halt", "the target is missing"),
             ("act=cancel market=false", "the target is missing"),
             ("act=halt symbol=", "symbol = \"\": must be 1 to 8"),
@@ -215,8 +261,11 @@ mod tests {
             ("act=add kind=symbol name=S lot=0", "lot = "),
         ] {
             let pairs = fields.split(' ').filter_map(|pair| pair.split_once('='));
-            let bust = |symbol: Symbol, number: MatchNumber| {
-                Err(format!("match {} of {symbol}", number.0))
+            let bust = |symbol: Symbol, matches| match matches {
+                Matches::One(number) => Err(format!("match {} of {symbol}", number.0)),
+                Matches::Range([from, to], prices) => {
+                    Err(format!("{from} to {to} of {symbol}, {prices:?}"))
+                }
             };
             let deed =
                 read(pairs.map(|(field, text)| (field.into(), text.into())).collect(), &bust);

@@ -1,6 +1,7 @@
 //! `POST /v1/prepare` makes the bytes of a request to the admin port, and `POST /v1/send` sends them with the browser's
 //! signature.
 
+use super::deeds::Matches;
 use super::guard::hex;
 use super::state::{named, record};
 use super::{Desk, deeds, locked};
@@ -10,12 +11,14 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use rialto::admin::{Denial, Error, Match, Prepared, Relay, SessionRow, Sweep, new_id};
+use rialto::admin::{
+    Denial, Error, Prepared, Relay, Selection, SessionRow, Sweep, Tape, new_id, time_of,
+};
 use rialto::clock::Clock;
-use rialto::exchange::act::{Deed, Limit, Operator, Why};
+use rialto::exchange::act::open::{Deed, Limit, Operator, Why};
 use rialto::exchange::event::Shown;
 use rialto::store::DayView;
-use rialto::types::{MatchNumber, Symbol, parse_hex};
+use rialto::types::{Seq, Symbol, parse_hex};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -23,6 +26,8 @@ use std::sync::Arc;
 
 /// Requests that wait for their signature at most; the oldest makes room. A browser signs within milliseconds.
 const TICKETS_MAX: usize = 4_096;
+
+const UNREAD: &str = "the service has not read the day yet";
 
 /// Prepared requests by their ticket, oldest first. Each is sent once, so a request that somebody has seen is of no use.
 pub type Tickets = VecDeque<(String, Topic, Prepared)>;
@@ -83,7 +88,11 @@ pub async fn prepare(
     let relay = Relay::of(&desk.exchange).map_err(problem)?;
     let (fields, reader) = (wish.deed.take(), desk.clone());
     let read = move || {
-        fields.map(|fields| deeds::read(fields, &|symbol, number| bust(&reader, symbol, number)))
+        let deed = deeds::read(fields?, &|symbol, matches| bust(&reader, symbol, matches));
+        Some(deed.map(|deed| match deed {
+            Deed::Approve { request, .. } => approval(&reader, request).unwrap_or(deed),
+            _ => deed,
+        }))
     };
     let deed = tokio::task::spawn_blocking(read).await.map_err(|_| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "failed", "the service has failed")
@@ -109,22 +118,49 @@ pub async fn prepare(
     Ok(Json(answer))
 }
 
-/// The deed that busts a match. It must be one of `symbol`, which guards against a mistyped number. Reads the event log.
-fn bust(desk: &Desk, symbol: Symbol, number: MatchNumber) -> Result<Deed, String> {
-    let known = desk.live.read(|records| (records.day().clone(), records.roster().clone()));
-    let (name, roster) = known.ok_or("the service has not read the day yet")?;
+/// The day's matches, as far as the service knows its busts.
+fn tape(desk: &Desk) -> Result<Tape, String> {
+    let known =
+        desk.live.read(|records| (records.day().clone(), records.journal().records().to_vec()));
+    let (name, acts) = known.ok_or(UNREAD)?;
     let day = Relay::of(&desk.exchange).and_then(|relay| relay.day()).map_err(|e| e.to_string())?;
     let view = DayView::open(&desk.exchange.data.join(&*name)).map_err(|e| e.to_string())?;
-    let found = Match::find(&view, day, number).map_err(|e| e.to_string())?;
-    if roster.locate(symbol) != Some(found.sides[0].1.locate) {
-        return Err(format!("match {} is not a match in {symbol}", number.0));
-    }
-    let [buyer, seller] = found.sides.map(|(session, report)| {
-        let account = roster.accounts.get(usize::from(report.account.0))?;
-        Some((account.name, roster.sessions.get(usize::from(session.0))?.spec.user))
+    Tape::new(view, day, acts).map_err(|e| e.to_string())
+}
+
+/// The deed that busts matches. One match must be one of `symbol`, which guards against a mistyped number. Reads the event log.
+fn bust(desk: &Desk, symbol: Symbol, matches: Matches) -> Result<Deed, String> {
+    let known = desk.live.read(|records| (records.roster().clone(), records.genesis().midnight));
+    let ((roster, midnight), tape) = (known.ok_or(UNREAD)?, tape(desk)?);
+    let deed = match matches {
+        Matches::One(number) => {
+            let found = tape.find(number).map_err(|e| e.to_string())?;
+            if roster.locate(symbol) != Some(found.sides[0].1.locate) {
+                return Err(format!("match {} is not a match in {symbol}", number.0));
+            }
+            found.bust_in(&roster).ok_or("the service has not read this match yet")?
+        }
+        Matches::Range([from, to], [below, above]) => {
+            let time = |field, text: &str| {
+                time_of(text, midnight)
+                    .ok_or(format!("{field} = \"{text:.60}\": must be a time such as 10:31:05"))
+            };
+            let times = *time("from", &from)?.start()..=*time("to", &to)?.end();
+            let symbol = (symbol, roster.locate(symbol).ok_or("there is no such symbol")?);
+            tape.range(&Selection { symbol, times, below, above }).map_err(|e| e.to_string())?.0
+        }
+    };
+    tape.with_standing(deed).map_err(|e| e.to_string())
+}
+
+/// The approval of a bust, with the price that stands now; `None` for another request.
+fn approval(desk: &Desk, request: Seq) -> Option<Deed> {
+    let asked = desk.live.read(|records| {
+        records.journal().records().iter().rfind(|record| record.acted.number == request).copied()
     });
-    let (buyer, seller) = buyer.zip(seller).ok_or("the service has not read this match yet")?;
-    Ok(found.bust(symbol, [buyer, seller]))
+    let asked =
+        asked?.filter(|asked| matches!(asked.deed, Deed::Bust { .. } | Deed::BustRange { .. }))?;
+    tape(desk).ok()?.approval(&asked).ok()
 }
 
 impl Wish {
@@ -203,7 +239,7 @@ fn ask(
                     Sweep::Canceled(count) => Some(count),
                     _ => None,
                 },
-                "sequel": answer.sequel.text(),
+                "sequel": answer.outcome_text(),
                 "is_canceling": answer.sweep == Sweep::Running,
                 "key": answer.key.map(|masked| json!({"masked": hex(&masked), "mask_of": hex(&request.key_mask)})),
             })

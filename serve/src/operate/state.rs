@@ -7,7 +7,7 @@ use crate::records::market::Call;
 use crate::records::{MarketState, Records};
 use crate::values::{Money, Time};
 use rialto::broker::reject_text;
-use rialto::exchange::act::{Limit, Outcome, Record};
+use rialto::exchange::act::open::{Limit, Outcome, Record};
 use rialto::exchange::closing::CorporateAction;
 use rialto::exchange::event::Barred;
 use rialto::exchange::roster::{Place, Roster};
@@ -26,7 +26,7 @@ pub fn status(live: &Live, data: &Path) -> Option<(Status, u64)> {
 }
 
 /// One act. Texts are plain: the page never makes markup of them.
-pub fn record(Record { acted, deed, why }: &Record) -> Value {
+pub fn record(Record { acted, deed, why, .. }: &Record) -> Value {
     let (outcome, refusal) = match acted.outcome() {
         Outcome::Done => ("done", None),
         Outcome::Requested => ("requested", None),

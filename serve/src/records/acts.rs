@@ -1,6 +1,6 @@
 //! The acts of a day, from their events, in a form that can be saved.
 
-use rialto::exchange::act::{Journal, Record, Recorder};
+use rialto::exchange::act::open::{Journal, Record, Recorder};
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Genesis;
 use rialto::types::Seq;
@@ -29,8 +29,10 @@ impl Acts {
 
     /// Takes the next event, of any kind. Returns the record that it completes.
     pub fn take(&mut self, event: &EventBody) -> Option<Record> {
-        if let EventBody::Swept(swept) = event {
-            self.swept.insert(swept.act, swept.count);
+        match event {
+            EventBody::Swept(swept) => drop(self.swept.insert(swept.act, swept.count)),
+            EventBody::Looked(looked) => self.journal.follow_part(looked),
+            _ => {}
         }
         self.recorder.take(event).inspect(|record| self.journal.push(*record))
     }

@@ -17,7 +17,7 @@ use crate::values::Day;
 use accounts::{Accounts, Watch};
 use acts::Acts;
 use market::{Listing, Market};
-use rialto::exchange::act::Journal;
+use rialto::exchange::act::open::Journal;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;

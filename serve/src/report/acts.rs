@@ -4,7 +4,7 @@
 use super::balances::{Balances, decimal};
 use super::form::Draft;
 use super::rows::{Batch, Kind, Name, Row, Value, columns, some};
-use rialto::exchange::act::{Deed, Outcome, Record, Recorder, Target};
+use rialto::exchange::act::open::{Deed, Outcome, Record, Recorder, Target};
 use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Genesis;
@@ -56,7 +56,7 @@ impl Act {
     }
 
     fn target(&self) -> Option<String> {
-        subject(&self.record.deed).1.map(|target| match target {
+        self.record.deed.subject().1.map(|target| match target {
             Target::Market => "market".into(),
             Target::Symbol(symbol) => format!("symbol {symbol}"),
             other => other.to_string(),
@@ -71,7 +71,7 @@ columns!(Act, "acts", |it|
     second_person: Text = it.persons()[1].as_str(),
     member: Text = name(&it.record.acted.member).as_str(),
     request: Number = some(it.record.acted.request.0),
-    kind: Text = subject(&it.record.deed).0,
+    kind: Text = it.record.deed.subject().0,
     target: Text = it.target().as_deref(),
     deed: Text = Value::Text(&it.record.deed.to_string()),
     why: Text = it.record.why.to_string().as_str(),
@@ -177,41 +177,6 @@ pub fn firm_of(roster: &Roster, slot: AccountSlot) -> Name {
 /// Empty where the log has zeros.
 fn name<const N: usize>(name: &Alpha<N>) -> String {
     if name.0 == [0; N] { String::new() } else { name.text() }
-}
-
-/// The kind of a deed, and what it is about.
-fn subject(deed: &Deed) -> (&'static str, Option<Target>) {
-    let (kind, target) = match *deed {
-        Deed::Halt { target, .. } => ("halt", target),
-        Deed::Resume { target } => ("resume", target),
-        Deed::Close {} => ("close", Target::Market),
-        Deed::AddFirm { firm, .. } => ("add", Target::Firm(firm)),
-        Deed::AddAccount { account, .. } => ("add", Target::Account(account)),
-        Deed::AddSession { user, .. } => ("add", Target::Session(user)),
-        Deed::AddSymbol { symbol, .. } => ("add", Target::Symbol(symbol)),
-        Deed::Verify { account, .. } => ("verify", Target::Account(account)),
-        Deed::Deposit { account, .. } => ("deposit", Target::Account(account)),
-        Deed::Withdraw { account, .. } => ("withdraw", Target::Account(account)),
-        Deed::Block { firm, .. } => ("block", Target::Firm(firm)),
-        Deed::Unblock { firm, .. } => ("unblock", Target::Firm(firm)),
-        Deed::Cancel { target } => ("cancel", target),
-        Deed::NewKey { user, .. } => ("new-key", Target::Session(user)),
-        Deed::Disconnect { user } => ("disconnect", Target::Session(user)),
-        Deed::SetLimit { target, .. } => ("limit", target),
-        Deed::Restrict { target, .. } => ("restrict", target),
-        Deed::SetPrevention { firm, .. } => ("self-match", Target::Firm(firm)),
-        Deed::Split { symbol, .. } => ("split", Target::Symbol(symbol)),
-        Deed::Dividend { symbol, .. } => ("dividend", Target::Symbol(symbol)),
-        Deed::Call { symbol } => ("call", Target::Symbol(symbol)),
-        Deed::Uncross { symbol } => ("uncross", Target::Symbol(symbol)),
-        Deed::Breaker { .. } => ("breaker", Target::Market),
-        Deed::Bust { symbol, .. } => ("bust", Target::Symbol(symbol)),
-        Deed::Show { target } => ("show", target),
-        // Only where there is no such request: otherwise the record has the request's deed.
-        Deed::Approve { .. } => return ("approve", None),
-        Deed::Decline { .. } => return ("decline", None),
-    };
-    (kind, Some(target))
 }
 
 /// Writes the file of what the exchange moves between `day` and the next one. It has no rows without `closing`.

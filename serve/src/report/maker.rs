@@ -160,7 +160,7 @@ impl Maker {
         };
         let is_limit = i64::try_from(m.price).is_ok() && m.price != u64::from(Price::MARKET.0);
         self.finished.orders.push(Order {
-            side: Side::from_letter(m.side),
+            side: Side::of_order(m.side),
             price: if is_limit { m.price } else { 0 },
             state: State::Rejected,
             reason: Some(Reason::Rejected(m.reason, m.barred)),

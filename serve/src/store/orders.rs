@@ -319,7 +319,7 @@ impl Orders {
                 client_order_id: Some(&e.cl_ord_id),
                 origin,
                 symbol: text(&e.symbol),
-                side: Side::from_letter(e.side),
+                side: Side::of_order(e.side),
                 price: u32::try_from(e.price).ok().map(Price).filter(|p| p.0 > 0).and_then(limit),
                 shares: e.quantity,
                 capacity: e.capacity,

@@ -175,7 +175,9 @@ fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String>
     if is(RejectReason::Quantity) {
         return Some(match spec.lot {
             1 => "shares must be 1 to 999,999".into(),
-            lot => format!("shares of {symbol} must be multiples of {lot}, at most 999,999"),
+            lot => format!(
+                "shares of {symbol} must be multiples of {lot}, at most 999,999; a sell may include all that you have below one lot"
+            ),
         });
     }
     if is(RejectReason::SharesThreshold) {
@@ -237,7 +239,14 @@ pub fn of_change(
 ) -> Option<RejectReason> {
     let (spec, account) = (accounts.symbol(old.locate)?, accounts.account(name)?);
     let open = Quantity(total.0.saturating_sub(old.executed.0));
-    if open.0 == 0 || total.0 > SHARES_MAX || !open.0.is_multiple_of(spec.lot.max(1)) {
+    let position = account.ledger.positions.get(&old.locate).copied().unwrap_or_default();
+    let (freed, lot) = (u64::from(old.open.0), u64::from(spec.lot.max(1)));
+    let sellable = (old.terms.side == Some(Side::Sell)).then_some(position.free + freed);
+    let mut rests = [Some(0), Some(freed), sellable].into_iter().flatten();
+    if open.0 == 0
+        || total.0 > SHARES_MAX
+        || !rests.any(|rest| rest % lot == u64::from(open.0) % lot)
+    {
         return Some(RejectReason::Quantity);
     }
     if price != Price::MARKET && !is_admitted(accounts, old.locate, price) {
@@ -260,8 +269,6 @@ pub fn of_change(
     if limits.order_notional_max.0 != 0 && cost > limits.order_notional_max {
         return Some(RejectReason::MaxNotional);
     }
-    let position = ledger.positions.get(&old.locate).copied().unwrap_or_default();
-    let freed = u64::from(old.open.0);
     let counted = position.counted().saturating_sub(freed) + u64::from(open.0);
     if limits.day_shares_max != 0 && counted > limits.day_shares_max {
         return Some(RejectReason::VolumeLimit);
@@ -285,7 +292,8 @@ pub fn barred_change(
     let [own, firm] = places
         .map(|place| roster.controls(place).map(|controls| controls.bounds()).unwrap_or_default());
     let last = records.market.symbol(wish.locate)?.auctions.last_match;
-    let middle = u64::from(last.unwrap_or(roster.listing(wish.locate).reference).0);
+    let stop = Some(old.terms.kind.stop).filter(|stop| stop.0 != 0);
+    let middle = u64::from(stop.or(last).unwrap_or(roster.listing(wish.locate).reference).0);
     let collar = own.lower(firm).of(Limit::Collar);
     let (peak, is_market) = (u64::from(old.terms.kind.peak.0), wish.price == Price::MARKET);
     let amount = old.held.filter(|_| is_market).unwrap_or(wish.price).times(wish.open);

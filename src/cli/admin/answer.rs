@@ -4,7 +4,7 @@ use super::{Console, notes};
 use crate::cli::text::{counted, money, say, with_causes};
 use crate::cli::voice::complain;
 use rialto::admin::{self, Answer, Sequel, Sweep};
-use rialto::exchange::act::{Deed, Outcome, Record};
+use rialto::exchange::act::open::{Deed, Outcome, Record, Refusal};
 use rialto::types::{Alpha, Nanos};
 use serde_json::{Value, json};
 use std::process::ExitCode;
@@ -18,9 +18,13 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
         let (object, text) =
             match console.client.act(console.id.wrapping_add(n), *deed, console.why) {
                 Ok(answer) => {
-                    failed = matches!(answer.record.acted.outcome(), Outcome::Refused(_));
+                    failed = matches!(answer.record.acted.outcome(), Outcome::Refused(_))
+                        || answer.range().is_some_and(|range| range.refusal != 0);
                     let (mut object, mut text) = (answer_json(&answer), sentences(&answer));
-                    let notes = notes::of(&mut console.client, &answer.record);
+                    let notes = notes::of(console, &answer.record);
+                    if let Some(matches) = console.matches.take() {
+                        object["matches"] = matches;
+                    }
                     if !notes.is_empty() {
                         text += &format!("\n{}", notes.join("\n"));
                         object["notes"] = notes.into();
@@ -108,7 +112,7 @@ fn sentences(answer: &Answer) -> String {
             text += "\nThe number of canceled orders is not known. `rialto admin limit` shows how many are open."
         }
     }
-    text.extend(answer.sequel.text().map(|sentence| format!("\n{sentence}")));
+    text.extend(answer.outcome_text().map(|sentence| format!("\n{sentence}")));
     match (answer.key, deed, acted.outcome()) {
         (Some(key), ..) => {
             text += &format!("\nThe session's key is shown only this once:\n{}", hex(&key))
@@ -132,6 +136,10 @@ fn answer_json(answer: &Answer) -> Value {
         Sweep::Canceled(count) => object["canceled"] = count.into(),
         Sweep::Running | Sweep::Unknown => object["canceled"] = Value::Null,
     }
+    if let Some(range) = answer.range() {
+        let refusal = Refusal::from_byte(range.refusal).map(Refusal::text);
+        object["busted"] = json!({ "done": range.done, "of": range.count, "goes_on": range.is_under_way(), "stopped": refusal });
+    }
     match answer.sequel {
         Sequel::None => {}
         Sequel::Auction { price, volume } => {
@@ -154,7 +162,7 @@ fn answer_json(answer: &Answer) -> Value {
 }
 
 /// The fields of docs/admin.md.
-pub fn record_json(Record { acted, deed, why }: &Record) -> Value {
+pub fn record_json(Record { acted, deed, why, .. }: &Record) -> Value {
     let (outcome, refusal) = match acted.outcome() {
         Outcome::Done => ("done", None),
         Outcome::Requested => ("requested", None),

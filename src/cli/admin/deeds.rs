@@ -1,19 +1,15 @@
 //! Commands -> deeds. Checks the form of names and values; the exchange checks everything else.
 
-use super::Console;
 use super::verbs::{Act, Add, Flags, Scope, Transfer};
-use crate::cli::practice;
+use super::{Console, bust};
 use anyhow::{Context, anyhow};
-use rialto::admin::Match;
 use rialto::config::{self, Addition, Fault, Table, Value, parse_money};
-use rialto::exchange::act::{Deed, Refusal, Target, TransferId};
-use rialto::store::{DayView, files, newest_days};
+use rialto::exchange::act::open::{Deed, Target, TransferId};
 use rialto::types::*;
 use serde::Serialize;
-use std::path::Path;
 
-/// The deed of a command. Only a bust asks the port, and reads the configuration at `config`.
-pub fn of(act: &Act, console: &mut Console, config: &Path) -> anyhow::Result<Deed> {
+/// The deed of a command. Only an approval asks the port.
+pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
     let id = console.id;
     Ok(match act {
         Act::Halt { scope, code } => {
@@ -29,7 +25,12 @@ pub fn of(act: &Act, console: &mut Console, config: &Path) -> anyhow::Result<Dee
                 level: read.with_context(|| format!("level {level:?}: must be 1, 2 or 3"))?,
             }
         }
-        Act::Bust { number } => bust(number, console, config)?,
+        Act::Hold { symbol } => Deed::Hold { symbol: name("symbol", symbol)? },
+        Act::Price { symbol, price: text } => Deed::Price {
+            symbol: name("symbol", symbol)?,
+            price: price("price", text)?,
+            source: MatchNumber(0),
+        },
         Act::Add(add) => addition(add)?,
         Act::Verify { account, undo } => {
             Deed::Verify { account: name("account", account)?, verified: !undo }
@@ -65,25 +66,17 @@ pub fn of(act: &Act, console: &mut Console, config: &Path) -> anyhow::Result<Dee
             })?;
             Deed::Dividend { symbol: name("symbol", symbol)?, per_share: Price(units as u32) }
         }
-        Act::Approve { id } => Deed::Approve { request: request(id)? },
+        Act::Approve { id } => bust::approval(request(id)?, console),
         Act::Decline { id } => Deed::Decline { request: request(id)? },
     })
 }
 
-fn bust(number: &str, console: &mut Console, config: &Path) -> anyhow::Result<Deed> {
-    let read = number.parse().ok().map(MatchNumber);
-    let number =
-        read.with_context(|| format!("match {number:?}: must be a match number such as 17"))?;
-    let venue = console.client.venue()?;
-    // Before the logs are read: the answer must not tell a member which matches exist.
-    if !venue.member.is_blank() {
-        return Err(rialto::admin::Error::Refused(Refusal::NotAllowed).into());
-    }
-    let needs = "a bust reads the day's logs: use a host of the venue with --config, or the operator's page";
-    let data = practice::load(config).context(needs)?.data;
-    let day = newest_days(&*files(), &data).context(needs)?.0.context(needs)?;
-    let view = DayView::open(&day.dir).context(needs)?;
-    Ok(console.client.bust_of(&Match::find(&view, venue.day, number)?)?)
+/// A price above 0. `what` says in the error which one.
+pub fn price(what: &str, text: &str) -> anyhow::Result<Price> {
+    let units = parse_money(text).filter(|units| (1..=Price::MAX.0.into()).contains(units));
+    let allowed =
+        || format!("{what} {text:?}: must be a price such as 10.00, above 0 and below 200000");
+    Ok(Price(units.with_context(allowed)? as u32))
 }
 
 /// A name that fits its field. `what` says in the error which one.
@@ -155,7 +148,7 @@ fn addition(add: &Add) -> anyhow::Result<Deed> {
     if matches!(add, Add::Account(new) if new.unverified) {
         keys.insert("verified".into(), false.into());
     }
-    config::added(kind, name, keys).map_err(|faults| refusal(&faults))
+    config::added(kind, name, keys).map(Deed::from).map_err(|faults| refusal(&faults))
 }
 
 /// The options that were given, by their keys in the configuration.

@@ -7,7 +7,7 @@ use crate::cli::text::{money, say};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto::config::{self, Value};
-use rialto::exchange::act::{Deed, Limit, Target};
+use rialto::exchange::act::open::{Deed, Limit, Target};
 use rialto::exchange::event::Shown;
 use serde::Serialize;
 use serde_json::json;

@@ -9,7 +9,7 @@ use crate::cli::practice;
 use crate::cli::text::{money, say, time_of_day};
 use anyhow::{Context, anyhow};
 use rialto::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
-use rialto::exchange::act::{Outcome, Record, Recorder};
+use rialto::exchange::act::open::{Outcome, Record, Recorder};
 use rialto::exchange::event::Event;
 use rialto::store::{DayView, LogIndex};
 use rialto::types::{Nanos, Seq};

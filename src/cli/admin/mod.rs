@@ -1,9 +1,10 @@
 //! `rialto admin`: an operator, or a member's risk officer, changes and inspects a running venue.
 //!
-//! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds` and `limit` make deeds
+//! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds`, `bust` and `limit` make deeds
 //! of them, `answer` prints what became of an act with its `notes`, and `look` prints lists.
 
 mod answer;
+mod bust;
 mod deeds;
 mod limit;
 mod look;
@@ -36,6 +37,8 @@ use verbs::Verb;
   rialto admin call ALPH
   rialto admin uncross ALPH
   rialto admin bust 17 --why \"wrong price\"
+  rialto admin bust --symbol ALPH --from 10:31:05 --to 10:31:20 --below 9.50
+  rialto admin price ALPH 10.00
   rialto admin add symbol NEWC
   rialto admin deposit B001 --shares 100 --symbol NEWC
   rialto admin block ALFA --cancel
@@ -90,6 +93,10 @@ struct Console {
     json: bool,
     /// Of the command's first act.
     id: u64,
+    /// Where the configuration would be.
+    config: PathBuf,
+    /// The matches of a range, for the answer as JSON.
+    matches: Option<serde_json::Value>,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -119,9 +126,10 @@ fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
         }
         Verb::Look(look) => look::run(look, &mut Console::open(common)?),
         Verb::Limit(arguments) => limit::run(&arguments, &mut Console::open(common)?),
+        Verb::Bust(bust) => bust::run(&bust, &mut Console::open(common)?),
         Verb::Act(act) => {
             let mut console = Console::open(common)?;
-            let deed = deeds::of(&act, &mut console, &common.config)?;
+            let deed = deeds::of(&act, &mut console)?;
             answer::perform(&mut console, &[deed])
         }
     }
@@ -137,7 +145,14 @@ impl Console {
         })?;
         let client = connect(common)?.with_timeout(Duration::from_millis(common.timeout_ms));
         let id = common.act_id.map_or_else(admin::new_id, Ok)?;
-        Ok(Console { client, why, json: common.json, id })
+        Ok(Console {
+            client,
+            why,
+            json: common.json,
+            id,
+            config: common.config.clone(),
+            matches: None,
+        })
     }
 }
 

@@ -1,13 +1,26 @@
 //! What an operator should know beside the outcome of an act. It is found out with further questions to the port.
 
+use super::Console;
+use crate::cli::practice;
 use rialto::admin::{Client, Error};
-use rialto::exchange::act::{Deed, Limit, Outcome, Record, Refusal, Target};
+use rialto::exchange::act::open::{Deed, Limit, Outcome, Record, Refusal, Target};
 use rialto::types::*;
 
 /// Sentences for the answer. A question that fails changes nothing about the act, so it becomes a note too.
-pub fn of(client: &mut Client, record: &Record) -> Vec<String> {
-    ask(client, record)
-        .unwrap_or_else(|error| vec![format!("Its effects were not checked: {error}")])
+pub fn of(console: &mut Console, record: &Record) -> Vec<String> {
+    let mut notes = ask(&mut console.client, record)
+        .unwrap_or_else(|error| vec![format!("Its effects were not checked: {error}")]);
+    if let (Deed::Split { symbol, new, old }, Outcome::Done | Outcome::Requested) =
+        (record.deed, record.acted.outcome())
+        && new != old
+        && practice::load(&console.config).ok().is_none_or(|config| config.is_in_index(symbol))
+    {
+        notes.push(format!(
+            "Warning: the index of the breakers does not follow a split. If breakers.weights has {symbol}, multiply its weight by \
+             {new}/{old} before the next day."
+        ));
+    }
+    notes
 }
 
 fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {

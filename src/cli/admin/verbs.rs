@@ -11,6 +11,8 @@ use serde::Serialize;
 pub enum Verb {
     #[command(flatten)]
     Act(Act),
+    /// Takes matches of today back: shares, cash and fees. Reads the logs on this host
+    Bust(Bust),
     Limit(Box<LimitArguments>),
     #[command(flatten)]
     Look(Look),
@@ -34,6 +36,19 @@ pub enum Act {
         /// The symbol
         symbol: String,
     },
+    /// Keeps a symbol's call open until `uncross`, also its opening or closing call; begins one if it has none
+    Hold {
+        /// The symbol
+        symbol: String,
+    },
+    /// Sets the price of record: the close, the next reference, and the middle of collars and moving band
+    Price {
+        /// The symbol
+        symbol: String,
+        /// A price that an order could have, such as 10.00
+        #[arg(allow_negative_numbers = true)]
+        price: String,
+    },
     /// Ends a symbol's call with its auction, and prints price and volume
     Uncross {
         /// The symbol
@@ -44,12 +59,6 @@ pub enum Act {
         /// 1 or 2: for breakers.halt_seconds. 3: for the rest of the day. `resume --market` ends each
         #[arg(allow_negative_numbers = true)]
         level: String,
-    },
-    /// Takes a match of today back: shares, cash and fees. Reads the logs on this host
-    Bust {
-        /// The match number, as reports and the feed have it
-        #[arg(value_name = "MATCH", allow_negative_numbers = true)]
-        number: String,
     },
     /// Adds a firm, an account, a session or a symbol; options are the keys of the configuration
     #[command(subcommand)]
@@ -161,6 +170,33 @@ pub struct Scope {
     /// The whole market
     #[arg(long)]
     pub market: bool,
+}
+
+/// One match by its number, or those of a symbol by time and price.
+#[derive(Args, Debug)]
+pub struct Bust {
+    /// The match number, as reports and the feed have it
+    #[arg(value_name = "MATCH", allow_negative_numbers = true, required_unless_present = "symbol")]
+    #[arg(conflicts_with_all = ["symbol", "from", "to", "below", "above", "dry_run"])]
+    pub number: Option<String>,
+    /// Instead of one match: those of this symbol from --from to --to, as one act
+    #[arg(long, requires_all = ["from", "to"])]
+    pub symbol: Option<String>,
+    /// The venue's time, such as 10:31:05 or 10:31:05.250, or RFC 3339
+    #[arg(long, value_name = "TIME")]
+    pub from: Option<String>,
+    /// The same; a time without a fraction includes its whole second
+    #[arg(long, value_name = "TIME")]
+    pub to: Option<String>,
+    /// Only matches below this price
+    #[arg(long, value_name = "PRICE")]
+    pub below: Option<String>,
+    /// Only matches above this price; with --below, those of either
+    #[arg(long, value_name = "PRICE")]
+    pub above: Option<String>,
+    /// Show the matches, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// At most one name, with its kind.

@@ -3,7 +3,7 @@
 use super::ids::{ApiId, Wanted};
 use super::{Day, Found, Logged, SHOWN_MAX};
 use crate::cli::record::act_text;
-use rialto::exchange::act::{Deed, Record, Recorder};
+use rialto::exchange::act::open::{Deed, Record, Recorder};
 use rialto::exchange::command::{Command, MessageBody};
 use rialto::exchange::event::{Accepted, Event, EventBody, Rejected};
 use rialto::exchange::roster::Roster;

@@ -6,7 +6,7 @@ use crate::cli::record::act_text;
 use crate::cli::text::{money, signed_money, time_of_day};
 use rialto::broker::{cancel_text, reject_text};
 use rialto::config::date_text;
-use rialto::exchange::act::{Prevention, Record, Recorder};
+use rialto::exchange::act::open::{Prevention, Record, Recorder};
 use rialto::exchange::command::{Command, FLAG_POST_ONLY, MessageBody};
 use rialto::exchange::event::*;
 use rialto::exchange::roster::Roster;
@@ -343,9 +343,10 @@ fn fee_text(fee: i64) -> String {
 }
 
 fn verb(side: u8) -> String {
-    match Side::from_letter(side) {
+    match Side::of_order(side) {
         Some(Side::Buy) => "buy".into(),
-        Some(Side::Sell) => "sell".into(),
+        Some(Side::Sell) => ShortMark::from_letter(side)
+            .map_or("sell".into(), |mark| format!("sell {}", mark.word())),
         None => format!("side {:?}", char::from(side)),
     }
 }

@@ -39,12 +39,18 @@ pub(super) struct Kind {
     /// last date (2027-01-29), which includes --tif gtc
     #[arg(long, value_name = "WHEN", value_parser = parse_end)]
     good_till: Option<End>,
+    /// Mark a sell as a short sale. The account must hold the shares, borrowed ones too
+    #[arg(long)]
+    pub(super) short: bool,
+    /// With --short: mark it as exempt from price tests
+    #[arg(long, requires = "short")]
+    exempt: bool,
 }
 
 impl OrderArguments {
     /// Why these options do not go together.
     pub(super) fn contradiction(&self) -> Option<&'static str> {
-        let Kind { peak, hidden, stop, good_till } = self.kind;
+        let Kind { peak, hidden, stop, good_till, .. } = self.kind;
         let (is_market, is_stop) = (self.price == Price::MARKET, stop.is_some());
         let kinds = [peak.is_some(), hidden, is_stop].into_iter().filter(|&is| is).count();
         let lasts = good_till.is_some() || self.tif == Lifetime::Gtc;
@@ -89,6 +95,11 @@ impl Session {
         let order = NewOrder { account: a.account, cl_ord_id: a.id, ..order };
         let mut asked = Instructions::new(a.post_only, a.prevention.map(SelfMatch::from));
         (asked.peak, asked.hidden, asked.stop) = (a.kind.peak, a.kind.hidden, a.kind.stop);
+        asked.short = a.kind.short.then_some(if a.kind.exempt {
+            ShortMark::Exempt
+        } else {
+            ShortMark::Short
+        });
         asked.cross = match a.tif {
             Lifetime::Open => Some(Cross::Open),
             Lifetime::Close => Some(Cross::Close),

@@ -27,7 +27,7 @@ pub(super) fn price_text(price: Price) -> Option<String> {
 
 /// Adds a field for each instruction that makes an order one of a special kind.
 pub(super) fn add_kind(fields: &mut Value, instructions: &Instructions) {
-    let Instructions { hidden, cross, peak, stop, good_till, .. } = *instructions;
+    let Instructions { hidden, cross, peak, stop, good_till, short, .. } = *instructions;
     let auction = cross.map(|cross| if cross == Cross::Close { "close" } else { "open" });
     let lasting = good_till.map(|till| if till.letter() == b'6' { "gtt" } else { "gtc" });
     let end = match good_till {
@@ -36,6 +36,7 @@ pub(super) fn add_kind(fields: &mut Value, instructions: &Instructions) {
         _ => ("", Value::Null),
     };
     let all = [
+        ("short", json!(short.map(ShortMark::word))),
         ("hidden", json!(hidden.then_some(true))),
         ("peak", json!(peak.map(|peak| peak.0))),
         ("stop", json!(stop.and_then(price_text))),

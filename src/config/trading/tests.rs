@@ -154,7 +154,10 @@ fn calls_and_the_end_of_the_breakers_follow_the_hours_of_the_date() {
         let midnight = config.midnight(days);
         let minutes = |at: Nanos| at.since(midnight) / 60 / SECOND_NS;
         let phases = config.phases(&config.open_day_times(days), midnight.plus(3_600 * SECOND_NS));
-        let phases: Vec<_> = phases.into_iter().map(|(at, phase)| (minutes(at), phase)).collect();
+        let mut phases: Vec<_> =
+            phases.into_iter().map(|(at, phase)| (minutes(at), phase)).collect();
+        assert!(phases.contains(&(times[1] - 10, OpeningCall)), "the length of the opening call");
+        phases.dedup_by_key(|entry| entry.1);
         let expected = times.into_iter().zip([OpeningCall, Open, ClosingCall, Closed]);
         assert_eq!(phases, expected.collect::<Vec<_>>(), "{hours} {date}");
         assert_eq!(minutes(config.trading_of(days).breakers.unwrap().until), breakers);

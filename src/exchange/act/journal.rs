@@ -1,12 +1,14 @@
 //! The journal: the records of a day's acts, the requests that wait, and the ids that are used.
 //!
-//! The exchange keeps one. A reader of the event log that pushes what a [`Recorder`] gives it has the same one. Nothing
+//! The exchange keeps one. A reader of the event log has the same one, if it pushes what a [`Recorder`] gives it, and
+//! passes on each Looked. Nothing
 //! allocates after [`Journal::of`]. Must not know what a deed does.
 
-use super::super::event::EventBody;
+use super::super::event::{EventBody, Looked};
 use super::super::genesis::Genesis;
 use super::super::names::Names;
 use super::super::state_hash::fold;
+use super::open::{Deed, MatchRange, Record, Standing};
 use super::*;
 
 /// Requests that wait at most.
@@ -19,9 +21,7 @@ fn member_key(member: FirmName) -> u64 {
     u32::from_le_bytes(member.0).into()
 }
 
-/// Sums over the id of a deposit or a withdrawal, and over the whole deed; `None` for other deeds. Genesis has these
-/// of earlier days.
-pub fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
+pub(super) fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
     Some([fold(&transfer_id(deed)?.0), fold(&deed.pack().0)])
 }
 
@@ -46,6 +46,8 @@ pub struct Journal {
     transfer_ids: Names,
     /// Sum over the deed, and number of the act; 0 for an earlier day.
     transfers: Vec<(u64, Seq)>,
+    /// Index of the last `BustRange` that took effect.
+    range: Option<u16>,
 }
 
 impl Journal {
@@ -62,6 +64,7 @@ impl Journal {
             waiting: Vec::with_capacity(WAITING_MAX),
             transfer_ids: Names::new(room + earlier.len(), genesis.hash_seed),
             transfers: Vec::with_capacity(room + earlier.len()),
+            range: None,
         };
         earlier.iter().for_each(|&marks| journal.note_transfer(marks, Seq(0)));
         journal
@@ -149,15 +152,54 @@ impl Journal {
         match (outcome, transfer_marks(&deed)) {
             (Outcome::Requested, _) => self.waiting.push(at),
             (Outcome::Done, Some(marks)) => self.note_transfer(marks, acted.number),
+            (Outcome::Done, None) if matches!(deed, Deed::BustRange { .. }) => {
+                self.range = Some(at)
+            }
             _ => {}
         }
         self.records.push(record);
+    }
+
+    /// The `BustRange` that is under way: the number of its act, and its fields. O(1).
+    pub fn range_under_way(&self) -> Option<(Seq, MatchRange, Standing)> {
+        let Record { acted, deed, .. } = self.records[usize::from(self.range?)];
+        let Deed::BustRange { range, standing } = deed else { return None };
+        range.is_under_way().then_some((acted.number, range, standing))
+    }
+
+    /// Notes the answer to a `BustPart` in the record of its range. Any other Looked changes nothing. O(1).
+    pub fn follow_part(&mut self, looked: &Looked) {
+        let record = self
+            .range
+            .filter(|_| looked.by.is_blank())
+            .map(|at| &mut self.records[usize::from(at)]);
+        if let Some(Record { deed: Deed::BustRange { range, .. }, .. }) = record
+            && range.is_under_way()
+        {
+            range.advance(MatchNumber(looked.id), looked.refusal);
+        }
     }
 
     fn note_transfer(&mut self, [id, whole]: [u64; 2], number: Seq) {
         if self.transfer_ids.insert(id, self.transfers.len() as u16) {
             self.transfers.push((whole, number));
         }
+    }
+}
+
+impl Record {
+    /// True when this act has taken back the match of `symbol` with this number and price.
+    pub fn has_busted(&self, symbol: Symbol, (number, price): (MatchNumber, Price)) -> bool {
+        self.is_done()
+            && match self.deed {
+                Deed::Bust { number: busted, .. } => busted == number,
+                Deed::BustRange { range, .. } => {
+                    range.symbol == symbol
+                        && (range.first.0..=range.through.0).contains(&number.0)
+                        && range.has_price(price)
+                }
+                _ => false,
+            }
     }
 }
 
@@ -177,8 +219,8 @@ impl Recorder {
                 *self.why.0.get_mut(self.parts)? = part.text;
                 self.parts += 1;
             }
-            EventBody::Proposed(m) => self.deed = m.deed.deed(),
-            EventBody::Enacted(m) => self.deed = m.deed.deed(),
+            EventBody::Proposed(m) => self.deed = m.deed.open(),
+            EventBody::Enacted(m) => self.deed = m.deed.open(),
             EventBody::Acted(acted) => {
                 let Recorder { why, deed, .. } = std::mem::take(self);
                 return Some(Record { acted: *acted, deed: deed?, why });

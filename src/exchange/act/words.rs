@@ -1,5 +1,6 @@
-//! Deeds as sentences: the command line, the page and the report show the same words.
+//! Deeds as sentences and by their kinds: the command line, the page and the report show the same words.
 
+use super::open::{Deed, MatchRange};
 use super::*;
 use std::fmt::{Display, Formatter, Result};
 
@@ -124,7 +125,7 @@ impl Display for Deed {
             }
             Deed::Unblock { firm, .. } => write!(f, "Unblock firm {firm}"),
             Deed::Cancel { target } => write!(f, "Cancel the orders of {target}"),
-            Deed::NewKey { .. } if self.is_revocation() => write!(f, "Refuse a replaced key"),
+            Deed::NewKey { user, .. } if user.is_blank() => write!(f, "Refuse a replaced key"),
             Deed::NewKey { user, .. } => write!(f, "Replace the key of session {user}"),
             Deed::Disconnect { user } => write!(f, "Disconnect session {user}"),
             Deed::SetLimit { target, limit, value, own } => {
@@ -147,7 +148,7 @@ impl Display for Deed {
             Deed::Call { symbol } => write!(f, "Begin a call in {symbol}"),
             Deed::Uncross { symbol } => write!(f, "End the call in {symbol} with its auction"),
             Deed::Breaker { level } => write!(f, "Halt the market at breaker level {level}"),
-            Deed::Bust { number, symbol, price: at, quantity, buyer, seller } => {
+            Deed::Bust { number, symbol, price: at, quantity, buyer, seller, .. } => {
                 write!(f, "Bust match {}: {} {symbol} at {}", number.0, quantity.0, price(at))?;
                 for (verb, Party { fee, urn, account, user }) in
                     [("bought", buyer), ("sold", seller)]
@@ -161,9 +162,90 @@ impl Display for Deed {
                 }
                 Ok(())
             }
-            Deed::Approve { request } => write!(f, "Approve request {}", request.0),
+            Deed::BustRange {
+                range: MatchRange { symbol, first, last, below, above, count, .. },
+                ..
+            } => {
+                let matches = if count == 1 { "match" } else { "matches" };
+                write!(
+                    f,
+                    "Bust {count} {matches} of {symbol}, from match {} to {}",
+                    first.0, last.0
+                )?;
+                let limits =
+                    [("below", below), ("above", above)].into_iter().filter(|limit| limit.1.0 != 0);
+                limits
+                    .zip([",", " or"])
+                    .try_for_each(|((word, at), join)| write!(f, "{join} {word} {}", price(at)))
+            }
+            Deed::BustPart { number, .. } => write!(f, "Bust match {} of a range", number.0),
+            Deed::Hold { symbol } => write!(f, "Hold {symbol} in a call"),
+            Deed::Price { symbol, price: Price(0), .. } => {
+                write!(f, "Remove the price of {symbol}")
+            }
+            Deed::Price { symbol, price: at, .. } => {
+                write!(f, "Set the price of {symbol} to {}", price(at))
+            }
+            Deed::Approve { request, .. } => write!(f, "Approve request {}", request.0),
             Deed::Decline { request } => write!(f, "Decline request {}", request.0),
             Deed::Show { target } => write!(f, "Show the limits of {target}"),
+        }
+    }
+}
+
+impl Deed {
+    /// Its kind in one word, as reports have it, and what it is about.
+    pub fn subject(&self) -> (&'static str, Option<Target>) {
+        let (kind, target) = match *self {
+            Deed::Halt { target, .. } => ("halt", target),
+            Deed::Resume { target } => ("resume", target),
+            Deed::Close {} => ("close", Target::Market),
+            Deed::AddFirm { firm, .. } => ("add", Target::Firm(firm)),
+            Deed::AddAccount { account, .. } => ("add", Target::Account(account)),
+            Deed::AddSession { user, .. } => ("add", Target::Session(user)),
+            Deed::AddSymbol { symbol, .. } => ("add", Target::Symbol(symbol)),
+            Deed::Verify { account, .. } => ("verify", Target::Account(account)),
+            Deed::Deposit { account, .. } => ("deposit", Target::Account(account)),
+            Deed::Withdraw { account, .. } => ("withdraw", Target::Account(account)),
+            Deed::Block { firm, .. } => ("block", Target::Firm(firm)),
+            Deed::Unblock { firm, .. } => ("unblock", Target::Firm(firm)),
+            Deed::Cancel { target } => ("cancel", target),
+            Deed::NewKey { user, .. } => ("new-key", Target::Session(user)),
+            Deed::Disconnect { user } => ("disconnect", Target::Session(user)),
+            Deed::SetLimit { target, .. } => ("limit", target),
+            Deed::Restrict { target, .. } => ("restrict", target),
+            Deed::SetPrevention { firm, .. } => ("self-match", Target::Firm(firm)),
+            Deed::Split { symbol, .. } => ("split", Target::Symbol(symbol)),
+            Deed::Dividend { symbol, .. } => ("dividend", Target::Symbol(symbol)),
+            Deed::Call { symbol } => ("call", Target::Symbol(symbol)),
+            Deed::Uncross { symbol } => ("uncross", Target::Symbol(symbol)),
+            Deed::Breaker { .. } => ("breaker", Target::Market),
+            Deed::Bust { symbol, .. } => ("bust", Target::Symbol(symbol)),
+            Deed::BustRange { range, .. } => ("bust", Target::Symbol(range.symbol)),
+            Deed::BustPart { .. } => return ("bust", None),
+            Deed::Hold { symbol } => ("hold", Target::Symbol(symbol)),
+            Deed::Price { symbol, .. } => ("price", Target::Symbol(symbol)),
+            Deed::Show { target } => ("show", target),
+            // Only where there is no such request: otherwise the record has the request's deed.
+            Deed::Approve { .. } => return ("approve", None),
+            Deed::Decline { .. } => return ("decline", None),
+        };
+        (kind, Some(target))
+    }
+}
+
+impl MatchRange {
+    /// How far its bust has come, as a sentence.
+    pub fn progress(&self) -> String {
+        let taken = format!("{} of {} matches are taken back", self.done, self.count);
+        match Refusal::from_byte(self.refusal) {
+            Some(refusal) => {
+                format!("{taken}. It stopped after match {}: {}.", self.through.0, refusal.text())
+            }
+            None if self.is_under_way() => {
+                format!("{taken}, and the venue goes on with the others.")
+            }
+            None => taken + ".",
         }
     }
 }

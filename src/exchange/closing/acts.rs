@@ -142,9 +142,18 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
     let (genesis, roster) = (exchange.genesis(), exchange.roster());
     let configured = Configured::of(genesis);
     let earlier = genesis.admin.standing.iter().filter(|record| !record.is_configured());
-    let today = exchange.journal().records().iter().filter(|record| record.is_done());
+    let today = exchange.acts().records().iter().filter(|record| record.is_done());
+    let today = today.filter_map(|record| match record.deed {
+        // The price of record is the next reference, whatever an operator has set before.
+        open::Deed::Price { symbol, .. } => {
+            let (target, limit) = (Target::Symbol(symbol), Limit::Reference);
+            Some(Record::configured(Deed::SetLimit { target, limit, value: 0, own: false }))
+        }
+        _ => record.released(),
+    });
     let carried = earlier.clone().count();
-    let all: Vec<Record> = earlier.copied().chain(today.flat_map(single_values)).collect();
+    let all: Vec<Record> =
+        earlier.copied().chain(today.flat_map(|record| single_values(&record))).collect();
     let mut seen = BTreeSet::new();
     let newest = all.iter().enumerate().rev().filter_map(|(at, &record)| {
         let (setting, value) = Setting::of(&record.deed)?;

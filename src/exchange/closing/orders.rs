@@ -5,7 +5,7 @@
 
 use super::{CorporateAction, hex, read_hex};
 use crate::exchange::Exchange;
-use crate::exchange::act::{Deed, Limit, Target};
+use crate::exchange::act::open::{Deed, Limit, Target};
 use crate::exchange::command::{Conditions, Enter};
 use crate::exchange::genesis::Carried;
 use crate::types::*;
@@ -28,7 +28,7 @@ pub struct OpenOrder {
 
 /// In queue order. O(acts + open orders).
 pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<OpenOrder> {
-    let done = exchange.journal().records().iter().filter(|record| record.is_done());
+    let done = exchange.acts().records().iter().filter(|record| record.is_done());
     let repriced = done.filter_map(|record| match record.deed {
         Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {
             Some(symbol)

@@ -2,7 +2,10 @@
 //!
 //! The bytes are the deed's number, then its fields in their order, then zeros. Deeds name things by name, so they mean
 //! the same on the next day.
+//!
+//! One list gives two types. [`Deed`] has everything, and can grow. [`released::Deed`] is the closed type of 0.3.0.
 
+use super::busts::{MatchRange, Standing};
 use super::values::*;
 use crate::layout::{Field, Value};
 use crate::types::*;
@@ -11,11 +14,12 @@ use crate::types::*;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Packed(pub [u8; Packed::BYTES]);
 
-macro_rules! deeds {
+macro_rules! open_deeds {
     ($($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* })*) => {
         /// What an act asks for. `own` is true in the deeds of a member's risk officer. The exchange sets it and `key`,
         /// whatever the sender wrote; [`SERVICES_KEY_NUMBER`] in `AddSession` stays, and `NewKey` has its own rule.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        #[non_exhaustive]
         pub enum Deed {
             $( $(#[$meta])* $name { $( $(#[$about])* $field: $ty, )* }, )*
         }
@@ -44,7 +48,7 @@ macro_rules! deeds {
 
             /// The deed; `None` for bytes that [`Deed::pack`] does not make.
             #[inline(never)]
-            pub fn deed(&self) -> Option<Deed> {
+            pub fn open(&self) -> Option<Deed> {
                 let deed = match self.0[0] {
                     $( $number => {
                         let _at = 1;
@@ -57,6 +61,48 @@ macro_rules! deeds {
                     _ => return None,
                 };
                 (deed.pack() == *self).then_some(deed)
+            }
+        }
+    };
+}
+
+/// `and` names a field that 0.3.0 does not have; it is all zeros in a released deed. Deeds behind `later:` are new.
+macro_rules! deeds {
+    (
+        $($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* }
+            $(and { $(#[$on:meta])* $added:ident: $added_ty:ty, })?)*
+        later: $($later:tt)*
+    ) => {
+        open_deeds! {
+            $($(#[$meta])* $number $name { $($(#[$about])* $field: $ty,)* $($(#[$on])* $added: $added_ty,)? })*
+            $($later)*
+        }
+
+        pub mod released {
+            use super::*;
+
+            /// What an act asks for, as far as rialto 0.3.0 knows it. [`open::Deed`](super::Deed) has all deeds and fields.
+            #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+            pub enum Deed {
+                $( $(#[$meta])* $name { $( $(#[$about])* $field: $ty, )* }, )*
+            }
+        }
+
+        impl From<released::Deed> for Deed {
+            fn from(deed: released::Deed) -> Deed {
+                match deed { $(
+                    released::Deed::$name { $($field,)* } => Deed::$name { $($field,)* $($added: <$added_ty>::NONE,)? },
+                )* }
+            }
+        }
+
+        impl Deed {
+            /// The same without the fields that 0.3.0 lacks; `None` for a deed that it does not know.
+            pub fn released(&self) -> Option<released::Deed> {
+                match *self {
+                    $( Deed::$name { $($field,)* .. } => Some(released::Deed::$name { $($field,)* }), )*
+                    _ => None,
+                }
             }
         }
     };
@@ -245,6 +291,9 @@ deeds! {
     21 Approve {
         /// Number of the request.
         request: Seq,
+    } and {
+        /// For a bust: newer than that of the request. [`Standing::NONE`] keeps that one.
+        standing: Standing,
     }
     /// Any operator ends a request.
     22 Decline {
@@ -285,6 +334,48 @@ deeds! {
         buyer: Party,
         /// Who sold.
         seller: Party,
+    } and {
+        /// The price of record if this match has the present one.
+        standing: Standing,
+    }
+
+    later:
+    /// Takes the end off a symbol's call, or begins one without an end. It lasts through all phases until `Uncross`.
+    28 Hold {
+        /// The symbol.
+        symbol: Symbol,
+    }
+    /// Sets the price of record. The exchange also says this deed after each bust, without a record.
+    29 Price {
+        /// The symbol.
+        symbol: Symbol,
+        /// In 1/10,000. After a bust 0 = the symbol has none.
+        price: Price,
+        /// After a bust: the match that has this price. 0 = an operator has set it. Send 0.
+        source: MatchNumber,
+    }
+    /// Takes back several matches of one symbol. The admin port then sends a `BustPart` for each.
+    30 BustRange {
+        /// Which, and how far the exchange has come.
+        range: MatchRange,
+        /// What stands before its first match.
+        standing: Standing,
+    }
+    /// The next match of the `BustRange` that is under way. It has no operator and no record. Its act's id is the number of
+    /// the match before, and the exchange ignores it unless that is [`MatchRange::through`].
+    31 BustPart {
+        /// Its number.
+        number: MatchNumber,
+        /// Its price.
+        price: Price,
+        /// Its shares.
+        quantity: Quantity,
+        /// Who bought.
+        buyer: Party,
+        /// Who sold.
+        seller: Party,
+        /// As in `Bust`.
+        standing: Standing,
     }
 }
 
@@ -337,6 +428,8 @@ impl Deed {
                 | Split { .. }
                 | Dividend { .. }
                 | Bust { .. }
+                | BustRange { .. }
+                | Price { .. }
         )
     }
 
@@ -351,15 +444,72 @@ impl Deed {
                 | NewKey { .. }
                 | Disconnect { .. }
                 | Breaker { .. }
+                | Hold { .. }
         )
+    }
+
+    /// True when 0.3.0 can read all of it. A day of core version 3 takes no other deed.
+    pub fn is_released(&self) -> bool {
+        self.released().map(Deed::from) == Some(*self)
+    }
+
+    /// The deed without the values that the exchange sets, whatever the sender wrote.
+    pub fn as_asked(mut self) -> Deed {
+        self.set_key(0);
+        match &mut self {
+            Deed::Block { own, .. }
+            | Deed::Unblock { own, .. }
+            | Deed::SetLimit { own, .. }
+            | Deed::Restrict { own, .. } => *own = false,
+            Deed::Price { source, .. } => *source = MatchNumber(0),
+            Deed::BustRange { range, .. } => *range = range.unbegun(),
+            _ => {}
+        }
+        self
+    }
+}
+
+impl released::Deed {
+    /// Its bytes.
+    pub fn pack(&self) -> Packed {
+        Deed::from(*self).pack()
+    }
+
+    /// Sets the number of the key that the deed makes, if it makes one.
+    pub fn set_key(&mut self, number: u64) {
+        let mut deed = Deed::from(*self);
+        deed.set_key(number);
+        *self = deed.released().expect("it was one");
+    }
+
+    /// True when it adds a session for the services.
+    pub fn adds_services_session(&self) -> bool {
+        Deed::from(*self).adds_services_session()
+    }
+
+    /// True for what moves money or cannot be undone.
+    pub fn needs_second(&self) -> bool {
+        Deed::from(*self).needs_second()
+    }
+
+    /// True for what stops something.
+    pub fn stops(&self) -> bool {
+        Deed::from(*self).stops()
+    }
+}
+
+impl Packed {
+    /// [`Packed::open`] as a released deed; also `None` for a deed that 0.3.0 does not know.
+    pub fn deed(&self) -> Option<released::Deed> {
+        self.open()?.released()
     }
 }
 
 impl Bounds {
     /// The deeds that give `target` those of these limits that are set, as the venue's.
-    pub fn deeds(self, target: Target) -> impl Iterator<Item = Deed> {
+    pub fn deeds(self, target: Target) -> impl Iterator<Item = released::Deed> {
         let set = Limit::OF_MEMBERS.into_iter().zip(self.0).filter(|&(_, value)| value != 0);
-        set.map(move |(limit, value)| Deed::SetLimit { target, limit, value, own: false })
+        set.map(move |(limit, value)| released::Deed::SetLimit { target, limit, value, own: false })
     }
 }
 
@@ -374,6 +524,6 @@ impl Field for Packed {
         Field::get(bytes).map(Packed)
     }
     fn value(self) -> Value {
-        self.deed().map_or_else(|| self.0.value(), |deed| Value::Text(deed.to_string()))
+        self.open().map_or_else(|| self.0.value(), |deed| Value::Text(deed.to_string()))
     }
 }

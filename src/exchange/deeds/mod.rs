@@ -1,10 +1,17 @@
 //! What an act asks for, as commands and events carry it. Programs name these types through `act`.
 
+mod busts;
 mod deed;
 mod values;
 
-pub use deed::{Deed, Packed, Party, SERVICES_KEY_NUMBER};
+pub use deed::released::Deed;
+pub use deed::{Packed, Party, SERVICES_KEY_NUMBER};
 pub use values::*;
+
+pub(super) mod open {
+    pub use super::busts::{MatchRange, Standing};
+    pub use super::deed::Deed;
+}
 
 layout! {
     /// The payload of an act's command.

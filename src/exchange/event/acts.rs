@@ -83,7 +83,8 @@ impl Shown {
 }
 
 layout! {
-    /// The last event of a `Deed::Show`, or the only one of an act that has no deed.
+    /// The last event of a `Deed::Show`, or the only one of an act that has no deed. Also the last one of a
+    /// `Deed::BustPart`, with a blank operator and the match number as id.
     pub struct Looked: 32 {
         /// The sender's id of the act.
         0 id: u64,
@@ -156,7 +157,7 @@ pub enum Barred {
     OpenOrders = 5,
     /// A limit of the firm on shares or amount: 0x001E, 0x001F or 0x0025.
     FirmLimit = 6,
-    /// The symbol's auction runs: 0x0007.
+    /// The symbol's auction runs, or its triggered stops enter: 0x0007.
     Uncrossing = 7,
     /// The order's instructions exclude each other: 0x0024.
     Combination = 8,
@@ -190,7 +191,9 @@ impl Barred {
             Barred::Collar => "the price is outside the collar around the last price",
             Barred::OpenOrders => "the limit of open orders is reached",
             Barred::FirmLimit => "the order is above a limit of the firm",
-            Barred::Uncrossing => "the symbol's auction is making its matches",
+            Barred::Uncrossing => {
+                "the symbol's auction is making its matches, or its triggered stops enter"
+            }
             Barred::Combination => "these instructions cannot be combined in one order",
             Barred::NoCall => "the symbol is not in an opening or re-opening call",
             Barred::InCall => {

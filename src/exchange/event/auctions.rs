@@ -28,7 +28,7 @@ layout! {
     pub struct Imbalance: 32 {
         /// Shares that would trade.
         0 paired: u64,
-        /// Shares of one side that accept the price and would not trade.
+        /// Shares of one side that accept the price and would not trade. Without a price: those of market orders.
         8 surplus: u64,
         /// Symbol.
         16 symbol: Symbol,
@@ -36,7 +36,7 @@ layout! {
         24 price: Price,
         /// Stock locate.
         28 locate: Locate,
-        /// Side of the surplus: `B`, `S`, `N` none, `O` no price.
+        /// Side of the surplus: `B`, `S`, `N` none, `O` none and no price.
         30 direction: u8,
         /// As in [`Crossed`].
         31 cross: u8,
@@ -44,11 +44,11 @@ layout! {
 }
 
 layout! {
-    /// The call after a pause is extended if its price is outside these.
+    /// A call is extended if its price is outside these.
     pub struct Collars: 24 {
         /// Symbol.
         0 symbol: Symbol,
-        /// The end of the moving band that was passed.
+        /// After a pause the end of the moving band that was passed, else its middle.
         8 reference: Price,
         /// Upper collar.
         12 upper: Price,

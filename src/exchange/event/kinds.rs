@@ -2,12 +2,13 @@
 //!
 //! `trading.md` says when each is made.
 
-use super::Accepted;
+use super::{Accepted, Executed, Replaced};
 use crate::exchange::command::Conditions;
 use crate::types::*;
 
 layout! {
-    /// What Accepted or Replaced, which follows, does not say of its order. For readers of the log.
+    /// What Accepted or Replaced, which follows, does not say of its order. For readers of the log. It also comes before
+    /// the Restated of a market stop whose limit a collar has changed.
     pub struct Conditioned: 48 {
         /// Reference.
         0 order_ref: OrderRef,
@@ -105,7 +106,31 @@ impl Conditions {
     }
 }
 
+impl Executed {
+    /// The mark of its order. Its number stands in `zero`.
+    pub fn short_mark(&self) -> Option<ShortMark> {
+        ShortMark::from_number(self.zero)
+    }
+}
+
+impl Replaced {
+    /// The mark, which a replace keeps. Its number stands in the first byte of `zero`.
+    pub fn short_mark(&self) -> Option<ShortMark> {
+        ShortMark::from_number(self.zero[0])
+    }
+}
+
 impl Accepted {
+    /// The mark of a short sale. Its number stands in `zero`.
+    pub fn short_mark(&self) -> Option<ShortMark> {
+        ShortMark::from_number(self.zero)
+    }
+
+    /// The side letter as it was sent: `B`, `S`, or that of its mark.
+    pub fn side_letter(&self) -> u8 {
+        self.short_mark().map_or(self.side.letter(), ShortMark::letter)
+    }
+
     /// The condition that it repeats: the order's peak, or else its stop price, or else its `until` as it was sent.
     pub fn echoed(&self) -> Conditions {
         let of = |number| if self.flags >> 6 == number { self.min_quantity.0 } else { 0 };

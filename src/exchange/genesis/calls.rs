@@ -10,14 +10,23 @@ layout! {
         0 reopening_seconds: u32,
         /// A timed call ends up to this much later, ms.
         4 spread_ms: u32,
-        /// How often the call after a pause may be extended.
+        /// How often a call may be extended for its price.
         8 extensions_max: u8,
     }
 }
 
 nested!(Auctions);
 
+/// An outage up to this long is taken for a failover, and prolongs no call, ns.
+pub(crate) const FAILOVER_NS: u64 = 2_000_000_000;
+
 impl Auctions {
+    /// The longest time that members get after an outage before a call ends, ns: that of a re-opening call, else a minute.
+    pub(crate) fn grace_ns(&self) -> u64 {
+        let seconds = if self.reopening_seconds > 0 { self.reopening_seconds } else { 60 };
+        u64::from(seconds) * 1_000_000_000
+    }
+
     /// How much later than its time a call ends that `command` gives an end, ns. `seed` is the day's, which members do not
     /// know.
     pub fn delay(&self, seed: u64, command: Seq, locate: Locate) -> u64 {

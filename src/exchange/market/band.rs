@@ -12,7 +12,7 @@ pub(in crate::exchange) struct Window {
     pub(in crate::exchange) on: bool,
     /// 0 = not known yet.
     pub(in crate::exchange) middle: Price,
-    /// Lowest and highest price of a match.
+    /// Lowest and highest price of a match in continuous trading: inside the moving band, and inside the day's.
     pub(in crate::exchange) band: (Price, Price),
     /// Sum of the prices of the matches, and their number; the newest part first.
     pub(in crate::exchange) parts: [[u64; 2]; PARTS],
@@ -23,11 +23,10 @@ impl Window {
         Window { on, middle: Price(0), band: (Price(0), Price::MAX), parts: [[0; 2]; PARTS] }
     }
 
-    /// The end of the band beyond which `price` lies.
+    /// True when `price` is outside [`Window::band`].
     #[inline(always)]
-    pub(in crate::exchange) fn passed(&self, price: Price) -> Option<Price> {
-        let (low, high) = self.band;
-        (price < low || price > high).then_some(if price < low { low } else { high })
+    pub(in crate::exchange) fn excludes(&self, price: Price) -> bool {
+        price < self.band.0 || price > self.band.1
     }
 }
 

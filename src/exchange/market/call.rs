@@ -5,6 +5,10 @@ use crate::types::*;
 
 /// The end of a call that has none yet.
 pub(in crate::exchange) const NO_END: Nanos = Nanos(0);
+/// The end of a call that an operator holds.
+pub(in crate::exchange) const HELD: Nanos = Nanos(u64::MAX - 1);
+/// The end of a closing call that has no auction. It takes no orders, and its book may stay crossed.
+pub(in crate::exchange) const LAPSED: Nanos = Nanos(u64::MAX);
 
 /// How far a symbol is on the way from a call back to continuous trading.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -38,7 +42,7 @@ impl Field for Stage {
 layout! {
     /// The call of one symbol.
     pub struct Call: 44 {
-        /// When its auction is due; 0 = not known yet.
+        /// When its auction is due; 0 = not known yet. Before the phase Open or Closed: the earliest time.
         0 ends: Nanos,
         /// Shares that the auction has matched.
         8 volume: u64,
@@ -46,7 +50,7 @@ layout! {
         16 said: u64,
         /// The auction's price while it makes its matches; 0 = it has none.
         24 price: Price,
-        /// After a pause: the end of the band that was passed. Else 0, and the call is not extended.
+        /// The reference of its collars: after a pause the end of the band that was passed. 0 = it has none yet.
         28 passed: Price,
         /// Lower collar.
         32 lower: Price,

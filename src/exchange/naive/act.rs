@@ -4,7 +4,7 @@ use super::controls::mark;
 use super::judge::refuse_if;
 use super::sweep::Asker;
 use super::{Account, Naive, Session};
-use crate::exchange::act::*;
+use crate::exchange::act::{self as released, open::*};
 use crate::exchange::command::Phase;
 use crate::exchange::event::*;
 use crate::exchange::genesis::{AccountSpec, SessionSpec, SymbolSpec};
@@ -34,7 +34,10 @@ fn needs_two(deed: &Deed) -> bool {
     use Deed::*;
     let adds =
         matches!(deed, AddFirm { .. } | AddAccount { .. } | AddSession { .. } | AddSymbol { .. });
-    let is_final = matches!(deed, Close {} | Split { .. } | Dividend { .. } | Bust { .. });
+    let is_final = matches!(
+        deed,
+        Close {} | Split { .. } | Dividend { .. } | Bust { .. } | BustRange { .. } | Price { .. }
+    );
     let asks = matches!(deed, NewKey { key, .. } if *key >= 1 << 63);
     adds || is_final || asks || transfer_id(deed).is_some()
 }
@@ -43,7 +46,11 @@ impl Naive {
     pub(super) fn on_act(&mut self, act: &Act, time: Nanos) {
         let (id, by, member) = (act.id, act.by, act.member);
         let looked = |refusal| Looked { id, by, refusal, zero: [0; 7] };
-        let mut deed = match act.deed.deed() {
+        let mut deed = match act
+            .deed
+            .open()
+            .filter(|deed| self.genesis.core_version >= 4 || deed.is_released())
+        {
             None => return self.say(looked(Refusal::Unreadable as u8)),
             Some(deed @ Deed::Show { target }) => {
                 let refusal = self.check_allowed(member, &deed).and(self.check_deed(&deed)).err();
@@ -51,6 +58,13 @@ impl Naive {
                     self.show(target);
                 }
                 return self.say(looked(refusal.map_or(0, |refusal| refusal as u8)));
+            }
+            Some(part @ Deed::BustPart { .. }) if by.is_blank() => return self.bust_part(id, part),
+            Some(Deed::Price { symbol, price, .. }) => {
+                Deed::Price { symbol, price, source: MatchNumber(0) }
+            }
+            Some(Deed::BustRange { range, standing }) => {
+                Deed::BustRange { range: range.unbegun(), standing }
             }
             Some(deed @ Deed::NewKey { .. }) if self.genesis.core_version >= 4 => deed,
             Some(deed) => with_key(deed, 0),
@@ -87,6 +101,7 @@ impl Naive {
         self.say(record.acted);
         if outcome != Outcome::Refused(Refusal::JournalFull) {
             self.records.push(record);
+            self.released.extend(record.released());
         }
         if outcome == Outcome::Refused(Refusal::Lacks) {
             self.say(self.lacking(&record.deed).expect("it was refused for this"));
@@ -111,6 +126,7 @@ impl Naive {
                 | NewKey { .. }
                 | Disconnect { .. }
                 | Breaker { .. }
+                | Hold { .. }
         );
         let sixteenths = match (member.is_blank(), stops) {
             (true, _) if matches!(sent, Resume { .. } | Unblock { .. } | Uncross { .. }) => 16,
@@ -125,12 +141,20 @@ impl Naive {
         refuse_if(!member.is_blank() && of_member >= share, Refusal::JournalFull)?;
         self.check_allowed(member, &sent)?;
         let approves = matches!(sent, Approve { .. });
-        if let Approve { request } | Decline { request } = sent {
-            let asked = self.requests(time).find(|asked| asked.acted.number == request);
+        if let Approve { request, .. } | Decline { request } = sent {
+            let asked = self.open_requests(time).find(|asked| asked.acted.number == request);
             let asked = asked.ok_or(Refusal::NoRequest)?;
             refuse_if(approves && asked.acted.by == by, Refusal::SamePerson)?;
             record.acted = Acted { asked_by: asked.acted.by, request, ..record.acted };
             record.deed = asked.deed;
+            match (sent, &mut record.deed) {
+                (Approve { standing: Standing::NONE, .. }, _) => {}
+                (
+                    Approve { standing: newer, .. },
+                    Bust { standing, .. } | BustRange { standing, .. },
+                ) => *standing = newer,
+                _ => {}
+            }
             record.why = if record.why.is_empty() { asked.why } else { record.why };
             if !approves {
                 return Ok(Outcome::Declined);
@@ -147,24 +171,34 @@ impl Naive {
         if approves || !needs_two(&deed) || lapse_seconds == 0 {
             return Ok(Outcome::Done);
         }
-        if let Some(same) = self.requests(time).find(|asked| asked.deed == deed) {
+        if let Some(same) = self.open_requests(time).find(|asked| asked.deed == deed) {
             record.acted.request = same.acted.number;
             return Ok(Outcome::Repeated);
         }
-        let mut ids = self.requests(time).filter_map(|asked| transfer_id(&asked.deed));
+        let mut ids = self.open_requests(time).filter_map(|asked| transfer_id(&asked.deed));
         refuse_if(ids.any(|id| Some(id) == transfer_id(&deed)), Refusal::IdUsed)?;
-        refuse_if(self.requests(time).count() == REQUESTS_MAX, Refusal::TooManyRequests)?;
+        refuse_if(self.open_requests(time).count() == REQUESTS_MAX, Refusal::TooManyRequests)?;
         record.acted.lapses = time.plus(u64::from(lapse_seconds) * 1_000_000_000);
         Ok(Outcome::Requested)
     }
 
     /// The day's acts, oldest first.
-    pub fn records(&self) -> &[Record] {
+    pub fn acts(&self) -> &[Record] {
         &self.records
     }
 
-    /// The requests that have not lapsed at `now`, and that no later act has decided.
-    pub fn requests(&self, now: Nanos) -> impl Iterator<Item = &Record> {
+    /// Those that have a released deed.
+    pub fn records(&self) -> &[released::Record] {
+        &self.released
+    }
+
+    /// The requests with a released deed that have not lapsed at `now`, and that no later act has decided.
+    pub fn requests(&self, now: Nanos) -> impl Iterator<Item = &released::Record> {
+        let waiting = Vec::from_iter(self.open_requests(now).map(|request| request.acted));
+        self.released.iter().filter(move |record| waiting.contains(&record.acted))
+    }
+
+    fn open_requests(&self, now: Nanos) -> impl Iterator<Item = &Record> {
         let is_open = move |at: usize, request: &Acted| {
             let decides = |later: &Record| {
                 later.acted.request == request.number && later.acted.outcome() != Outcome::Repeated
@@ -179,7 +213,7 @@ impl Naive {
 
     /// For a transfer whose id is used: whether it was the same deed, and the number of its act.
     fn earlier_transfer(&self, deed: &Deed) -> Option<(bool, Seq)> {
-        let (id, [of_id, of_deed]) = (transfer_id(deed)?, transfer_marks(deed)?);
+        let (id, [of_id, of_deed]) = (transfer_id(deed)?, transfer_marks(&deed.released()?)?);
         let mut done = self.records.iter().filter(|record| record.is_done());
         let today = done.find(|record| transfer_id(&record.deed) == Some(id));
         let before = self.genesis.admin.transfers.iter().find(|marks| marks[0] == of_id);
@@ -256,6 +290,12 @@ impl Naive {
             Deed::Call { symbol } => self.call_by_act(self.locate(symbol).expect("it is known")),
             Deed::Uncross { symbol } => {
                 self.uncross_by_act(self.locate(symbol).expect("it is known"))
+            }
+            Deed::Hold { symbol } => self.hold_by_act(self.locate(symbol).expect("it is known")),
+            Deed::Price { symbol, price, .. } => {
+                let locate = self.locate(symbol).expect("it is known");
+                self.set_price(locate, 0, price.0);
+                self.center(locate, price.0);
             }
             Deed::Breaker { level } => self.reach_level(level),
             Deed::Bust { .. } => self.bust(&deed),
@@ -363,7 +403,7 @@ impl Naive {
             let own = Target::Symbol(self.symbol(locate));
             let follows_market = !self.controls.halts.contains_key(&own);
             if target == own || (target == Target::Market && follows_market) {
-                self.reopen(locate);
+                self.follow_halt(locate);
                 self.say_state(locate);
             }
         }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::call::Stage;
 use super::{Cause, Naive, Order};
 use crate::exchange::act::Limit;
+use crate::exchange::command::{Mode, Phase};
 use crate::exchange::event::{Crossed, Imbalance};
 use crate::types::*;
 
@@ -74,8 +75,8 @@ impl Naive {
         low
     }
 
-    /// The four steps.
-    fn outcome(&self, locate: Locate) -> Outcome {
+    /// The four steps, among the prices of `band`.
+    fn outcome(&self, locate: Locate, band: (u32, u32)) -> Outcome {
         let by_side = |only_markets: bool| {
             [Side::Buy, Side::Sell].map(|side| {
                 let mut shares = BTreeMap::new();
@@ -97,7 +98,8 @@ impl Naive {
         let markets = of_markets.each_ref().map(|shares| shares.values().sum());
         // Below the lowest sell and above the highest buy there is no volume.
         let ends = all[1].keys().next().zip(all[0].keys().next_back());
-        let Some((&low, &high)) = ends.filter(|(low, high)| low <= high) else {
+        let ends = ends.map(|(&low, &high)| (low.max(band.0), high.min(band.1)));
+        let Some((low, high)) = ends.filter(|(low, high)| low <= high) else {
             return Outcome { markets, ..Outcome::default() };
         };
         let marks = all.iter().flat_map(BTreeMap::keys).copied().chain(anchor).collect();
@@ -136,7 +138,13 @@ impl Naive {
     }
 
     pub(super) fn say_imbalance(&mut self, locate: Locate) {
-        let Outcome { price, volume, accepting: [buys, sells], .. } = self.outcome(locate);
+        let Outcome { price, volume, accepting, markets } =
+            self.outcome(locate, self.day_band(locate));
+        let [buys, sells] = if price.is_none() && self.rules.market_orders_in_calls() {
+            markets
+        } else {
+            accepting
+        };
         let symbol = self.symbol(locate);
         let call = self.call_mut(locate);
         let imbalance = Imbalance {
@@ -146,9 +154,9 @@ impl Naive {
             price: Price(price.unwrap_or(0)),
             locate,
             direction: match price {
-                None => b'O',
                 _ if buys > sells => b'B',
                 _ if buys < sells => b'S',
+                None => b'O',
                 _ => b'N',
             },
             cross: call.cross,
@@ -159,13 +167,30 @@ impl Naive {
         }
     }
 
-    /// The auction is due: it gets its price, or the call is extended.
+    /// The auction is due: it gets its price, or the call goes on.
     pub(super) fn fix_price(&mut self, locate: Locate) {
-        let outcome = self.outcome(locate);
-        self.call_mut(locate).stage = match self.extend(locate, &outcome) {
-            true => Stage::Collecting,
-            false => Stage::Matching { price: outcome.price, volume: 0 },
-        };
+        let (call, (low, high)) = (*self.call_mut(locate), self.day_band(locate));
+        self.call_mut(locate).stage = Stage::Collecting;
+        let is_its_phase =
+            self.phase == if call.cross == b'C' { Phase::Closed } else { Phase::Open };
+        let trades = self.mode == Mode::Normal && self.halt_of(locate).is_none();
+        if self.rules.auctions_wait() && !(is_its_phase && trades && call.end <= Some(self.now)) {
+            return self.change_call(locate);
+        }
+        let mut outcome = self.outcome(locate, (low, high));
+        if self.extend(locate, &outcome) {
+            return;
+        }
+        if let Some(collars) = self.collars(locate).filter(|_| call.cross == b'C') {
+            outcome = self.outcome(locate, (low.max(collars.lower.0), high.min(collars.upper.0)));
+        }
+        let was_bounded = outcome.price != self.outcome(locate, (0, u32::MAX)).price;
+        let call = self.call_mut(locate);
+        (call.stage, call.was_bounded) =
+            (Stage::Matching { price: outcome.price, volume: 0 }, was_bounded);
+        if self.rules.auctions_wait() {
+            self.match_next(locate, outcome.price, 0);
+        }
     }
 
     /// Makes the next match, or says Crossed.
@@ -188,6 +213,9 @@ impl Naive {
             (order_ref, Order { open, executed, shown: order.shown.min(open), ..order }, liquidity)
         });
         self.settle(sides, at, quantity);
+        if self.rules.price_of_record() {
+            self.set_price(locate, self.matches, at);
+        }
         for (order_ref, after, _) in sides {
             let before = self.orders.insert(order_ref, after).expect("an open order");
             self.say_traded(&after, at, before.shown - after.shown, liquidity);
@@ -203,7 +231,9 @@ impl Naive {
         let cross = call.cross;
         if let Some(price) = price {
             self.matches += 1;
-            self.last[locate.0 as usize - 1] = Some(Price(price));
+            if !self.rules.price_of_record() {
+                self.set_price(locate, self.matches, price);
+            }
             self.center(locate, price);
             if cross != b'C' {
                 self.trigger(locate, price);
@@ -214,16 +244,18 @@ impl Naive {
         self.say(Crossed { volume, match_number, symbol, price, locate, cross, zero: 0 });
     }
 
-    /// Cancels the next order that was for this auction, or ends the call. Panics if the auction has left what it must not.
+    /// Cancels the next order that this auction must not leave, or ends the call. Panics if its price was wrong.
     pub(super) fn clear_next(&mut self, locate: Locate, price: Option<u32>) {
-        assert!(!self.is_crossed(locate), "a crossed book after an auction");
         let left =
             || [Side::Buy, Side::Sell].into_iter().flat_map(|side| self.taking_part(locate, side));
         let is_better =
             |o: &Order, price| o.price.0 != price && Self::is_within(o.side, o.price.0, price);
         let better =
             left().find(|(_, o)| !o.market && price.is_some_and(|price| is_better(o, price)));
-        assert_eq!(better, None, "an order with a better limit than {price:?} is left");
+        if !self.market(locate).call.is_some_and(|call| call.was_bounded) {
+            assert!(!self.is_crossed(locate), "a crossed book after an auction");
+            assert_eq!(better, None, "an order with a better limit than {price:?} is left");
+        }
 
         let for_it = left().filter(|(_, order)| order.is_for_auction());
         let first =
@@ -231,8 +263,23 @@ impl Naive {
         if let Some((&order_ref, _)) = first {
             return self.cancel_resting(order_ref, Cause::by_terms(b'I'));
         }
-        self.market_mut(locate).call = None;
-        self.begin_by_phase(locate);
+        if !self.is_crossed(locate) {
+            self.market_mut(locate).call = None;
+            self.begin_by_phase(locate);
+            return self.say_state(locate);
+        }
+        let (low, high) = self.day_band(locate);
+        for (side, outside) in [(Side::Buy, high.saturating_add(1)..u32::MAX), (Side::Sell, 0..low)]
+        {
+            if let Some(best) = self.best_price(locate, side).filter(|best| outside.contains(best))
+            {
+                return self
+                    .cancel_resting(self.levels_of(locate, side)[&best][0], Cause::by_terms(b'K'));
+            }
+        }
+        self.begin_call(locate, b'C', None);
+        self.call_mut(locate).lapsed = true;
+        self.change_call(locate);
         self.say_state(locate);
     }
 }

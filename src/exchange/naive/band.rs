@@ -43,6 +43,12 @@ impl Naive {
         if middle == 0 || percent == 0 { (0, u32::MAX) } else { self.around(locate, middle) }
     }
 
+    /// Lowest and highest price of any match.
+    pub(super) fn day_band(&self, locate: Locate) -> (u32, u32) {
+        let spec = self.spec(locate);
+        if self.rules.keeps_band() { (spec.price_min.0, spec.price_max.0) } else { (0, u32::MAX) }
+    }
+
     /// Empties the window, and makes `price` the middle.
     pub(super) fn center(&mut self, locate: Locate, price: u32) {
         let market = self.market_mut(locate);
@@ -92,15 +98,30 @@ impl Naive {
         self.say_state(locate);
     }
 
-    /// Extends the call after a pause, if its auction would have this outcome. False when it does not.
+    /// The collars of a call whose auction is due.
+    pub(super) fn collars(&self, locate: Locate) -> Option<Collars> {
+        let (market, symbol) = (self.market(locate), self.symbol(locate));
+        let call = market.call.expect("it is in a call");
+        if !self.rules.collars_every_call() {
+            return call.collars.filter(|_| call.cross == b'H');
+        }
+        let (lower, upper) = self.moving_band(locate);
+        let [reference, upper, lower] = [market.middle, upper, lower].map(Price);
+        let of_band = Collars { symbol, reference, upper, lower, locate, extension: 0, zero: 0 };
+        let is_timed = call.end.is_some() && !self.controls.closed;
+        call.collars.or((upper.0 != u32::MAX).then_some(of_band)).filter(|_| is_timed)
+    }
+
+    /// Extends a call, if its auction would have this outcome. False when it does not.
     pub(super) fn extend(&mut self, locate: Locate, outcome: &Outcome) -> bool {
         let call = *self.call_mut(locate);
         let most = self.genesis.trading.auctions.map_or(0, |auctions| auctions.extensions_max);
-        let Some(mut collars) = call.collars.filter(|c| call.cross == b'H' && c.extension < most)
-        else {
+        let Some(mut collars) = self.collars(locate).filter(|c| c.extension < most) else {
             return false;
         };
-        let Outcome { price, volume, markets: [buys, sells], .. } = *outcome;
+        let Outcome { price, volume, markets, .. } = *outcome;
+        let [buys, sells] =
+            if call.cross == b'H' && call.collars.is_some() { markets } else { [0; 2] };
         if price.is_some_and(|price| price > collars.upper.0) || buys > volume {
             collars.upper = Price(self.around(locate, collars.upper.0).1);
         } else if price.is_some_and(|price| price < collars.lower.0) || sells > volume {
@@ -112,7 +133,7 @@ impl Naive {
         let end = self.after_reopening(locate);
         let call = self.call_mut(locate);
         (call.collars, call.end) = (Some(collars), Some(end));
-        if self.phase != Phase::Open {
+        if !self.rules.auctions_wait() {
             self.change_call(locate);
         }
         self.say(collars);

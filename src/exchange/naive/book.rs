@@ -63,17 +63,25 @@ impl Naive {
         asked.filter(|_| self.firm_of_account(maker.account) == firm).unwrap_or(Prevention::None)
     }
 
+    /// True when an order must no longer trade.
+    pub(super) fn has_expired(&self, order: &Order) -> bool {
+        order.expires != 0 && order.expires <= self.now && self.rules.expires_on_time()
+    }
+
     /// Fill or kill: true when all of an incoming order would be executed.
     pub(super) fn would_fill(&self, taker: &Order) -> bool {
         let mut most = self.controls.limit(Target::Market, Limit::Matches);
-        if most != u64::MAX || self.prevention(taker, taker) != Prevention::None {
+        let any_expired =
+            || self.orders.values().any(|o| o.locate == taker.locate && self.has_expired(o));
+        if most != u64::MAX || self.prevention(taker, taker) != Prevention::None || any_expired() {
             most = most.min(LOOKED_AT_MAX);
         }
         let mut levels = Vec::from_iter(self.levels_of(taker.locate, taker.side.opposite()));
         if taker.side == Side::Sell {
             levels.reverse();
         }
-        let (low, high) = self.moving_band(taker.locate);
+        let (moving, day) = (self.moving_band(taker.locate), self.day_band(taker.locate));
+        let (low, high) = (moving.0.max(day.0), moving.1.min(day.1));
         let (mut found, mut looked_at) = (0, 0);
         for (&price, queue) in levels {
             if !Self::is_within(taker.side, taker.price.0, price) || price < low || price > high {
@@ -88,6 +96,7 @@ impl Naive {
                 looked_at += is_new;
                 match self.prevention(taker, maker) {
                     _ if looked_at > most => return false,
+                    _ if self.has_expired(maker) => {}
                     Prevention::None => found += shares,
                     Prevention::Oldest => {}
                     _ => return false,
@@ -166,6 +175,9 @@ impl Naive {
         let order = self.orders.get_mut(&order_ref).expect("an open order");
         let (before, open) = (*order, order.open - shares);
         (order.open, order.shown) = (open, before.shown.min(open));
+        if self.rules.reduction_ends_rebate() {
+            order.entered = open;
+        }
         if open == 0 {
             self.remove(order_ref);
         }
@@ -233,8 +245,22 @@ impl Naive {
         let mut met = 0;
         while taker.open > 0 && self.would_trade(taker) {
             let price = self.best_price(locate, resting).expect("it crosses");
-            let (low, high) = self.moving_band(locate);
-            if !fill_or_kill && (price < low || price > high) {
+            let maker_ref = self.levels_of(locate, resting)[&price][0];
+            let maker = self.orders[&maker_ref];
+            let ((lowest, highest), (low, high)) =
+                (self.day_band(locate), self.moving_band(locate));
+            let prevention = self.prevention(taker, &maker);
+            let may_pause = prevention == Prevention::None || !self.rules.prevents_before_pause();
+            let (before_band, behind_band) = match resting {
+                Side::Buy => (price > highest, price < lowest),
+                Side::Sell => (price < lowest, price > highest),
+            };
+            let void =
+                if self.has_expired(&maker) { Some(b'T') } else { before_band.then_some(b'K') };
+            if void.is_none() && behind_band {
+                return Some(Cause::by_terms(b'K'));
+            }
+            if void.is_none() && may_pause && !fill_or_kill && (price < low || price > high) {
                 self.pause(locate, price.clamp(low, high));
                 break;
             }
@@ -242,9 +268,11 @@ impl Naive {
                 return Some(Cause { reason: b'Z', by: CanceledBy::MatchLimit, refused: 0 });
             }
             met += 1;
-            let maker_ref = self.levels_of(locate, resting)[&price][0];
-            let maker = self.orders[&maker_ref];
-            match self.prevention(taker, &maker) {
+            if let Some(reason) = void {
+                self.cancel_resting(maker_ref, Cause::by_terms(reason));
+                continue;
+            }
+            match prevention {
                 Prevention::None => self.execute(maker_ref, taker_ref, taker),
                 Prevention::Newest => return Some(PREVENTED),
                 Prevention::Oldest => self.cancel_resting(maker_ref, PREVENTED),
@@ -256,6 +284,9 @@ impl Naive {
                     let quantity = maker.open.min(taker.open);
                     self.reduce(maker_ref, quantity, PREVENTED);
                     taker.open -= quantity;
+                    if self.rules.reduction_ends_rebate() {
+                        taker.entered = taker.open;
+                    }
                     self.report_canceled(taker_ref, taker, quantity, taker.open, PREVENTED, false);
                 }
             }
@@ -281,9 +312,15 @@ impl Naive {
         } else if maker.shown == 0 && !maker.hidden {
             self.next_peak(maker_ref);
         }
-        self.last[locate.0 as usize - 1] = Some(Price(price));
+        self.set_price(locate, self.matches, price);
         self.count_in_window(locate, price);
         self.trigger(locate, price);
+    }
+
+    /// Sets the price of record, 0 = none, and the number of the match that has it.
+    pub(super) fn set_price(&mut self, locate: Locate, source: u64, price: u32) {
+        self.last[locate.0 as usize - 1] = (price != 0).then_some(Price(price));
+        self.market_mut(locate).source = source;
     }
 
     /// Tells the feed of the last match of a resting order, unless its report does.

@@ -1,8 +1,9 @@
 //! Calls: when they begin and end. And the steps, in which symbols do what one command is too short for.
 
-use super::{Cause, Day, Naive, SECOND};
+use super::{Cause, Day, Naive, Order, SECOND};
 use crate::exchange::command::{FLAG_POST_ONLY, Mode, Phase};
 use crate::exchange::event::{Collars, Imbalance};
+use crate::exchange::genesis::FAILOVER_NS;
 use crate::types::*;
 
 /// Units of a step.
@@ -16,8 +17,12 @@ pub(super) struct Call {
     pub cross: u8,
     /// When its auction is due, ns.
     pub end: Option<u64>,
+    /// It has no auction.
+    pub lapsed: bool,
+    /// A band or a collar has kept its auction from the price that it would have had.
+    pub was_bounded: bool,
     pub stage: Stage,
-    /// Of a call that began with a pause.
+    /// Of a call that began with a pause, or was extended.
     pub collars: Option<Collars>,
     /// An Imbalance is asked for.
     pub asked: bool,
@@ -42,6 +47,7 @@ pub(super) enum Stage {
 
 /// The next thing that a symbol has to do.
 enum Work {
+    Expire(OrderRef),
     PostOnly(OrderRef),
     Imbalance,
     Price,
@@ -73,9 +79,14 @@ impl Naive {
         self.mode == Mode::Halt || self.is_any_uncrossing()
     }
 
-    fn soon(&self, locate: Locate) -> u64 {
+    /// `time`, but not before members have had their time after an outage; plus the random part.
+    fn shortly_after(&self, locate: Locate, time: u64) -> u64 {
         let auctions = self.genesis.trading.auctions.expect("a day with calls");
-        self.now + auctions.delay(self.genesis.hash_seed, self.seq, locate)
+        time.max(self.usable) + auctions.delay(self.genesis.hash_seed, self.seq, locate)
+    }
+
+    fn soon(&self, locate: Locate) -> u64 {
+        self.shortly_after(locate, self.now)
     }
 
     fn reopening(&self) -> u64 {
@@ -83,7 +94,7 @@ impl Naive {
     }
 
     pub(super) fn after_reopening(&self, locate: Locate) -> u64 {
-        self.soon(locate) + self.reopening()
+        self.shortly_after(locate, self.now + self.reopening())
     }
 
     /// When a closing call ends once the market is closed.
@@ -91,10 +102,39 @@ impl Naive {
         if self.controls.closed { self.now } else { self.soon(locate) }
     }
 
+    /// True when members cannot have used a closing call of this symbol.
+    fn has_no_close(&self, locate: Locate) -> bool {
+        let is_missed = self.changed == (Phase::PreOpen, Phase::Closed);
+        self.rules.usable_calls() && (is_missed || self.halt_of(locate).is_some())
+    }
+
+    /// Mode Normal is said.
+    pub(super) fn come_back(&mut self) {
+        let (away, auctions) =
+            (self.now.saturating_sub(self.served), self.genesis.trading.auctions);
+        let counts = self.rules.usable_calls() && self.served != 0 && !self.controls.closed;
+        let Some(auctions) = auctions.filter(|_| counts && away > FAILOVER_NS) else { return };
+        self.usable = self.usable.max(self.now + away.min(auctions.grace_ns()));
+        for locate in self.locates() {
+            let soon = self.soon(locate);
+            if let Some(call) = &mut self.market_mut(locate).call {
+                call.end = call.end.map(|end| end.max(soon));
+            }
+        }
+    }
+
     /// The caller says the symbol's state.
     pub(super) fn begin_call(&mut self, locate: Locate, cross: u8, end: Option<u64>) {
-        let call =
-            Call { cross, end, stage: Stage::Collecting, collars: None, asked: false, said: None };
+        let call = Call {
+            cross,
+            end,
+            lapsed: false,
+            was_bounded: false,
+            stage: Stage::Collecting,
+            collars: None,
+            asked: false,
+            said: None,
+        };
         self.market_mut(locate).call = Some(call);
     }
 
@@ -104,7 +144,7 @@ impl Naive {
         match self.phase {
             Phase::OpeningCall => self.begin_call(locate, b'O', None),
             Phase::ClosingCall => self.begin_call(locate, b'C', None),
-            Phase::Closed if !on_close.is_empty() => {
+            Phase::Closed if !on_close.is_empty() && !self.has_no_close(locate) => {
                 self.begin_call(locate, b'C', Some(self.closing_end(locate)));
             }
             _ => {}
@@ -127,7 +167,7 @@ impl Naive {
 
     /// What the phase makes of a call.
     pub(super) fn change_call(&mut self, locate: Locate) {
-        let Call { cross, end, .. } = *self.call_mut(locate);
+        let Call { cross, end, lapsed, .. } = *self.call_mut(locate);
         let changed = match (self.phase, cross) {
             (Phase::OpeningCall, b'C') => (b'O', None),
             (Phase::OpeningCall, _) => (cross, None),
@@ -138,19 +178,41 @@ impl Naive {
             (Phase::Closed, _) => (b'C', Some(self.closing_end(locate))),
             (Phase::PreOpen, _) => (cross, end),
         };
+        let keeps_end = self.rules.usable_calls() && !self.controls.closed;
+        let lapsed = match self.phase {
+            Phase::Closed => lapsed || self.has_no_close(locate),
+            phase => lapsed && phase == Phase::PreOpen,
+        };
+        let has_new_collars = self.rules.collars_every_call() && changed.0 == b'C' && cross != b'C';
         let call = self.call_mut(locate);
         (call.cross, call.end) = changed;
+        call.end = call.end.max(end.filter(|_| keeps_end)).filter(|_| !lapsed);
+        (call.lapsed, call.collars) = (lapsed, call.collars.filter(|_| !has_new_collars));
     }
 
-    /// A symbol was halted. If it no longer is, a call follows.
-    pub(super) fn reopen(&mut self, locate: Locate) {
-        if self.halt_of(locate).is_some() || self.phase != Phase::Open || self.reopening() == 0 {
+    /// A symbol was halted, or is now. If it no longer is, a call follows.
+    pub(super) fn follow_halt(&mut self, locate: Locate) {
+        let (phase, usable_calls) = (self.phase, self.rules.usable_calls());
+        if self.is_uncrossing(locate) {
+            return;
+        }
+        if self.halt_of(locate).is_some() {
+            if phase == Phase::Closed && usable_calls && self.call(locate).is_some() {
+                self.change_call(locate);
+            }
+            return;
+        }
+        if self.reopening() == 0 {
             return;
         }
         let later = self.after_reopening(locate);
-        match &mut self.market_mut(locate).call {
-            None => self.begin_call(locate, b'H', Some(later)),
-            Some(call) => call.end = call.end.map(|end| end.max(later)),
+        match (&mut self.market_mut(locate).call, phase) {
+            (None, Phase::Open) => self.begin_call(locate, b'H', Some(later)),
+            (Some(call), Phase::Open) => call.end = call.end.map(|end| end.max(later)),
+            (Some(call), Phase::OpeningCall | Phase::ClosingCall) if usable_calls => {
+                call.end = call.end.max(Some(later));
+            }
+            _ => {}
         }
     }
 
@@ -160,9 +222,23 @@ impl Naive {
         self.step_one(locate);
     }
 
+    pub(super) fn hold_by_act(&mut self, locate: Locate) {
+        if self.call(locate).is_some() {
+            let call = self.call_mut(locate);
+            return (call.end, call.lapsed) = (Some(u64::MAX), false);
+        }
+        self.begin_call(
+            locate,
+            if self.phase == Phase::PreOpen { b'O' } else { b'H' },
+            Some(u64::MAX),
+        );
+        self.say_state(locate);
+        self.step_one(locate);
+    }
+
     pub(super) fn uncross_by_act(&mut self, locate: Locate) {
         let call = self.call_mut(locate);
-        (call.stage, call.collars) = (Stage::Due, None);
+        (call.stage, call.end, call.collars) = (Stage::Due, None, None);
         self.step_one(locate);
     }
 
@@ -187,17 +263,38 @@ impl Naive {
         }
     }
 
+    /// The triggered stop of a symbol that enters next.
+    pub(super) fn next_stop(&self, locate: Locate) -> Option<OrderRef> {
+        let all = self.orders.iter().take_while(|_| self.genesis.trading.stops);
+        let triggered = all.filter(|(_, order)| order.locate == locate && order.triggered != 0);
+        Some(*triggered.min_by_key(|(_, order)| order.triggered)?.0)
+    }
+
+    /// True while a symbol takes no order because of its auction or its stops.
+    pub(super) fn is_busy(&self, locate: Locate) -> bool {
+        let stops_wait = || self.call(locate).is_none() && self.next_stop(locate).is_some();
+        self.is_uncrossing(locate) || (self.rules.stops_first() && stops_wait())
+    }
+
     fn next_work(&self, locate: Locate) -> Option<Work> {
-        let Some(call) = self.market(locate).call else {
-            let all = self.orders.iter().take_while(|_| self.genesis.trading.stops);
-            let triggered = all.filter(|(_, order)| order.locate == locate && order.triggered != 0);
-            let first = *triggered.min_by_key(|(_, order)| order.triggered)?.0;
+        let call = self.market(locate).call;
+        let has_no_price =
+            call.is_none_or(|call| matches!(call.stage, Stage::Collecting | Stage::Due));
+        if has_no_price
+            && self.rules.expires_on_time()
+            && let Some(order_ref) = self.first_expired(|order| order.locate == locate)
+        {
+            return Some(Work::Expire(order_ref));
+        }
+        let stop = self.next_stop(locate).map(Work::Stop);
+        let Some(call) = call else {
             let trades = self.phase == Phase::Open && self.mode == Mode::Normal;
-            return (trades && self.halt_of(locate).is_none()).then_some(Work::Stop(first));
+            return stop.filter(|_| trades && self.halt_of(locate).is_none());
         };
         let post_only = self.refs_where(|o| o.locate == locate && o.flags & FLAG_POST_ONLY != 0);
         match call.stage {
             _ if !post_only.is_empty() => Some(Work::PostOnly(post_only[0])),
+            _ if stop.is_some() && has_no_price && self.rules.stops_protect() => stop,
             _ if call.asked => Some(Work::Imbalance),
             Stage::Collecting => None,
             Stage::Due => Some(Work::Price),
@@ -206,13 +303,17 @@ impl Naive {
         }
     }
 
-    /// The order that expires next, if its time is over.
+    /// Of the `chosen` orders the one that expires first, if its time is over.
+    fn first_expired(&self, chosen: impl Fn(&Order) -> bool) -> Option<OrderRef> {
+        let all = self.orders.iter().take_while(|_| self.genesis.trading.good_till);
+        let expired = all.filter(|(_, o)| o.expires != 0 && o.expires <= self.ticked && chosen(o));
+        Some(*expired.min_by_key(|(_, order)| order.expires)?.0)
+    }
+
+    /// The same of all orders, in days whose expiry is not the work of each symbol.
     fn next_expired(&self) -> Option<OrderRef> {
-        if !self.genesis.trading.good_till || self.is_any_uncrossing() {
-            return None;
-        }
-        let expired = self.refs_where(|order| order.expires != 0 && order.expires <= self.ticked);
-        expired.into_iter().min_by_key(|order_ref| self.orders[order_ref].expires)
+        let is_its_turn = !self.rules.expires_on_time() && !self.is_any_uncrossing();
+        is_its_turn.then(|| self.first_expired(|_| true))?
     }
 
     /// True when a step for all would do something, were the mode not Halt.
@@ -229,6 +330,7 @@ impl Naive {
             let finds_price = matches!(work, Work::Imbalance | Work::Price);
             units = units.saturating_sub(if finds_price { PRICE_UNITS } else { 1 });
             match work {
+                Work::Expire(order_ref) => self.cancel_resting(order_ref, Cause::by_terms(b'T')),
                 Work::PostOnly(order_ref) => self.cancel_resting(order_ref, Cause::by_terms(b'G')),
                 Work::Imbalance => self.say_imbalance(locate),
                 Work::Price => self.fix_price(locate),

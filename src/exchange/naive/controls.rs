@@ -201,24 +201,12 @@ impl Naive {
         if controls.restrictions.iter().any(|r| both.contains(&r.0) && r.1 == symbol) {
             return barred(R::CancelsOnly, Barred::Restricted);
         }
-        let pricing = match (self.collar(order.locate, both), pricing, order.side) {
-            (Some((low, high)), Pricing::Limit(price), _) if price < low || price > high => {
-                return barred(R::FatFinger, Barred::Collar);
-            }
-            (Some((_, high)), Pricing::Market(price), Side::Buy) => {
-                Pricing::Market(price.min(high))
-            }
-            (Some((low, _)), Pricing::Market(price), Side::Sell) => Pricing::Market(price.max(low)),
-            _ => pricing,
+        let middle = match order.stop {
+            _ if order.market && order.rests() && self.rules.market_orders_in_calls() => 0,
+            stop if stop != 0 && self.rules.stops_protect() => stop,
+            _ => self.price_of(order.locate),
         };
-        let pricing = match pricing {
-            Pricing::Market(price) if order.rests() => {
-                let (lowest, highest) = self.book_prices[order.locate.0 as usize - 1];
-                let [down, up] = self.valid_around(order.locate, price.clamp(lowest, highest));
-                Pricing::Market(if order.side == Side::Buy { down } else { up })
-            }
-            _ => pricing,
-        };
+        let pricing = self.with_collar(order, middle, pricing)?;
         // A sum over all orders is made only where there is a limit.
         let is_above = |target, limit, used: &dyn Fn() -> u64| {
             let most = controls.limit(target, limit);
@@ -244,12 +232,44 @@ impl Naive {
         Ok(pricing)
     }
 
-    /// Lowest and highest price inside the collar of an account and its firm.
-    fn collar(&self, locate: Locate, both: [Target; 2]) -> Option<(u32, u32)> {
+    /// The last price of a symbol, or else its reference price, or else 0.
+    pub(super) fn price_of(&self, locate: Locate) -> u32 {
+        self.last_price(locate).map_or(self.of_symbol(locate, Limit::Reference), |last| last.0)
+    }
+
+    /// How far an order may trade with a collar around `middle`; 0 = without one.
+    pub(super) fn with_collar(
+        &self,
+        order: &Order,
+        middle: u32,
+        pricing: Pricing,
+    ) -> Result<Pricing, No> {
+        let pricing = match (self.collar(order, middle), pricing, order.side) {
+            (Some((low, high)), Pricing::Limit(price), _) if price < low || price > high => {
+                return barred(RejectReason::FatFinger, Barred::Collar);
+            }
+            (Some((_, high)), Pricing::Market(price), Side::Buy) => {
+                Pricing::Market(price.min(high))
+            }
+            (Some((low, _)), Pricing::Market(price), Side::Sell) => Pricing::Market(price.max(low)),
+            _ => pricing,
+        };
+        Ok(match pricing {
+            Pricing::Market(price) if order.rests() => {
+                let (lowest, highest) = self.book_prices[order.locate.0 as usize - 1];
+                let [down, up] = self.valid_around(order.locate, price.clamp(lowest, highest));
+                Pricing::Market(if order.side == Side::Buy { down } else { up })
+            }
+            _ => pricing,
+        })
+    }
+
+    /// Lowest and highest price inside the collar of an order's account and its firm.
+    fn collar(&self, order: &Order, middle: u32) -> Option<(u32, u32)> {
+        let both =
+            [self.account_target(order.account), Target::Firm(self.firm_of_account(order.account))];
         let percent =
             both.iter().map(|&target| self.controls.limit(target, Limit::Collar)).min()?;
-        let reference = self.of_symbol(locate, Limit::Reference);
-        let middle = self.last_price(locate).map_or(reference, |last| last.0);
         if percent == u64::MAX || middle == 0 {
             return None;
         }

@@ -4,7 +4,7 @@ use super::Naive;
 use super::order::QUANTITY_END;
 use super::sweep::Asker;
 use crate::exchange::act::Refusal::*;
-use crate::exchange::act::*;
+use crate::exchange::act::open::*;
 use crate::exchange::command::{Mode, Phase};
 use crate::exchange::genesis::TOTAL_MAX;
 use crate::types::*;
@@ -190,6 +190,18 @@ impl Naive {
                 self.check_known(Target::Symbol(symbol))
             }
             Deed::Breaker { level } => refuse_if(level == 0 || level > 3, BadValue),
+            Deed::Hold { symbol } => self.check_known(Target::Symbol(symbol)),
+            Deed::Price { symbol, price: Price(price), .. } => {
+                let locate = self.locate(symbol).ok_or(UnknownSymbol)?;
+                let (lowest, highest) = self.book_prices[locate.0 as usize - 1];
+                refuse_if(price < lowest || price > highest, OutsideBook)?;
+                refuse_if(!price.is_multiple_of(self.tick_at(locate, price)), BadValue)
+            }
+            Deed::BustRange { range, .. } => {
+                self.check_known(Target::Symbol(range.symbol))?;
+                refuse_if(range.first.0 > range.last.0 || range.count == 0, BadValue)
+            }
+            Deed::BustPart { .. } => Err(NoRequest),
             Deed::Bust { symbol, price, quantity, buyer, seller, .. } => {
                 self.check_known(Target::Symbol(symbol))?;
                 for party in [buyer, seller] {
@@ -221,9 +233,8 @@ impl Naive {
         refuse_if(!of_its_kind.contains(&limit), WrongTarget)?;
         check_range(limit, value)?;
         let mut earlier =
-            self.genesis.admin.standing.iter().chain(&self.records).filter(|r| r.is_done());
-        let adds =
-            |deed| matches!(deed, Deed::AddSession { user, .. } if Target::Session(user) == target);
+            self.genesis.admin.standing.iter().chain(&self.released).filter(|r| r.is_done());
+        let adds = |deed| matches!(Deed::from(deed), Deed::AddSession { user, .. } if Target::Session(user) == target);
         refuse_if(value == 0 && earlier.any(|record| adds(record.deed)), BadValue)?;
         let of_venue = self.controls.value(target, limit, false);
         refuse_if(own && of_venue != 0 && value > of_venue, AboveVenue)?;
@@ -264,10 +275,23 @@ impl Naive {
                 let slot = self.session_slot(user).expect("it is known");
                 refuse_if(!self.state_of(slot).bound, NotLoggedIn)
             }
-            Deed::Call { symbol } | Deed::Uncross { symbol } => {
+            Deed::BustRange { range, .. } => {
+                refuse_if(range.first.0 == 0 || range.last.0 > self.matches, NoMatch)?;
+                refuse_if(self.range_under_way().is_some(), TooManyCancels)
+            }
+            Deed::Call { symbol } | Deed::Uncross { symbol } | Deed::Hold { symbol } => {
                 let locate = self.locate(symbol).expect("it is known");
                 refuse_if(self.genesis.trading.auctions.is_none(), NoAuctions)?;
-                refuse_if(self.phase != Phase::Open, NotOpen)?;
+                let is_closing = self.phase == Phase::Closed
+                    && self.phase_admits(Some(locate))
+                    && !self.is_uncrossing(locate)
+                    && self.genesis.core_version >= 4;
+                if matches!(deed, Deed::Hold { .. }) {
+                    refuse_if(self.phase == Phase::Closed && !is_closing, NotOpen)?;
+                    return refuse_if(self.is_uncrossing(locate), NoCall);
+                }
+                let may_close = is_closing && matches!(deed, Deed::Uncross { .. });
+                refuse_if(self.phase != Phase::Open && !may_close, NotOpen)?;
                 if matches!(deed, Deed::Call { .. }) {
                     return refuse_if(self.call(locate).is_some(), InCall);
                 }

@@ -1,6 +1,6 @@
 //! Kinds of orders: their checks, new peaks, stops, and orders that last several days.
 
-use super::order::{No, barred};
+use super::order::{No, Pricing, barred};
 use super::{Cause, Naive, Order};
 use crate::exchange::command::*;
 use crate::exchange::event::{Barred, CanceledBy, Conditioned, Restated};
@@ -13,6 +13,8 @@ pub(super) const TIF_DAY: u8 = b'0';
 pub(super) const TIF_IOC: u8 = b'3';
 /// Stops that wait in one symbol at most.
 const STOPS_MAX: usize = 10_000;
+/// Stops that a firm may have in a symbol in any case.
+const STOPS_OF_FIRM: usize = 100;
 /// Peaks of an iceberg at most.
 const PEAKS_MAX: u64 = 50;
 
@@ -104,7 +106,7 @@ impl Naive {
             return barred(RejectReason::Other, Barred::Expiry);
         }
         if order.stop != 0 {
-            self.check_limit_price(order.locate, order.stop.into())?;
+            self.check_limit_price(order, order.stop.into(), way)?;
         }
         let is_reached = self.last_price(order.locate).is_some_and(|last| triggers(last.0, order));
         if is_reached && way != Way::Carried {
@@ -116,10 +118,14 @@ impl Naive {
 
     /// The counts of check 14.
     pub(super) fn has_room(&self, order: &Order) -> bool {
-        let stops = || self.refs_where(|o| o.locate == order.locate && o.stop != 0).len();
+        let stops = || self.orders.values().filter(|o| o.locate == order.locate && o.stop != 0);
+        let is_own =
+            |o: &&Order| self.firm_of_account(o.account) == self.firm_of_account(order.account);
+        let has_own_place =
+            || self.rules.stops_protect() && stops().filter(is_own).count() < STOPS_OF_FIRM;
         let lasting = || self.refs_where(|o| o.tif == GOOD_TILL_CANCELED).len() as u32;
         (!order.rests() || self.open_orders() < self.genesis.capacities.orders_max)
-            && (order.stop == 0 || stops() < STOPS_MAX)
+            && (order.stop == 0 || stops().count() < STOPS_MAX || has_own_place())
             && (order.tif != GOOD_TILL_CANCELED
                 || lasting() < self.genesis.trading.lasting.orders_max)
     }
@@ -176,12 +182,20 @@ impl Naive {
 
     /// A triggered stop enters.
     pub(super) fn enter_stop(&mut self, order_ref: OrderRef) {
-        let Order { locate, price, open, market, .. } = self.orders[&order_ref];
+        let stop @ Order { locate, mut price, open, mut market, .. } = self.orders[&order_ref];
+        if market && self.rules.stops_protect() {
+            let pricing = self.with_collar(&stop, self.price_of(locate), Pricing::Market(price.0));
+            price = Price(pricing.map_or(0, Pricing::limit));
+            market = !self.has_page(locate, price.0);
+        }
         if self.refs_issued == u32::MAX || (!market && !self.has_page(locate, price.0)) {
             return self.cancel_resting(order_ref, NO_CAPACITY);
         }
-        let order =
-            Order { stop: 0, triggered: 0, was_stop: true, ..self.restate(order_ref, open, b'T') };
+        if price != stop.price {
+            self.say_conditions(&Order { price, stop: 0, was_stop: true, ..stop }, OrderRef(0));
+        }
+        let entered = self.restate(order_ref, open, b'T');
+        let order = Order { price, market, stop: 0, triggered: 0, was_stop: true, ..entered };
         self.work(order_ref, order, false, false);
     }
 
@@ -190,7 +204,10 @@ impl Naive {
         let mut refs = self.refs_where(|order| order.last_date > self.genesis.trading.lasting.date);
         refs.sort_by_key(|order_ref| self.orders[order_ref].rank);
         let carried = |earlier| {
-            let o = self.orders[&earlier];
+            let mut o = self.orders[&earlier];
+            if o.triggered != 0 && self.rules.stops_protect() {
+                (o.stop, o.market) = (0, false);
+            }
             let order = Enter {
                 urn: Urn(0),
                 quantity: Quantity(o.open),
@@ -199,7 +216,7 @@ impl Naive {
                 account: self.today.accounts[o.account.0 as usize].name,
                 min_quantity: Quantity(0),
                 cl_ord_id: o.cl_ord_id,
-                side: o.side.letter(),
+                side: o.side_letter(),
                 tif: o.tif,
                 display: if o.hidden { b'N' } else { b'Y' },
                 capacity: o.capacity,

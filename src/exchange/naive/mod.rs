@@ -28,7 +28,7 @@ mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::exchange::act::{Act, Limit, Record, Target};
+use crate::exchange::act::open::{Act, Limit, Record, Target};
 use crate::exchange::command::{Command, Mode, Phase, SymbolState};
 use crate::exchange::event::*;
 use crate::exchange::genesis::{Genesis, GenesisError};
@@ -63,6 +63,7 @@ struct Order {
     account: AccountSlot,
     locate: Locate,
     side: Side,
+    mark: Option<ShortMark>,
     /// Its limit; of a market order, the protection price.
     price: Price,
     open: u32,
@@ -80,7 +81,7 @@ struct Order {
     rank: OrderRef,
     /// Shares that the feed has of it.
     shown: u32,
-    /// Open shares with which it, or its last replace, was accepted.
+    /// Open shares with which it, or its last replace, was accepted, or to which it was reduced.
     entered: u32,
     /// This and the next three are 0 where it has none.
     peak: u32,
@@ -95,10 +96,22 @@ struct Order {
     passed: bool,
 }
 
+impl Order {
+    fn side_letter(&self) -> u8 {
+        self.mark.map_or(self.side.letter(), ShortMark::letter)
+    }
+
+    fn mark_number(&self) -> u8 {
+        self.mark.map_or(0, |mark| mark as u8)
+    }
+}
+
 /// What a symbol has beside its orders.
 #[derive(Clone, Default)]
 struct Market {
     call: Option<call::Call>,
+    /// The match that has the price of record; 0 = none has.
+    source: u64,
     /// Of the moving band; 0 = none yet.
     middle: u32,
     /// The matches of the window: number of the part, and price.
@@ -168,6 +181,8 @@ pub struct Naive {
     today: Genesis,
     controls: controls::Controls,
     records: Vec<Record>,
+    /// Those of `records` that have a released deed.
+    released: Vec<crate::exchange::act::Record>,
     /// Those that wait, the next one first.
     sweeps: Vec<sweep::Sweep>,
     day: Day,
@@ -177,7 +192,7 @@ pub struct Naive {
     said_close: bool,
     /// Lowest and highest price of each book, by locate - 1.
     book_prices: Vec<(u32, u32)>,
-    /// Price of the last match, by locate - 1.
+    /// The price of record, by locate - 1.
     last: Vec<Option<Price>>,
     /// The last second that was said.
     second: u64,
@@ -194,6 +209,11 @@ pub struct Naive {
     /// Times of the command being applied, and of the last Tick, ns.
     now: u64,
     ticked: u64,
+    /// Time of the last Tick in mode Normal, and the earliest end of a call after an outage, ns.
+    served: u64,
+    usable: u64,
+    /// The last change of the phase by a Phase command: from, to.
+    changed: (Phase, Phase),
     accounts: Vec<Account>,
     sessions: Vec<Session>,
     /// Every open order, oldest first: references count up.
@@ -229,6 +249,7 @@ impl Naive {
             today: genesis.clone(),
             controls: controls::Controls::default(),
             records: Vec::new(),
+            released: Vec::new(),
             sweeps: Vec::new(),
             day: Day::New,
             phase: Phase::PreOpen,
@@ -246,6 +267,9 @@ impl Naive {
             breaker: band::Breaker::default(),
             now: 0,
             ticked: 0,
+            served: 0,
+            usable: 0,
+            changed: (Phase::PreOpen, Phase::PreOpen),
             accounts: accounts.collect(),
             sessions: vec![Session::NEW; genesis.sessions.len()],
             orders: BTreeMap::new(),
@@ -273,7 +297,7 @@ impl Naive {
             naive.controls.set_limit(key, band.percent.into());
             naive.book_prices[band.locate.0 as usize - 1] = (band.price_min.0, band.price_max.0);
         }
-        genesis.admin.standing.iter().for_each(|record| naive.set(record.deed));
+        genesis.admin.standing.iter().for_each(|record| naive.set(record.deed.into()));
         Ok(naive)
     }
 
@@ -369,6 +393,9 @@ impl Naive {
         }
         self.move_bands();
         self.ticked = self.now;
+        if self.mode == Mode::Normal {
+            self.served = self.now;
+        }
         self.watch_index();
         self.watch_calls(is_first);
         self.step_all();
@@ -388,6 +415,7 @@ impl Naive {
             self.say_close();
         }
         if phase != before {
+            self.changed = (before, phase);
             self.follow_phase();
         }
     }
@@ -411,8 +439,8 @@ impl Naive {
         } else {
             self.controls.halts.remove(&Target::Symbol(symbol));
         }
-        if was_halted {
-            self.reopen(locate);
+        if was_halted || m.state == b'H' {
+            self.follow_halt(locate);
         }
         if self.feed_state(locate).0 == b'T' {
             self.say(TradingAction { locate, state: b'T', zero: 0, reason: m.reason, symbol });
@@ -422,6 +450,9 @@ impl Naive {
     }
 
     fn on_mode(&mut self, mode: Mode) {
+        if mode == Mode::Normal {
+            self.come_back();
+        }
         if mode == self.mode {
             return;
         }

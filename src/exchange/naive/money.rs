@@ -2,9 +2,11 @@
 
 use super::judge::refuse_if;
 use super::{Cause, Naive, Order};
-use crate::exchange::act::{Deed, Refusal, Target};
+use crate::exchange::act::open::{Deed, Refusal, Target};
 use crate::exchange::event::{Broken, CanceledBy, Executed, Lacking};
+use crate::exchange::event::{Enacted, Looked};
 use crate::exchange::fees::Schedule;
+use crate::planted::{self, Bug};
 use crate::types::*;
 
 /// Open orders of a firm at most, if a bust is to cancel some of them.
@@ -75,7 +77,7 @@ impl Naive {
                 side: order.side,
                 liquidity,
                 capacity: if self.rules.long_records() { order.capacity } else { 0 },
-                zero: 0,
+                zero: order.mark_number(),
                 fee: fee as i64,
             };
             self.emit(order.session, executed.into(), liquidity != b'R' && order.is_plain());
@@ -137,12 +139,14 @@ impl Naive {
     }
 
     pub(super) fn check_bust(&self, deed: &Deed) -> Result<(), Refusal> {
-        let Deed::Bust { number, buyer, seller, .. } = *deed else { unreachable!("only of busts") };
+        let Deed::Bust { number, symbol, price, buyer, seller, .. } = *deed else {
+            unreachable!("only of busts")
+        };
         refuse_if(number.0 == 0 || number.0 > self.matches, Refusal::NoMatch)?;
-        let mut done = self.records.iter().filter(|record| record.is_done());
-        let is_same =
-            |deed| matches!(deed, Deed::Bust { number: earlier, .. } if earlier == number);
-        refuse_if(done.any(|record| is_same(record.deed)), Refusal::Busted)?;
+        refuse_if(
+            self.records.iter().any(|act| act.has_busted(symbol, (number, price))),
+            Refusal::Busted,
+        )?;
         let has_fees = buyer.fee != 0 || seller.fee != 0;
         refuse_if(has_fees && self.genesis.trading.fees.is_none(), Refusal::BadValue)?;
         refuse_if(self.lacking(deed).is_some(), Refusal::Lacks)?;
@@ -155,7 +159,7 @@ impl Naive {
     }
 
     pub(super) fn bust(&mut self, deed: &Deed) {
-        let Deed::Bust { number, symbol, price, quantity, buyer, seller } = *deed else {
+        let Deed::Bust { number, symbol, price, quantity, buyer, seller, standing } = *deed else {
             unreachable!("only of busts")
         };
         let changes = self.reversal(deed);
@@ -183,6 +187,70 @@ impl Naive {
             let session = self.session_slot(party.user).expect("it is known");
             self.emit(session, broken.into(), side == Side::Buy);
         }
+        if !self.rules.price_of_record() {
+            return;
+        }
+        let locate = self.locate(symbol).expect("it is known");
+        if self.market(locate).source == number.0 && !planted::is(Bug::BustKeepsPrice) {
+            let (earlier, (lowest, highest)) =
+                (standing.of(number), self.book_prices[locate.0 as usize - 1]);
+            let is_busted = self.records.iter().any(|act| act.has_busted(symbol, earlier));
+            match earlier {
+                (source, Price(price)) if !is_busted && lowest <= price && price <= highest => {
+                    self.set_price(locate, source.0, price)
+                }
+                _ => self.set_price(locate, 0, 0),
+            }
+        }
+        self.center(locate, self.price_of(locate));
+        let (price, source) =
+            (self.last_price(locate).unwrap_or_default(), MatchNumber(self.market(locate).source));
+        self.say(Enacted { deed: Deed::Price { symbol, price, source }.pack() });
+    }
+
+    /// Index of the record whose range is not taken back yet.
+    pub(super) fn range_under_way(&self) -> Option<usize> {
+        let is_under_way =
+            |deed| matches!(deed, Deed::BustRange { range, .. } if range.is_under_way());
+        self.records.iter().position(|record| record.is_done() && is_under_way(record.deed))
+    }
+
+    /// A part of a range, whose act has the id `after`.
+    pub(super) fn bust_part(&mut self, after: u64, part: Deed) {
+        let Some(at) = self.range_under_way() else { return };
+        let (
+            Deed::BustRange { mut range, standing: before },
+            Deed::BustPart { number, price, quantity, buyer, seller, standing },
+        ) = (self.records[at].deed, part)
+        else {
+            unreachable!("only of ranges")
+        };
+        if after != range.through.0 || number.0 <= after || number.0 > range.last.0 {
+            return;
+        }
+        let deed =
+            Deed::Bust { number, symbol: range.symbol, price, quantity, buyer, seller, standing };
+        let verdict = self.check_deed(&deed).and_then(|()| self.check_bust(&deed));
+        let verdict = verdict.and(refuse_if(
+            !range.has_price(price) || range.done == range.count,
+            Refusal::BadValue,
+        ));
+        match verdict {
+            Ok(()) => (range.through, range.done) = (number, range.done + 1),
+            Err(Refusal::Busted) => range.through = number,
+            Err(refusal) => range.refusal = refusal as u8,
+        }
+        self.records[at].deed = Deed::BustRange { range, standing: before };
+        match verdict {
+            Ok(()) => self.bust(&deed),
+            Err(Refusal::Lacks) => {
+                let lacking = self.lacking(&deed).expect("it was refused for this");
+                self.say(Lacking { act: self.records[at].acted.number, ..lacking });
+            }
+            Err(_) => {}
+        }
+        let refusal = verdict.err().map_or(0, |refusal| refusal as u8);
+        self.say(Looked { id: number.0, by: Alpha::BLANK, refusal, zero: [0; 7] });
     }
 }
 

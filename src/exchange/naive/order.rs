@@ -89,7 +89,7 @@ impl Naive {
                 state: b'L',
                 on_book: on_book as u8,
                 flags: m.flags | echo,
-                zero: 0,
+                zero: order.mark_number(),
                 account_name: m.account,
                 min_quantity,
                 received: self.received,
@@ -98,11 +98,12 @@ impl Naive {
     }
 
     /// True when the phase lets a symbol take orders.
-    fn phase_admits(&self, locate: Option<Locate>) -> bool {
+    pub(super) fn phase_admits(&self, locate: Option<Locate>) -> bool {
         match self.phase {
             Phase::Open | Phase::OpeningCall | Phase::ClosingCall => true,
             Phase::Closed => {
-                !self.controls.closed && locate.is_some_and(|l| self.call(l).is_some())
+                !self.controls.closed
+                    && locate.and_then(|l| self.market(l).call).is_some_and(|call| !call.lapsed)
             }
             Phase::PreOpen => false,
         }
@@ -123,7 +124,7 @@ impl Naive {
         if self.halt_of(locate).is_some() {
             return Err(R::Halted.into());
         }
-        if self.is_uncrossing(locate) { barred(R::Halted, Barred::Uncrossing) } else { Ok(()) }
+        if self.is_busy(locate) { barred(R::Halted, Barred::Uncrossing) } else { Ok(()) }
     }
 
     /// The order that a message asks for, unchecked. It has the session's account in the place of an unknown one.
@@ -134,13 +135,19 @@ impl Naive {
         with: Conditions,
     ) -> Result<Order, No> {
         let (trading, session) = (&self.genesis.trading, &self.today.sessions[slot.0 as usize]);
+        let side = if self.rules.short_sales() {
+            Side::of_order(m.side)
+        } else {
+            Side::from_letter(m.side)
+        };
         let latest = trading.lasting.date + trading.lasting.days;
         Ok(Order {
             session: slot,
             urn: m.urn,
             account: self.check_account(slot, m).unwrap_or(session.default_account),
             locate: self.locate(m.symbol).ok_or(RejectReason::Symbol)?,
-            side: Side::from_letter(m.side).ok_or(RejectReason::Side)?,
+            side: side.ok_or(RejectReason::Side)?,
+            mark: ShortMark::from_letter(m.side),
             price: Price(m.price as u32),
             open: m.quantity.0,
             executed: 0,
@@ -190,18 +197,30 @@ impl Naive {
         }
         self.check_offered(m.iso == b'N', 0x0008)?;
         self.check_kind_offered(&order, with.until)?;
-        let (quantity, lot) = (order.open, self.spec(order.locate).lot);
-        if quantity == 0 || quantity >= QUANTITY_END || !quantity.is_multiple_of(lot) {
+        let (quantity, has_account) = (order.open, self.check_account(slot, m).is_ok());
+        let is_carried = way == Way::Carried && self.rules.sells_odd_lots();
+        let keeps_lot = quantity.is_multiple_of(self.spec(order.locate).lot)
+            || is_carried
+            || (has_account && self.sells_odd_rest(&order, None));
+        if quantity == 0 || quantity >= QUANTITY_END || !keeps_lot {
             return Err(R::Quantity.into());
         }
         let fill_or_kill = minimum(m) != 0;
         self.check_offered(!fill_or_kill || (m.tif == TIF_IOC && minimum(m) == quantity), 0x000D)?;
         self.check_kind(&order, fill_or_kill, way)?;
         self.check_conditions(&order, with.until, way)?;
-        let pricing = self.check_price(&order, m.price)?;
+        let pricing = self.check_price(&order, m.price, way)?;
         self.check_account(slot, m)?;
         let order = self.check_means(order, pricing, None)?;
         if self.has_room(&order) { Ok(order) } else { Err(R::ProcessingError.into()) }
+    }
+
+    /// True for a sell that leaves its account whole lots of what is free, were the order `without` not there.
+    fn sells_odd_rest(&self, order: &Order, without: Option<OrderRef>) -> bool {
+        let (lot, free) =
+            (self.spec(order.locate).lot, self.shares_free(order.account, order.locate, without));
+        let leaves_lots = free.abs_diff(order.open.into()).is_multiple_of(lot.into());
+        self.rules.sells_odd_lots() && order.side == Side::Sell && leaves_lots
     }
 
     /// Version 1 said "order type" of whatever is not offered.
@@ -211,14 +230,23 @@ impl Naive {
         if offered { Ok(()) } else { Err(No { reason, barred: None }) }
     }
 
-    fn check_price(&self, order: &Order, price: u64) -> Result<Pricing, RejectReason> {
+    fn check_price(&self, order: &Order, price: u64, way: Way) -> Result<Pricing, RejectReason> {
         if !order.market {
-            return self.check_limit_price(order.locate, price).map(Pricing::Limit);
+            return self.check_limit_price(order, price, way).map(Pricing::Limit);
         }
         let spec = self.spec(order.locate);
         let (low, high) = (spec.price_min.0, spec.price_max.0);
         if order.is_for_auction() {
-            return Ok(Pricing::Market(if order.side == Side::Buy { high } else { low }));
+            let last = self.price_of(order.locate);
+            let is_near = self.rules.market_orders_in_calls()
+                && self.of_symbol(order.locate, Limit::Band) == 0;
+            return Ok(Pricing::Market(match order.side {
+                Side::Buy if is_near && last != 0 => {
+                    high.min(last.saturating_add(spec.protection.max(last / 5)))
+                }
+                Side::Buy => high,
+                Side::Sell => low,
+            }));
         }
         let from = match order.stop {
             0 if order.tif != TIF_IOC => return Err(RejectReason::Price),
@@ -235,9 +263,11 @@ impl Naive {
     /// Checks 10b and 10c.
     pub(super) fn check_limit_price(
         &self,
-        locate: Locate,
+        order: &Order,
         price: u64,
+        way: Way,
     ) -> Result<u32, RejectReason> {
+        let locate = order.locate;
         if price == 0 || price > u64::from(Price::MAX.0) {
             return Err(RejectReason::Price);
         }
@@ -245,7 +275,12 @@ impl Naive {
         if !price.is_multiple_of(self.tick_at(locate, price)) {
             return Err(RejectReason::Price);
         }
-        if !(spec.price_min.0..=spec.price_max.0).contains(&price) {
+        let (low, high) = match way == Way::Carried && order.stop != 0 && self.rules.stops_protect()
+        {
+            true => self.book_prices[locate.0 as usize - 1],
+            false => (spec.price_min.0, spec.price_max.0),
+        };
+        if !(low..=high).contains(&price) {
             return Err(RejectReason::FatFinger);
         }
         Ok(price)
@@ -329,12 +364,13 @@ impl Naive {
         order.rests() && !self.would_trade(order)
     }
 
-    /// Works an order that was just accepted. A step for its symbol follows a match or a pause.
+    /// Works an order that was just accepted. A step for its symbol follows if that has triggered a stop or begun a pause.
     fn work_and_step(&mut self, order: Order, fill_or_kill: bool, on_book: bool) {
-        let before = (self.matches, self.call(order.locate));
+        let (locate, before) = (order.locate, (self.matches, self.call(order.locate)));
         self.work(order.rank, order, fill_or_kill, on_book);
-        if before != (self.matches, self.call(order.locate)) {
-            self.step_one(order.locate);
+        let has_work = self.call(locate).is_some() || self.next_stop(locate).is_some();
+        if before != (self.matches, self.call(locate)) && has_work {
+            self.step_one(locate);
         }
     }
 
@@ -347,7 +383,9 @@ impl Naive {
         on_book: bool,
     ) {
         let executed_before = order.executed;
-        let stopped = if self.would_trade(&order) && order.flags & FLAG_POST_ONLY != 0 {
+        let stopped = if self.would_trade(&order) && self.has_expired(&order) {
+            Some(Cause::by_terms(b'T'))
+        } else if self.would_trade(&order) && order.flags & FLAG_POST_ONLY != 0 {
             Some(Cause::by_terms(b'G'))
         } else if fill_or_kill && !self.would_fill(&order) {
             Some(Cause::by_terms(b'I'))
@@ -384,6 +422,9 @@ impl Naive {
         if self.refuses_cancels(order.locate) {
             return self.report(slot, CancelRefused { urn: m.urn });
         }
+        let lot = self.spec(order.locate).lot;
+        let keeps_lot = (order.open - wanted).is_multiple_of(lot) || !self.rules.sells_odd_lots();
+        let wanted = if keeps_lot { wanted } else { wanted / lot * lot };
         self.reduce(order_ref, order.open - wanted, by_client(0));
     }
 
@@ -403,7 +444,7 @@ impl Naive {
             return;
         }
         let is_halted = self.halt_of(old.locate).is_some();
-        if !self.phase_admits(Some(old.locate)) || is_halted || self.is_uncrossing(old.locate) {
+        if !self.phase_admits(Some(old.locate)) || is_halted || self.is_busy(old.locate) {
             self.reject_replace(slot, m, &old, RejectReason::ReplaceNotAllowed.into());
             return;
         }
@@ -450,7 +491,7 @@ impl Naive {
             cross: order.cross,
             state: b'L',
             on_book: on_book as u8,
-            zero: [0; 2],
+            zero: [order.mark_number(), 0],
             received: self.received,
         };
         self.emit(slot, replaced.into(), old.is_plain());
@@ -474,7 +515,11 @@ impl Naive {
         self.check_offered(m.tif == old.tif || are_short, 0x000F)?;
         let total = m.quantity.0;
         let open = total.saturating_sub(old.executed);
-        if total >= QUANTITY_END || open == 0 || !open.is_multiple_of(self.spec(old.locate).lot) {
+        let lot = self.spec(old.locate).lot;
+        let keeps_lot = open.is_multiple_of(lot)
+            || (self.rules.sells_odd_lots() && open.abs_diff(old.open).is_multiple_of(lot))
+            || self.sells_odd_rest(&Order { open, ..old }, Some(old_ref));
+        if total >= QUANTITY_END || open == 0 || !keeps_lot {
             return Err(R::Quantity.into());
         }
         let order = Order {
@@ -489,7 +534,7 @@ impl Naive {
             ..old
         };
         self.check_kind(&order, false, Way::Replace)?;
-        let pricing = self.check_price(&order, m.price)?;
+        let pricing = self.check_price(&order, m.price, Way::Replace)?;
         self.check_means(order, pricing, Some(old_ref))
     }
 }

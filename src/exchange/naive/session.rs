@@ -225,7 +225,7 @@ impl Naive {
             quantity: m.quantity,
             symbol: self.today.symbols[order.locate.0 as usize - 1].symbol,
             account: self.today.accounts[order.account.0 as usize].name,
-            side: order.side.letter(),
+            side: order.side_letter(),
             capacity: order.capacity,
             barred: no.barred.map_or(0, |cause| cause as u8),
             ..self.rejected(m.urn, m.cl_ord_id, no.reason)

@@ -300,7 +300,7 @@ fn immediate_orders_do_not_rest() {
 fn checks_in_their_order() {
     let mut c = Case::new();
     let rows: [(u8, u32, u64, u16); 8] = [
-        (b'T', 0, 0, 0x0009),
+        (b'X', 0, 0, 0x0009),
         (b'B', 0, 0, 0x0013),
         (b'B', 1_000_000, 0, 0x0013),
         (b'B', 1, 0, 0x001D),

@@ -87,9 +87,9 @@ impl Naive {
         Some(self.markets.get((locate.0 as usize).wrapping_sub(1))?.call?.cross)
     }
 
-    /// Symbols in a call.
+    /// Symbols in a call that can still have an auction.
     pub fn calls(&self) -> usize {
-        self.markets.iter().filter(|market| market.call.is_some()).count()
+        self.markets.iter().filter(|market| market.call.is_some_and(|call| !call.lapsed)).count()
     }
 
     /// Shares that the accounts of a firm have executed today or have open.
@@ -116,7 +116,7 @@ impl Naive {
         })
     }
 
-    /// Price of the last match in a symbol.
+    /// The price of record of a symbol.
     pub fn last_price(&self, locate: Locate) -> Option<Price> {
         *self.last.get((locate.0 as usize).wrapping_sub(1))?
     }
@@ -255,7 +255,7 @@ impl Naive {
                 }
             };
             let name = asset.map_or(Symbol::BLANK, |locate| self.symbol(locate));
-            for record in self.records.iter().filter(|record| record.is_done()) {
+            for record in self.released.iter().filter(|record| record.is_done()) {
                 match record.deed {
                     Deed::Deposit { symbol, amount, .. } if symbol == name => expected += amount,
                     Deed::Withdraw { symbol, amount, .. } if symbol == name => expected -= amount,

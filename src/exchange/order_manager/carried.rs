@@ -18,7 +18,9 @@ pub(in crate::exchange) fn outlives_day(state: &State, slot: u32) -> bool {
 pub(in crate::exchange) fn carried(state: &State, slot: u32) -> Carried {
     let order = state.books.arena.order(slot);
     let extra = state.aside.extra(slot, order);
-    let price = if order.is(kind::MARKET) { Price::MARKET } else { order.price };
+    // A stop that was triggered and could not enter goes on as a limit order.
+    let waits = extra.triggered == 0 || !state.rules.stops_protect();
+    let price = if order.is(kind::MARKET) && waits { Price::MARKET } else { order.price };
     let again = Replace {
         old_urn: order.urn,
         urn: Urn(0),
@@ -35,7 +37,11 @@ pub(in crate::exchange) fn carried(state: &State, slot: u32) -> Carried {
     Carried {
         session: order.session,
         order: as_new(state, order, &again),
-        conditions: Conditions { peak, stop: extra.stop, until: extra.last_date },
+        conditions: Conditions {
+            peak,
+            stop: if waits { extra.stop } else { Price(0) },
+            until: extra.last_date,
+        },
         earlier: order.order_ref(slot),
         void: false,
     }
@@ -71,7 +77,7 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
         }
         Err(reason) => Some(reason),
     };
-    let Some(((locate, account), side)) = names.zip(Side::from_letter(m.side)) else {
+    let Some(((locate, account), (side, mark))) = names.zip(risk::side_of(&m, out.rules)) else {
         return reject_enter(state, out, session, &m, refused.expect("a name is unknown"));
     };
     let (quantity, limit) = (m.quantity, Limit::Price(Price(m.price as u32), 0));
@@ -79,6 +85,7 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
         locate,
         account,
         side,
+        mark,
         quantity,
         limit,
         held: Price(0),

@@ -59,6 +59,7 @@ fn take<S: EventSink>(
         side: order.side,
         liquidity,
         capacity: stored_capacity(out.rules, order.capacity),
+        zero: order.options & OPTIONS_MARK,
         ..*head
     };
     let traded = (!order.is_plain() && (is_hidden || shown.0 > 0)).then(|| {
@@ -184,6 +185,7 @@ fn against_order<S: EventSink>(
         side: incoming.terms.side,
         liquidity: b'R',
         capacity: stored_capacity(out.rules, incoming.capacity),
+        zero: incoming.terms.mark,
         ..head
     };
     let taker = Fill {
@@ -199,7 +201,7 @@ fn against_order<S: EventSink>(
     if maker.reserve.0 > 0 && head.quantity == maker.open {
         resting::renew(state, out, slot);
     }
-    state.market.note_price(locate, price);
+    state.market.note_price(locate, (head.match_number, price));
     bands::count(state, locate, price);
     // Of incoming orders only a stop is in the index.
     let is_stop = || state.index.get(&state.books.arena, incoming.session, incoming.urn).is_some();
@@ -227,5 +229,8 @@ pub(in crate::exchange) fn pair<S: EventSink>(
         take(state, out, slot, &order, &head)
     });
     settle(state, out, bought, sold);
+    if out.rules.price_of_record() {
+        state.market.note_price(buy.locate, (head.match_number, price));
+    }
     head.quantity
 }

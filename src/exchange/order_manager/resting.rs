@@ -198,6 +198,10 @@ pub(super) fn take_off<S: EventSink>(
     cause: Cause,
 ) {
     let shown = release(state, out.sessions, slot, order, by);
+    if by < order.shares() {
+        state.books.arena.order_mut(slot).options =
+            reduced(state, order.options, order.account, order.shares().0 - by.0);
+    }
     let canceled =
         canceled(order, slot, by, Quantity(order.shares().0 - by.0), cause, out.received);
     let was_resting = order.is_plain().into();
@@ -205,7 +209,7 @@ pub(super) fn take_off<S: EventSink>(
     withdraw(out, slot, order, shown);
 }
 
-/// A triggered stop enters like a new order. It keeps its reference and its place in its session's list, so that a mass
+/// A triggered stop enters like a new order, or joins its symbol's call. It keeps its reference and its place in its session's list, so that a mass
 /// cancel that is under way still finds it.
 pub(in crate::exchange) fn enter_stop<S: EventSink>(
     state: &mut State,
@@ -213,11 +217,20 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
     slot: u32,
 ) {
     let order = *state.books.arena.order(slot);
-    let Order { locate, account, side, open: quantity, price, level, held, .. } = order;
-    let day = !order.is(kind::MARKET);
-    if state.books.references() == u32::MAX || (day && !state.book(locate).has_room(level)) {
+    let Order { locate, account, side, open: quantity, mut level, .. } = order;
+    let (book, is_market) = (state.book(locate), order.is(kind::MARKET));
+    let protects = is_market && state.rules.stops_protect();
+    if protects {
+        let (last, limit) = (state.market.price(locate), Limit::Protected(order.price, level));
+        let limit = risk::collar(state, (account, locate, side), last, limit).ok();
+        level =
+            book.nearest(limit.and_then(Limit::level).expect("a collar refuses no market order"));
+    }
+    let (price, has_page) = (book.price(level), book.has_room(level));
+    if state.books.references() == u32::MAX || !(is_market || has_page) {
         return cancel_all(state, out, slot, NO_ROOM);
     }
+    let day = !is_market || (protects && has_page);
     let extra = Extra { stop: Price(0), triggered: 0, ..state.aside.extra(slot, &order) };
     let shape = Shape { kind: order.kind & !(kind::STOP | kind::MARKET) | kind::ENTERED, extra };
     state.wallet.release(&order, quantity, true);
@@ -225,7 +238,6 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
     state.aside.remove(slot, &order);
     state.books.lift(slot, &order);
     let rank = state.books.next_reference();
-    restate(out, slot, &Order { rank, ..order }, b'T');
 
     let limit = if day { Limit::Price(price, level) } else { Limit::Protected(price, level) };
     let is_large = order.options & OPTION_LARGE != 0;
@@ -233,15 +245,21 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
         locate,
         account,
         side,
+        mark: order.options & OPTIONS_MARK,
         quantity,
         limit,
-        held,
+        held: state.held(account, price),
         is_large,
         day,
         fill_or_kill: false,
-        crosses: true,
+        crosses: state.call(locate).stage == Stage::None
+            && risk::crosses(state, locate, side, level),
     };
     let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;
+    if price != order.price {
+        say_conditions(out, (session, urn, order.order_ref(slot)), (&terms, &shape, OrderRef(0)));
+    }
+    restate(out, slot, &Order { rank, ..order }, b'T');
     let mut incoming =
         Incoming { slot, reference, session, urn, capacity, cross, options, executed, terms };
     // The step that enters it also does what its matches leave to do.

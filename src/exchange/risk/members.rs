@@ -29,21 +29,18 @@ pub(super) fn check_admitted(
     ensure(!restricted, barred(R::CancelsOnly, Barred::Restricted))
 }
 
-/// Refuses a limit price outside the collar of the account or its firm, and keeps a market order inside it.
+/// Refuses a limit price outside the collar of the account or its firm around `middle`, and keeps a market order inside it.
 #[inline(always)]
-pub(super) fn collar(
+pub(in crate::exchange) fn collar(
     state: &State,
-    account: AccountSlot,
-    locate: Locate,
-    side: Side,
+    (account, locate, side): (AccountSlot, Locate, Side),
+    middle: Price,
     limit: Limit,
 ) -> Result<Limit, RejectCode> {
     let percent = state.wallet.caps(account).collar.min(state.wallet.firm_row(account).caps.collar);
     if percent > WHOLE {
         return Ok(limit);
     }
-    let last = state.market.symbol(locate).last;
-    let middle = if last.0 > 0 { last } else { state.market.roster.listing(locate).reference };
     let distance = (u64::from(middle.0) * u64::from(percent) / u64::from(WHOLE)) as u32;
     if limit.price().0.abs_diff(middle.0) <= distance || middle.0 == 0 {
         return Ok(limit);

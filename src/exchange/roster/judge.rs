@@ -4,6 +4,7 @@
 
 use super::super::command::QUANTITY_END;
 use super::super::ticks::LEVELS_MAX;
+use super::open::{Deed, MatchRange};
 use super::*;
 use Refusal::*;
 
@@ -40,8 +41,8 @@ fn check_bounds(bounds: Bounds) -> Verdict {
 
 impl Roster {
     /// Whether the risk officer of firm `member` may ask for `deed`. The answer says nothing about other firms' names.
-    pub fn permits(&self, member: FirmName, deed: &Deed) -> Verdict {
-        let target = match *deed {
+    pub fn permits(&self, member: FirmName, deed: &(impl Copy + Into<Deed>)) -> Verdict {
+        let target = match (*deed).into() {
             Deed::Block { firm, .. }
             | Deed::Unblock { firm, .. }
             | Deed::SetPrevention { firm, .. } => Target::Firm(firm),
@@ -56,8 +57,12 @@ impl Roster {
     }
 
     /// Whether `deed` can be applied now, as far as the roster knows.
-    pub fn judge(&self, deed: &Deed) -> Verdict {
-        match *deed {
+    pub fn judge(&self, deed: &(impl Copy + Into<Deed>)) -> Verdict {
+        self.judge_deed((*deed).into())
+    }
+
+    fn judge_deed(&self, deed: Deed) -> Verdict {
+        match deed {
             Deed::Halt { target, code } => {
                 ensure(
                     matches!(self.place(target)?, Place::Market | Place::Symbol(_)),
@@ -146,7 +151,17 @@ impl Roster {
                 self.place(Target::Symbol(symbol))?;
                 ensure(per_share <= Price::MAX, BadValue)
             }
-            Deed::Call { symbol } | Deed::Uncross { symbol } => {
+            Deed::Price { symbol, price, .. } => {
+                let listing = self.listing(self.locate(symbol).ok_or(UnknownSymbol)?);
+                ensure((listing.book.0..=listing.book.1).contains(&price), OutsideBook)?;
+                ensure(listing.ladder.level(price).is_some(), BadValue)
+            }
+            Deed::BustRange { range: MatchRange { symbol, first, last, count, .. }, .. } => {
+                self.place(Target::Symbol(symbol))?;
+                ensure(first.0 <= last.0 && count > 0, BadValue)
+            }
+            Deed::BustPart { .. } => Err(NoRequest),
+            Deed::Call { symbol } | Deed::Uncross { symbol } | Deed::Hold { symbol } => {
                 self.place(Target::Symbol(symbol)).map(drop)
             }
             Deed::Breaker { level } => ensure((1..=3).contains(&level), BadValue),

@@ -7,6 +7,7 @@
 mod judge;
 
 use super::act::*;
+use super::deeds::open;
 use super::genesis::{Genesis, SessionSpec, SymbolSpec, ladders};
 use super::names::Names;
 use super::ticks::Ladder;
@@ -296,8 +297,9 @@ impl Roster {
 
     /// Follows a deed that took effect. One that names something unknown changes nothing. Adding what exists sets its
     /// limits and access, and nothing else: Genesis says so what its own lists cannot hold.
-    pub fn apply(&mut self, deed: &Deed) {
-        self.try_apply(deed);
+    pub fn apply(&mut self, deed: &(impl Copy + Into<open::Deed>)) {
+        // No later deed changes the roster.
+        (*deed).into().released().and_then(|deed| self.try_apply(&deed));
     }
 
     fn try_apply(&mut self, deed: &Deed) -> Option<()> {

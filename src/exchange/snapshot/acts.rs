@@ -2,7 +2,7 @@
 //!
 //! The roster is not written: it follows from Genesis and the journal. Layout: `acts.md`, Snapshot.
 
-use super::super::act::{Deed, Outcome, Record};
+use super::super::act::open::{Deed, Outcome, Record};
 use super::super::arena::NONE;
 use super::super::command::MassCancel;
 use super::super::sweep_queue::{Owner, Sweep};

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 8, 4 | time of the last Tick; slot of the last order that a cancel on disconnect or the day's end has passed over |
 //! | 10 | [`Breaker`] |
+//! | 8, 8, 1 | from core version 4 on: time of the last Tick in mode Normal; the earliest end of a call; the close was missed |
 //! | 52 per symbol | [`Call`]; the middle of its moving band; the reason of its own halt, which a call says again |
 //! | 160 more if it has a band | ten times the sum of prices and the number of matches, the newest part first |
 
@@ -26,6 +27,11 @@ pub(super) fn write(exchange: &Exchange, out: &mut Vec<u8>) {
     put(out, state.agenda.ticked);
     put(out, exchange.sessions.passed);
     put(out, state.market.breaker);
+    if state.rules.usable_calls() {
+        put(out, state.agenda.served);
+        put(out, state.agenda.usable);
+        put(out, state.agenda.missed_close);
+    }
     for (locate, window) in state.locates().zip(&state.windows) {
         let call = state.call(locate);
         let volume = if planted::is(Bug::SnapshotForgetsAuction) { 0 } else { call.volume };
@@ -42,7 +48,12 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), Res
     state.agenda.ticked = get(bytes)?;
     exchange.sessions.passed = get(bytes)?;
     state.market.breaker = get::<Breaker>(bytes)?;
-    let mut sound = state.market.breaker.level <= 3;
+    if state.rules.usable_calls() {
+        let agenda = &mut state.agenda;
+        (agenda.served, agenda.usable, agenda.missed_close) =
+            (get(bytes)?, get(bytes)?, get(bytes)?);
+    }
+    let mut sound = state.market.breaker.level <= 3 && state.agenda.usable.0 < 1 << 63;
     for locate in state.locates() {
         let (call, middle): (Call, Price) = (get(bytes)?, get(bytes)?);
         let is_call = state.trading.auctions.is_some() && b"OHC".contains(&call.cross);

@@ -24,11 +24,11 @@ use bytes::{BufMut, TryGetError};
 
 /// Version of the newest layout. A day keeps the layout of its core version, so that the release before
 /// this one can still read the snapshots of a day that it began.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
 
 /// Version of the layout of days with these rules.
 fn layout(rules: Rules) -> u32 {
-    if rules.long_snapshots() { 2 } else { 1 }
+    1 + u32::from(rules.long_snapshots()) + u32::from(rules.price_of_record())
 }
 
 /// Why bytes are no snapshot of this day. Nothing was built.
@@ -74,6 +74,8 @@ const HEAD_BYTES: usize = 80;
 const SECOND_BYTES: usize = 8;
 /// Per symbol, in layout 2: its last price, before the flag that it is halted.
 const PRICE_BYTES: usize = 4;
+/// Behind that, in layout 3: the match that has this price.
+const SOURCE_BYTES: usize = 8;
 const SESSION_BYTES: usize = 36;
 const CASH_BYTES: usize = 16;
 const POSITION_BYTES: usize = 28;
@@ -135,6 +137,9 @@ impl Exchange {
         for (locate, row) in market.symbols() {
             if long {
                 out.put_u32_le(row.last.0);
+            }
+            if self.rules.price_of_record() {
+                out.put_u64_le(row.source.0);
             }
             out.put_u8(market.roster.listing(locate).halt.is_some() as u8);
         }

@@ -5,7 +5,7 @@ use super::super::arena::{Order, kind};
 use super::super::command::{FLAGS_OPTIONS, Mode, Phase};
 use super::super::genesis::{StoredGenesis, TOTAL_MAX};
 use super::super::market::{Day, Stage};
-use super::super::order_manager::OPTION_LARGE;
+use super::super::order_manager::{OPTION_LARGE, OPTIONS_MARK};
 use super::super::{auction, check, state_hash};
 use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
@@ -75,7 +75,7 @@ impl Exchange {
             if rules.long_snapshots() { (SECOND_BYTES, PRICE_BYTES) } else { (0, 0) };
         let counts = [
             second,
-            symbols * (price + 1),
+            symbols * (price + SOURCE_BYTES * usize::from(rules.price_of_record()) + 1),
             sessions * SESSION_BYTES,
             head.waiting * 2,
             accounts * CASH_BYTES,
@@ -195,12 +195,13 @@ fn read_market(
     }
     for locate in (1..=head.counts[0] as u16).map(Locate) {
         let last = if long { Price(bytes.try_get_u32_le()?) } else { Price(0) };
-        if last > Price::MAX {
+        let source = if exchange.rules.price_of_record() { bytes.try_get_u64_le()? } else { 0 };
+        if last > Price::MAX || source > head.matches {
             return Err(Inconsistent("a last price"));
         }
         let reason = market.roster.listing(locate).halt.unwrap_or_default();
         market.set_halt(locate, flag(bytes)?.then_some(reason));
-        market.note_price(locate, last);
+        market.note_price(locate, (MatchNumber(source), last));
     }
     exchange.prices_known = long || head.matches == 0;
     Ok(())
@@ -349,7 +350,9 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
     let [capacity, cross] = [bytes.try_get_u8()?, bytes.try_get_u8()?];
     let options = bytes.try_get_u8()?;
     let known = if exchange.rules.acts() { FLAGS_OPTIONS | OPTION_LARGE } else { 0 };
-    if options & !known != 0 || bytes.try_get_u16_le()? != 0 {
+    let mark = ShortMark::from_number(options & OPTIONS_MARK);
+    let mark = mark.filter(|_| side == Side::Sell && exchange.rules.short_sales());
+    if options & !known != mark.map_or(0, |mark| mark as u8) || bytes.try_get_u16_le()? != 0 {
         return Err(Inconsistent("an order's last bytes"));
     }
     let row = exchange.sessions.get(session).ok_or(Inconsistent("session of an order"))?;
@@ -378,6 +381,7 @@ fn list(exchange: &mut Exchange, slot: u32, mut order: Order) -> Result<(), Rest
     }
     state.index.insert(session, urn, slot);
     state.wallet.count_order(order.account, 1);
+    state.wallet.count_stop(&order, 1);
     let part = state_hash::order(order.order_ref(slot), order.shares());
     state.orders_sum = state.orders_sum.wrapping_add(part);
     sessions.link(&mut state.books.arena, slot, &mut order);

@@ -39,7 +39,7 @@ fn what_is_restored_is_saved_as_the_same_bytes() {
     assert_eq!(again.state_hash(), exchange.state_hash());
     assert_eq!(saved(&again), bytes);
     let counts = (
-        SECOND_BYTES + 2 * (PRICE_BYTES + 1),
+        SECOND_BYTES + 2 * (PRICE_BYTES + SOURCE_BYTES + 1),
         3 * SESSION_BYTES,
         3 * CASH_BYTES,
         6 * POSITION_BYTES,

@@ -2,9 +2,9 @@
 //!
 //! `published.csv` names the source of each example. An empty cell there means that the source does not say.
 
-use super::super::act::{Deed, Outcome::Done};
+use super::super::act::{Act, Deed, Outcome::Done, Party, Target, open};
 use super::super::fees::{Fees, Schedule};
-use super::super::genesis::Reference;
+use super::super::genesis::{Pauses, Reference};
 use super::acts::name;
 use super::trading::genesis;
 use super::*;
@@ -42,6 +42,7 @@ fn line(urn: usize, order: &str, in_auction: bool) -> String {
     let (shares, limit) = first[1..].split_once('@').unwrap();
     let options = parts.map(|option| match option.split_once('=') {
         Some(("stop", stop)) => format!("stop={}", price(stop).0),
+        Some(("until", seconds)) => format!("tif=6 until={seconds}"),
         Some(_) => option.into(),
         None => {
             let all = [("hidden", "display=N"), ("ioc", "tif=3"), ("post", "post=1")];
@@ -182,5 +183,90 @@ fn the_rule_book_is_right_about_fees() {
             .map(|column| row[column].replace('.', "").parse().unwrap());
         assert_eq!(paid, wanted, "{row:?}");
         assert_eq!(case.cash(2) - before, (paid[0] + paid[1]) as u64);
+    }
+}
+
+/// Does one word of the column "steps". `events`: all so far.
+fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody>) {
+    let (symbol, (verb, value)) = (name("AAPL"), word.split_once('=').unwrap_or((word, "")));
+    let seconds = || value.parse::<u64>().unwrap();
+    let target = Target::Symbol(symbol);
+    let deed = match verb {
+        "halt" => Some(open::Deed::Halt { target, code: Alpha::BLANK }),
+        "resume" => Some(open::Deed::Resume { target }),
+        "hold" => Some(open::Deed::Hold { symbol }),
+        "uncross" => Some(open::Deed::Uncross { symbol }),
+        "price" => Some(open::Deed::Price { symbol, price: price(value), source: MatchNumber(0) }),
+        "bust" => {
+            let [.., [before, _], sides] = matches(events)[..] else { panic!("two matches") };
+            let Executed { match_number: number, price, quantity, .. } = sides[0];
+            let [buyer, seller] = sides.map(|Executed { fee, urn, .. }| Party {
+                fee,
+                urn,
+                account: name("A1"),
+                user: name("ALFA01"),
+            });
+            let standing = open::Standing::before(number, (before.match_number, before.price));
+            Some(open::Deed::Bust { number, symbol, price, quantity, buyer, seller, standing })
+        }
+        _ => None,
+    };
+    if let Some(deed) = deed {
+        let act = Act { deed: deed.pack(), ..case.next_act("OP", Deed::Close {}) };
+        return events.extend(case.send(&act).into_iter().map(|event| event.body));
+    }
+    let lines = match verb {
+        "opening" | "open" | "closing" | "closed" => vec![(0, format!("phase {verb}"))],
+        "wait" => vec![(1, "tick".into()); seconds() as usize],
+        "away" => vec![(0, "tick".into()), (seconds(), "mode normal".into())],
+        "keep" => vec![(0, format!("0 X {urn} {value}"))],
+        _ => {
+            *urn += 1;
+            vec![(0, line(*urn, word, false))]
+        }
+    };
+    for (seconds, line) in lines {
+        case.passed += seconds * 1_000_000_000;
+        let command = text::parse(&line, &mut case.clients);
+        events.extend(case.apply(&command).into_iter().map(|event| event.body));
+        case.restart();
+    }
+}
+
+#[test]
+fn the_rule_book_is_right_where_rules_meet() {
+    let (mut genesis, reference) = (genesis(), price("10.00"));
+    let spec = &mut genesis.symbols[0];
+    (spec.lot, spec.price_min, spec.protection) = (10, price("0.01"), price("0.50").0);
+    genesis.accounts[0].positions[0].1 = 1_005;
+    genesis.references =
+        vec![Reference { locate: Locate(1), price: reference, configured: reference }];
+    genesis.trading.pauses = Pauses { percent: 50_000, symbols: Vec::new(), window_seconds: 300 };
+    genesis.trading.auctions.as_mut().unwrap().spread_ms = 0;
+    for row in table("| case | steps | trades | left | price of record |") {
+        let (mut case, mut urn, mut events) = (Case::open(&genesis), 0, Vec::new());
+        row["steps"].split(' ').for_each(|word| step(&mut case, &mut urn, word, &mut events));
+        let cents = |Price(price)| format!("{}.{:02}", price / 10_000, price % 10_000 / 100);
+        let trade = |[buy, sell]: [Executed; 2]| {
+            format!("{}/{}:{}@{}", buy.urn.0, sell.urn.0, buy.quantity.0, cents(buy.price))
+        };
+        let left = case
+            .exchange
+            .open_views()
+            .into_iter()
+            .map(|order| format!("{}:{}", order.urn.0, order.open.0));
+        let found: [Vec<String>; 3] = [
+            matches(&events).into_iter().map(trade).collect(),
+            left.collect(),
+            Vec::from_iter(case.exchange.last_price(Locate(1)).map(cents)),
+        ];
+        let found =
+            found.map(|words| if words.is_empty() { "none".into() } else { words.join(" ") });
+        assert_eq!(
+            found,
+            ["trades", "left", "price of record"].map(|column| row[column]),
+            "{}",
+            row["case"]
+        );
     }
 }

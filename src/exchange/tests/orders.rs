@@ -355,9 +355,9 @@ fn an_invalid_replace_cancels_the_old_order() {
                 "0 O 1 B 20 LOTS 50000",
                 &["s0 r2 f8 a1 Accepted 1.0 urn 1 B 20 LOTS @50000 account 0 book"],
             ),
-            // Open quantity off the lot: a cancel may leave it, a replace may not ask for it.
-            ("0 X 1 15", &["s0 r3 f9 a2 Canceled 1.0 urn 1 -5 leaves 15 U book"]),
-            ("0 U 1 2 15 50000", &["s0 r4 f10 a3 Canceled 1.0 urn 1 -15 leaves 0 U book"]),
+            // A cancel rounds down to the lot, and a replace may not leave it.
+            ("0 X 1 15", &["s0 r3 f9 a2 Canceled 1.0 urn 1 -10 leaves 10 U book"]),
+            ("0 U 1 2 15 50000", &["s0 r4 f10 a3 Canceled 1.0 urn 1 -10 leaves 0 U book"]),
         ],
     );
 }

@@ -9,9 +9,9 @@ use crate::types::{RejectCode, RejectReason as R};
 fn each_reason_in_the_order_of_the_checks() {
     // Rows: what is still wrong, from all of it to nothing.
     let rows: [(&str, RejectCode); 17] = [
-        ("T 0 NOSUCH 0 display=A capacity=X iso=Y min=3 account=B1", R::Symbol.into()),
-        ("T 0 HALT 0 display=A capacity=X iso=Y min=3 account=B1", R::Halted.into()),
-        ("T 0 LOTS 0 display=A capacity=X iso=Y min=3 account=B1", R::Side.into()),
+        ("X 0 NOSUCH 0 display=A capacity=X iso=Y min=3 account=B1", R::Symbol.into()),
+        ("X 0 HALT 0 display=A capacity=X iso=Y min=3 account=B1", R::Halted.into()),
+        ("X 0 LOTS 0 display=A capacity=X iso=Y min=3 account=B1", R::Side.into()),
         ("B 0 LOTS 0 display=A capacity=X iso=Y min=3 account=B1", R::Display.into()),
         ("B 0 LOTS 0 capacity=X iso=Y min=3 account=B1", R::Other.into()),
         ("B 0 LOTS 0 iso=Y min=3 account=B1", RejectCode::ISO),
@@ -85,7 +85,7 @@ fn borders_of_quantity_and_price() {
         ("B 1 AAPL 20000 account=B1", refused(R::FirmNotAuthorised)),
         ("B 1 AAPL 20000 account=", refused(R::FirmNotAuthorised)),
         ("B 1 AAPL 20000 display=N", refused(R::Display)),
-        ("E 1 AAPL 20000", refused(R::Side)),
+        ("X 1 AAPL 20000", refused(R::Side)),
     ];
     let mut case = Case::open(&fixture::genesis());
     for (i, (what, want)) in rows.iter().enumerate() {

@@ -147,8 +147,10 @@ fn a_chain_of_stops_runs_to_its_end_in_steps() {
     assert_eq!(count(&case.bodies("1 O 1 B 1 AAPL 20000"), "Restated"), 256);
     case.restart();
     assert!(case.exchange.continue_wanted());
+    assert_eq!(case.verdict("1 O 2 B 1 AAPL 49900"), Some((7, Barred::Uncrossing as u8)));
     assert_eq!(count(&case.bodies("continue"), "Restated"), 44);
-    assert_eq!((case.left(), case.exchange.continue_wanted()), (vec![], false));
+    // The last stop finds no seller, and rests.
+    assert_eq!((case.left(), case.exchange.continue_wanted()), (vec![(599, 1)], false));
     let reached = Some((0x1D, Barred::StopReached as u8));
     assert_eq!(case.verdict("0 O 999 B 1 AAPL market stop=20000"), reached);
 }
@@ -164,14 +166,14 @@ fn a_running_auction_refuses_its_symbol_and_makes_mass_cancels_wait() {
             &format!("2 O {urn} S 1 AAPL market cross=H"),
         ]);
     }
-    assert_eq!(count(&case.uncross(), "Executed"), 2 * 192);
+    assert_eq!(count(&case.uncross(), "Executed"), 2 * 193);
     assert_eq!(case.verdict("1 O 2 B 1 AAPL 100000"), Some((7, Barred::Uncrossing as u8)));
     assert_eq!(case.bodies("0 X 300 0"), ["CancelRefused 300"]);
     assert_eq!(case.verdict("1 O 3 B 10 LOTS 50000"), None);
     assert_eq!(count(&case.bodies("down 0"), "Canceled"), 0);
     case.restart();
     let events = case.bodies("continue");
-    assert_eq!(events[2 * 108..], ["Crossed H 300 @100000", "Trading AAPL T"]);
+    assert_eq!(events[2 * 107..], ["Crossed H 300 @100000", "Trading AAPL T"]);
     assert!(!case.exchange.continue_wanted());
 }
 
@@ -277,6 +279,7 @@ fn a_bust_gives_everything_back_or_names_what_is_missing() {
         "Canceled 3.1 urn 1 -3 leaves 0 S book",
         "Broken 1 urn 1 fee 300",
         "Broken 1 urn 1 fee -200",
+        "Enacted Remove the price of AAPL",
     ];
     assert_eq!(case.act("OP", bust(1), Done), events);
     assert_eq!([0, 1, 2].map(|slot| case.cash(slot)), opening);

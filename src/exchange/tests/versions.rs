@@ -65,7 +65,7 @@ fn records_of_the_first_version_keep_their_length() {
 #[test]
 fn clocks_and_snapshots_are_those_of_the_days_version() {
     let mut saved = Vec::new();
-    for (version, seconds, layout) in [(1, 0, 1), (CORE_VERSION, 2, 2)] {
+    for (version, seconds, layout) in [(1, 0, 1), (CORE_VERSION, 2, 3)] {
         let mut exchange = Exchange::new(&genesis(version)).unwrap();
         let bytes = genesis(version).encode();
         let mut events: Vec<Event> = Vec::new();
@@ -84,5 +84,5 @@ fn clocks_and_snapshots_are_those_of_the_days_version() {
     let [(old, old_bytes), (new, new_bytes)] = &saved[..] else { panic!("two days") };
     assert!(Exchange::restore(old, old_bytes).is_ok() && Exchange::restore(new, new_bytes).is_ok());
     let error = Exchange::restore(old, new_bytes).err();
-    assert_eq!(error, Some(snapshot::RestoreError::Version(2)));
+    assert_eq!(error, Some(snapshot::RestoreError::Version(3)));
 }

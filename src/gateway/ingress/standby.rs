@@ -30,6 +30,11 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         received + self.state.commands.proceed(now)
     }
 
+    /// Reads nothing until the timer has looked at the market's hours.
+    pub(crate) fn wait_for_hours(&self) {
+        self.state.board.set_hours_until(Nanos(0));
+    }
+
     /// A turn begins in `epoch`. Messages, logins and logoffs that were under way may be lost: their repeats count as
     /// new. Cost: O(sessions).
     ///

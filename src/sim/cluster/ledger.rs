@@ -165,7 +165,7 @@ impl Ledger {
                     let before = self.acts.insert((day.into(), act.acted.by, act.acted.id), act);
                     ensure!(before.is_none(), "an act is applied twice", "{act:?}");
                 }
-                records.public.on_event(&event, genesis.genesis())?;
+                records.public.on_event(&event, time, genesis.genesis())?;
                 self.on_event(&event, time, &genesis)
             }
         }

@@ -113,7 +113,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             };
             let mut out = start(b'A')
                 .u32(m.urn.0)
-                .u8(m.side as u8)
+                .u8([m.side as u8, b'T', b'E'][usize::from(m.zero)])
                 .u32(m.quantity.0)
                 .text(m.symbol)
                 .u64(m.price.0 as u64)
@@ -132,7 +132,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         EventBody::Replaced(m) => start(b'U')
             .u32(m.old_urn.0)
             .u32(m.urn.0)
-            .u8(m.side as u8)
+            .u8([m.side as u8, b'T', b'E'][usize::from(m.zero[0])])
             .u32(m.quantity.0)
             .text(m.symbol)
             .u64(m.price.0 as u64)

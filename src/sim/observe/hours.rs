@@ -7,6 +7,7 @@
 use super::Faults;
 use super::scene::{Calls, Scene};
 use crate::exchange::command::{Command, Mode, Phase};
+use crate::exchange::genesis::FAILOVER_NS;
 use crate::types::*;
 
 const MS: u64 = 1_000_000;
@@ -49,6 +50,12 @@ pub struct Hours {
     /// Commands that were there when the exchange came up, and when its start began.
     found: (u64, Nanos),
     last_tick: Option<Nanos>,
+    /// Time of the last Tick, also of an earlier life.
+    ticked: Nanos,
+    /// The last command says that the venue is back after an outage.
+    is_return: bool,
+    /// The opening call began after the time of the opening.
+    opens_late: bool,
     opened: bool,
     closed: bool,
     /// The last command of each kind, and its number.
@@ -76,6 +83,9 @@ impl Hours {
             healing: false,
             found: (0, Nanos(0)),
             last_tick: None,
+            ticked: Nanos(0),
+            is_return: false,
+            opens_late: false,
             opened: false,
             closed: false,
             said: [const { None }; 3],
@@ -140,11 +150,24 @@ impl Hours {
             self.judge_call(seq, time, *phase, faults);
         }
         self.judge_overdue(seq, command, faults);
+        let is_normal =
+            self.said[MODE].as_ref().is_none_or(|said| said.1 == Command::Mode(Mode::Normal));
+        let was_away = time.since(self.ticked) > FAILOVER_NS || !self.clocks_agree;
+        self.is_return = *command == Command::Mode(Mode::Normal)
+            && is_normal
+            && was_away
+            && self.calls.is_some();
+        if self.is_return {
+            return;
+        }
+        self.opens_late |= *command == Command::Phase(Phase::OpeningCall) && time >= self.open_at;
         match command {
             Command::Tick => self.judge_tick(seq, time, faults),
             Command::Phase(Phase::Open) if !self.opened => {
                 self.opened = true;
-                let late = self.open_at.max(self.up_since).plus(OPENED_NS);
+                let call_ns =
+                    self.calls.filter(|_| self.opens_late).map_or(0, |calls| calls.opening_ns);
+                let late = self.open_at.max(self.up_since).plus(call_ns + OPENED_NS);
                 let what = || format!("command {seq} at {}, due at {}", time.0, self.open_at.0);
                 if self.clocks_agree && time < self.open_at {
                     faults.add("the market opened too early", what());
@@ -238,6 +261,9 @@ impl Hours {
         wanted: bool,
         faults: &mut Faults,
     ) {
+        if self.is_return {
+            return;
+        }
         if self.cancels_wait && matches!(command, Command::Mode(Mode::Normal)) {
             faults.add("trading goes on before the cancels", format!("command {seq}"));
         }
@@ -245,6 +271,7 @@ impl Hours {
     }
 
     fn judge_tick(&mut self, seq: u64, time: Nanos, faults: &mut Faults) {
+        self.ticked = time;
         if let Some(last) = self.last_tick.replace(time) {
             let gap = time.since(last);
             let out = gap + SLACK_NS < TICK_NS || gap > TICK_NS + SLACK_NS;

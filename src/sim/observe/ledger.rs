@@ -296,7 +296,7 @@ impl Ledger {
             return made;
         }
         let (public, genesis) = (&mut self.public, models.naive.genesis());
-        let shown = made.iter().try_for_each(|event| public.on_event(event, genesis));
+        let shown = made.iter().try_for_each(|event| public.on_event(event, time, genesis));
         if let Err((rule, what)) = shown.and_then(|()| public.end_command()) {
             self.broken = true;
             faults.add(rule, what);

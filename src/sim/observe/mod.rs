@@ -227,7 +227,7 @@ impl Observers {
             calls: config.trading.rules.auctions.map(|auctions| Calls {
                 opening_ns: u64::from(config.trading.opening_seconds) * 1_000_000_000,
                 closing_ns: u64::from(config.trading.closing_seconds) * 1_000_000_000,
-                wait_ns: (u64::from(auctions.spread_ms) + 10_000) * 1_000_000,
+                wait_ns: crate::timer::end_wait_ns(auctions),
             }),
             repair_rate: config.feed.repair_bytes_per_second,
             hot_on_disk: plan.has(Feature::HotOnDisk),

@@ -2,13 +2,15 @@
 //!
 //! Consumes the events of a day in order; reads the feed as the bytes of `bytes::message`. Produces what contradicts: a
 //! hidden order, a reserve, a stop that waits or an order for an auction on the feed; a shown order that is missing there; a
-//! volume on the tape that is not that of the matches. Uses no model of the exchange, so both worlds have it.
+//! volume on the tape that is not that of the matches. It also runs [`Oversight`]. Uses no model of the exchange,
+//! so both worlds have it.
 
 use super::bytes;
 use crate::exchange::act::{Deed, Party};
 use crate::exchange::event::{Conditioned, Event, EventBody, Executed};
 use crate::exchange::genesis::Genesis;
 use crate::sim::Traded;
+use crate::sim::oversight::Oversight;
 use crate::subscriber::BookDigest;
 use crate::types::*;
 use std::collections::{BTreeMap, VecDeque};
@@ -54,6 +56,8 @@ pub struct Public {
     /// Commands after which an auction, which is over now, was half done.
     halfway: Vec<Range<u64>>,
     first_side: Option<(Executed, SessionSlot)>,
+    /// From the first event on, in days of core version 4.
+    oversight: Option<Oversight>,
     /// The deeds that would bust the last matches.
     pub busts: VecDeque<Deed>,
     /// What has happened.
@@ -61,12 +65,17 @@ pub struct Public {
 }
 
 impl Public {
-    /// The next event of the day that began with `genesis`.
-    pub fn on_event(&mut self, event: &Event, genesis: &Genesis) -> Checked {
+    /// The next event of the day that began with `genesis`, and the time of its command.
+    pub fn on_event(&mut self, event: &Event, time: Nanos, genesis: &Genesis) -> Checked {
+        if self.command == 0 && genesis.core_version >= 4 {
+            self.oversight = Some(Oversight::new(genesis));
+        }
         if self.command != event.head.command.0 {
             self.end_command()?;
             self.command = event.head.command.0;
         }
+        let watched = self.oversight.as_mut().map_or(Ok(()), |it| it.on_event(event, time));
+        watched.map_err(|breach| (breach.text(), format!("{event:?}")))?;
         self.on_report(event, genesis);
         self.on_auction(&event.body);
         self.traded.count(&event.body);
@@ -110,7 +119,7 @@ impl Public {
         Quantity(open): Quantity,
         is_secret: bool,
     ) {
-        let terms = self.conditioned.take();
+        let terms = self.conditioned.take().filter(|terms| terms.order_ref == rank);
         let peak = terms.map_or(0, |terms| terms.peak.0);
         let is_secret = is_secret || terms.is_some_and(|terms| terms.stop.0 != 0);
         self.orders.insert(rank, Order { locate, side, price, open, peak, is_secret, rank });
@@ -194,9 +203,13 @@ impl Public {
         if order.is_secret || order.peak != 0 && shares > order.peak {
             return Err((HIDDEN, format!("{order:?}")));
         }
-        if price != order.price || self.shown.insert(rank, (reference, shares)).is_some() {
+        // A market stop rests at a limit that only the feed says.
+        if (price != order.price && order.price != Price::MARKET)
+            || self.shown.insert(rank, (reference, shares)).is_some()
+        {
             return Err((WRONG, format!("{order:?}")));
         }
+        self.orders.entry(reference).and_modify(|order| order.price = price);
         Ok(())
     }
 
@@ -217,6 +230,8 @@ impl Public {
     /// All events of a command were read: the feed has what it must have.
     pub fn end_command(&mut self) -> Checked {
         let command = self.command;
+        let checked = self.oversight.as_ref().map_or(Ok(()), Oversight::end_command);
+        checked.map_err(|breach| (breach.text(), format!("after command {command}")))?;
         for reference in std::mem::take(&mut self.changed) {
             let Some(&order) = self.orders.get(&reference) else { continue };
             let shown = self.shown.get(&order.rank).map_or(0, |shown| shown.1);

@@ -1,13 +1,14 @@
 //! The admin port of a whole venue, with its real client: acts, lists, restarts, a failover, and requests that are not taken.
 
+mod busts;
 mod keys;
 
 use super::cluster::Cluster;
 use super::*;
 use crate::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
 use crate::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
-use crate::exchange::act::{
-    Allow, Bounds, Deed, Limit, Outcome, Refusal, SERVICES_KEY_NUMBER, Target, Why,
+use crate::exchange::act::open::{
+    Allow, Bounds, Deed, Limit, Outcome, Refusal, SERVICES_KEY_NUMBER, Standing, Target, Why,
 };
 use crate::exchange::command::Phase;
 use crate::exchange::event::EventBody;
@@ -36,6 +37,10 @@ fn name<const N: usize>(text: &str) -> Alpha<N> {
 
 fn halt() -> Deed {
     Deed::Halt { target: Target::Symbol(name("ALPH")), code: Alpha::BLANK }
+}
+
+fn approve(request: Seq) -> Deed {
+    Deed::Approve { request, standing: Standing::NONE }
 }
 
 fn deposit() -> Deed {
@@ -338,7 +343,7 @@ fn a_session_for_the_services_needs_their_key_and_tells_none() {
     b.world().config.services_key = Some([6; 32]);
     b.restart();
     let request = b.act(ANNA, 1, deed).record.acted.number;
-    let answer = b.act(BERT, 1, Deed::Approve { request });
+    let answer = b.act(BERT, 1, approve(request));
     assert_eq!((answer.record.is_done(), answer.record.deed, answer.key), (true, deed, None));
 }
 
@@ -466,7 +471,7 @@ fn signed_mutants_are_answered_and_crash_nothing() {
 fn a_market_that_was_closed_early_gets_no_further_phase() {
     let b = Bench::started();
     let request = b.act(ANNA, 1, Deed::Close {}).record.acted.number;
-    assert!(b.act(BERT, 1, Deed::Approve { request }).record.is_done());
+    assert!(b.act(BERT, 1, approve(request)).record.is_done());
     for pushed in [1, 0] {
         b.world().run(300 * MS);
         assert_eq!(b.world().venue().status.phase(), Phase::Closed);
@@ -516,7 +521,7 @@ fn a_request_and_its_repeat_outlive_the_leader() {
     assert_eq!(request.acted.lapses, request.acted.time.plus(900 * S));
     let mut client = b.client(BERT);
     assert_eq!(client.requests().unwrap(), [request]);
-    let approval = b.act(BERT, 1, Deed::Approve { request: request.acted.number }).record;
+    let approval = b.act(BERT, 1, approve(request.acted.number)).record;
     assert!(approval.is_done() && approval.deed == deposit());
     assert_eq!(client.history(Seq(0), 10).unwrap(), [request, approval]);
     assert_eq!(client.accounts().unwrap().len(), 62);

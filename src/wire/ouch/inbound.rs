@@ -63,6 +63,8 @@ pub(super) fn order_bytes(letter: u8) -> Option<usize> {
 /// Where time in force, display and cross stand in an order.
 pub(super) const ENTER_LETTERS: [usize; 3] =
     [offset_of!(EnterBytes, tif), offset_of!(EnterBytes, display), offset_of!(EnterBytes, cross)];
+/// Where the side stands in a new order.
+pub(super) const ENTER_SIDE: usize = offset_of!(EnterBytes, side);
 /// Where time in force and display stand in a replace.
 pub(super) const REPLACE_LETTERS: [usize; 2] =
     [offset_of!(ReplaceBytes, tif), offset_of!(ReplaceBytes, display)];

@@ -4,9 +4,9 @@
 //! out of a block before that is decoded: an order without them runs no code of this module.
 
 use super::appendage::{AIQ_STRATEGY, POST_ONLY, put_tag, tags};
-use super::inbound::{ENTER_LETTERS, REPLACE_LETTERS, order_bytes};
-use super::outbound::{ACCEPTED_BYTES, ACCEPTED_LETTERS};
-use crate::types::{Price, Quantity, gregorian};
+use super::inbound::{ENTER_LETTERS, ENTER_SIDE, REPLACE_LETTERS, order_bytes};
+use super::outbound::{ACCEPTED_BYTES, ACCEPTED_LETTERS, REPORT_SIDES};
+use crate::types::{Price, Quantity, ShortMark, gregorian};
 
 /// Bytes that [`Instructions::put`] adds at most.
 pub const INSTRUCTIONS_BYTES_MAX: usize = 3 + 3 + 6 + 10 + 6;
@@ -135,6 +135,8 @@ pub struct Instructions {
     pub stop: Option<Price>,
     /// Takes the place of the order's time in force.
     pub good_till: Option<GoodTill>,
+    /// Takes the place of a sell's side letter. A buy ignores it.
+    pub short: Option<ShortMark>,
 }
 
 impl Instructions {
@@ -156,6 +158,9 @@ impl Instructions {
             out[at] = letter.unwrap_or(out[at]);
         }
         let Some(fixed) = fixed_bytes(&out[..len]) else { return len };
+        if let Some(mark) = self.short {
+            put_short_mark(out, mark);
+        }
         let mut tag = |number, value: &[u8]| len = put_tag(out, fixed, len, number, value);
         if self.post_only {
             tag(POST_ONLY, b"P");
@@ -203,6 +208,9 @@ impl Instructions {
         Instructions {
             good_till: GoodTill::new(block[tif], 0),
             hidden: block[display] == b'N',
+            short: ShortMark::from_letter(
+                block[if block[0] == b'O' { ENTER_SIDE } else { REPORT_SIDES[0] }],
+            ),
             cross: crosses.into_iter().find(|known| *known as u8 == block[cross]),
             ..Instructions::default()
         }
@@ -259,6 +267,20 @@ pub fn split_instructions<'a>(block: &[u8], out: &'a mut [u8]) -> Option<(Instru
         }
     }
     Some((found, &out[..len]))
+}
+
+/// Marks the Enter, Accepted or Replaced of a sell at the start of `out`; any other message stays as it is. `U` is taken for
+/// the report. Panics when `out` is too short.
+pub fn put_short_mark(out: &mut [u8], mark: ShortMark) {
+    let at = match out[0] {
+        b'O' => ENTER_SIDE,
+        b'A' => REPORT_SIDES[0],
+        b'U' => REPORT_SIDES[1],
+        _ => return,
+    };
+    if out[at] == b'S' {
+        out[at] = mark.letter();
+    }
 }
 
 /// Where a message has time in force, display and cross, as far as it has them; nowhere if it is cut.

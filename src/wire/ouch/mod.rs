@@ -23,7 +23,8 @@ pub use inbound::{
     malformed_fields,
 };
 pub use instructions::{
-    Cross, GoodTill, INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, split_instructions,
+    Cross, GoodTill, INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, put_short_mark,
+    split_instructions,
 };
 pub use keep::{KEEP_TAG, put_keep, split_keep};
 pub use notices::{Broken, Notice, Restated};

@@ -112,6 +112,9 @@ wire_bytes! {
 
 /// Bytes of the fixed part of an Accepted.
 pub(super) const ACCEPTED_BYTES: usize = AcceptedBytes::SIZE;
+/// Where the side stands in an Accepted, and in a Replaced.
+pub(super) const REPORT_SIDES: [usize; 2] =
+    [core::mem::offset_of!(AcceptedBytes, side), core::mem::offset_of!(ReplacedBytes, side)];
 /// Where time in force, display and cross stand in it.
 pub(super) const ACCEPTED_LETTERS: [usize; 3] = {
     use core::mem::offset_of;
@@ -454,7 +457,7 @@ impl Outbound {
     /// message may carry an appendage, so that a later version of the standard can be read.
     pub fn decode(block: &[u8]) -> Result<Outbound, OutboundError> {
         use OutboundError::{Length, Value};
-        let side = |letter| Side::from_letter(letter).ok_or(Value);
+        let side = |letter| Side::of_order(letter).ok_or(Value);
         let price = |price: U64| u32::try_from(price.get()).map(Price).map_err(|_| Value);
         let (report, rest) = match block.first() {
             None => return Err(OutboundError::Empty),

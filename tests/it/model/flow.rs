@@ -219,7 +219,7 @@ impl Flow {
                 // The next command decides a request in its last nanosecond, or in the first one after it.
                 let now = Nanos(pair.time + 1_001);
                 let soon = pair.naive.requests(now).map(|request| request.acted);
-                let soon = soon.filter(|request| request.lapses < now.plus(5_000_000_000)).last();
+                let soon = soon.filter(|request| request.lapses < now.plus(2_000_000_000)).last();
                 let Some(request) = soon else { return pair.time += 300_000_000 };
                 pair.time = request.lapses.0 - 1_000 - source.below(2);
                 let approval = act_of(pair, source, Deed::Approve { request: request.number });
@@ -326,7 +326,10 @@ impl Flow {
             account,
             min_quantity: Quantity(min_quantity),
             cl_ord_id: Alpha([b'a' + (urn.0 % 26) as u8; 14]),
-            side: letter(source, &[side, b'T', b'E', 0]),
+            side: match side {
+                b'S' if source.once_in(8) => source.pick(b"TE"),
+                _ => letter(source, &[side, b'T', 0]),
+            },
             tif: letter(source, &[if immediate { b'3' } else { b'0' }, b'5', 0, b'3']),
             display: letter(source, b"YNAZ"),
             capacity: letter(source, b"APROX"),

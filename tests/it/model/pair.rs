@@ -1,13 +1,14 @@
 //! Both exchanges side by side: the same command to each, and every answer compared.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Write};
 
-use rialto::exchange::act::{Deed, Party};
-use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody};
+use rialto::exchange::act::open::{Deed, MatchRange, Party, Standing};
+use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::{CORE_VERSION, Genesis};
 use rialto::exchange::{Exchange, Naive};
+use rialto::sim::oversight::{Breach, Oversight};
 use rialto::types::*;
 
 /// The fast exchange and its model.
@@ -27,6 +28,9 @@ pub struct Pair {
     pub matches: Vec<Deed>,
     /// Time in force and display of the orders whose replace must not have `0` and `Y`.
     pub letters: BTreeMap<OrderRef, [u8; 2]>,
+    /// What oversight has found in a day of older rules.
+    pub breaches: BTreeSet<Breach>,
+    oversight: Oversight,
     note: String,
     /// Events by what they say.
     seen: BTreeMap<String, u64>,
@@ -63,6 +67,8 @@ impl Pair {
             timed: 0,
             matches: Vec::new(),
             letters: BTreeMap::new(),
+            breaches: BTreeSet::new(),
+            oversight: Oversight::new(genesis),
             note,
             seen: BTreeMap::new(),
             fast_events: Vec::new(),
@@ -81,6 +87,11 @@ impl Pair {
         self.fast.save(&mut bytes);
         let exchange = Exchange::restore(self.fast.stored_genesis(), &bytes).expect("just saved");
         self.restarted = Some(Restarted { exchange, events: Vec::new(), bytes, every, count: 0 });
+    }
+
+    /// The range of matches whose bust is under way.
+    pub fn range(&self) -> Option<MatchRange> {
+        self.fast.acts().range_under_way().map(|(_, range, _)| range)
     }
 
     /// Times that the third exchange was restored.
@@ -187,6 +198,23 @@ impl Pair {
             event.encode(&mut bytes);
             assert_eq!(Event::decode(event.body.kind(), &bytes).as_ref(), Some(event));
         }
+        if matches!(command, Command::Phase(phase) if phase != Phase::Closed)
+            && !self.fast.roster().closed
+        {
+            self.oversight.reopen();
+        }
+        let found =
+            self.fast_events.iter().filter_map(|event| self.oversight.on_event(event, time).err());
+        self.breaches.extend(found);
+        self.breaches.extend(self.oversight.end_command().err());
+        let is_older = self.naive.genesis().core_version < CORE_VERSION;
+        assert!(
+            is_older || self.breaches.is_empty(),
+            "{:?}{}\n{:#?}",
+            self.breaches,
+            place(),
+            self.fast_events.first()
+        );
         self.remember();
         self.run_along(seq, time, &command, void);
     }
@@ -234,6 +262,7 @@ impl Pair {
                         quantity,
                         buyer,
                         seller,
+                        standing: Standing::NONE,
                     });
                 }
                 _ => {}
@@ -248,6 +277,7 @@ impl Pair {
         assert_eq!(fast.genesis(), naive.genesis());
         let listed = fast.roster().symbols.iter().map(|listing| listing.spec);
         assert_eq!(Vec::from_iter(listed), genesis.symbols, "symbols\n{}", self.note);
+        assert_eq!(fast.acts().records(), naive.acts(), "acts\n{}", self.note);
         assert_eq!(fast.journal().records(), naive.records(), "records\n{}", self.note);
         assert!(fast.journal().waiting(now).eq(naive.requests(now)), "requests\n{}", self.note);
         assert_eq!(fast.open_orders(), naive.open_orders(), "open orders\n{}", self.note);
@@ -329,7 +359,7 @@ fn says(body: &EventBody, command: &Command<'_>) -> impl Iterator<Item = String>
         EventBody::Acted(e) if e.asked_by.is_blank() => Some(format!("{:?}", e.outcome())),
         EventBody::Acted(e) => Some(format!("second person: {}", variant(&e.outcome()))),
         EventBody::Looked(e) => Some(format!("Looked {}", e.refusal)),
-        EventBody::Enacted(e) => e.deed.deed().map(|deed| match deed {
+        EventBody::Enacted(e) => e.deed.open().map(|deed| match deed {
             Deed::SetLimit { limit, .. } => format!("SetLimit {limit:?}"),
             deed => variant(&deed),
         }),

@@ -1,6 +1,6 @@
 //! Draws what the rules of `trading.md` add to a flow: kinds of orders, phases, passing time, acts, and crowds.
 
-use rialto::exchange::act::{Act, Deed, Prevention, Target, Why};
+use rialto::exchange::act::open::{Act, Deed, MatchRange, Prevention, Standing, Target, Why};
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;
@@ -43,6 +43,10 @@ impl Habits {
             tick(pair, source);
         } else if is_next(self.phases) {
             pair.apply(&Command::Phase(source.pick(&PHASES)));
+        } else if is_next(3) {
+            outage(pair, source);
+        } else if pair.range().is_some() && is_next(200) {
+            bust_part(pair, source);
         } else if is_next(25) {
             let deed = deed(pair, source);
             act(pair, source.pick(&[0, 0, 0, 0, 5]), deed);
@@ -133,8 +137,19 @@ fn tick(pair: &mut Pair, source: &mut impl Source) {
     pair.apply(&Command::Tick);
 }
 
+/// The venue is away, often over a change of the phase, and comes back as a start does.
+fn outage(pair: &mut Pair, source: &mut impl Source) {
+    pair.time += source.pick(&[1, 2, 5, 100]) * SECOND;
+    pair.apply(&Command::Mode(Mode::Normal));
+    if source.once_in(2) {
+        pair.apply(&Command::Phase(source.pick(&[Phase::Open, Phase::Open, Phase::Closed])));
+    }
+    pair.apply(&Command::Tick);
+}
+
 /// An act of an operator.
-pub fn act(pair: &mut Pair, lapse_seconds: u32, deed: Deed) {
+pub fn act(pair: &mut Pair, lapse_seconds: u32, deed: impl Into<Deed>) {
+    let deed = deed.into();
     let (id, by, member) = (pair.seq, Alpha::new("DORA").unwrap(), Alpha::BLANK);
     let act = Act { id, by, member, lapse_seconds, deed: deed.pack(), why: Why::NONE };
     pair.apply(&Command::Act(&act.bytes()));
@@ -143,7 +158,15 @@ pub fn act(pair: &mut Pair, lapse_seconds: u32, deed: Deed) {
 fn deed(pair: &Pair, source: &mut impl Source) -> Deed {
     let symbol = source.pick(&pair.naive.today().symbols).symbol;
     let symbol = mostly(source, symbol, &[symbol, Alpha::BLANK]);
-    match source.below(20) {
+    match source.below(25) {
+        20 => Deed::Hold { symbol },
+        21 | 22 => {
+            let spec = source.pick(&pair.naive.today().symbols);
+            let middle = spec.price_min.0.midpoint(spec.price_max.0) / spec.tick * spec.tick;
+            let price = Price(mostly(source, middle, &[0, middle + 1, u32::MAX]));
+            Deed::Price { symbol: spec.symbol, price, source: MatchNumber(source.below(2)) }
+        }
+        23 | 24 if !pair.matches.is_empty() => bust_range(pair, source),
         0 | 1 => Deed::Call { symbol },
         2 if source.once_in(3) => Deed::Breaker { level: source.pick(&[1, 1, 2, 3, 0, 4]) },
         2..5 => Deed::Resume { target: Target::Market },
@@ -152,10 +175,82 @@ fn deed(pair: &Pair, source: &mut impl Source) -> Deed {
     }
 }
 
+/// Number, symbol and price of the match that `bust` takes back.
+fn of(bust: &Deed) -> (MatchNumber, Symbol, Price) {
+    let Deed::Bust { number, symbol, price, .. } = *bust else { unreachable!() };
+    (number, symbol, price)
+}
+
+/// The bust of the match with this index. It names the match before, whether that stands or not.
+fn with_standing(pair: &Pair, at: usize) -> Deed {
+    let mut deed = pair.matches[at];
+    if let Deed::Bust { number, symbol, standing, .. } = &mut deed
+        && let Some((source, _, price)) =
+            pair.matches[..at].iter().map(of).rfind(|it| it.1 == *symbol)
+        && pair.naive.genesis().core_version >= 4
+    {
+        *standing = Standing::before(*number, (source, price));
+    }
+    deed
+}
+
+/// The bust of some of the last matches.
+fn bust_range(pair: &Pair, source: &mut impl Source) -> Deed {
+    let recent = &pair.matches[pair.matches.len().saturating_sub(1 + source.below(12) as usize)..];
+    let (first, symbol, price) = of(&recent[0]);
+    let [below, above] = [(); 2].map(|()| source.pick(&[Price(0), Price(0), price]));
+    let (through, refusal) = (MatchNumber(source.below(2)), 0);
+    let mut range = MatchRange {
+        symbol,
+        first,
+        last: first,
+        below,
+        above,
+        count: 0,
+        done: 0,
+        through,
+        refusal,
+    };
+    for (number, _, _) in recent
+        .iter()
+        .map(of)
+        .filter(|it| it.1 == symbol && { range }.has_price(it.2))
+        .collect::<Vec<_>>()
+    {
+        (range.last, range.count) = (number, range.count + 1);
+    }
+    range.count = mostly(source, range.count, &[1]);
+    Deed::BustRange { range, standing: Standing::NONE }
+}
+
+/// Sends the next match of the range that is under way, as the admin port does; rarely a stale or a wrong one.
+fn bust_part(pair: &mut Pair, source: &mut impl Source) {
+    let range = pair.range().unwrap();
+    let is_next = |(number, symbol, price): (MatchNumber, Symbol, Price)| {
+        number.0 > range.through.0
+            && symbol == range.symbol
+            && (range.has_price(price) || number == range.last)
+    };
+    let at = pair.matches.iter().map(of).position(is_next).unwrap_or(0);
+    let Deed::Bust { number, price, quantity, buyer, seller, standing, .. } =
+        with_standing(pair, at)
+    else {
+        unreachable!()
+    };
+    let quantity = mostly(source, quantity, &[quantity, Quantity(999_999)]);
+    let deed = Deed::BustPart { number, price, quantity, buyer, seller, standing }.pack();
+    let id = mostly(source, range.through.0, &[0, number.0]);
+    let act =
+        Act { id, by: Alpha::BLANK, member: Alpha::BLANK, lapse_seconds: 0, deed, why: Why::NONE };
+    pair.apply(&Command::Act(&act.bytes()));
+}
+
 /// The bust of a match of the day; or of one that is made up, often so that an account just can or cannot give it back.
 fn bust(pair: &Pair, source: &mut impl Source) -> Deed {
-    let (mut deed, today) = (source.pick(&pair.matches), pair.naive.today());
-    let Deed::Bust { number, symbol, price, quantity, buyer, seller } = &mut deed else {
+    let from = source.pick(&[0, pair.matches.len() - 1]);
+    let at = from + source.below((pair.matches.len() - from) as u64) as usize;
+    let (mut deed, today) = (with_standing(pair, at), pair.naive.today());
+    let Deed::Bust { number, symbol, price, quantity, buyer, seller, .. } = &mut deed else {
         unreachable!()
     };
     let view = |name| {

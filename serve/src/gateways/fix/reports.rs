@@ -74,7 +74,7 @@ pub struct Header {
 }
 
 fn side_of(letter: u8) -> Option<char> {
-    Side::from_letter(letter).map(|side| if side == Side::Buy { '1' } else { '2' })
+    b"BSTE".iter().zip(['1', '2', '5', '6']).find(|pair| *pair.0 == letter).map(|pair| pair.1)
 }
 
 fn status_of(order: &Order) -> char {

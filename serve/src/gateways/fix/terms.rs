@@ -58,7 +58,9 @@ fn put_names(message: &Message<'_>, terms: &mut Terms) -> Result<(), Refusal> {
         None => terms.side,
         Some("1") => b'B',
         Some("2") => b'S',
-        Some(_) => return Err("short sales are not offered".into()),
+        Some("5") => ShortMark::Short.letter(),
+        Some("6") => ShortMark::Exempt.letter(),
+        Some(_) => return Err("Side must be 1, 2, 5 or 6".into()),
     };
     match message.get(167) {
         None | Some("CS") => Ok(()),
@@ -241,6 +243,9 @@ pub fn mass_cancel(message: &Message<'_>, io: &Io<'_>) -> Result<ouch::MassCance
         (Some("1"), Some(_)) => check_symbol(terms.symbol, io)?,
         (Some("7"), None) => {}
         _ => return Err("MassCancelRequestType 1 needs a Symbol, and 7 has none".into()),
+    }
+    if ShortMark::from_letter(terms.side).is_some() {
+        return Err("a mass cancel takes Side 1 or 2; 2 includes short sales".into());
     }
     let side = (terms.side != 0).then_some(terms.side);
     Ok(ouch::MassCancel { urn: Urn(0), firm: terms.account, symbol: terms.symbol, side })

@@ -92,7 +92,7 @@ impl Orders {
         // The files may be of an even earlier day, whose references meant other orders.
         let is_same = |old: &Order| {
             (old.alias, old.terms.symbol, old.terms.side)
-                == (m.cl_ord_id, m.symbol, m.side.letter())
+                == (m.cl_ord_id, m.symbol, m.side_letter())
         };
         if let Some(old) = self.take_carried(earlier).filter(is_same) {
             let Order { id, client_id, is_dated, .. } = old;
@@ -171,7 +171,7 @@ fn terms_of(m: &event::Accepted, conditioned: Option<Conditioned>, venue: &Venue
     let terms = Terms {
         account: venue.roster.accounts[usize::from(m.account.0)].name,
         symbol: m.symbol,
-        side: m.side.letter(),
+        side: m.side_letter(),
         capacity: m.capacity,
         cross: if m.cross == b'N' { 0 } else { m.cross },
         is_fill_or_kill: m.flags & (FLAG_MIN_QUANTITY | event::FLAGS_ECHO) == FLAG_MIN_QUANTITY

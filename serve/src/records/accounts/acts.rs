@@ -2,7 +2,7 @@
 
 use super::account::limits_of;
 use super::{Account, Accounts, Ledger};
-use rialto::exchange::act::{Deed, Target};
+use rialto::exchange::act::open::{Deed, Target};
 use rialto::exchange::event::EntrySwitched;
 use rialto::types::*;
 use std::sync::Arc;

@@ -22,7 +22,7 @@ pub use order::{
     DayCode, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms, canceled_by_text,
 };
 
-use rialto::exchange::act::Record;
+use rialto::exchange::act::open::Record;
 use rialto::exchange::event::*;
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
 use rialto::exchange::roster::Roster;
@@ -146,7 +146,7 @@ impl Accounts {
             EventBody::ClientId(m) => self.named.client_id = m.text,
             EventBody::Accepted(m) => self.accepted(seq, time, session, m),
             EventBody::Replaced(m) => self.replaced(seq, time, session, m),
-            EventBody::Conditioned(m) => self.named.conditions = m.into(),
+            EventBody::Conditioned(m) => self.conditioned(m),
             EventBody::Restated(m) if m.reason == b'T' => {
                 self.change(OrderKey { session, urn: m.urn }, |order, _| {
                     order.trigger((seq, time))
@@ -289,6 +289,20 @@ impl Accounts {
         }
     }
 
+    /// Conditions are those of the next order, or they give a stop that enters a new limit.
+    fn conditioned(&mut self, m: &Conditioned) {
+        self.named.conditions = m.into();
+        let key = OrderKey { session: m.session, urn: m.urn };
+        let Some((index, _)) = self.place(key) else { return };
+        let (firm, fees) = (self.accounts[index].firm, &self.genesis.trading.fees);
+        let held = fees.as_ref().map_or(m.limit, |fees| fees.held(firm, m.limit));
+        self.change(key, |order, ledger| {
+            ledger.release(order, order.open);
+            order.held = Some(held);
+            ledger.hold(order, order.open.0.into());
+        });
+    }
+
     fn accepted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Accepted) {
         let conditions = std::mem::take(&mut self.named.conditions);
         let Some(&account) = self.slots.get(&m.account) else { return };
@@ -407,7 +421,7 @@ impl Accounts {
         };
         let Some(account) = self.accounts.iter().position(own) else { return };
         let price = Price(u32::try_from(m.price).unwrap_or(0));
-        let side = Side::from_letter(m.side);
+        let side = Side::of_order(m.side);
         let (shares, kind) = (m.quantity, Kind::default());
         let terms = Terms { symbol: m.symbol, side, price, shares, lives: None, kind };
         let mut order = Order {

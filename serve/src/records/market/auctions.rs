@@ -51,7 +51,7 @@ pub struct Call {
     pub surplus: u64,
     /// That side.
     pub surplus_side: Option<Side>,
-    /// After a pause: the call is extended if the price is below the first or above the second.
+    /// After a pause or an extension: the call is extended if the price is below the first or above the second.
     pub collars: Option<(Price, Price)>,
     /// How often it was extended.
     pub extensions: u8,
@@ -66,8 +66,10 @@ pub struct Auctions {
     pub opening: Option<Price>,
     /// The official closing price, once the symbol has closed: [`Auctions::last_match`].
     pub closing: Option<Price>,
-    /// The exchange's last price. A bust does not change it.
+    /// The exchange's price of record. In a day of 0.3.0 a bust does not change it.
     pub last_match: Option<Price>,
+    /// The symbol has closed, with or without a price.
+    is_closed: bool,
     /// Event of the newest change of call, opening or closing price.
     pub changed: Seq,
 }
@@ -77,9 +79,9 @@ impl Auctions {
     pub(super) fn apply(&mut self, seq: Seq, event: &EventBody) {
         let before = (self.call, self.opening, self.closing);
         match *event {
-            EventBody::System(e) if e.code == b'Q' => self.closing = None,
+            EventBody::System(e) if e.code == b'Q' => self.is_closed = false,
             EventBody::System(e) if e.code == b'C' || e.code == b'M' && self.call.is_none() => {
-                (self.call, self.closing) = (None, self.last_match)
+                (self.call, self.is_closed) = (None, true)
             }
             EventBody::TradingAction(e) if e.state == b'Q' => _ = self.call(),
             EventBody::TradingAction(e) if e.state == b'T' => self.call = None,
@@ -87,34 +89,44 @@ impl Auctions {
                 paired, surplus, price, direction, cross, ..
             }) => {
                 let call = self.call();
+                // A call that becomes the closing call gets new collars.
+                call.collars =
+                    call.collars.filter(|_| cross != b'C' || call.cross == Some(Cross::Closing));
                 (call.cross, call.price) = (Cross::of_letter(cross), known(price));
                 (call.paired, call.surplus) = (paired, surplus);
                 call.surplus_side = Side::from_letter(direction);
-                call.collars = call.collars.filter(|_| cross == b'H');
             }
             EventBody::Collars(Collars { lower, upper, extension, .. }) => {
                 let call = self.call();
-                (call.cross, call.collars) = (Some(Cross::Reopening), Some((lower, upper)));
+                call.cross = if extension == 0 { Some(Cross::Reopening) } else { call.cross };
+                call.collars = Some((lower, upper));
                 call.extensions = extension;
             }
             EventBody::Crossed(e) => {
                 self.call = None;
                 match Cross::of_letter(e.cross) {
                     Some(Cross::Opening) => self.opening = self.opening.or(known(e.price)),
-                    Some(Cross::Closing) => self.closing = self.last_match,
+                    Some(Cross::Closing) => self.is_closed = true,
                     _ => {}
                 }
             }
             _ => {}
         }
+        self.closing = self.last_match.filter(|_| self.is_closed);
         if (self.call, self.opening, self.closing) != before {
             self.changed = seq;
         }
     }
 
+    /// A bust or an operator has given the symbol this price of record.
+    pub(super) fn set_price(&mut self, seq: Seq, price: Option<Price>) {
+        (self.last_match, self.closing, self.changed) =
+            (price, price.filter(|_| self.is_closed), seq);
+    }
+
     /// A symbol in a call has not closed.
     fn call(&mut self) -> &mut Call {
-        self.closing = None;
+        self.is_closed = false;
         self.call.get_or_insert_default()
     }
 }

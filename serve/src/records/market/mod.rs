@@ -23,7 +23,7 @@ pub use statistics::Statistics;
 pub use trades::Trade;
 
 use busts::MatchTimes;
-use rialto::exchange::act::{Deed, Record, Target};
+use rialto::exchange::act::open::{Deed, Record, Target};
 use rialto::exchange::event::{Event, EventBody, TradingAction};
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
 use rialto::exchange::roster::Roster;
@@ -73,7 +73,7 @@ pub struct SymbolRecords {
     pub statistics: Statistics,
     /// Its call, opening and closing price.
     pub auctions: Auctions,
-    /// Busted matches, each with the event that did it. As many as the day has acts at most.
+    /// Busted matches, each with the event that did it.
     pub busts: Vec<(Seq, MatchNumber)>,
 }
 
@@ -147,7 +147,11 @@ impl Market {
             let reference = references.get(&locate).map(|reference| reference.price);
             market.add(listing.spec, reference.or(closes.get(&listing.spec.symbol).copied()));
         }
-        genesis.admin.standing.iter().for_each(|record| market.enact(Seq(0), record, roster));
+        genesis
+            .admin
+            .standing
+            .iter()
+            .for_each(|&record| market.enact(Seq(0), &record.into(), roster));
         market
     }
 
@@ -287,6 +291,16 @@ impl Market {
                 symbol.candles.add(&trade);
                 symbol.statistics.add(&trade);
                 symbol.auctions.last_match = Some(e.price);
+            }
+            EventBody::Enacted(e) => {
+                if let Some(Deed::Price { symbol, price, .. }) = e.deed.open()
+                    && let Some(symbol) =
+                        roster.locate(symbol).and_then(|locate| self.symbol_mut(locate))
+                {
+                    let price = (price.0 > 0).then_some(price);
+                    (symbol.statistics.last, symbol.statistics.changed) = (price, seq);
+                    symbol.auctions.set_price(seq, price);
+                }
             }
             EventBody::Broken(e) if event.head.feed != 0 => {
                 let matched = self.match_times.of(e.match_number);

@@ -15,7 +15,7 @@ pub struct Statistics {
     pub high: Option<Price>,
     /// Lowest.
     pub low: Option<Price>,
-    /// Newest.
+    /// The price of record: the newest, or what an operator has set since.
     pub last: Option<Price>,
     /// Shares traded.
     pub volume: u64,

@@ -166,7 +166,7 @@ impl Day {
 fn added_names_and_transfers_are_as_the_exchange_has_them() {
     let day = Day::with_acts(1);
     let records = &day.records;
-    assert_eq!(records.journal().records(), day.exchange.journal().records());
+    assert_eq!(records.journal().records(), day.exchange.acts().records());
     for name in watch().accounts {
         let account = records.accounts.account(name).unwrap();
         let (ledger, view) = (&account.ledger, day.exchange.account(account.slot).unwrap());
@@ -196,7 +196,7 @@ fn added_names_and_transfers_are_as_the_exchange_has_them() {
     assert_eq!(prevented.canceled_by, CanceledBy::Prevention as u8);
     assert_eq!((posted.status, barred.barred()), (Status::Canceled, Some(Barred::Restricted)));
     assert_eq!(day.order(5), None, "a mass cancel");
-    let is_cancel = |act: &&Record| matches!(act.deed, Deed::Cancel { .. });
+    let is_cancel = |act: &&open::Record| matches!(act.deed, open::Deed::Cancel { .. });
     let cancel = records.journal().records().iter().find(is_cancel).unwrap();
     assert!(records.swept(cancel.acted.number) > Some(0));
 }

@@ -6,7 +6,7 @@ use crate::cli::log::lines::message;
 use crate::cli::record::{outcome_text, plain, why_text};
 use crate::cli::text::{money, signed_money, utc_text};
 use anyhow::Context;
-use rialto::exchange::act::{Deed, FirmName, Record, Recorder, Target};
+use rialto::exchange::act::open::{Deed, FirmName, Record, Recorder, Target};
 use rialto::exchange::command::{Command, MessageBody, MessageHead};
 use rialto::exchange::event::{Event, EventBody, FLAGS_ECHO};
 use rialto::exchange::genesis::Genesis;
@@ -272,7 +272,7 @@ impl Firm {
     }
 
     /// The row of an act of the firm's risk officer, or of the venue about the firm. It names no other firm.
-    fn act(&self, Record { acted, deed, why }: &Record) -> Option<Row> {
+    fn act(&self, Record { acted, deed, why, .. }: &Record) -> Option<Row> {
         let owner = |target| match target {
             Target::Firm(name) => Some(name),
             _ => {
@@ -338,7 +338,6 @@ fn targets(deed: &Deed) -> Vec<Target> {
             .into_iter()
             .flat_map(|party| [Target::Account(party.account), Target::Session(party.user)])
             .collect(),
-        Close {} | AddSymbol { .. } | Split { .. } | Dividend { .. } | Breaker { .. } => Vec::new(),
-        Approve { .. } | Decline { .. } | Call { .. } | Uncross { .. } => Vec::new(),
+        _ => Vec::new(),
     }
 }

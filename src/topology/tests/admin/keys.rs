@@ -72,7 +72,7 @@ fn one_person_ends_a_key_and_a_new_one_needs_two() {
     assert_eq!((asked.record.acted.outcome(), asked.key), (Outcome::Requested, None));
     assert!(!b.world().logs_in("ALFA01", [1; 32]));
     assert_eq!(b.act(ANNA, !1, new_key()).key, None, "the act that has ended the key");
-    let approve = Deed::Approve { request: asked.record.acted.number };
+    let approve = approve(asked.record.acted.number);
     assert_eq!(b.act(ANNA, 2, approve).key, None);
     b.restart();
     let key = b.act(BERT, 1, approve).key.unwrap();
@@ -104,6 +104,6 @@ fn a_request_ends_with_its_operator() {
     let request = b.act(ANNA, 1, deposit()).record.acted.number;
     b.world().config.admin.as_mut().unwrap().operators.retain(|o| o.name != name("ANNA"));
     b.restart();
-    let outcome = b.act(BERT, 1, Deed::Approve { request }).record.acted.outcome();
+    let outcome = b.act(BERT, 1, super::approve(request)).record.acted.outcome();
     assert_eq!(outcome, Outcome::Refused(Refusal::NoRequest));
 }
