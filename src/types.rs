@@ -351,6 +351,8 @@ impl CancelCode {
     pub const SELF_MATCH: CancelCode = CancelCode(b'Q');
     /// A post-only order would have traded.
     pub const POST_ONLY: CancelCode = CancelCode(b'G');
+    /// The price test forbids the short sale.
+    pub const REGULATION: CancelCode = CancelCode(b'D');
 }
 
 impl From<CancelReason> for CancelCode {

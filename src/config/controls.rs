@@ -76,11 +76,17 @@ pub(super) fn deeds_of(
     bounds.deeds(target).chain(restricted.into_iter().map(restrict))
 }
 
-/// `matches_max` of `[venue]`, if it sets a limit.
-pub(super) fn read_matches(s: &mut Section) -> Option<Deed> {
-    let value = s.number("matches_max", Some(0), 0..=999_999, "orders, 0 = no limit")?;
-    let limit = Limit::Matches;
-    (value > 0).then_some(Deed::SetLimit { target: Target::Market, limit, value, own: false })
+/// `matches_max` and `short_test_percent` of `[venue]`, as far as they are set.
+pub(super) fn read_market(s: &mut Section) -> Vec<Deed> {
+    let most = s.number("matches_max", Some(0), 0..=999_999, "orders, 0 = no limit");
+    let limit =
+        |value| Deed::SetLimit { target: Target::Market, limit: Limit::Matches, value, own: false };
+    let percent = s.percent("short_test_percent", 990_000).filter(|&percent| percent > 0);
+    most.filter(|&most| most > 0)
+        .map(limit)
+        .into_iter()
+        .chain(percent.map(Deed::short_test_percent))
+        .collect()
 }
 
 impl SessionConfig {

@@ -5,7 +5,7 @@ use super::admin::{Beside, of_venue, read_admin, read_operators};
 use super::auctions::read_auctions;
 use super::breakers::read_breakers;
 use super::cluster::{Node, read_cluster};
-use super::controls::{read_matches, read_spare};
+use super::controls::{read_market, read_spare};
 use super::fees::read_fees;
 use super::hours::{Hours, read_hours};
 use super::placement::{Layout, read_threads};
@@ -174,7 +174,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     if has_breakers {
         read_breakers(breakers, market, &mut trading, faults);
     }
-    let mut standing: Vec<Deed> = venue.iter().filter_map(|venue| venue.matches).collect();
+    let mut standing: Vec<Deed> = venue.iter().flat_map(|venue| venue.market.clone()).collect();
     let firms = read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
     let Symbols { specs: symbols, ranges: tick_ranges, bands, .. } = symbols;
@@ -250,7 +250,7 @@ struct Venue {
     keep_days: u32,
     durability: Durability,
     hours: Hours,
-    matches: Option<Deed>,
+    market: Vec<Deed>,
 }
 
 fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
@@ -277,7 +277,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
     );
     let degraded_allowed = s.flag("degraded", false);
     let keep_days = s.number("keep_days", Some(0), 0..=36_500, "days, 0 = for ever");
-    let matches = read_matches(&mut s);
+    let market = read_market(&mut s);
     let test_keys = s.flag("test_keys", false);
     let hours = read_hours(&mut s, base);
     s.finish(faults);
@@ -291,7 +291,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
         keep_days: keep_days? as u32,
         durability: durability?,
         hours: hours?,
-        matches,
+        market,
     })
 }
 

@@ -9,6 +9,7 @@ use super::calls;
 use super::command::{Mode, Phase};
 use super::event::*;
 use super::market::{Call, HELD, LAPSED, NO_END, Stage};
+use super::order_manager::short_test;
 use super::output::Output;
 use super::roster::Place;
 use super::session::Sessions;
@@ -316,6 +317,9 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
             let call = state.call_mut(locate(state, symbol));
             (call.stage, call.ends, call.passed) = (Stage::Due, NO_END, Price(0));
             steps::of_symbol(state, out, locate(state, symbol));
+        }
+        Deed::ShortTest { symbol, test, .. } => {
+            short_test::set(state, out, locate(state, symbol), test)
         }
         Deed::Breaker { level } => bands::reach(state, out, level),
         Deed::Bust { .. } => bust(state, &record.deed).perform(state, out),

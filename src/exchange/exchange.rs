@@ -643,6 +643,13 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     }
     out.public(System { code: b'S', zero: [0; 7] });
     bands::say_levels(state, out);
+    for (locate, listing) in state.locates().zip(&state.market.roster.symbols) {
+        if state.market.roster.short_test_percent > 0
+            || listing.short_test != super::deeds::ShortTest::Off
+        {
+            order_manager::short_test::say(state, out, locate);
+        }
+    }
     for slot in 0..out.sessions.count() {
         out.report(SessionSlot(slot), false, SessionMark { code: b'S', zero: [0; 7] });
     }

@@ -153,17 +153,20 @@ impl Forest {
 
     /// All orders, the lowest key first.
     pub(super) fn slots(&self, tree: Tree) -> impl Iterator<Item = u32> + '_ {
-        std::iter::successors(self.first(tree), |&slot| {
-            self.first(Tree(self.node(slot).children[1])).or_else(|| {
-                let mut at = slot;
-                loop {
-                    let parent = self.node(at).parent;
-                    if self.nodes.get(parent as usize)?.children[0] == at {
-                        return Some(parent);
-                    }
-                    at = parent;
+        std::iter::successors(self.first(tree), |&slot| self.after(slot))
+    }
+
+    /// The order behind the one in `slot`, in its tree.
+    pub(super) fn after(&self, slot: u32) -> Option<u32> {
+        self.first(Tree(self.node(slot).children[1])).or_else(|| {
+            let mut at = slot;
+            loop {
+                let parent = self.node(at).parent;
+                if self.nodes.get(parent as usize)?.children[0] == at {
+                    return Some(parent);
                 }
-            })
+                at = parent;
+            }
         })
     }
 

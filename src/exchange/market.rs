@@ -10,6 +10,7 @@ pub(super) use band::{Breaker, PARTS, Window};
 pub(super) use call::{Call, HELD, LAPSED, NO_END, Stage};
 
 use super::command::{Mode, Phase};
+use super::deeds::{ShortTest, WHOLE};
 use super::event::TradingAction;
 use super::genesis::{Genesis, SymbolSpec};
 use super::roster::Roster;
@@ -36,6 +37,8 @@ pub(super) struct SymbolRow {
     pub(super) last: Price,
     /// The match that has this price; 0 = none has.
     pub(super) source: MatchNumber,
+    /// A match at or below this price starts the price test for short sales; 0 = none does.
+    test_price: Price,
     /// By itself or with the market.
     pub(super) halted: bool,
     /// Of its call; `agenda::refresh` copies it.
@@ -72,6 +75,8 @@ pub(super) struct Market {
     symbols: Vec<SymbolRow>,
     pub(super) roster: Roster,
     pub(super) breaker: Breaker,
+    /// The order or auction that is matching has reached its symbol's `test_price`. False between two commands.
+    pub(super) starts_test: bool,
 }
 
 impl Market {
@@ -87,6 +92,7 @@ impl Market {
             symbols: Vec::with_capacity(genesis.symbols_max()),
             roster: Roster::of(genesis),
             breaker: Breaker::NONE,
+            starts_test: false,
         };
         (1..=genesis.symbols.len() as u16).for_each(|locate| market.refresh(Locate(locate)));
         market
@@ -94,12 +100,24 @@ impl Market {
 
     /// Copies what the roster says of a symbol into its row; the next locate gets a row.
     pub(super) fn refresh(&mut self, locate: Locate) {
-        let (spec, halted) = (self.roster.listing(locate).spec, self.halt_of(locate).is_some());
+        let (listing, halted) = (self.roster.listing(locate), self.halt_of(locate).is_some());
+        let (spec, percent) = (listing.spec, self.roster.short_test_percent);
+        let fallen = u64::from(listing.reference.0) * u64::from(WHOLE - percent) / u64::from(WHOLE);
+        let may_start = percent > 0 && listing.short_test != ShortTest::Started;
+        let test_price = Price(if may_start { fallen as u32 } else { 0 });
         match self.symbol_mut(locate) {
-            Some(row) => (row.spec, row.halted) = (spec, halted),
+            Some(row) => (row.spec, row.halted, row.test_price) = (spec, halted, test_price),
             None => {
-                let (last, source, stage) = (Price(0), MatchNumber(0), Stage::None);
-                self.symbols.push(SymbolRow { spec, last, source, halted, stage, is_busy: false });
+                let (last, source, stage, is_busy) = (Price(0), MatchNumber(0), Stage::None, false);
+                self.symbols.push(SymbolRow {
+                    spec,
+                    last,
+                    source,
+                    test_price,
+                    halted,
+                    stage,
+                    is_busy,
+                });
             }
         }
     }
@@ -159,6 +177,14 @@ impl Market {
     pub(super) fn note_price(&mut self, locate: Locate, (source, price): (MatchNumber, Price)) {
         let row = &mut self.symbols[(locate.0 as usize).wrapping_sub(1)];
         (row.source, row.last) = (source, price);
+    }
+
+    /// Sets `starts_test` if a match at `price` in a symbol of ours does so.
+    #[inline(always)]
+    pub(super) fn watch_fall(&mut self, locate: Locate, price: Price) {
+        if price <= self.symbol(locate).test_price {
+            self.starts_test = true;
+        }
     }
 
     /// A symbol that somebody outside named.

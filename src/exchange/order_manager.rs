@@ -10,6 +10,7 @@
 mod carried;
 mod fill;
 mod resting;
+pub(super) mod short_test;
 mod trade;
 
 pub(super) use carried::{carried, enter_carried, outlives_day};

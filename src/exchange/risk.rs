@@ -12,6 +12,7 @@ pub(super) use members::collar;
 use super::arena::{Order, kind};
 use super::aside::{Extra, Queue, by_price, reaches};
 use super::command::{self, Conditions, Enter, FLAG_POST_ONLY, Phase, QUANTITY_END, Replace};
+use super::deeds::ShortTest;
 use super::event::Barred;
 use super::genesis::{LastingOrders, SymbolSpec};
 use super::market::{Call, LAPSED, Stage};
@@ -85,6 +86,8 @@ pub(super) struct Terms {
     pub(super) fill_or_kill: bool,
     /// It trades at once, with somebody.
     pub(super) crosses: bool,
+    /// The price test forbids it. It neither trades nor rests.
+    pub(super) is_forbidden: bool,
 }
 
 /// What an order has beyond its [`Terms`].
@@ -309,6 +312,7 @@ pub(super) fn check_order(
         day,
         fill_or_kill,
         crosses: false,
+        is_forbidden: false,
     };
     if is_guarded {
         members::check_limits(state, &terms, old)?;
@@ -332,7 +336,26 @@ pub(super) fn check_order(
     {
         terms.crosses = crosses(state, locate, side, level);
     }
-    Ok((terms, shape))
+    Ok((if mark == 0 { terms } else { test_short_sale(state, terms, shape.kind) }, shape))
+}
+
+/// `terms` after the price test, for an order with these bits of [`kind`]. A stop is tested when it enters.
+pub(super) fn test_short_sale(state: &State, terms: Terms, kind: u16) -> Terms {
+    let Terms { locate, mark, limit, .. } = terms;
+    if mark != ShortMark::Short as u8
+        || kind & kind::STOP != 0
+        || state.market.roster.listing(locate).short_test == ShortTest::Off
+    {
+        return terms;
+    }
+    let best =
+        state.book(locate).first(Side::Buy).filter(|_| state.call(locate).stage == Stage::None);
+    let bid = best.map_or(state.market.price(locate), |slot| state.books.arena.order(slot).price);
+    let is_shown = kind & (kind::UNSHOWN | kind::MARKET) == 0;
+    match limit {
+        Limit::Price(price, _) if is_shown && price > bid => terms,
+        _ => Terms { day: false, crosses: false, is_forbidden: true, ..terms },
+    }
 }
 
 /// True when an order of `side` with the limit `level` meets a shown or hidden one. O(1).

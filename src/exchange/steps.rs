@@ -185,7 +185,9 @@ fn next_match<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: 
         if cross != b'C' {
             state.aside.trigger(&state.books.arena, locate, price, match_number);
         }
+        state.market.watch_fall(locate, price);
     }
+    order_manager::short_test::after_matches(state, out, locate);
 }
 
 /// Cancels one order that its auction has left, or after the last one ends the call.

@@ -4,6 +4,7 @@
 //! of the event log, so publisher and repair say the same bytes under the same number, today and
 //! after a failover. Must not know packets, sockets or clocks.
 
+use crate::exchange::act::open::Deed;
 use crate::exchange::event::{Event, EventBody};
 use crate::types::{Locate, Nanos, OrderRef, Quantity};
 use crate::wire::itch::{self, AnyMessage, Message, Notice, Prefix};
@@ -170,6 +171,14 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
             prefix: prefix(Locate(0)),
             level: b'0'.wrapping_add(e.level),
         }),
+        EventBody::Enacted(e) => {
+            let Deed::ShortTest { symbol, test, locate } = e.deed.open()? else { return None };
+            Notice::ShortTest(itch::ShortTest {
+                prefix: prefix(locate),
+                symbol,
+                action: b'0' + test as u8,
+            })
+        }
         _ => return None,
     }))
 }

@@ -45,6 +45,7 @@ impl Form {
                 Deed::Breaker { level: self.number("level", 0)? }
             }
             "hold" => Deed::Hold { symbol: self.name("symbol")? },
+            "short_test" => Deed::short_test(self.name("symbol")?, self.flag("on")?),
             "price" => {
                 let (price, source) = (Price(self.number("price", 4)?), MatchNumber(0));
                 Deed::Price { symbol: self.name("symbol")?, price, source }

@@ -69,7 +69,7 @@ pub struct Books {
     rows_max: usize,
     /// Number of the feed's next message.
     pub next: u64,
-    /// The last V and W, and the last I and J of each call, by locate and letter.
+    /// The last V and W, the last Y of each symbol, and the last I and J of each call, by locate and letter.
     pub notices: BTreeMap<(Locate, u8), Vec<u8>>,
 }
 
@@ -140,7 +140,8 @@ impl Books {
             Notice::Imbalance(_)
             | Notice::Collars(_)
             | Notice::BreakerLevels(_)
-            | Notice::BreakerReached(_) => {
+            | Notice::BreakerReached(_)
+            | Notice::ShortTest(_) => {
                 let mut bytes = vec![0; notice.size()];
                 notice.encode(&mut bytes);
                 self.notices.insert((locate, bytes[0]), bytes);

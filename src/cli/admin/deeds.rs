@@ -31,6 +31,7 @@ pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
             price: price("price", text)?,
             source: MatchNumber(0),
         },
+        Act::ShortTest { symbol, end } => Deed::short_test(name("symbol", symbol)?, !end),
         Act::Add(add) => addition(add)?,
         Act::Verify { account, undo } => {
             Deed::Verify { account: name("account", account)?, verified: !undo }

@@ -49,6 +49,14 @@ pub enum Act {
         #[arg(allow_negative_numbers = true)]
         price: String,
     },
+    /// Starts the price test for short sales in a symbol, for today and the next trading day
+    ShortTest {
+        /// The symbol
+        symbol: String,
+        /// End it instead, for example after a bust of the match that started it
+        #[arg(long)]
+        end: bool,
+    },
     /// Ends a symbol's call with its auction, and prints price and volume
     Uncross {
         /// The symbol

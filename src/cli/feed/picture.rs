@@ -220,6 +220,11 @@ fn notice_text(notice: Notice) -> String {
             format!("V the market halts at index {}", levels.join(", "))
         }
         Notice::BreakerReached(m) => format!("W the market halts: level {}", m.level as char),
+        Notice::ShortTest(m) => match m.action {
+            b'0' => format!("Y {} is not under the price test for short sales", m.symbol),
+            b'1' => format!("Y {} is under the price test for short sales, from today", m.symbol),
+            _ => format!("Y {} stays under the price test for short sales", m.symbol),
+        },
         other => format!("{other:?}"),
     }
 }

@@ -128,6 +128,18 @@ impl Display for Deed {
             Deed::NewKey { user, .. } if user.is_blank() => write!(f, "Refuse a replaced key"),
             Deed::NewKey { user, .. } => write!(f, "Replace the key of session {user}"),
             Deed::Disconnect { user } => write!(f, "Disconnect session {user}"),
+            Deed::SetLimit {
+                target: Target::Market, limit: limit @ Limit::Band, value, ..
+            } => {
+                write!(f, "Set short_test_percent of the market to {}", limit.value_text(value))
+            }
+            Deed::Restrict { target: Target::Market, symbol, on: true, .. } => {
+                write!(f, "Keep {symbol} under the price test for short sales")
+            }
+            Deed::ShortTest { symbol, test, .. } => {
+                let verb = if test == ShortTest::Off { "End" } else { "Start" };
+                write!(f, "{verb} the price test for short sales in {symbol}")
+            }
             Deed::SetLimit { target, limit, value, own } => {
                 let (own, value) = (when(own, "own "), limit.value_text(value));
                 write!(f, "Set {own}{} of {target} to {value}", limit.text())
@@ -225,6 +237,7 @@ impl Deed {
             Deed::BustPart { .. } => return ("bust", None),
             Deed::Hold { symbol } => ("hold", Target::Symbol(symbol)),
             Deed::Price { symbol, .. } => ("price", Target::Symbol(symbol)),
+            Deed::ShortTest { symbol, .. } => ("short-test", Target::Symbol(symbol)),
             Deed::Show { target } => ("show", target),
             // Only where there is no such request: otherwise the record has the request's deed.
             Deed::Approve { .. } => return ("approve", None),

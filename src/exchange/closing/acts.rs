@@ -179,6 +179,16 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
             revoked.map(|deed| Lasting { record: Record::configured(deed), configured: 0 }),
         );
     }
+    for listing in &roster.symbols {
+        let test = match listing.short_test {
+            // The day may go on in its next incarnation.
+            test if !exchange.day_over() => test,
+            ShortTest::Started => ShortTest::Continues,
+            _ => ShortTest::Off,
+        };
+        let record = Record::configured(Deed::standing_short_test(listing.spec.symbol, test));
+        lasting.extend((test != ShortTest::Off).then_some(Lasting { record, configured: 0 }));
+    }
     lasting
 }
 

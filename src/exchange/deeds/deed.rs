@@ -6,6 +6,7 @@
 //! One list gives two types. [`Deed`] has everything, and can grow. [`released::Deed`] is the closed type of 0.3.0.
 
 use super::busts::{MatchRange, Standing};
+use super::short_test::ShortTest;
 use super::values::*;
 use crate::layout::{Field, Value};
 use crate::types::*;
@@ -377,6 +378,15 @@ deeds! {
         /// As in `Bust`.
         standing: Standing,
     }
+    /// Starts or ends the price test for short sales. The exchange also says this deed on the feed, without a record.
+    32 ShortTest {
+        /// The symbol.
+        symbol: Symbol,
+        /// An act cannot ask for `Continues`.
+        test: ShortTest,
+        /// Of the symbol, on the feed. Send 0.
+        locate: Locate,
+    }
 }
 
 layout! {
@@ -462,6 +472,7 @@ impl Deed {
             | Deed::SetLimit { own, .. }
             | Deed::Restrict { own, .. } => *own = false,
             Deed::Price { source, .. } => *source = MatchNumber(0),
+            Deed::ShortTest { locate, .. } => *locate = Locate(0),
             Deed::BustRange { range, .. } => *range = range.unbegun(),
             _ => {}
         }

@@ -2,10 +2,12 @@
 
 mod busts;
 mod deed;
+mod short_test;
 mod values;
 
 pub use deed::released::Deed;
 pub use deed::{Packed, Party, SERVICES_KEY_NUMBER};
+pub use short_test::ShortTest;
 pub use values::*;
 
 pub(super) mod open {

@@ -63,6 +63,9 @@ impl Naive {
             Some(Deed::Price { symbol, price, .. }) => {
                 Deed::Price { symbol, price, source: MatchNumber(0) }
             }
+            Some(Deed::ShortTest { symbol, test, .. }) => {
+                Deed::ShortTest { symbol, test, locate: Locate(0) }
+            }
             Some(Deed::BustRange { range, standing }) => {
                 Deed::BustRange { range: range.unbegun(), standing }
             }
@@ -297,6 +300,9 @@ impl Naive {
                 self.set_price(locate, 0, price.0);
                 self.center(locate, price.0);
             }
+            Deed::ShortTest { symbol, test, .. } => {
+                self.set_short_test(self.locate(symbol).expect("it is known"), test);
+            }
             Deed::Breaker { level } => self.reach_level(level),
             Deed::Bust { .. } => self.bust(&deed),
             _ => {}
@@ -363,6 +369,11 @@ impl Naive {
                         self.center(locate, value as u32);
                     }
                 }
+            }
+            Deed::Restrict { target: Target::Market, symbol, own, .. } => {
+                let locate = self.locate(symbol).expect("it is known");
+                self.market_mut(locate).short_test =
+                    if own { ShortTest::Started } else { ShortTest::Continues };
             }
             Deed::Restrict { target, symbol, on, own } => {
                 mark(&mut controls.restrictions, (target, symbol, own), on);

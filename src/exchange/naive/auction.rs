@@ -242,6 +242,8 @@ impl Naive {
         let match_number = MatchNumber(price.map_or(0, |_| self.matches));
         let (symbol, price) = (self.symbol(locate), Price(price.unwrap_or(0)));
         self.say(Crossed { volume, match_number, symbol, price, locate, cross, zero: 0 });
+        self.watch_fall(locate, (volume > 0).then_some(price.0));
+        self.cancel_unshown_shorts(locate);
     }
 
     /// Cancels the next order that this auction must not leave, or ends the call. Panics if its price was wrong.

@@ -52,7 +52,7 @@ impl Naive {
     pub(super) fn would_trade(&self, order: &Order) -> bool {
         let best = self.best_price(order.locate, order.side.opposite());
         let crosses = best.is_some_and(|best| Self::is_within(order.side, order.price.0, best));
-        crosses && order.is_in_book() && self.call(order.locate).is_none()
+        crosses && !order.forbidden && order.is_in_book() && self.call(order.locate).is_none()
     }
 
     /// What happens when an incoming order meets a resting one; `None`: they trade.

@@ -190,6 +190,10 @@ impl Naive {
                 self.check_known(Target::Symbol(symbol))
             }
             Deed::Breaker { level } => refuse_if(level == 0 || level > 3, BadValue),
+            Deed::ShortTest { symbol, test, .. } => {
+                self.check_known(Target::Symbol(symbol))?;
+                refuse_if(test == ShortTest::Continues, BadValue)
+            }
             Deed::Hold { symbol } => self.check_known(Target::Symbol(symbol)),
             Deed::Price { symbol, price: Price(price), .. } => {
                 let locate = self.locate(symbol).ok_or(UnknownSymbol)?;

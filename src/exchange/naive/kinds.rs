@@ -40,7 +40,7 @@ impl Order {
     }
 
     pub(super) fn rests(&self) -> bool {
-        self.tif != TIF_IOC || self.is_for_auction()
+        (self.tif != TIF_IOC || self.is_for_auction()) && !self.forbidden
     }
 
     /// True when its reports are on the feed too.
@@ -196,7 +196,8 @@ impl Naive {
         }
         let entered = self.restate(order_ref, open, b'T');
         let order = Order { price, market, stop: 0, triggered: 0, was_stop: true, ..entered };
-        self.work(order_ref, order, false, false);
+        let forbidden = self.test_short_sale(Order { market: stop.market, ..order }).forbidden;
+        self.work(order_ref, Order { forbidden, ..order }, false, false);
     }
 
     /// The orders that the day would leave to the next one, by rank.

@@ -21,6 +21,7 @@ mod kinds;
 mod money;
 mod order;
 mod session;
+mod short_test;
 mod sweep;
 #[cfg(test)]
 mod tests;
@@ -94,6 +95,8 @@ struct Order {
     was_stop: bool,
     /// The mass cancel that goes on has passed over it.
     passed: bool,
+    /// The price test forbids it.
+    forbidden: bool,
 }
 
 impl Order {
@@ -109,6 +112,7 @@ impl Order {
 /// What a symbol has beside its orders.
 #[derive(Clone, Default)]
 struct Market {
+    short_test: super::act::ShortTest,
     call: Option<call::Call>,
     /// The match that has the price of record; 0 = none has.
     source: u64,
@@ -378,6 +382,7 @@ impl Naive {
         self.locates().for_each(|locate| self.say_state(locate));
         self.say(System { code: b'S', zero: [0; 7] });
         self.say_breaker_levels();
+        self.say_short_tests();
         for slot in self.slots() {
             self.report(slot, SessionMark { code: b'S', zero: [0; 7] });
         }
@@ -525,6 +530,7 @@ impl Naive {
             | E::Collars(_)
             | E::BreakerLevels(_)
             | E::BreakerReached(_) => (false, true),
+            E::Enacted(_) => (false, public),
             E::Accepted(e) => (true, e.on_book == 1),
             E::Canceled(e) => (true, e.was_resting == 1),
             E::Executed(_) | E::Replaced(_) | E::Broken(_) => (true, public),
@@ -544,7 +550,6 @@ impl Naive {
             | E::KeyName(_)
             | E::ActReason(_)
             | E::Proposed(_)
-            | E::Enacted(_)
             | E::Acted(_)
             | E::Shown(_)
             | E::Looked(_)

@@ -4,7 +4,7 @@ use super::kinds::{TIF_DAY, TIF_IOC, Way};
 use super::{Cause, Naive, Order, SECOND};
 use crate::exchange::act::Limit;
 use crate::exchange::command::*;
-use crate::exchange::event::{Accepted, Barred, CancelRefused, CanceledBy, Replaced};
+use crate::exchange::event::{Accepted, Barred, CancelRefused, CanceledBy, EventBody, Replaced};
 use crate::types::*;
 
 /// Order quantities stay below this.
@@ -176,6 +176,7 @@ impl Naive {
             triggered: 0,
             was_stop: false,
             passed: false,
+            forbidden: false,
         })
     }
 
@@ -212,7 +213,11 @@ impl Naive {
         let pricing = self.check_price(&order, m.price, way)?;
         self.check_account(slot, m)?;
         let order = self.check_means(order, pricing, None)?;
-        if self.has_room(&order) { Ok(order) } else { Err(R::ProcessingError.into()) }
+        if self.has_room(&order) {
+            Ok(self.test_short_sale(order))
+        } else {
+            Err(R::ProcessingError.into())
+        }
     }
 
     /// True for a sell that leaves its account whole lots of what is free, were the order `without` not there.
@@ -382,8 +387,10 @@ impl Naive {
         fill_or_kill: bool,
         on_book: bool,
     ) {
-        let executed_before = order.executed;
-        let stopped = if self.would_trade(&order) && self.has_expired(&order) {
+        let (executed_before, events_before) = (order.executed, self.out.len());
+        let stopped = if order.forbidden {
+            Some(Cause::by_terms(b'D'))
+        } else if self.would_trade(&order) && self.has_expired(&order) {
             Some(Cause::by_terms(b'T'))
         } else if self.would_trade(&order) && order.flags & FLAG_POST_ONLY != 0 {
             Some(Cause::by_terms(b'G'))
@@ -410,6 +417,11 @@ impl Naive {
                 self.say_rested(&order);
             }
         }
+        let prices = self.out[events_before..].iter().filter_map(|event| match event.body {
+            EventBody::Executed(executed) => Some(executed.price.0),
+            _ => None,
+        });
+        self.watch_fall(order.locate, prices.min());
     }
 
     pub(super) fn on_cancel(&mut self, slot: SessionSlot, m: &Cancel) {
@@ -535,7 +547,7 @@ impl Naive {
         };
         self.check_kind(&order, false, Way::Replace)?;
         let pricing = self.check_price(&order, m.price, Way::Replace)?;
-        self.check_means(order, pricing, Some(old_ref))
+        self.check_means(order, pricing, Some(old_ref)).map(|order| self.test_short_sale(order))
     }
 }
 

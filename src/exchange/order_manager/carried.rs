@@ -93,6 +93,7 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
         day: false,
         fill_or_kill: false,
         crosses: false,
+        is_forbidden: false,
     };
     let Conditions { peak, stop, until: last_date } = conditions;
     let shape =

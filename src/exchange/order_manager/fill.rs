@@ -202,6 +202,7 @@ fn against_order<S: EventSink>(
         resting::renew(state, out, slot);
     }
     state.market.note_price(locate, (head.match_number, price));
+    state.market.watch_fall(locate, price);
     bands::count(state, locate, price);
     // Of incoming orders only a stop is in the index.
     let is_stop = || state.index.get(&state.books.arena, incoming.session, incoming.urn).is_some();

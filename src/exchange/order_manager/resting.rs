@@ -254,7 +254,9 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
         fill_or_kill: false,
         crosses: state.call(locate).stage == Stage::None
             && risk::crosses(state, locate, side, level),
+        is_forbidden: false,
     };
+    let terms = risk::test_short_sale(state, terms, if is_market { kind::MARKET } else { 0 });
     let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;
     if price != order.price {
         say_conditions(out, (session, urn, order.order_ref(slot)), (&terms, &shape, OrderRef(0)));

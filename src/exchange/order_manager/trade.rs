@@ -46,10 +46,16 @@ pub(super) fn trade<S: EventSink>(
             resting::rest(state, out, incoming, left, shape, rank, false);
             resting::show(state, out, incoming.slot);
         }
+        _ if incoming.terms.is_forbidden => {
+            discard(state, out, incoming, left, short_test::FORBIDDEN)
+        }
         _ if incoming.terms.fill_or_kill || matches!(limit, Limit::Price(..)) => {
             discard(state, out, incoming, left, IMMEDIATE);
         }
         _ => discard(state, out, incoming, left, BEYOND_PROTECTION),
+    }
+    if state.market.starts_test {
+        short_test::after_matches(state, out, locate);
     }
     (out.numbers.matches != matches || matches!(end, End::Pause)).then_some(locate)
 }

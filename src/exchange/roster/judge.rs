@@ -160,6 +160,10 @@ impl Roster {
                 self.place(Target::Symbol(symbol))?;
                 ensure(first.0 <= last.0 && count > 0, BadValue)
             }
+            Deed::ShortTest { symbol, test, .. } => {
+                self.place(Target::Symbol(symbol))?;
+                ensure(test != ShortTest::Continues, BadValue)
+            }
             Deed::BustPart { .. } => Err(NoRequest),
             Deed::Call { symbol } | Deed::Uncross { symbol } | Deed::Hold { symbol } => {
                 self.place(Target::Symbol(symbol)).map(drop)

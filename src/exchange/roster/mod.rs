@@ -32,6 +32,8 @@ pub struct Listing {
     pub split: (u32, u32),
     /// Cash for each share on the next day.
     pub dividend: Price,
+    /// Whether short sales must be above the bid.
+    pub short_test: ShortTest,
     ladder: Ladder,
 }
 
@@ -40,7 +42,19 @@ impl Listing {
         let book = (spec.price_min, spec.price_max);
         let (reference, dividend) = (Price(0), Price(0));
         let (outermost, split) = (book, (1, 1));
-        Listing { spec, book, outermost, band: 0, reference, halt: None, split, dividend, ladder }
+        let (halt, short_test) = (None, ShortTest::Off);
+        Listing {
+            spec,
+            book,
+            outermost,
+            band: 0,
+            reference,
+            halt,
+            split,
+            dividend,
+            short_test,
+            ladder,
+        }
     }
 
     fn set_band(&mut self) {
@@ -148,6 +162,8 @@ pub struct Roster {
     pub closed: bool,
     /// [`Limit::Matches`].
     pub matches_max: u32,
+    /// A match so far below the reference price starts the price test, in 1/10,000 %. 0 = none does.
+    pub short_test_percent: u32,
     /// Firm or account, symbol, and whether it is the member's own restriction; sorted.
     restrictions: Vec<(Place, Locate, bool)>,
     /// Symbols, firms, accounts, sessions: names and how many there may be.
@@ -185,6 +201,7 @@ impl Roster {
             halt: None,
             closed: false,
             matches_max: 0,
+            short_test_percent: 0,
             restrictions: Vec::with_capacity(admin.standing.len() + usize::from(admin.room.acts)),
             names: room.map(|count| Names::new(count, genesis.hash_seed)),
             room,
@@ -298,8 +315,16 @@ impl Roster {
     /// Follows a deed that took effect. One that names something unknown changes nothing. Adding what exists sets its
     /// limits and access, and nothing else: Genesis says so what its own lists cannot hold.
     pub fn apply(&mut self, deed: &(impl Copy + Into<open::Deed>)) {
-        // No later deed changes the roster.
-        (*deed).into().released().and_then(|deed| self.try_apply(&deed));
+        let deed = (*deed).into();
+        match (deed, deed.released()) {
+            (open::Deed::ShortTest { symbol, test, .. }, _) => self.set_short_test((symbol, test)),
+            (_, released) => released.and_then(|deed| self.try_apply(&deed)),
+        };
+    }
+
+    fn set_short_test(&mut self, (symbol, test): (Symbol, ShortTest)) -> Option<()> {
+        self.listing_mut(self.locate(symbol)?).short_test = test;
+        Some(())
     }
 
     fn try_apply(&mut self, deed: &Deed) -> Option<()> {
@@ -358,6 +383,9 @@ impl Roster {
             Deed::SetLimit { target, limit, value, own } => {
                 self.set_limit(self.place(target).ok()?, limit, value, own)?;
             }
+            Deed::Restrict { target: Target::Market, .. } => {
+                self.set_short_test(deed.as_short_test()?)?
+            }
             Deed::Restrict { target, symbol, on, own } => {
                 let entry = (self.place(target).ok()?, self.locate(symbol)?, own);
                 match self.restrictions.binary_search(&entry) {
@@ -396,6 +424,9 @@ impl Roster {
             (Place::Firm(firm), _) => &mut self.firms[usize::from(firm)].controls,
             (Place::Account(slot), _) => &mut self.accounts[usize::from(slot.0)].controls,
             (Place::Market, Limit::Matches) => return small.map(|most| self.matches_max = most),
+            (Place::Market, Limit::Band) => {
+                return small.map(|by| self.short_test_percent = by.min(WHOLE));
+            }
             (Place::Session(slot), Limit::Rate | Limit::Burst) => {
                 let Access { rate, burst, .. } = &mut self.sessions[usize::from(slot.0)];
                 *(if limit == Limit::Rate { rate } else { burst }) = small?;

@@ -140,6 +140,7 @@ impl Exchange {
             }
             if self.rules.price_of_record() {
                 out.put_u64_le(row.source.0);
+                out.put_u8(market.roster.listing(locate).short_test as u8);
             }
             out.put_u8(market.roster.listing(locate).halt.is_some() as u8);
         }

@@ -196,6 +196,9 @@ fn read_market(
     for locate in (1..=head.counts[0] as u16).map(Locate) {
         let last = if long { Price(bytes.try_get_u32_le()?) } else { Price(0) };
         let source = if exchange.rules.price_of_record() { bytes.try_get_u64_le()? } else { 0 };
+        if exchange.rules.price_of_record() {
+            market.roster.listing_mut(locate).short_test = super::calls::get(bytes)?;
+        }
         if last > Price::MAX || source > head.matches {
             return Err(Inconsistent("a last price"));
         }

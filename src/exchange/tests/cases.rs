@@ -2,9 +2,10 @@
 //!
 //! `published.csv` names the source of each example. An empty cell there means that the source does not say.
 
-use super::super::act::{Act, Deed, Outcome::Done, Party, Target, open};
+use super::super::act::{Act, Deed, Outcome::Done, Party, Record, ShortTest, Target, open};
+use super::super::closing::Closing;
 use super::super::fees::{Fees, Schedule};
-use super::super::genesis::{Pauses, Reference};
+use super::super::genesis::{Genesis, Pauses, Reference};
 use super::acts::name;
 use super::trading::genesis;
 use super::*;
@@ -196,6 +197,7 @@ fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody
         "resume" => Some(open::Deed::Resume { target }),
         "hold" => Some(open::Deed::Hold { symbol }),
         "uncross" => Some(open::Deed::Uncross { symbol }),
+        "test" => Some(open::Deed::short_test(symbol, value == "on")),
         "price" => Some(open::Deed::Price { symbol, price: price(value), source: MatchNumber(0) }),
         "bust" => {
             let [.., [before, _], sides] = matches(events)[..] else { panic!("two matches") };
@@ -243,8 +245,23 @@ fn the_rule_book_is_right_where_rules_meet() {
         vec![Reference { locate: Locate(1), price: reference, configured: reference }];
     genesis.trading.pauses = Pauses { percent: 50_000, symbols: Vec::new(), window_seconds: 300 };
     genesis.trading.auctions.as_mut().unwrap().spread_ms = 0;
-    for row in table("| case | steps | trades | left | price of record |") {
-        let (mut case, mut urn, mut events) = (Case::open(&genesis), 0, Vec::new());
+    run_steps(&genesis, "| case | steps | trades | left | price of record |");
+}
+
+#[test]
+fn the_rule_book_is_right_about_the_price_test() {
+    let (mut genesis, reference) = (genesis(), price("10.00"));
+    genesis.accounts[0].positions[0].1 = 500;
+    genesis.references =
+        vec![Reference { locate: Locate(1), price: reference, configured: reference }];
+    genesis.admin.standing.push(Record::configured(Deed::short_test_percent(100_000)));
+    run_steps(&genesis, "| case | steps | trades | left | test today | test on the next day |");
+}
+
+/// Runs the table with this head. Its columns behind "steps" are results.
+fn run_steps(genesis: &Genesis, head: &str) {
+    for row in table(head) {
+        let (mut case, mut urn, mut events) = (Case::open(genesis), 0, Vec::new());
         row["steps"].split(' ').for_each(|word| step(&mut case, &mut urn, word, &mut events));
         let cents = |Price(price)| format!("{}.{:02}", price / 10_000, price % 10_000 / 100);
         let trade = |[buy, sell]: [Executed; 2]| {
@@ -255,18 +272,23 @@ fn the_rule_book_is_right_where_rules_meet() {
             .open_views()
             .into_iter()
             .map(|order| format!("{}:{}", order.urn.0, order.open.0));
-        let found: [Vec<String>; 3] = [
-            matches(&events).into_iter().map(trade).collect(),
-            left.collect(),
-            Vec::from_iter(case.exchange.last_price(Locate(1)).map(cents)),
+        let on =
+            |test: ShortTest| vec![if test == ShortTest::Off { "off" } else { "on" }.to_string()];
+        let mut found = vec![
+            ("trades", matches(&events).into_iter().map(trade).collect()),
+            ("left", left.collect()),
+            ("price of record", Vec::from_iter(case.exchange.last_price(Locate(1)).map(cents))),
+            ("test today", on(case.exchange.roster().listing(Locate(1)).short_test)),
         ];
-        let found =
-            found.map(|words| if words.is_empty() { "none".into() } else { words.join(" ") });
-        assert_eq!(
-            found,
-            ["trades", "left", "price of record"].map(|column| row[column]),
-            "{}",
-            row["case"]
-        );
+        case.run("end");
+        let lasting = Closing::of(&case.exchange, Seq(0)).acts;
+        let next = lasting.iter().find_map(|act| act.record.deed.as_short_test());
+        found.push(("test on the next day", on(next.map_or(ShortTest::Off, |(_, test)| test))));
+        found.retain(|(column, _)| row.contains_key(column));
+        assert_eq!(found.len() + 2, row.len());
+        for (column, words) in found {
+            let words = if words.is_empty() { "none".into() } else { words.join(" ") };
+            assert_eq!(words, row[column], "{}: {column}", row["case"]);
+        }
     }
 }

@@ -4,6 +4,7 @@
 //! Consumes datagrams and events of the log; produces blocks and the bytes that must stand in them.
 //! Shares no code with `wire`, egress or publisher: what these do wrong must show here.
 
+use crate::exchange::act::open::Deed;
 use crate::exchange::event::{Event, EventBody};
 use crate::types::*;
 
@@ -287,6 +288,10 @@ pub fn message(event: &Event, since: u64) -> Option<Vec<u8>> {
             start(b'V', Locate(0)).u64(m.first).u64(m.second).u64(m.third)
         }
         EventBody::BreakerReached(m) => start(b'W', Locate(0)).u8(b'0' + m.level),
+        EventBody::Enacted(m) if event.head.feed != 0 => {
+            let Deed::ShortTest { symbol, test, locate } = m.deed.open()? else { return None };
+            start(b'Y', locate).text(symbol).u8(b'0' + test as u8)
+        }
         EventBody::Broken(m) if m.side == Side::Buy => start(b'B', m.locate).u64(m.match_number.0),
         EventBody::Canceled(m) if m.was_resting == 1 && m.leaves.0 > 0 => {
             start(b'X', m.locate).u64(m.order_ref.0).u32(m.decrement.0)

@@ -137,9 +137,10 @@ pub(super) fn keep(
     // Also without an admin port: removing the port must not undo a block or bring back a key.
     config.prepare_for_acts(&mut genesis.admin);
     let (mut roster, values) = (Roster::of(genesis), Configured::of(genesis));
-    let (revocations, acts): (Vec<Lasting>, Vec<_>) =
-        closing.acts.iter().partition(|act| act.record.deed.is_revocation());
-    let mut kept: Vec<Record> = revocations.iter().map(|act| act.record).collect();
+    let is_of_nobody = |deed: Deed| deed.is_revocation() || deed.as_short_test().is_some();
+    let (of_nobody, acts): (Vec<Lasting>, Vec<_>) =
+        closing.acts.iter().partition(|act| is_of_nobody(act.record.deed));
+    let mut kept: Vec<Record> = of_nobody.iter().map(|act| act.record).collect();
     if closing.core_version < 4 {
         // Such a day has revoked nothing, but its acts name the configured keys that they replaced.
         let keys = acts.iter().filter(|act| act.record.replaced().is_some() && act.configured != 0);

@@ -5,7 +5,7 @@
 
 use super::genesis::set_bands_of_day;
 use crate::config::Config;
-use crate::exchange::act::Target;
+use crate::exchange::act::{Limit, Target};
 use crate::exchange::closing::Setting;
 use crate::exchange::genesis::{Breakers, Genesis, Limits, SymbolSpec, Trading};
 use crate::types::*;
@@ -26,6 +26,13 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
     // What acts of earlier days have added may have left less room than the configuration asks for.
     let (room, wanted) = (day.admin.room, now.admin.room.beside(day.counts()));
 
+    let differs_for_market = |limit| {
+        let [before, now] = standing.each_ref().map(|standing| {
+            let all = standing.configured.get(&Target::Market)?;
+            all.iter().find(|one| one.0 == Setting::Limit(Target::Market, limit, false))
+        });
+        before != now
+    };
     let values = [
         ("venue.name", day.feed_name != now.feed_name),
         ("capacity.orders_max", day.capacities.orders_max != now.capacities.orders_max),
@@ -33,7 +40,8 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
             "capacity.price_pages_max",
             day.capacities.price_pages_max != now.capacities.price_pages_max,
         ),
-        ("venue.matches_max", Standing::differ(&standing, Target::Market)),
+        ("venue.matches_max", differs_for_market(Limit::Matches)),
+        ("venue.short_test_percent", differs_for_market(Limit::Band)),
         ("capacity.spare_symbols", room.symbols != wanted.symbols),
         ("capacity.spare_accounts", room.accounts != wanted.accounts),
         ("capacity.spare_sessions", room.sessions != wanted.sessions),

@@ -1,4 +1,4 @@
-//! The messages of ITCH 5.0 that change no book: P Q B I J V W.
+//! The messages of ITCH 5.0 that change no book: P Q B I J V W Y.
 //!
 //! They are a type of their own, because programs match on every variant of [`Message`]. [`Message::decode`] calls them
 //! unknown; [`AnyMessage::decode`] reads both kinds.
@@ -74,6 +74,14 @@ wire_bytes! {
     struct BreakerReachedBytes: 12 {
         0 prefix: PrefixBytes,
         11 level: u8,
+    }
+}
+
+wire_bytes! {
+    struct ShortTestBytes: 20 {
+        0 prefix: PrefixBytes,
+        11 symbol: Symbol,
+        19 action: u8,
     }
 }
 
@@ -185,6 +193,17 @@ pub struct BreakerReached {
     pub level: u8,
 }
 
+/// Whether a symbol is under the price test for short sales (Y).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ShortTest {
+    /// Locate, tracking, time.
+    pub prefix: Prefix,
+    /// Symbol.
+    pub symbol: Symbol,
+    /// The digit `0`: it is not. `1`: since today. `2`: since the trading day before.
+    pub action: u8,
+}
+
 /// A message of the feed that changes no book.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -203,6 +222,8 @@ pub enum Notice {
     BreakerLevels(BreakerLevels),
     /// W.
     BreakerReached(BreakerReached),
+    /// Y.
+    ShortTest(ShortTest),
 }
 
 impl Notice {
@@ -216,6 +237,7 @@ impl Notice {
             Notice::Collars(m) => &m.prefix,
             Notice::BreakerLevels(m) => &m.prefix,
             Notice::BreakerReached(m) => &m.prefix,
+            Notice::ShortTest(m) => &m.prefix,
         }
     }
 
@@ -229,6 +251,7 @@ impl Notice {
             Notice::Collars(_) => CollarsBytes::SIZE,
             Notice::BreakerLevels(_) => BreakerLevelsBytes::SIZE,
             Notice::BreakerReached(_) => BreakerReachedBytes::SIZE,
+            Notice::ShortTest(_) => ShortTestBytes::SIZE,
         }
     }
 
@@ -290,6 +313,12 @@ impl Notice {
             Notice::BreakerReached(m) => {
                 BreakerReachedBytes { prefix: put_prefix(b'W', &m.prefix), level: m.level }.put(out)
             }
+            Notice::ShortTest(ShortTest { prefix, symbol, action }) => ShortTestBytes {
+                prefix: put_prefix(b'Y', prefix),
+                symbol: *symbol,
+                action: *action,
+            }
+            .put(out),
         }
     }
 
@@ -363,6 +392,11 @@ impl Notice {
                 let m = BreakerReachedBytes::get_exact(block).ok_or(Length)?;
                 let prefix = get_prefix(&m.prefix);
                 Notice::BreakerReached(BreakerReached { prefix, level: m.level })
+            }
+            Some(b'Y') => {
+                let m = ShortTestBytes::get_exact(block).ok_or(Length)?;
+                let prefix = get_prefix(&m.prefix);
+                Notice::ShortTest(ShortTest { prefix, symbol: m.symbol, action: m.action })
             }
             Some(&letter) => return Err(ItchError::UnknownType(letter)),
         })

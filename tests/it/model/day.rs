@@ -182,6 +182,11 @@ pub fn draw(kind: Kind, versions: &[u16], source: &mut impl Source) -> Genesis {
     if genesis.rules().is_ok_and(|rules| rules.acts()) {
         administer(&mut genesis, source);
     }
+    if genesis.core_version >= 4 && !genesis.references.is_empty() && source.once_in(2) {
+        let test = source.pick(&[ShortTest::Off, ShortTest::Off, ShortTest::Continues]);
+        let deeds = [Deed::short_test_percent(10_000), Deed::standing_short_test(genesis.symbols[0].symbol, test)];
+        genesis.admin.standing.extend(deeds[..1 + usize::from(test != ShortTest::Off)].iter().copied().map(Record::configured));
+    }
     genesis.check().expect("a drawn genesis is consistent");
     genesis
 }

@@ -158,7 +158,8 @@ pub fn act(pair: &mut Pair, lapse_seconds: u32, deed: impl Into<Deed>) {
 fn deed(pair: &Pair, source: &mut impl Source) -> Deed {
     let symbol = source.pick(&pair.naive.today().symbols).symbol;
     let symbol = mostly(source, symbol, &[symbol, Alpha::BLANK]);
-    match source.below(25) {
+    match source.below(27) {
+        25 | 26 => Deed::short_test(symbol, source.once_in(2)),
         20 => Deed::Hold { symbol },
         21 | 22 => {
             let spec = source.pick(&pair.naive.today().symbols);
