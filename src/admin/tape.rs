@@ -3,9 +3,9 @@
 //! Consumes the logs on this host and the day's acts; produces deeds. Must not know whether a bust is possible.
 
 use super::bust::{Match, NoMatch, check_day, near, next};
-use crate::applier::read_genesis;
 use crate::exchange::act::open::{Deed, MatchRange, Record, Standing};
 use crate::exchange::event::{Event, EventBody, Executed};
+use crate::exchange::genesis::GenesisReader;
 use crate::store::{DayView, LogIndex, Reader};
 use crate::types::*;
 use std::ops::RangeInclusive;
@@ -138,7 +138,13 @@ impl Tape {
             _ => return Ok(deed),
         };
         let mut commands = self.view.log(LogIndex::Command).reader().map_err(NoMatch::Open)?;
-        let (genesis, _) = read_genesis(&mut commands).or(Err(NoMatch::OtherDay))?;
+        let mut parts = GenesisReader::default();
+        let genesis = loop {
+            let record = commands.next().map_err(NoMatch::Read)?.ok_or(NoMatch::OtherDay)?;
+            if let Some(whole) = parts.push(record.payload).or(Err(NoMatch::OtherDay))? {
+                break whole;
+            }
+        };
         if genesis.genesis().rules().is_ok_and(|rules| rules.price_of_record()) {
             let locate = self.find(number)?.sides[0].1.locate;
             *standing = Standing::before(number, self.before((symbol, locate), number)?);

@@ -6,7 +6,7 @@ use super::text::money;
 use rialto::exchange::act::open::{FirmName, Operator, Outcome, Record, Why};
 use rialto::exchange::event::{Acted, Barred};
 use rialto::layout::{Fields, Value};
-use rialto::types::{Price, Side};
+use rialto::types::{Price, ShortMark, Side};
 
 /// Bytes that are letters of OUCH or ITCH.
 const LETTERS: [&str; 10] = [
@@ -32,6 +32,11 @@ pub fn plain(Fields { name, values }: Fields) -> String {
         ("Rejected", "request", Value::Number(n)) => *n == 1,
         _ => true,
     };
+    let mark = values.iter().find_map(|(field, value)| match (name, *field, value) {
+        ("Accepted" | "Executed", "zero", Value::Number(n)) => ShortMark::from_number(*n as u8),
+        ("Replaced", "zero", Value::Bytes(bytes)) => ShortMark::from_number(*bytes.first()?),
+        _ => None,
+    });
     for (field, value) in values.into_iter().filter(is_shown) {
         let text = match value {
             Value::Number(n) => number(name, field, n),
@@ -42,6 +47,7 @@ pub fn plain(Fields { name, values }: Fields) -> String {
         };
         line += &format!(" {field} {text}");
     }
+    line.extend(mark.map(|mark| format!(" mark {}", mark.word())));
     line
 }
 

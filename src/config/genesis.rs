@@ -4,8 +4,7 @@
 //! balances and prices over.
 
 use super::{Config, DayEnd, civil_date, symbols};
-use crate::exchange::genesis::{CORE_VERSION, Genesis, GenesisError, ladders};
-use crate::exchange::order_book::OrderBook;
+use crate::exchange::genesis::{CORE_VERSION, Genesis, GenesisError, ladders, pages_needed};
 use crate::types::{Nanos, Price, Symbol};
 
 impl Config {
@@ -67,7 +66,7 @@ impl Config {
             let (spec, ladder) = (&self.symbols[at], &ladders[at]);
             let (low, high) =
                 ladder.band((spec.price_min, spec.price_max), band.reference, band.percent);
-            (OrderBook::pages_needed(ladder, low, high), spec.symbol)
+            (pages_needed(ladder, low, high), spec.symbol)
         });
         let most = self.capacities.price_pages_max as usize;
         let (pages, symbol) = needs.max_by_key(|need| need.0).filter(|need| need.0 > most)?;

@@ -21,6 +21,7 @@ pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};
 pub use trading::{Trading, Volume};
 
 use super::deeds::Bounds;
+pub(crate) use super::order_book::pages_needed;
 use super::rules::Rules;
 use super::ticks::{Ladder, TickRange};
 use crate::types::*;

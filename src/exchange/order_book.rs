@@ -59,6 +59,12 @@ pub struct OrderBook {
     map: [PageMap; 2],
 }
 
+/// The lowest `price_pages_max` with which orders can rest at all prices from `low` to `high` at once.
+pub(crate) fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
+    let band = OrderBook::pages_of(ladder, low, high, NO_PAGE as u32 - 1);
+    band + if band > RESERVE_FROM { RESERVED_PAGES } else { 0 }
+}
+
 impl OrderBook {
     /// Memory of a book, bytes; parameters of [`OrderBook::with_ladder`].
     pub(super) fn bytes(
@@ -105,12 +111,6 @@ impl OrderBook {
         assert!(price_min <= price_max && pages_max < NO_PAGE as u32);
         let page = |price| ladder.floor(price) / PAGE_LEVELS;
         pages_max.min(page(price_max) + 1 - page(price_min)) as usize
-    }
-
-    /// The lowest `price_pages_max` with which orders can rest at all prices from `low` to `high` at once.
-    pub(crate) fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
-        let band = OrderBook::pages_of(ladder, low, high, NO_PAGE as u32 - 1);
-        band + if band > RESERVE_FROM { RESERVED_PAGES } else { 0 }
     }
 
     /// As [`OrderBook::with_ladder`], in `pages` empty pages ([`OrderBook::pages_of`]). `may_cross`: twice as many.

@@ -18,9 +18,7 @@ use proptest::prelude::*;
 use rialto::exchange::act::*;
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::{Auctions, CORE_VERSION, SessionSpec, SymbolSpec};
-use rialto::sim::oversight::Breach::*;
 use rialto::types::*;
-use std::collections::BTreeSet;
 
 use crate::length;
 use day::Kind;
@@ -108,28 +106,6 @@ fn wide_days() {
 #[test]
 fn crowded_days() {
     run_days(Kind::Crowded);
-}
-
-/// Oversight finds nothing in a day of the newest rules, or `Pair` fails. Here it must find what older rules allow.
-#[test]
-fn oversight_finds_the_faults_of_core_version_3() {
-    let mut missing =
-        BTreeSet::from([Band, Halt, Expired, NoCall, BustedPrice, AheadOfStop, Unsellable]);
-    for (seed, kind) in (0..400).zip(KINDS.into_iter().cycle()) {
-        let mut source = Xorshift::new(seed);
-        let pair = Pair::new(&day::draw(kind, &[3], &mut source));
-        let found = play(kind, Flow::draw(kind, &mut source), pair, &mut source).breaches;
-        missing.retain(|breach| {
-            !found.contains(breach) || {
-                eprintln!("{seed} {kind:?} {breach:?}");
-                false
-            }
-        });
-        if missing.is_empty() {
-            return;
-        }
-    }
-    panic!("not found: {missing:?}");
 }
 
 /// Saved and restored at many points, in the midst of mass cancels and the day's end too: what goes on

@@ -179,7 +179,11 @@ fn modules_name_only_what_the_table_allows() {
         };
         for named in named_modules(&text, &module) {
             let target = &named[0];
-            let anywhere = target == "testing" || (target == "planted" && top != "types");
+            // The tests of the rules show that oversight finds their faults.
+            let is_oversight = named.starts_with(&["sim".into(), "oversight".into()]);
+            let anywhere = target == "testing"
+                || (target == "planted" && top != "types")
+                || (is_oversight && module.contains(&"tests".into()));
             if anywhere
                 || *target == top
                 || !table.contains_key(target.as_str())

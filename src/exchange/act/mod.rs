@@ -19,10 +19,11 @@ pub use released::{Journal, Recorder, transfer_marks};
 
 /// All of [`act`](super::act), with a `Deed`, a `Record`, a `Journal` and a `Recorder` that have every deed and can grow.
 pub mod open {
+    pub use super::deeds::open::{Deed, MatchRange, Standing};
     pub use super::journal::{Journal, Recorder};
+    pub use super::record::open::Record;
     pub use super::*;
-    pub use crate::exchange::deeds::open::{Deed, MatchRange, Standing};
-    pub use crate::exchange::record::open::Record;
 }
 
+use super::{deeds, record};
 use crate::types::*;

@@ -188,7 +188,7 @@ fn the_rule_book_is_right_about_fees() {
 }
 
 /// Does one word of the column "steps". `events`: all so far.
-fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody>) {
+pub(super) fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody>) {
     let (symbol, (verb, value)) = (name("AAPL"), word.split_once('=').unwrap_or((word, "")));
     let seconds = || value.parse::<u64>().unwrap();
     let target = Target::Symbol(symbol);
@@ -199,6 +199,10 @@ fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody
         "uncross" => Some(open::Deed::Uncross { symbol }),
         "test" => Some(open::Deed::short_test(symbol, value == "on")),
         "price" => Some(open::Deed::Price { symbol, price: price(value), source: MatchNumber(0) }),
+        "top" => {
+            let value = price(value).0.into();
+            Some(open::Deed::SetLimit { target, limit: open::Limit::PriceMax, value, own: false })
+        }
         "bust" => {
             let [.., [before, _], sides] = matches(events)[..] else { panic!("two matches") };
             let Executed { match_number: number, price, quantity, .. } = sides[0];
@@ -208,7 +212,10 @@ fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody
                 account: name("A1"),
                 user: name("ALFA01"),
             });
-            let standing = open::Standing::before(number, (before.match_number, before.price));
+            let standing = match case.exchange.genesis().core_version {
+                ..4 => open::Standing::NONE,
+                _ => open::Standing::before(number, (before.match_number, before.price)),
+            };
             Some(open::Deed::Bust { number, symbol, price, quantity, buyer, seller, standing })
         }
         _ => None,
@@ -235,8 +242,8 @@ fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Vec<EventBody
     }
 }
 
-#[test]
-fn the_rule_book_is_right_where_rules_meet() {
+/// The venue of the section "Where rules meet".
+pub(super) fn meeting_rules() -> Genesis {
     let (mut genesis, reference) = (genesis(), price("10.00"));
     let spec = &mut genesis.symbols[0];
     (spec.lot, spec.price_min, spec.protection) = (10, price("0.01"), price("0.50").0);
@@ -245,7 +252,12 @@ fn the_rule_book_is_right_where_rules_meet() {
         vec![Reference { locate: Locate(1), price: reference, configured: reference }];
     genesis.trading.pauses = Pauses { percent: 50_000, symbols: Vec::new(), window_seconds: 300 };
     genesis.trading.auctions.as_mut().unwrap().spread_ms = 0;
-    run_steps(&genesis, "| case | steps | trades | left | price of record |");
+    genesis
+}
+
+#[test]
+fn the_rule_book_is_right_where_rules_meet() {
+    run_steps(&meeting_rules(), "| case | steps | trades | left | price of record |");
 }
 
 #[test]

@@ -7,6 +7,8 @@ mod keep;
 mod members;
 mod orders;
 mod origins;
+#[cfg(feature = "cli")]
+mod oversight;
 mod refusals;
 mod sessions;
 mod text;
@@ -29,6 +31,8 @@ pub(super) struct Case {
     passed: u64,
     /// Next client sequence and generation by session.
     clients: Vec<(u64, u32)>,
+    /// Time and events of each command.
+    history: Vec<(Nanos, Vec<Event>)>,
 }
 
 impl Case {
@@ -36,7 +40,7 @@ impl Case {
     pub(super) fn start(genesis: &Genesis) -> Case {
         let exchange = Exchange::new(genesis).unwrap();
         let clients = vec![(1, 0); genesis.sessions.len()];
-        let mut case = Case { exchange, seq: 0, passed: 0, clients };
+        let mut case = Case { exchange, seq: 0, passed: 0, clients, history: Vec::new() };
         case.apply(&Command::Genesis(&genesis.encode()));
         case
     }
@@ -55,12 +59,9 @@ impl Case {
     pub(super) fn apply(&mut self, command: &Command<'_>) -> Vec<Event> {
         self.seq += 1;
         let mut events: Vec<Event> = Vec::new();
-        self.exchange.apply(
-            Seq(self.seq),
-            Nanos(1_000 + self.seq + self.passed),
-            command,
-            &mut events,
-        );
+        let time = Nanos(1_000 + self.seq + self.passed);
+        self.exchange.apply(Seq(self.seq), time, command, &mut events);
+        self.history.push((time, events.clone()));
         self.exchange.check();
         for (index, event) in (0u32..).zip(&events) {
             assert_eq!((event.head.command, event.head.index), (Seq(self.seq), index));

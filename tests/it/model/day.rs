@@ -1,7 +1,7 @@
 //! Draws the Genesis of a day: few symbols, accounts and sessions, so that everything collides.
 
 use rialto::exchange::Naive;
-use rialto::exchange::act::{Act, transfer_marks};
+use rialto::exchange::act::{Act, Deed, Record, ShortTest, transfer_marks};
 use rialto::exchange::command::Command;
 use rialto::exchange::genesis::*;
 use rialto::exchange::ticks::TickRange;
@@ -184,8 +184,16 @@ pub fn draw(kind: Kind, versions: &[u16], source: &mut impl Source) -> Genesis {
     }
     if genesis.core_version >= 4 && !genesis.references.is_empty() && source.once_in(2) {
         let test = source.pick(&[ShortTest::Off, ShortTest::Off, ShortTest::Continues]);
-        let deeds = [Deed::short_test_percent(10_000), Deed::standing_short_test(genesis.symbols[0].symbol, test)];
-        genesis.admin.standing.extend(deeds[..1 + usize::from(test != ShortTest::Off)].iter().copied().map(Record::configured));
+        let deeds = [
+            Deed::short_test_percent(10_000),
+            Deed::standing_short_test(genesis.symbols[0].symbol, test),
+        ];
+        genesis.admin.standing.extend(
+            deeds[..1 + usize::from(test != ShortTest::Off)]
+                .iter()
+                .copied()
+                .map(Record::configured),
+        );
     }
     genesis.check().expect("a drawn genesis is consistent");
     genesis

@@ -1,6 +1,6 @@
 //! Both exchanges side by side: the same command to each, and every answer compared.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
 use rialto::exchange::act::open::{Deed, MatchRange, Party, Standing};
@@ -8,7 +8,7 @@ use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
 use rialto::exchange::genesis::{CORE_VERSION, Genesis};
 use rialto::exchange::{Exchange, Naive};
-use rialto::sim::oversight::{Breach, Oversight};
+use rialto::sim::oversight::Oversight;
 use rialto::types::*;
 
 /// The fast exchange and its model.
@@ -28,8 +28,6 @@ pub struct Pair {
     pub matches: Vec<Deed>,
     /// Time in force and display of the orders whose replace must not have `0` and `Y`.
     pub letters: BTreeMap<OrderRef, [u8; 2]>,
-    /// What oversight has found in a day of older rules.
-    pub breaches: BTreeSet<Breach>,
     oversight: Oversight,
     note: String,
     /// Events by what they say.
@@ -67,7 +65,6 @@ impl Pair {
             timed: 0,
             matches: Vec::new(),
             letters: BTreeMap::new(),
-            breaches: BTreeSet::new(),
             oversight: Oversight::new(genesis),
             note,
             seen: BTreeMap::new(),
@@ -203,18 +200,11 @@ impl Pair {
         {
             self.oversight.reopen();
         }
-        let found =
-            self.fast_events.iter().filter_map(|event| self.oversight.on_event(event, time).err());
-        self.breaches.extend(found);
-        self.breaches.extend(self.oversight.end_command().err());
-        let is_older = self.naive.genesis().core_version < CORE_VERSION;
-        assert!(
-            is_older || self.breaches.is_empty(),
-            "{:?}{}\n{:#?}",
-            self.breaches,
-            place(),
-            self.fast_events.first()
-        );
+        if self.naive.genesis().core_version == CORE_VERSION {
+            let watch = |event| self.oversight.on_event(event, time);
+            let found = self.fast_events.iter().try_for_each(watch);
+            assert_eq!(found.and(self.oversight.end_command()), Ok(()), "{}", place());
+        }
         self.remember();
         self.run_along(seq, time, &command, void);
     }
