@@ -67,6 +67,10 @@ export const ACTS = {
     { label: "Price", title: "Set the price of", act: "price", second: true, typed: true, fields: [{ name: "price", label: "Price" }],
       says: (it, v) => [`The price of record of ${it} becomes ${v.price || "…"}, until its next match.`,
         "Collars, the moving band, the index, the close and the next reference take it. The day's band stays."] },
+    { label: "Short test", title: "Set the price test for short sales in", act: "short_test", fields: [choice("on", "The test", ["true", "starts"], ["false", "ends"])],
+      says: (it, { on }) => (on === "true"
+        ? [`Short sales in ${it} must be shown limit orders above the best bid, through the next trading day.`, "Open short sales that are not shown limit orders are canceled. Exempt orders stay."]
+        : [`Short sales in ${it} may trade at any price again.`, "Orders that the test has canceled do not come back."]) },
     { label: "Split", act: "split", second: true, typed: true, fields: [{ name: "new", label: "New shares" }, { name: "old", label: "For old shares" }],
       says: (it, v) => [`On the next day, holders of ${it} have ${v.new || "…"} shares for every ${v.old || "…"}.`, "Holdings and the reference price change. It replaces an earlier split of today."] },
     { label: "Dividend", title: "Pay a dividend on", act: "dividend", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share" }],

@@ -12,7 +12,8 @@ const MILLION = 1_000_000n;
 export const NOTHING_MORE = { kind: "", amount: "", valid: "day", minutes: "" };
 
 /** [value, text, the word of /v1/limits that offers it] */
-const KINDS = [["", "Ordinary"], ["stop", "Stop", "stop"], ["iceberg", "Iceberg", "iceberg"], ["hidden", "Hidden", "hidden"]];
+const KINDS = [["", "Ordinary"], ["stop", "Stop", "stop"], ["iceberg", "Iceberg", "iceberg"], ["hidden", "Hidden", "hidden"],
+  ["short", "Short sale"]];
 const VALIDS = [["day", "Day"], ["gtt", "For some minutes", "gtt"], ["gtc", "Till canceled", "gtc"],
   ["on_open", "On open", "on_open"], ["on_close", "On close", "on_close"]];
 
@@ -43,6 +44,7 @@ export function fieldsOf(ticket, call) {
   }
   if (more?.kind === "iceberg") fields.peak = typedShares(more.amount);
   if (more?.kind === "hidden") fields.hidden = true;
+  if (more?.kind === "short") fields.short = "short";
   if (fields.time_in_force === "gtt") fields.seconds = typedShares(more.minutes) * 60;
   return fields;
 }
@@ -54,6 +56,7 @@ export function wrongKind(ticket, count, spec, { call, last } = { call: null, la
   if (changing) return "";
   if (call && (force === "ioc" || force === "fok")) return "Nothing trades at once in a call: choose Day.";
   if (!more) return "";
+  if (more.kind === "short" && side === "buy") return "For a short sale, choose Sell.";
   if (isForAuction(more.valid) && more.kind) return "An order for an auction must be an ordinary one.";
   if (more.valid === "on_open" && (!call || call.auction === "closing")) return "On open needs an opening or re-opening call.";
   if (type === "market" && more.kind !== "stop" && (more.kind || force !== more.valid && more.valid !== "day")) return "This kind of order needs a limit price.";
@@ -88,8 +91,12 @@ export function kindWords(ticket, call, spec) {
   return ["Trades at once as far as it can.", ` The rest waits in the book${seen}.${lives}`];
 }
 
-/** "stop 47.00", "shows 100", "hidden", or "": what is special about an order of the API. */
+/** "stop 47.00", "shows 100", "short, hidden", or "": what is special about an order of the API. */
 export function conditionWords(order) {
+  return [{ short: "short", exempt: "short exempt" }[order.short], displayWords(order)].filter(Boolean).join(", ");
+}
+
+function displayWords(order) {
   if (order.stop_price) return `stop ${decimal(units(order.stop_price))}${order.triggered ? ", triggered" : ""}`;
   return order.peak ? `shows ${shares(order.peak)}` : order.hidden ? "hidden" : "";
 }

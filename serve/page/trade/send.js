@@ -15,7 +15,7 @@ const CONFIRM_MS = 3000;
 const CANCELED_SHOWN_MS = 10_000;
 const ASK_MS = 1000;
 const ABSENT_TIMES = 3; // so often must the server say that there is no such order
-const CONTENT = ["symbol", "side", "type", "shares", "price", "time_in_force", "stop_price", "peak", "hidden", "seconds"];
+const CONTENT = ["symbol", "side", "type", "shares", "price", "time_in_force", "stop_price", "peak", "hidden", "seconds", "short"];
 
 let unseen = null; // the last order that was not placed after all
 

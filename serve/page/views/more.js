@@ -1,4 +1,4 @@
-// The part of the ticket behind "More": stops, icebergs, hidden orders, and other times in force. Closed, it asks for nothing.
+// The part of the ticket behind "More": stops, icebergs, hidden orders, short sales, and other times in force. Closed, it asks for nothing.
 
 import { get, setTicket } from "../state/store.js";
 import { html } from "../vendor/htm-preact.js";
