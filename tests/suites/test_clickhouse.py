@@ -18,6 +18,7 @@ ORDERS = 1_000_000 if LONG else 300_000
 """Their events need more than one request."""
 PASSWORD = "pass: wörd&"
 LOADED = f"day {DAY} is loaded"
+REPLACE_ORDERS = "ALTER TABLE orders REPLACE"
 
 
 class Host:
@@ -138,7 +139,7 @@ def test_a_fault_of_the_server_is_said_and_changes_no_row(world, statement, faul
 def test_killed_at_each_kind_of_step_then_two_hosts_at_once(world):
     server, one, two, log = world
     server.run("DROP DATABASE rialto SYNC")
-    for step in ("CREATE TABLE.*candles", "INSERT", "SELECT count", "ALTER", "DROP.*_candles_", "ALTER TABLE orders"):
+    for step in ("CREATE TABLE.*candles", "INSERT", "SELECT count", ".*REPLACE", "DROP.*_candles_", REPLACE_ORDERS):
         # The server goes on with the statement of a client that is gone.
         server.fault = lambda sql, step=step: one.process.kill() if re.match(step, sql) else None
         one.start()
@@ -151,6 +152,17 @@ def test_killed_at_each_kind_of_step_then_two_hosts_at_once(world):
         process.expect(LOADED)
     one.process.stop()
     two.process.stop()
+    check(server, log)
+
+
+def test_a_table_of_release_0_3_gets_the_column_short(world):
+    server, one, _, log = world
+    server.fault = lambda _: None
+    server.run("ALTER TABLE rialto.orders DROP COLUMN short")
+    forget(server)
+    one.start().expect(LOADED)
+    one.process.stop()
+    assert server.rows("SELECT count(short) FROM rialto.orders WHERE side = 'buy'") == [["0"]]
     check(server, log)
 
 
@@ -181,7 +193,7 @@ def test_the_day_of_the_suite_postgres_is_interrupted_and_repeated(world):
         sums, reached = list(map(sum, zip(*rows, strict=True))), threading.Event()
         assert 2 * sums[0] >= executions
 
-        server.fault = lambda sql: "no answer" if re.match("ALTER TABLE orders", sql) and not reached.set() else None
+        server.fault = lambda sql: "no answer" if re.match(REPLACE_ORDERS, sql) and not reached.set() else None
         loader = node.spawn("store", "serve", "--only", "store")
         until("the trades are there, and the orders not", reached.is_set, 600)
         loader.kill()

@@ -293,6 +293,19 @@ def test_a_full_server_keeps_the_day_here_and_catches_up(server, small):
         run("umount", "--lazy", disk)
 
 
+def test_the_tables_of_release_0_3_are_migrated(server, small):
+    with Venue() as venue:
+        host = beside(venue, small, server.settings("older"))
+        reporter = serve(host, "postgres")
+        arrives(server, "older")
+        reporter.stop()
+        undo = "ALTER TABLE orders DROP short; ALTER TABLE executions DROP short; UPDATE schema_version SET version = 1"
+        server.sql(undo, "older")
+        serve(host, "postgres")
+        until("the migration", lambda: server.sql("SELECT version FROM schema_version", "older") == "2")
+        same_rows(server, "older", small)
+
+
 def test_another_log_and_a_newer_schema_are_refused(server, small):
     with Venue() as venue:
         host = beside(venue, small, server.settings("other"))
@@ -311,7 +324,7 @@ def test_another_log_and_a_newer_schema_are_refused(server, small):
         until("the note", lambda: note.read_text().strip())
         same_rows(server, "other", small)
         server.sql("UPDATE schema_version SET version = 99; DELETE FROM days", "other")
-        reporter.expect("the schema has version 99, and this release knows only 1")
+        reporter.expect("the schema has version 99, and this release knows only 2")
         assert server.sql("SELECT count(*) FROM days", "other") == "0"
 
 

@@ -21,7 +21,7 @@ pub const SUMMARY: &str = "summary.csv";
 
 const EXECUTIONS: &str = "day,seq,match,other_seq,other_firm,received,time,firm,account,session,symbol,side,quantity,\
                           price,amount,fee,capacity,liquidity,reference,urn,client_order,client_order_id,\
-                          order_id,api_key,busted";
+                          order_id,api_key,busted,short";
 const POSITIONS: &str =
     "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference,deposited,withdrawn";
 const CASH: &str =
@@ -152,9 +152,10 @@ impl Files {
     }
 }
 
-/// Fills the last field of the executions that were busted.
+/// Fills the field `busted` of the executions that were busted.
 fn mark_busted(executions: &mut Draft, busts: &[Bust]) -> io::Result<()> {
     const MATCH: usize = 2;
+    const BUSTED: usize = 24;
     let number = |bust: &Bust| bust.event.match_number.0.to_string().into_bytes();
     let busted: BTreeSet<_> = busts.iter().map(number).collect();
     if busted.is_empty() {
@@ -162,8 +163,8 @@ fn mark_busted(executions: &mut Draft, busts: &[Bust]) -> io::Result<()> {
     }
     executions.rewrite(|line| {
         if busted.contains(&line[MATCH]) {
-            line.truncate(line.len() - 1);
-            line.push_field(b"1");
+            let fields = line.iter().enumerate();
+            *line = fields.map(|(at, field)| if at == BUSTED { b"1" } else { field }).collect();
         }
     })
 }

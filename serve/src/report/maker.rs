@@ -114,6 +114,7 @@ impl Maker {
             reference: m.order_ref,
             price: limit(m.price),
             terms: Some((m.tif, m.cross)),
+            short: m.short_mark(),
             min_quantity: minimum_of(m).0,
             flags: m.flags,
             ..order(arrival, self.of_account(sender, m.account), m.symbol, m.quantity)
@@ -133,6 +134,7 @@ impl Maker {
             replaces: m.old_ref,
             price: limit(m.price),
             terms: Some((m.tif, m.cross)),
+            short: m.short_mark(),
             flags: flags.unwrap_or_default(),
             ..order(arrival, self.of_account(sender, m.account), m.symbol, m.quantity)
         };
@@ -161,6 +163,7 @@ impl Maker {
         let is_limit = i64::try_from(m.price).is_ok() && m.price != u64::from(Price::MARKET.0);
         self.finished.orders.push(Order {
             side: Side::of_order(m.side),
+            short: ShortMark::from_letter(m.side),
             price: if is_limit { m.price } else { 0 },
             state: State::Rejected,
             reason: Some(Reason::Rejected(m.reason, m.barred)),
@@ -307,6 +310,7 @@ fn order(arrival: Arrival<'_>, sender: Sender, symbol: Symbol, quantity: Quantit
         canceled_by: None,
         reason: None,
         unusual: None,
+        short: None,
     }
 }
 

@@ -307,6 +307,8 @@ pub struct Order {
     pub reason: Option<Reason>,
     /// `None` = an ordinary order.
     pub unusual: Option<Box<Unusual>>,
+    /// The mark of a short sale.
+    pub short: Option<ShortMark>,
 }
 
 impl Order {
@@ -354,6 +356,7 @@ columns!(Order, "orders", |it|
     expires_ns: Time = it.conditions().expires,
     last_date: Text = it.conditions().last_date.map(|date| date_text(date.into())).as_deref(),
     earlier_reference: Number = it.conditions().earlier.map(|earlier| earlier.0),
+    short: Text = it.short.map(ShortMark::word),
 );
 
 /// A row of `executions`: one side of a match.
@@ -399,6 +402,7 @@ columns!(Execution, "executions", |it|
     client_order_id: Text = it.sender.client_order_id(),
     order_id: Text = it.sender.id.text().as_str(),
     api_key: Text = it.sender.api_key(),
+    short: Text = it.event.short_mark().map(ShortMark::word),
 );
 
 /// A row of `busts`: one side of a match that was taken back. Its execution and its order stay as they are.

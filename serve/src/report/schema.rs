@@ -150,6 +150,10 @@ CREATE TABLE obligations (
 ) STRICT, WITHOUT ROWID;
 CREATE TABLE owners (account TEXT PRIMARY KEY, owner TEXT NOT NULL) STRICT, WITHOUT ROWID;
 ",
+    "
+ALTER TABLE orders ADD COLUMN short TEXT;
+ALTER TABLE executions ADD COLUMN short TEXT;
+",
 ];
 
 /// Is made when the tables have their rows, which costs less than keeping it up to date.

@@ -63,6 +63,7 @@ const ORDERS: &str = "message orders {
     OPTIONAL INT64 expires (TIMESTAMP(NANOS,true));
     OPTIONAL BYTE_ARRAY last_date (STRING);
     OPTIONAL INT64 earlier_reference;
+    OPTIONAL BYTE_ARRAY short (STRING);
 }";
 
 /// The file.
@@ -111,6 +112,7 @@ struct Row<'a> {
     display: u8,
     cross: u8,
     conditions: Conditions,
+    short: Option<ShortMark>,
 }
 
 impl Default for Row<'_> {
@@ -142,6 +144,7 @@ impl Default for Row<'_> {
             display: 0,
             cross: 0,
             conditions: Conditions::default(),
+            short: None,
         }
     }
 }
@@ -228,6 +231,7 @@ impl Orders {
                     display: e.display,
                     cross: e.cross,
                     conditions: self.conditions(e.order_ref),
+                    short: e.short_mark(),
                     time_in_force: e.tif,
                     capacity: e.capacity,
                     ..Row::default()
@@ -244,6 +248,7 @@ impl Orders {
                 shares: e.quantity,
                 open_shares: Some(e.leaves),
                 capacity: e.capacity,
+                short: e.short_mark(),
                 liquidity: e.liquidity,
                 match_number: Some(e.match_number),
                 fee: Some(e.fee),
@@ -306,6 +311,7 @@ impl Orders {
                     display: e.display,
                     cross: e.cross,
                     conditions: self.conditions(e.order_ref),
+                    short: e.short_mark(),
                     time_in_force: e.tif,
                     capacity: e.capacity,
                     ..Row::default()
@@ -325,6 +331,7 @@ impl Orders {
                 capacity: e.capacity,
                 reason: Some(reject_text(e.reason)),
                 barred: e.barred,
+                short: ShortMark::from_letter(e.side),
                 ..Row::default()
             },
             _ => return Ok(()),
@@ -379,6 +386,7 @@ impl Orders {
                 .last_date
                 .map_or(Cell::Null, |date| Cell::Text(date_text(date.into()).as_str().into())),
             row.conditions.earlier.map(|reference| reference.0).into(),
+            row.short.map(ShortMark::word).into(),
         ])
     }
 

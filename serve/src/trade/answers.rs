@@ -190,6 +190,8 @@ pub struct OrderAnswer {
     pub carried: bool,
     /// Of its executions, in all orders of the chain.
     pub fees: Fee,
+    /// `short` or `exempt` for a short sale; null for any other order.
+    pub short: Option<&'static str>,
 }
 
 /// A status in one word.
@@ -250,6 +252,7 @@ impl OrderAnswer {
             last_date: order.last_date.map(|days| date_text(days.into())),
             carried: order.earlier.is_some(),
             fees: Fee(order.fees),
+            short: order.terms.short.map(ShortMark::word),
         }
     }
 }
@@ -296,6 +299,8 @@ pub struct ExecutionAnswer {
     pub fee: Fee,
     /// The venue has undone it: shares, cash and fee have gone back. Its order stays as it is.
     pub busted: bool,
+    /// As in its order.
+    pub short: Option<&'static str>,
 }
 
 impl ExecutionAnswer {
@@ -323,6 +328,7 @@ impl ExecutionAnswer {
             id: names.execution_id(execution),
             fee: Fee(execution.fee),
             busted: execution.busted,
+            short: execution.short.map(ShortMark::word),
         }
     }
 }

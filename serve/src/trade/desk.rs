@@ -335,6 +335,7 @@ mod tests {
             shares: Quantity(1),
             lives: Some(Lives::Day),
             kind: Default::default(),
+            short: None,
         };
         desk.state().under_way.insert(id, UnderWay { account, terms, way: Way::Queued });
         assert_eq!(desk.look_up(account, id), Some(Outcome::Unknown), "under way");

@@ -68,7 +68,7 @@ impl Trading {
         caller.needs(Role::Trade)?;
         let desk = self.desk(caller)?;
         if !self.read(has_controls)? {
-            return Err(not_today("the switch of order entry").into());
+            return Err(not_today("the switch of order entry", "0.3").into());
         }
         let (done, concluded) = oneshot::channel();
         desk.send(Ask::Switch(caller.account, enable, done))?;

@@ -79,6 +79,11 @@ pub fn refuse_by_name(names: &[&str]) -> Result<(), Problem> {
     )))
 }
 
+/// True when the day takes the marks of short sales. An older one rejects such an order for its side.
+pub fn has_short_sales(records: &Records) -> bool {
+    records.genesis().core_version >= 4
+}
+
 /// The time in force of an order for the auction of the symbol's call; `None` = the symbol is in no call.
 pub fn lives_in_call(records: &Records, terms: &Terms) -> Option<Lives> {
     let symbol = records.market.symbol(records.accounts.locate(terms.symbol)?)?;
@@ -90,6 +95,7 @@ pub fn lives_in_call(records: &Records, terms: &Terms) -> Option<Lives> {
 pub fn instruct(mut instructions: Instructions, terms: &Terms, until: u32) -> Instructions {
     let Kind { peak, stop, hidden } = terms.kind;
     instructions.hidden = hidden;
+    instructions.short = terms.short;
     instructions.peak = (peak.0 != 0).then_some(peak);
     instructions.stop = (stop.0 != 0).then_some(stop);
     match terms.lives {

@@ -200,6 +200,7 @@ mod tests {
             shares,
             lives,
             kind: Kind::default(),
+            short: None,
         };
         let key = OrderKey { session: SessionSlot(0), urn: Urn(urn) };
         let mut order = Order::new((Seq(1), Nanos(1)), key, terms);

@@ -6,7 +6,7 @@ use super::client_ids::inner_id;
 use super::desk::{Ask, Outcome};
 use super::entry::has_controls;
 use super::keys::Caller;
-use super::kinds::{instruct, lives_in_call};
+use super::kinds::{has_short_sales, instruct, lives_in_call};
 use super::lasting::Marks;
 use super::reasons::{self, Wish};
 use super::refusals::{Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown};
@@ -66,7 +66,10 @@ impl Trading {
         self.offers().admit(&terms)?;
         let desk = self.desk(caller)?;
         if instructions != Instructions::default() && self.live.read(has_controls) == Some(false) {
-            return Err(not_today("post_only and self-match prevention").into());
+            return Err(not_today("post_only and self-match prevention", "0.3").into());
+        }
+        if terms.short.is_some() && self.live.read(has_short_sales) == Some(false) {
+            return Err(not_today("short", "0.4").into());
         }
         let (account, client_id) = (caller.account, &request.client_order_id);
         let id = self.inner_id(account, client_id);

@@ -86,6 +86,7 @@ pub fn code_of_order(order: &Order) -> Option<&'static str> {
         Reason::Canceled(b'T' | b'E') => "day_ended",
         Reason::Canceled(b'Q') => "self_match",
         Reason::Canceled(b'G') => "post_only",
+        Reason::Canceled(b'D') => "short_test",
         Reason::Canceled(b'S') if is_by(CanceledBy::Officer) => "risk_officer",
         Reason::Canceled(b'S') => "operator",
         Reason::Canceled(_) if is_by(CanceledBy::MatchLimit) => "match_limit",
@@ -219,6 +220,7 @@ pub fn of_order(order: &Order) -> Option<String> {
             "it came from the day before, and fails a check of today, or its symbol's reference price was changed".into()
         }
         _ if is_by(CanceledBy::Capacity) => "the exchange had no room for its next peak, or for the triggered stop".into(),
+        Reason::Canceled(b'D') => "the price test applies: a short sale must be a shown limit order above the best bid".into(),
         Reason::Canceled(letter) => {
             cancel_cause(letter, &instruct(Instructions::default(), &order.terms, 0)).into()
         }

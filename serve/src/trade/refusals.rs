@@ -116,9 +116,9 @@ pub fn no_account(records: &Records, account: AccountName) -> Problem {
 }
 
 /// 400 for what a day of an older release cannot do. `what`: the field or the request.
-pub fn not_today(what: &str) -> Problem {
+pub fn not_today(what: &str, release: &str) -> Problem {
     Problem::bad_request(format!(
-        "{what}: not offered today, because the trading day began before release 0.3. Nothing was sent to the exchange"
+        "{what}: not offered today, because the trading day began before release {release}. Nothing was sent to the exchange"
     ))
 }
 

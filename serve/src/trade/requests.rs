@@ -4,7 +4,7 @@ use super::client_ids::is_client_id;
 use super::kinds::refuse_by_name;
 use crate::config::Capacity;
 use crate::http::Problem;
-use crate::records::accounts::{Kind, Lives, Order, Status, Terms};
+use crate::records::accounts::{Kind, Lives, Order, Status, Terms, short_mark};
 use rialto::config::date_days;
 use rialto::exchange::act::Prevention;
 use rialto::types::*;
@@ -86,6 +86,11 @@ pub struct NewOrderRequest {
     #[serde(default)]
     #[schema(format = Date)]
     pub last_date: Option<String>,
+    /// Marks a sell as a short sale: `short`, or `exempt` if the price test does not apply to it. The account must hold the
+    /// shares.
+    #[serde(default)]
+    #[schema(pattern = "^(short|exempt)$")]
+    pub short: Option<String>,
     /// The client gave no id, and the service made one.
     #[serde(skip)]
     pub is_id_made: bool,
@@ -170,6 +175,16 @@ impl NewOrderRequest {
         self.capacity.as_deref().map(|text| Capacity::of(text).ok_or_else(fault)).transpose()
     }
 
+    /// The mark of an order with this side.
+    fn short(&self, side: Side) -> Result<Option<ShortMark>, Problem> {
+        let Some(word) = &self.short else { return Ok(None) };
+        match (short_mark(word), side) {
+            (None, _) => Err(Problem::bad_request("short must be \"short\" or \"exempt\"")),
+            (_, Side::Buy) => Err(Problem::bad_request("short needs the side \"sell\"")),
+            (mark, Side::Sell) => Ok(mark),
+        }
+    }
+
     /// Peak, stop price and display.
     fn conditions(&self, is_stop: bool) -> Result<Kind, Problem> {
         let stop = match (is_stop, &self.stop_price) {
@@ -233,7 +248,8 @@ impl NewOrderRequest {
             })?,
         };
         let (shares, kind) = (Quantity(self.shares), self.conditions(is_stop)?);
-        Ok(Terms { symbol, side: Some(side), price, shares, lives: Some(lives), kind })
+        let short = self.short(side)?;
+        Ok(Terms { symbol, side: Some(side), price, shares, lives: Some(lives), kind, short })
     }
 }
 

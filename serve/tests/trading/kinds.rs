@@ -4,7 +4,7 @@ use super::fields::new_order;
 use super::host::Host;
 use super::operated::{act, host_with, name};
 use super::text;
-use rialto::exchange::act::{Deed, Party};
+use rialto::exchange::act::{Deed, Party, open};
 use rialto::types::*;
 use rialto_serve::records::accounts::OrderId;
 use serde_json::{Value, json};
@@ -153,4 +153,36 @@ fn a_market_order_joins_the_auction_and_its_match_is_busted() {
     for list in ["GET /fills", "GET /v2/account/activities"] {
         assert_eq!(host.ask("a", list, "").1, json!([]));
     }
+}
+
+#[test]
+fn a_short_sale_keeps_its_mark_and_obeys_the_price_test() {
+    let host = host_with("");
+    let sell = |id: &str, short: Value, price: &str| {
+        let more = json!({ "client_order_id": id, "side": "sell", "short": short, "price": price });
+        host.insist("a", "POST /v1/orders", &new_order("/v1/orders", &more))
+    };
+    for (side, short, cause) in [("buy", "short", "side \"sell\""), ("sell", "yes", "\"exempt\"")] {
+        let (status, answer) = place(&host, "a", json!({ "side": side, "short": short }));
+        assert!(status == 400 && text(&answer, "message").contains(cause), "{answer}");
+    }
+    let (_, rests) = sell("rests", json!("short"), "9.50");
+    assert_eq!([text(&rests, "side"), text(&rests, "short")], ["sell", "short"]);
+    assert_eq!(sell("rests", json!("short"), "9.50"), (200, rests.clone()));
+    for other in [json!("exempt"), Value::Null] {
+        assert_eq!(sell("rests", other, "9.50").0, 409);
+    }
+    assert_eq!(change(&host, &rests, r#"{"price":"9.60"}"#).1["short"], "short");
+    // Rejected for its price. The repeated request is still the same one.
+    assert_eq!([0, 1].map(|_| sell("tick", json!("short"), "9.5001").0), [422; 2]);
+
+    act(&host, open::Deed::short_test(name("ALPH"), true));
+    assert_eq!(place(&host, "b", json!({})).1.get("short"), Some(&Value::Null));
+    let (_, at_bid) = sell("at the bid", json!("short"), "9.00");
+    assert_eq!([text(&at_bid, "status"), text(&at_bid, "reason_code")], ["canceled", "short_test"]);
+    assert!(text(&at_bid, "reason").contains("price test"), "{at_bid}");
+    assert_eq!(sell("exempt", json!("exempt"), "9.00").1["status"], "filled");
+    let marks = ["a", "b"]
+        .map(|key| host.ask(key, "GET /v1/executions", "").1["executions"][0]["short"].clone());
+    assert_eq!(marks, [json!("exempt"), Value::Null]);
 }

@@ -28,7 +28,8 @@ pub fn host_with(more: &str) -> Host {
 }
 
 /// Returns when the services have read of it; with the key that it has made, in hexadecimal digits.
-pub fn act(host: &Host, deed: Deed) -> String {
+pub fn act(host: &Host, deed: impl Into<open::Deed>) -> String {
+    let deed = deed.into();
     let mut client = Client::of(&host.config.exchange, name("OP"), [7; 32]).unwrap();
     let answer = client.act(new_id().unwrap(), deed, Why::new("a <test>").unwrap()).unwrap();
     assert!(answer.record.is_done(), "{deed}: {:?}", answer.record.acted.outcome());

@@ -106,7 +106,7 @@ const NUMBERS: [&str; 15] = [
     "expires",
     "earlier_reference",
 ];
-const TEXTS: [&str; 18] = [
+const TEXTS: [&str; 19] = [
     "event",
     "firm",
     "session",
@@ -125,6 +125,7 @@ const TEXTS: [&str; 18] = [
     "canceled_by",
     "cross_type",
     "last_date",
+    "short",
 ];
 
 /// The rows of a group that belong to `owner`, in their order. Blocks.
@@ -182,6 +183,7 @@ fn row(
         by,
         cross,
         last_date,
+        short,
     ] = texts;
     let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));
     let letter = |text: &str| text.bytes().next().unwrap_or(0);
@@ -212,6 +214,7 @@ fn row(
                 stop: Price(small(stop)?),
                 hidden: hidden.is_some(),
             },
+            short: short_mark(short),
         };
         let mut order = Order::new(at, key, terms);
         (order.expires, order.earlier) = (expires.map(Nanos), earlier.map(OrderRef));

@@ -17,6 +17,8 @@ use std::fs::File;
 const DAY: &str = "2026-12-23";
 /// Columns of the file that release 0.2.0 wrote.
 const COLUMNS_OF_0_2: usize = 23;
+/// The same for release 0.3.0.
+const COLUMNS_OF_0_3: usize = 39;
 const ALL: Filter =
     Filter { locate: None, start: Nanos(0), end: Nanos(u64::MAX), before: None, limit: usize::MAX };
 
@@ -111,14 +113,17 @@ fn ended(account: &Account) -> Vec<Order> {
 }
 
 #[test]
-fn a_past_day_has_conditions_fees_and_busts() {
+fn a_past_day_has_conditions_fees_busts_and_short_marks() {
     let (random, data) = (RandomDay::of_all_kinds(1, Vec::new()), tempfile::tempdir().unwrap());
     let (dir, genesis) = (data.path().join("private/days").join(DAY), random.records.genesis());
     std::fs::create_dir_all(&dir).unwrap();
-    let mut orders = Orders::create(&dir, DAY, genesis).unwrap();
-    random.log.iter().for_each(|(seq, time, event)| orders.take(*seq, *time, event).unwrap());
-    orders.finish().unwrap();
-    regroup(data.path(), usize::MAX);
+    let store = |columns| {
+        let mut orders = Orders::create(&dir, DAY, genesis).unwrap();
+        random.log.iter().for_each(|(seq, time, event)| orders.take(*seq, *time, event).unwrap());
+        orders.finish().unwrap();
+        regroup(data.path(), columns);
+    };
+    store(usize::MAX);
     let (account, firm) = (genesis.accounts[0].name, genesis.firms[0].text());
     let own = Owner { account, firm, services: Vec::new(), genesis: genesis.clone() };
     let (past, account) =
@@ -135,6 +140,15 @@ fn a_past_day_has_conditions_fees_and_busts() {
             .eq(executions.iter().copied())
     );
     assert!(executions.iter().any(|row| row.busted && row.fee != 0));
+    for mark in [None, Some(ShortMark::Short), Some(ShortMark::Exempt)] {
+        assert!(executions.iter().any(|row| (row.side, row.short) == (Side::Sell, mark)));
+    }
+
+    std::fs::remove_dir_all(&dir).and_then(|()| std::fs::create_dir(&dir)).unwrap();
+    store(COLUMNS_OF_0_3);
+    let mut unmarked = orders;
+    unmarked.iter_mut().for_each(|order| order.terms.short = None);
+    assert!(listed::<Order>(&PastAccounts::new(data.path()), &own) == unmarked);
 }
 
 #[test]

@@ -50,6 +50,8 @@ pub struct Execution {
     pub busted: bool,
     /// Shares of the symbol that the account had after it; `None` on a past day.
     pub position: Option<u64>,
+    /// The mark of its order.
+    pub short: Option<ShortMark>,
 }
 
 /// What the exchange says of one side of a match.
@@ -116,6 +118,7 @@ impl Execution {
             fee,
             busted: false,
             position: None,
+            short: order.terms.short,
         }
     }
 }

@@ -102,6 +102,11 @@ pub fn minimum_of(m: &Accepted) -> Quantity {
     if m.flags & FLAGS_ECHO == 0 { m.min_quantity } else { Quantity(0) }
 }
 
+/// The mark whose [`ShortMark::word`] this is.
+pub fn short_mark(word: &str) -> Option<ShortMark> {
+    [ShortMark::Short, ShortMark::Exempt].into_iter().find(|mark| mark.word() == word)
+}
+
 /// An execution's letter of liquidity, as answers and reports say it.
 pub fn liquidity_text(letter: u8) -> &'static str {
     match letter {

@@ -16,7 +16,7 @@ pub(crate) mod tests;
 
 pub use account::{Account, Bust, Execution, Fill, Filter, Gap, Gaps, Page, TooLate, Which};
 pub use basis::{Average, Basis};
-pub use kinds::{Conditions, Kind, Lives, liquidity_text, minimum_of};
+pub use kinds::{Conditions, Kind, Lives, liquidity_text, minimum_of, short_mark};
 pub use ledger::{Ledger, Position};
 pub use order::{
     DayCode, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms, canceled_by_text,
@@ -313,6 +313,7 @@ impl Accounts {
             shares: m.quantity,
             lives: Some(Lives::new(m.tif, m.cross, minimum_of(m))),
             kind: conditions.kind(m.display),
+            short: m.short_mark(),
         };
         let order = Order {
             account,
@@ -335,6 +336,7 @@ impl Accounts {
             shares: m.quantity,
             lives: Some(Lives::new(m.tif, m.cross, Quantity(0))),
             kind: conditions.kind(m.display),
+            short: m.short_mark(),
         };
         let mut new = Order {
             cl_ord_id: m.cl_ord_id,
@@ -421,9 +423,9 @@ impl Accounts {
         };
         let Some(account) = self.accounts.iter().position(own) else { return };
         let price = Price(u32::try_from(m.price).unwrap_or(0));
-        let side = Side::of_order(m.side);
+        let (side, short) = (Side::of_order(m.side), ShortMark::from_letter(m.side));
         let (shares, kind) = (m.quantity, Kind::default());
-        let terms = Terms { symbol: m.symbol, side, price, shares, lives: None, kind };
+        let terms = Terms { symbol: m.symbol, side, price, shares, lives: None, kind, short };
         let mut order = Order {
             account,
             cl_ord_id: m.cl_ord_id,

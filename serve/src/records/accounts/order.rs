@@ -160,6 +160,8 @@ pub struct Terms {
     pub lives: Option<Lives>,
     /// Peak, stop price and display; the default if `lives` is not known.
     pub kind: Kind,
+    /// The mark of a short sale.
+    pub short: Option<ShortMark>,
 }
 
 impl Terms {

@@ -129,6 +129,9 @@ impl Day {
             flags: 0,
             zero: [0; 3],
         };
+        if enter.side == b'S' {
+            enter.side = b"SSTE"[enter.quantity.0 as usize % 4];
+        }
         let mut conditions = Conditions::NONE;
         let kind = self.below(8);
         match kind {

@@ -12,7 +12,10 @@ use std::pin::pin;
 use tokio_postgres::{Client, Transaction};
 
 /// What makes the tables, step by step; a release adds steps at the end. Their number is the schema's version.
-const STEPS: &[&str] = &[include_str!("schema.sql")];
+const STEPS: &[&str] = &[
+    include_str!("schema.sql"),
+    "ALTER TABLE orders ADD COLUMN short text; ALTER TABLE executions ADD COLUMN short text",
+];
 /// Tables of rows from the event log.
 const ROWS: [&str; 5] = ["orders", "executions", "busts", "acts", "transfers"];
 /// Tables of the report's CSV files with these names.

@@ -110,13 +110,13 @@ fn each_row_has_its_ids_wherever_the_process_was_killed() {
     }
 }
 
-/// Makes the database what release 0.2.0 would have written: the same rows, in the tables of the first step.
-fn downgrade(dir: &Path) {
+/// Makes the database what an older release would have written: the same rows, in the tables of the first `steps`.
+fn downgrade(dir: &Path, steps: usize) {
     let (path, new) = (dir.join(DATABASE), dir.join("new.db"));
     // Takes what the file `-wal` has.
     drop(Writer::open(&path, STEPS).unwrap());
     fs::rename(&path, &new).unwrap();
-    let old = Writer::open(&path, &STEPS[..1]).unwrap();
+    let old = Writer::open(&path, &STEPS[..steps]).unwrap();
     old.execute("ATTACH ? AS new", [new.to_str()]).unwrap();
     for table in ["progress", "orders", "executions"] {
         let columns =
@@ -127,25 +127,36 @@ fn downgrade(dir: &Path) {
 }
 
 #[test]
-fn a_report_of_the_first_version_stays_if_it_is_complete_and_continues_if_not() {
+fn a_report_of_release_0_2_0_stays_if_it_is_complete_and_continues_if_not() {
+    stays_or_continues(1);
+}
+
+#[test]
+fn a_report_of_release_0_3_0_stays_if_it_is_complete_and_continues_if_not() {
+    stays_or_continues(5);
+}
+
+/// `steps`: of the release's schema.
+fn stays_or_continues(steps: usize) {
     let home = tempfile::tempdir().unwrap();
     store(home.path(), 15, 400);
     let data = home.path().join("data");
     let [whole, half] = ["whole", "half"].map(|name| report(&data, &home.path().join(name)));
     make(&whole);
     let expected = content(&whole.dir);
-    downgrade(&whole.dir);
+    downgrade(&whole.dir, steps);
     assert_eq!(whole.finished(), Some(Outcome::Reconciled));
-    assert_eq!(count(&whole.dir, "PRAGMA user_version"), 1);
+    assert_eq!(count(&whole.dir, "PRAGMA user_version"), steps as i64);
 
     LEFT.set(5);
     assert!(catch_unwind(AssertUnwindSafe(|| make(&half))).is_err());
-    downgrade(&half.dir);
+    downgrade(&half.dir, steps);
     assert!(count(&half.dir, "SELECT count(*) FROM executions") > 0);
-    let old = Writer::open(&half.dir.join(DATABASE), &STEPS[..1]).unwrap();
+    let old = Writer::open(&half.dir.join(DATABASE), &STEPS[..steps]).unwrap();
     old.execute_batch("CREATE TABLE of_the_clerk (note TEXT)").unwrap();
     drop(old);
     assert_eq!(make(&half), Outcome::Reconciled);
     assert!(content(&half.dir) == expected);
+    assert_eq!(count(&half.dir, "SELECT count(short) FROM executions"), 0, "it has the column");
     assert_eq!(count(&half.dir, "SELECT count(*) FROM of_the_clerk"), 0, "it is the same file");
 }

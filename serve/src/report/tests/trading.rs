@@ -44,6 +44,15 @@ fn a_day_with_fees_busts_and_carried_orders_reconciles() {
     let volume: u64 = symbols.iter().map(|symbol| symbol.statistics.volume).sum();
     assert_eq!(table(dir, "summary.csv")[0]["shares"], volume.to_string());
 
+    let marks = random.log.iter().filter_map(|(.., event)| match event.body {
+        EventBody::Executed(m) => Some(m.short_mark().map_or("", ShortMark::word)),
+        _ => None,
+    });
+    assert!(table(dir, "executions.csv").iter().map(|row| &row["short"]).eq(marks));
+    let sql = "SELECT count(DISTINCT e.short) FROM executions e JOIN orders o USING (reference)";
+    assert_eq!(count(dir, sql), 2);
+    assert_eq!(count(dir, &format!("{sql} WHERE e.short IS NOT o.short")), 0);
+
     let fees = table(dir, "fees.csv");
     for cash in table(dir, "cash.csv") {
         let own = fees.iter().filter(|row| row["account"] == cash["account"]);

@@ -30,6 +30,8 @@ CREATE TABLE IF NOT EXISTS orders (
 ) ENGINE = MergeTree PARTITION BY day ORDER BY (symbol, seq)
 SETTINGS fsync_after_insert = 1, fsync_part_directory = 1;
 
+ALTER TABLE orders ADD COLUMN IF NOT EXISTS short LowCardinality(Nullable(String));
+
 CREATE TABLE IF NOT EXISTS days (
     day String, log String, trades Int64, candles Int64, orders Int64, loaded DateTime('UTC') DEFAULT now()
 ) ENGINE = MergeTree PARTITION BY day ORDER BY day
