@@ -24,7 +24,8 @@
 //! | MassCanceled | X | - |
 //! | EntrySwitched | G, K | - |
 //! | Clock, ClientId, KeyName | - | - |
-//! | ActReason, Proposed, Enacted, Acted, Shown, Looked, Swept | - | - |
+//! | Enacted | - | Y for the deed `ShortTest`, else - |
+//! | ActReason, Proposed, Acted, Shown, Looked, Swept | - | - |
 //! | Conditioned, Lacking | - | - |
 //! | Restated | R | - |
 //! | Withdrawn | - | X (leaves > 0) or D |

@@ -15,6 +15,7 @@ LOOM = """RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --ta
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
 )
+OVERSIGHT = PLANTED.replace("cargo build", "cargo test --lib") + " oversight::finds_each_planted_bug"
 # Of one machine: in core, snapshot, store, gateway and feed. They show within a few seeds, so the build is not optimised.
 SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart"
 
@@ -67,9 +68,9 @@ GROUPS = {
               "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
               'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 220,
               programs="", build=PLANTED),
-        Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1",
-              "nice -n 19 target/planted/release/rialto sim --bugs --jobs 2", BACKGROUND, 420, programs="", long=True,
-              build=f"{PLANTED} --release"),
+        Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1; oversight finds those of the rules",
+              f"{OVERSIGHT}; nice -n 19 target/planted/release/rialto sim --bugs --jobs 2", BACKGROUND, 420, programs="",
+              long=True, build=f"{PLANTED} --release && {OVERSIGHT} --no-run"),
         Suite("mutate", "1 million mutants for each decoder, through a venue, repair and a cluster (--long: 10 million)",
               'nice -n 19 "$RIALTO_PROGRAMS/rialto-bench" mutate --count 1000000${RIALTO_LONG:+0}', BACKGROUND, 30,
               programs=BENCH),

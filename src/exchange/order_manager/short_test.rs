@@ -1,6 +1,6 @@
 //! The price test for short sales: its start, its end, and the resting orders that it forbids.
 //!
-//! `risk` judges the orders that come. The rules stand in `trading.md`.
+//! `risk` judges the orders that come. The rules stand in `docs/rules.md`.
 
 use super::super::aside::Queue;
 use super::super::deeds::ShortTest;

@@ -74,8 +74,8 @@ const HEAD_BYTES: usize = 80;
 const SECOND_BYTES: usize = 8;
 /// Per symbol, in layout 2: its last price, before the flag that it is halted.
 const PRICE_BYTES: usize = 4;
-/// Behind that, in layout 3: the match that has this price.
-const SOURCE_BYTES: usize = 8;
+/// Behind that, in layout 3: the match that has this price, and the state of the price test.
+const SOURCE_BYTES: usize = 8 + 1;
 const SESSION_BYTES: usize = 36;
 const CASH_BYTES: usize = 16;
 const POSITION_BYTES: usize = 28;

@@ -75,7 +75,7 @@ impl Exchange {
             if rules.long_snapshots() { (SECOND_BYTES, PRICE_BYTES) } else { (0, 0) };
         let counts = [
             second,
-            symbols * (price + (SOURCE_BYTES + 1) * usize::from(rules.price_of_record()) + 1),
+            symbols * (price + SOURCE_BYTES * usize::from(rules.price_of_record()) + 1),
             sessions * SESSION_BYTES,
             head.waiting * 2,
             accounts * CASH_BYTES,

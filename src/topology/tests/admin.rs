@@ -240,6 +240,36 @@ fn an_act_is_done_once_and_is_on_record_after_a_restart() {
 }
 
 #[test]
+fn the_price_test_outlives_a_restart_and_one_night() {
+    let b = Bench::new(World::started(config(
+        &format!("short_test_percent = 10\n{TABLES}"),
+        "/memory/hot",
+    )));
+    // What the newest day has said on the feed.
+    let said = |world: &World| {
+        let (mut events, mut tests) =
+            (world.venue().day.log(LogIndex::Event).reader().unwrap(), vec![]);
+        while let Some(record) = events.next().unwrap() {
+            let event = Event::decode(record.kind, record.payload).unwrap();
+            if let EventBody::Enacted(enacted) = event.body
+                && let Some(Deed::ShortTest { test, .. }) = enacted.deed.open()
+                && event.head.feed != 0
+            {
+                tests.push(test as u8);
+            }
+        }
+        tests
+    };
+    assert!(b.act(ANNA, 1, Deed::short_test(name("ALPH"), true)).record.is_done());
+    b.restart();
+    let mut world = b.world();
+    for tests in [&[0, 1][..], &[2], &[0]] {
+        assert_eq!(said(&world), tests);
+        world.next_day();
+    }
+}
+
+#[test]
 fn lists_come_in_pages() {
     let b = Bench::started();
     let limit =

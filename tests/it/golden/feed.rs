@@ -313,3 +313,20 @@ fn itch_calls_and_breakers() {
         itch::Notice::BreakerReached(itch::BreakerReached { prefix, level: b'2' }),
     );
 }
+
+#[test]
+fn itch_price_test() {
+    check_notice(
+        "### Y: price test for short sales",
+        &[
+            (0, "prefix", "59 0102 0304 2dd6aa18c000"),
+            (11, "symbol", "4141504c20202020"),
+            (19, "action", "31"),
+        ],
+        itch::Notice::ShortTest(itch::ShortTest {
+            prefix: PREFIX,
+            symbol: alpha("AAPL"),
+            action: b'1',
+        }),
+    );
+}
