@@ -12,6 +12,7 @@
 mod access;
 mod bust;
 mod client;
+pub mod form;
 mod keys;
 mod line;
 mod relay;
@@ -31,5 +32,5 @@ pub use relay::{Prepared, Relay};
 pub use rows::{AccountRow, FirmRow, SessionRow, SymbolRow, Venue};
 pub use server::{Links, RING_SLOTS, Server, Service, Summary};
 pub use state::State;
-pub use tape::{Selection, Tape, time_of};
+pub use tape::{Selection, Tape};
 pub use wire::{Denial, Sequel};

@@ -14,7 +14,7 @@ const SECOND: u64 = 1_000_000_000;
 
 /// The instants that `text` stands for: `10:31`, `10:31:05` or `10:31:05.250` after `midnight`, or RFC 3339. A time without a
 /// fraction is a whole second.
-pub fn time_of(text: &str, midnight: Nanos) -> Option<RangeInclusive<Nanos>> {
+pub(super) fn time_of(text: &str, midnight: Nanos) -> Option<RangeInclusive<Nanos>> {
     let first = match text.parse::<jiff::Timestamp>() {
         Ok(stamp) => Nanos(stamp.as_nanosecond().try_into().ok()?),
         Err(_) => {

@@ -3,7 +3,6 @@
 //! Consumes the records, `status.json`, and requests that a browser has signed. Must not know an operator's key: the
 //! exchange checks each signature.
 
-mod deeds;
 mod guard;
 mod relay;
 mod state;

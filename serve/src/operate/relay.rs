@@ -1,24 +1,23 @@
 //! `POST /v1/prepare` makes the bytes of a request to the admin port, and `POST /v1/send` sends them with the browser's
 //! signature.
 
-use super::deeds::Matches;
 use super::guard::hex;
 use super::state::{named, record};
-use super::{Desk, deeds, locked};
+use super::{Desk, locked};
 use crate::http::Problem;
 use crate::values::{Money, Time};
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use rialto::admin::{
-    Denial, Error, Prepared, Relay, Selection, SessionRow, Sweep, Tape, new_id, time_of,
-};
+use rialto::admin::form::{self, Asked};
+use rialto::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, Tape, new_id};
 use rialto::clock::Clock;
+use rialto::config::Fault;
 use rialto::exchange::act::open::{Deed, Limit, Operator, Why};
 use rialto::exchange::event::Shown;
 use rialto::store::DayView;
-use rialto::types::{Seq, Symbol, parse_hex};
+use rialto::types::{Seq, parse_hex};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -46,7 +45,7 @@ pub enum Topic {
 #[serde(deny_unknown_fields)]
 struct Wish {
     operator: String,
-    deed: Option<deeds::Fields>,
+    deed: Option<form::Fields>,
     #[serde(default)]
     why: String,
     /// Of the act: 16 hexadecimal digits.
@@ -87,13 +86,7 @@ pub async fn prepare(
     }
     let relay = Relay::of(&desk.exchange).map_err(problem)?;
     let (fields, reader) = (wish.deed.take(), desk.clone());
-    let read = move || {
-        let deed = deeds::read(fields?, &|symbol, matches| bust(&reader, symbol, matches));
-        Some(deed.map(|deed| match deed {
-            Deed::Approve { request, .. } => approval(&reader, request).unwrap_or(deed),
-            _ => deed,
-        }))
-    };
+    let read = move || Some(deed_of(&reader, fields?));
     let deed = tokio::task::spawn_blocking(read).await.map_err(|_| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "failed", "the service has failed")
     })?;
@@ -128,26 +121,33 @@ fn tape(desk: &Desk) -> Result<Tape, String> {
     Tape::new(view, day, acts).map_err(|e| e.to_string())
 }
 
-/// The deed that busts matches. One match must be one of `symbol`, which guards against a mistyped number. Reads the event log.
-fn bust(desk: &Desk, symbol: Symbol, matches: Matches) -> Result<Deed, String> {
-    let known = desk.live.read(|records| (records.roster().clone(), records.genesis().midnight));
-    let ((roster, midnight), tape) = (known.ok_or(UNREAD)?, tape(desk)?);
-    let deed = match matches {
-        Matches::One(number) => {
+/// The deed of a form, or a sentence that says what is wrong. For a bust it reads the event log.
+fn deed_of(desk: &Desk, fields: form::Fields) -> Result<Deed, String> {
+    let told = |faults: Vec<_>| Vec::from_iter(faults.iter().map(Fault::to_string)).join(". ");
+    let day = || {
+        let known =
+            desk.live.read(|records| (records.roster().clone(), records.genesis().midnight));
+        Ok::<_, String>((known.ok_or(UNREAD)?, tape(desk)?))
+    };
+    let (deed, tape) = match form::read(fields).map_err(told)? {
+        Asked::Deed(deed @ Deed::Approve { request, .. }) => {
+            return Ok(approval(desk, request).unwrap_or(deed));
+        }
+        Asked::Deed(deed) => return Ok(deed),
+        Asked::Bust(symbol, number) => {
+            let ((roster, _), tape) = day()?;
             let found = tape.find(number).map_err(|e| e.to_string())?;
+            // This guards against a mistyped number.
             if roster.locate(symbol) != Some(found.sides[0].1.locate) {
                 return Err(format!("match {} is not a match in {symbol}", number.0));
             }
-            found.bust_in(&roster).ok_or("the service has not read this match yet")?
+            (found.bust_in(&roster).ok_or("the service has not read this match yet")?, tape)
         }
-        Matches::Range([from, to], [below, above]) => {
-            let time = |field, text: &str| {
-                time_of(text, midnight)
-                    .ok_or(format!("{field} = \"{text:.60}\": must be a time such as 10:31:05"))
-            };
-            let times = *time("from", &from)?.start()..=*time("to", &to)?.end();
-            let symbol = (symbol, roster.locate(symbol).ok_or("there is no such symbol")?);
-            tape.range(&Selection { symbol, times, below, above }).map_err(|e| e.to_string())?.0
+        Asked::Range(range) => {
+            let ((roster, midnight), tape) = day()?;
+            let locate = roster.locate(range.symbol).ok_or("there is no such symbol")?;
+            let selection = range.select(locate, midnight).map_err(|e| e.to_string())?;
+            (tape.range(&selection).map_err(|e| e.to_string())?.0, tape)
         }
     };
     tape.with_standing(deed).map_err(|e| e.to_string())

@@ -1,12 +1,13 @@
 //! `rialto admin bust`, and the approval of one: finds the matches and the price that stands in the logs on this host.
 
-use super::deeds::{name, price};
+use super::deeds::{fields, refusal};
 use super::verbs::Bust;
 use super::{Console, answer};
 use crate::cli::practice;
 use crate::cli::text::{counted, money, say};
 use anyhow::Context;
-use rialto::admin::{Error, Selection, Tape, Venue, time_of};
+use rialto::admin::form::{self, Asked};
+use rialto::admin::{Error, Tape, Venue};
 use rialto::exchange::act::open::{Deed, Refusal, Standing};
 use rialto::store::{DayView, files, newest_days};
 use rialto::types::*;
@@ -40,25 +41,14 @@ pub fn run(bust: &Bust, console: &mut Console) -> anyhow::Result<ExitCode> {
 }
 
 fn of_range(bust: &Bust, console: &mut Console) -> anyhow::Result<ExitCode> {
-    let symbol = name("--symbol", bust.symbol.as_deref().unwrap_or_default())?;
-    let limit = |option, text: &Option<String>| {
-        text.as_deref().map_or(Ok(Price(0)), |text| price(option, text))
+    let Asked::Range(range) = form::read(fields(bust)).map_err(|faults| refusal(&faults))? else {
+        unreachable!("--symbol requires --from")
     };
-    let (below, above) = (limit("--below", &bust.below)?, limit("--above", &bust.above)?);
-    let (tape, venue) = tape(console)?;
-    let time = |option, text: &Option<String>| {
-        let text = text.as_deref().unwrap_or_default();
-        let allowed = || {
-            format!(
-                "{option} {text:?}: must be a time such as 10:31:05 or 10:31:05.250, or RFC 3339"
-            )
-        };
-        time_of(text, venue.midnight).with_context(allowed)
-    };
-    let times = *time("--from", &bust.from)?.start()..=*time("--to", &bust.to)?.end();
+    let ((tape, venue), symbol) = (tape(console)?, range.symbol);
     let index = console.client.symbols()?.iter().position(|row| row.symbol == symbol);
     let locate = Locate(index.ok_or(Error::Refused(Refusal::UnknownSymbol))? as u16 + 1);
-    let (deed, found) = tape.range(&Selection { symbol: (symbol, locate), times, below, above })?;
+    let selection = range.select(locate, venue.midnight).map_err(|fault| refusal(&[fault]))?;
+    let (deed, found) = tape.range(&selection)?;
 
     let row = |(time, m): &(Nanos, rialto::exchange::event::Executed)| json!({"match": m.match_number.0, "time": answer::utc(*time), "shares": m.quantity.0, "price": money(m.price.0.into())});
     console.matches = Some(found.iter().map(row).collect::<Value>());

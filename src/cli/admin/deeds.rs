@@ -1,105 +1,61 @@
-//! Commands -> deeds. Checks the form of names and values; the exchange checks everything else.
+//! Commands -> deeds, through the reader that the operator's page uses too.
 
-use super::verbs::{Act, Add, Flags, Scope, Transfer};
+use super::verbs::{Act, Add, Flags};
 use super::{Console, bust};
 use anyhow::{Context, anyhow};
-use rialto::config::{self, Addition, Fault, Table, Value, parse_money};
-use rialto::exchange::act::open::{Deed, Target, TransferId};
+use rialto::admin::form::{self, Asked, Fields};
+use rialto::config::{self, Addition, Fault, Table, Value};
+use rialto::exchange::act::open::{Deed, Target};
 use rialto::types::*;
 use serde::Serialize;
 
 /// The deed of a command. Only an approval asks the port.
 pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
-    let id = console.id;
-    Ok(match act {
-        Act::Halt { scope, code } => {
-            let code = code.as_deref().map_or(Ok(Alpha::BLANK), |code| name("--code", code))?;
-            Deed::Halt { target: scope.target()?, code }
+    let mut more: Vec<(&str, String)> = Vec::new();
+    // The fields that are options here, with the option's name.
+    let mut options = vec![("code", "code")];
+    match act {
+        Act::Add(add) => return addition(add),
+        Act::Close | Act::Breaker { .. } => more.push(("market", "true".into())),
+        Act::Cancel(_) => options.extend(["firm", "account", "user", "symbol"].map(|it| (it, it))),
+        Act::Split { ratio, .. } => {
+            let both = ratio.split_once(':');
+            let (new, old) =
+                both.with_context(|| format!("split {ratio:?}: must be NEW:OLD such as 2:1"))?;
+            more.extend([("new", new.into()), ("old", old.into())]);
         }
-        Act::Resume(scope) => Deed::Resume { target: scope.target()? },
-        Act::Call { symbol } => Deed::Call { symbol: name("symbol", symbol)? },
-        Act::Uncross { symbol } => Deed::Uncross { symbol: name("symbol", symbol)? },
-        Act::Breaker { level } => {
-            let read = level.parse().ok().filter(|level| (1..=3).contains(level));
-            Deed::Breaker {
-                level: read.with_context(|| format!("level {level:?}: must be 1, 2 or 3"))?,
-            }
+        Act::Deposit(it) | Act::Withdraw(it) => {
+            more.extend(it.shares.clone().or(it.cash.clone()).map(|amount| ("amount", amount)));
+            // Made of the act's id, so that a repeat with `--act-id` is the same deed.
+            more.push(("id", it.id.clone().unwrap_or_else(|| format!("{:016x}", console.id))));
+            let amount = if it.shares.is_some() { "shares" } else { "cash" };
+            options.extend([("amount", amount), ("symbol", "symbol"), ("id", "id")]);
         }
-        Act::Hold { symbol } => Deed::Hold { symbol: name("symbol", symbol)? },
-        Act::Price { symbol, price: text } => Deed::Price {
-            symbol: name("symbol", symbol)?,
-            price: price("price", text)?,
-            source: MatchNumber(0),
-        },
-        Act::ShortTest { symbol, end } => Deed::short_test(name("symbol", symbol)?, !end),
-        Act::Add(add) => addition(add)?,
-        Act::Verify { account, undo } => {
-            Deed::Verify { account: name("account", account)?, verified: !undo }
-        }
-        Act::Deposit(transfer) => {
-            let (account, symbol, amount, id) = transfer.values(id)?;
-            Deed::Deposit { account, symbol, amount, id }
-        }
-        Act::Withdraw(transfer) => {
-            let (account, symbol, amount, id) = transfer.values(id)?;
-            Deed::Withdraw { account, symbol, amount, id }
-        }
-        Act::Block { firm, cancel } => {
-            Deed::Block { firm: name("firm", firm)?, cancel: *cancel, own: false }
-        }
-        Act::Unblock { firm } => Deed::Unblock { firm: name("firm", firm)?, own: false },
-        Act::Cancel(flags) => Deed::Cancel { target: flags.target()?.context("say whose orders")? },
-        Act::NewKey { user } => Deed::NewKey { user: name("user", user)?, key: 0 },
-        Act::Disconnect { user } => Deed::Disconnect { user: name("user", user)? },
-        Act::Close => Deed::Close {},
-        Act::Split { symbol, ratio } => {
-            let shares =
-                |text: &str| text.parse().ok().filter(|shares| (1..=10_000).contains(shares));
-            let read = ratio.split_once(':').and_then(|(new, old)| shares(new).zip(shares(old)));
-            let (new, old) = read.with_context(|| {
-                format!("split {ratio:?}: must be NEW:OLD such as 2:1, each from 1 to 10000")
-            })?;
-            Deed::Split { symbol: name("symbol", symbol)?, new, old }
-        }
-        Act::Dividend { symbol, amount } => {
-            let units = parse_money(amount).filter(|&units| units <= Price::MAX.0.into()).with_context(|| {
-                format!("dividend {amount:?}: must be an amount such as 0.25, with at most 4 decimals, below 200000")
-            })?;
-            Deed::Dividend { symbol: name("symbol", symbol)?, per_share: Price(units as u32) }
-        }
-        Act::Approve { id } => bust::approval(request(id)?, console),
-        Act::Decline { id } => Deed::Decline { request: request(id)? },
-    })
+        _ => {}
+    }
+    let mut fields = fields(act);
+    fields.extend(more.into_iter().map(|(key, text)| (key.into(), text)));
+    let option = |key: &str| options.iter().find(|it| it.0 == key).map(|it| it.1.into());
+    match form::read(fields).map_err(|faults| refusal_with(&faults, option))? {
+        Asked::Deed(Deed::Approve { request, .. }) => Ok(bust::approval(request, console)),
+        Asked::Deed(deed) => Ok(deed),
+        Asked::Bust(..) | Asked::Range(_) => unreachable!("a bust is a verb of its own"),
+    }
 }
 
-/// A price above 0. `what` says in the error which one.
-pub fn price(what: &str, text: &str) -> anyhow::Result<Price> {
-    let units = parse_money(text).filter(|units| (1..=Price::MAX.0.into()).contains(units));
-    let allowed =
-        || format!("{what} {text:?}: must be a price such as 10.00, above 0 and below 200000");
-    Ok(Price(units.with_context(allowed)? as u32))
+/// The arguments that were given, as texts.
+pub fn fields(arguments: &impl Serialize) -> Fields {
+    let text = |value| match value {
+        Value::String(text) => text,
+        flag => (flag == Value::Boolean(true)).to_string(),
+    };
+    keys(arguments).into_iter().map(|(key, value)| (key, text(value))).collect()
 }
 
 /// A name that fits its field. `what` says in the error which one.
 pub fn name<const N: usize>(what: &str, text: &str) -> anyhow::Result<Alpha<N>> {
     let name = Alpha::new(text).filter(|name| !name.is_blank());
     name.with_context(|| format!("{what} {text:?}: must be 1 to {N} characters of printable ASCII"))
-}
-
-fn request(text: &str) -> anyhow::Result<Seq> {
-    let number = text.parse().ok().map(Seq);
-    number.with_context(|| {
-        format!("request {text:?}: must be a number that `rialto admin requests` shows")
-    })
-}
-
-impl Scope {
-    fn target(&self) -> anyhow::Result<Target> {
-        match &self.symbol {
-            Some(symbol) => name("symbol", symbol).map(Target::Symbol),
-            None => self.market.then_some(Target::Market).context("give a symbol, or --market"),
-        }
-    }
 }
 
 impl Flags {
@@ -112,30 +68,6 @@ impl Flags {
             Flags { market: true, .. } => Target::Market,
             _ => return Ok(None),
         }))
-    }
-}
-
-impl Transfer {
-    /// Without `--id`, the id is made of the act's, so that a repeat with `--act-id` is the same deed.
-    fn values(&self, act: u64) -> anyhow::Result<(AccountName, Symbol, u64, TransferId)> {
-        let id = self.id.clone().unwrap_or_else(|| format!("{act:016x}"));
-        let (symbol, amount) = match (&self.shares, &self.symbol) {
-            (Some(shares), Some(symbol)) => {
-                let read = parse_decimal(shares, 0).filter(|&shares| shares > 0);
-                let shares = read.with_context(|| {
-                    format!("--shares {shares:?}: must be a whole number above 0")
-                })?;
-                (name("--symbol", symbol)?, shares)
-            }
-            _ => {
-                let cash = self.cash.as_deref().unwrap_or_default();
-                let units = parse_money(cash).filter(|&units| units > 0).with_context(|| {
-                    format!("--cash {cash:?}: must be an amount above 0 such as 100.00, with at most 4 decimals")
-                })?;
-                (Symbol::BLANK, units)
-            }
-        };
-        Ok((name("account", &self.account)?, symbol, amount, name("--id", &id)?))
     }
 }
 
@@ -166,13 +98,13 @@ pub fn keys(options: &impl Serialize) -> Table {
 
 /// One line for each fault, with keys as options.
 pub fn refusal(faults: &[Fault]) -> anyhow::Error {
+    refusal_with(faults, |key| (!["name", "user"].contains(&key)).then(|| key.replace('_', "-")))
+}
+
+/// The same, where `option` names the option of a key; `None` = it is a plain argument.
+fn refusal_with(faults: &[Fault], option: impl Fn(&str) -> Option<String>) -> anyhow::Error {
     let line = |fault: &Fault| {
-        let is_option = !["name", "user"].contains(&fault.key.as_str());
-        let key = if is_option {
-            format!("--{}", fault.key.replace('_', "-"))
-        } else {
-            fault.key.clone()
-        };
+        let key = option(&fault.key).map_or(fault.key.clone(), |option| format!("--{option}"));
         let value = fault.value.as_ref().map_or(String::new(), |value| format!(" {value}"));
         // The configuration writes a list in another way.
         let allowed = match fault.key.as_str() {

@@ -5,7 +5,8 @@
 use super::limit::LimitArguments;
 use crate::cli::find;
 use clap::{Arg, ArgGroup, Args, Subcommand, ValueEnum};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+use std::ops::Not;
 
 #[derive(Subcommand, Debug)]
 pub enum Verb {
@@ -19,11 +20,14 @@ pub enum Verb {
     Find(find::Arguments),
 }
 
-#[derive(Subcommand, Debug)]
+/// Serialized, an act has the fields that [`rialto::admin::form`] reads.
+#[derive(Subcommand, Debug, Serialize)]
+#[serde(tag = "act", rename_all = "snake_case")]
 pub enum Act {
     /// Refuses new orders in a symbol, or in the whole market; open orders stay and can be canceled
     Halt {
         #[command(flatten)]
+        #[serde(flatten)]
         scope: Scope,
         /// ITCH reason for the feed, such as T1
         #[arg(long)]
@@ -55,6 +59,7 @@ pub enum Act {
         symbol: String,
         /// End it instead, for example after a bust of the match that started it
         #[arg(long)]
+        #[serde(rename = "on", serialize_with = "opposite")]
         end: bool,
     },
     /// Ends a symbol's call with its auction, and prints price and volume
@@ -70,6 +75,7 @@ pub enum Act {
     },
     /// Adds a firm, an account, a session or a symbol; options are the keys of the configuration
     #[command(subcommand)]
+    #[serde(skip)]
     Add(Box<Add>),
     /// Marks an account as verified, so that it can trade
     Verify {
@@ -77,6 +83,7 @@ pub enum Act {
         account: String,
         /// Mark it as not verified
         #[arg(long)]
+        #[serde(rename = "verified", serialize_with = "opposite")]
         undo: bool,
     },
     /// Adds cash or shares to an account
@@ -117,6 +124,7 @@ pub enum Act {
         symbol: String,
         /// New shares for old ones: 2:1 doubles them, 1:10 is a reverse split, 1:1 withdraws today's split
         #[arg(value_name = "NEW:OLD")]
+        #[serde(skip)]
         ratio: String,
     },
     /// Pays cash on the next day for each share that is held at the close
@@ -125,18 +133,25 @@ pub enum Act {
         symbol: String,
         /// Amount for each share, such as 0.25; 0 withdraws today's dividend
         #[arg(allow_negative_numbers = true)]
+        #[serde(rename = "per_share")]
         amount: String,
     },
     /// Agrees to the request of another operator, which then takes effect
     Approve {
         /// The request's number, as `requests` shows it
+        #[serde(rename = "request")]
         id: String,
     },
     /// Ends a request without effect; also your own
     Decline {
         /// The request's number, as `requests` shows it
+        #[serde(rename = "request")]
         id: String,
     },
+}
+
+fn opposite<S: Serializer>(flag: &bool, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_bool(!flag)
 }
 
 #[derive(Subcommand, Debug)]
@@ -170,18 +185,20 @@ pub enum Listed {
     Halts,
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Serialize)]
 #[group(required = true, multiple = false)]
 pub struct Scope {
     /// The symbol
     pub symbol: Option<String>,
     /// The whole market
     #[arg(long)]
+    #[serde(skip_serializing_if = "Not::not")]
     pub market: bool,
 }
 
 /// One match by its number, or those of a symbol by time and price.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Serialize)]
+#[serde(tag = "act", rename = "bust")]
 pub struct Bust {
     /// The match number, as reports and the feed have it
     #[arg(value_name = "MATCH", allow_negative_numbers = true, required_unless_present = "symbol")]
@@ -204,11 +221,12 @@ pub struct Bust {
     pub above: Option<String>,
     /// Show the matches, and change nothing
     #[arg(long)]
+    #[serde(skip)]
     pub dry_run: bool,
 }
 
 /// At most one name, with its kind.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Serialize)]
 #[group(multiple = false)]
 pub struct Flags {
     /// A firm, with all its accounts
@@ -225,19 +243,22 @@ pub struct Flags {
     pub symbol: Option<String>,
     /// The whole market
     #[arg(long)]
+    #[serde(skip_serializing_if = "Not::not")]
     pub market: bool,
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Serialize)]
 #[command(allow_negative_numbers = true, group = ArgGroup::new("what").required(true))]
 pub struct Transfer {
     /// The account
     pub account: String,
     /// Amount of cash, such as 100.00
     #[arg(long, value_name = "AMOUNT", group = "what", conflicts_with = "symbol")]
+    #[serde(skip)]
     pub cash: Option<String>,
     /// Number of shares
     #[arg(long, value_name = "N", group = "what", requires = "symbol")]
+    #[serde(skip)]
     pub shares: Option<String>,
     /// Symbol of the shares
     #[arg(long)]
