@@ -41,7 +41,7 @@ pub struct Exchange {
     pub(super) state: State,
     pub(super) sessions: Sessions,
     pub(super) numbers: Numbers,
-    /// For [`Exchange::journal`], until the next act.
+    /// Made by the first call of [`Exchange::journal`]. From then on it follows each act.
     released_journal: OnceLock<Journal>,
 }
 
@@ -193,8 +193,10 @@ impl Exchange {
             (Day::Running, Command::SymbolState(m)) => symbol_state(state, &mut out, m),
             (Day::Running, Command::Mode(mode)) => change_mode(state, &mut out, *mode),
             (Day::Running, Command::Act(bytes)) if out.rules.acts() => {
-                self.released_journal.take();
                 acts::act(state, &mut out, &Act::get(*bytes).expect("any bytes are an act"));
+                if let Some(journal) = self.released_journal.get_mut() {
+                    journal.follow(&state.journal);
+                }
             }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
             (Day::Running | Day::Ending(_), Command::Continue) => mass::go_on(state, &mut out),
@@ -276,7 +278,7 @@ impl Exchange {
         &self.state.journal
     }
 
-    /// The day's acts that have a released deed. The first call after an act is O(acts), and allocates.
+    /// The day's acts that have a released deed. The first call is O(acts), and allocates.
     pub fn journal(&self) -> &Journal {
         self.released_journal.get_or_init(|| Journal::showing(self.genesis(), self.acts()))
     }
