@@ -222,7 +222,8 @@ impl Timer {
         if self.late_opening.is_some_and(|ends| wall < ends) { Phase::OpeningCall } else { due }
     }
 
-    /// Says what the hours ask for, and tells ingress how long it may go on. Returns the commands pushed.
+    /// Says what the hours ask for, and tells ingress how long it may go on. Returns the commands pushed, and 1 for letting
+    /// ingress go on: datagrams may be waiting.
     #[inline(never)]
     fn follow_hours(&mut self, now: Nanos) -> usize {
         let (wall, is_held) = (self.wall(now), now >= self.board.hours_until());
@@ -236,7 +237,7 @@ impl Timer {
             None => Nanos(u64::MAX),
         };
         self.board.set_hours_until(until);
-        pushed.unwrap_or(0)
+        pushed.unwrap_or(0) + usize::from(is_held && until > now)
     }
 
     /// Returns the commands pushed; `None` = one is due, and the ring is full.
