@@ -223,7 +223,7 @@ fn kinds_of_orders_by_hand() {
     act(Deed::Call { symbol });
     check(&[
         ("buy ALPH 1 market --tif ioc", 3, "the symbol is in a call"),
-        ("buy ALPH 3 market", 3, "the highest price of the symbol's band"),
+        ("buy ALPH 900 market", 3, "the highest price of the symbol's band"),
     ]);
     let follow = ["order", "buy", "ALPH", "2", "market", "--follow"];
     let (mut buyer, first) = Program::start(&mut rialto(dir, &follow), "");

@@ -11,16 +11,20 @@ const FAULTS: [(Breach, Bug, &str); 8] = [
     (
         Breach::Hours,
         AuctionInHalt,
-        "opening B10@10.00 S10@10.00 900*B10@9.00/until=1 open wait=1 closed wait=5",
+        "900*B10@9.00/post opening B10@10.00 S10@10.00 open wait=1 closed wait=5",
     ),
     (Breach::Band, MatchOutsideBand, "B10@10.20 top=10.10 S10@10.00"),
     (
         Breach::Halt,
         AuctionInHalt,
-        "opening B10@10.00 S10@10.00 900*B10@9.00/until=1 open wait=1 halt wait=5",
+        "900*B10@9.00/post opening B10@10.00 S10@10.00 open wait=1 halt wait=5",
     ),
     (Breach::Expired, ExpiredOrderTrades, "S10@10.00/until=5 away=9 B10@10.00"),
-    (Breach::NoCall, AuctionWithoutCall, "opening B10@10.00 S10@10.00 away=30 open away=0 wait=11"),
+    (
+        Breach::NoCall,
+        AuctionWithoutCall,
+        "opening B10@10.00 S10@10.00 wait=1 away=30 open away=0 wait=11",
+    ),
     (Breach::BustedPrice, BustKeepsPrice, "S10@10.00 B10@10.00 S10@9.60 B10@9.60 bust"),
     (Breach::AheadOfStop, OrderBeforeStop, "B6000@9.90 300*S10@M/stop=9.90 S10@9.90 S10@9.90"),
     (Breach::Unsellable, OddLotStays, "S15@10.00"),

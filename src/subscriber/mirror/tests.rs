@@ -244,8 +244,8 @@ fn messages_of_unknown_types_are_counted_and_change_no_book() {
 fn a_snapshot_may_have_messages_of_unknown_types() {
     let mut mirror = mirror_of(&mut Heard::default(), &[add(1, 7, Side::Buy, 100, 50_000)]);
     let digest = mirror.digest();
-    // Reg SHO restriction: other venues have it in their snapshots.
-    assert_eq!(mirror.load(&[b'Y'; 20]), Ok(()));
+    // Retail interest: other venues have it in their snapshots.
+    assert_eq!(mirror.load(&[b'N'; 20]), Ok(()));
     assert_eq!((mirror.unknown(), mirror.digest()), (1, digest));
     assert_eq!(mirror.load(b"A"), Err(MirrorError::Malformed(ItchError::Length)));
 }
