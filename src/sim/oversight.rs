@@ -135,9 +135,10 @@ impl Oversight {
         }
     }
 
-    /// The market's hours go on after its close. No event says so.
+    /// The market's hours go on after its close, because they or the clock were changed. No event says so. An operator's close
+    /// stays.
     pub fn reopen(&mut self) {
-        self.has_closed = false;
+        self.has_closed &= self.roster.closed;
         self.symbols.values_mut().for_each(|symbol| symbol.halted_after_close = false);
     }
 

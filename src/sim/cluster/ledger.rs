@@ -148,7 +148,12 @@ impl Ledger {
                 records.key_numbers.extend(standing.filter_map(|record| new_key(record.deed)));
                 Ok(())
             }
-            (LogIndex::Command, Some(_)) => self.on_command(record),
+            (LogIndex::Command, Some(_)) => {
+                if let Some(command) = Command::decode(kind, payload) {
+                    records.public.on_command(seq.0, &command);
+                }
+                self.on_command(record)
+            }
             (LogIndex::Event, genesis) => {
                 let event = Event::decode(kind, payload).zip(genesis.clone());
                 let (event, genesis) = event.ok_or((UNREADABLE, "no event of this day".into()))?;

@@ -148,6 +148,9 @@ impl Hours {
         }
         if let Command::Phase(phase) = command {
             self.judge_call(seq, time, *phase, faults);
+            if self.closed && self.clocks_agree && *phase != Phase::Closed {
+                faults.add("the market opens after its close", format!("command {seq}"));
+            }
         }
         self.judge_overdue(seq, command, faults);
         let is_normal =

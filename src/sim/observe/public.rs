@@ -7,6 +7,7 @@
 
 use super::bytes;
 use crate::exchange::act::{Deed, Party};
+use crate::exchange::command::{Command, Phase};
 use crate::exchange::event::{Conditioned, Event, EventBody, Executed};
 use crate::exchange::genesis::Genesis;
 use crate::sim::Traded;
@@ -30,6 +31,8 @@ struct Order {
     locate: Locate,
     side: Side,
     price: Price,
+    /// On the feed, while it is there. That of a market stop is its limit, which no report says.
+    shown_price: Price,
     open: u32,
     /// 0 = it shows all its shares.
     peak: u32,
@@ -58,6 +61,8 @@ pub struct Public {
     first_side: Option<(Executed, SessionSlot)>,
     /// From the first event on, in days of core version 4.
     oversight: Option<Oversight>,
+    /// Commands that begin a phase of trading, whose events were not read yet.
+    openings: VecDeque<u64>,
     /// The deeds that would bust the last matches.
     pub busts: VecDeque<Deed>,
     /// What has happened.
@@ -65,6 +70,13 @@ pub struct Public {
 }
 
 impl Public {
+    /// Command `seq`, before its events.
+    pub fn on_command(&mut self, seq: u64, command: &Command<'_>) {
+        if matches!(command, Command::Phase(phase) if *phase != Phase::Closed) {
+            self.openings.push_back(seq);
+        }
+    }
+
     /// The next event of the day that began with `genesis`, and the time of its command.
     pub fn on_event(&mut self, event: &Event, time: Nanos, genesis: &Genesis) -> Checked {
         if self.command == 0 && genesis.core_version >= 4 {
@@ -73,6 +85,10 @@ impl Public {
         if self.command != event.head.command.0 {
             self.end_command()?;
             self.command = event.head.command.0;
+        }
+        while self.openings.front().is_some_and(|&seq| seq <= self.command) {
+            self.openings.pop_front();
+            self.oversight.iter_mut().for_each(Oversight::reopen);
         }
         let watched = self.oversight.as_mut().map_or(Ok(()), |it| it.on_event(event, time));
         watched.map_err(|breach| (breach.text(), format!("{event:?}")))?;
@@ -122,7 +138,10 @@ impl Public {
         let terms = self.conditioned.take().filter(|terms| terms.order_ref == rank);
         let peak = terms.map_or(0, |terms| terms.peak.0);
         let is_secret = is_secret || terms.is_some_and(|terms| terms.stop.0 != 0);
-        self.orders.insert(rank, Order { locate, side, price, open, peak, is_secret, rank });
+        self.orders.insert(
+            rank,
+            Order { locate, side, price, shown_price: price, open, peak, is_secret, rank },
+        );
         self.changed.push(rank);
     }
 
@@ -203,13 +222,12 @@ impl Public {
         if order.is_secret || order.peak != 0 && shares > order.peak {
             return Err((HIDDEN, format!("{order:?}")));
         }
-        // A market stop rests at a limit that only the feed says.
         if (price != order.price && order.price != Price::MARKET)
             || self.shown.insert(rank, (reference, shares)).is_some()
         {
             return Err((WRONG, format!("{order:?}")));
         }
-        self.orders.entry(reference).and_modify(|order| order.price = price);
+        self.orders.entry(reference).and_modify(|order| order.shown_price = price);
         Ok(())
     }
 
@@ -284,7 +302,7 @@ impl Public {
         });
         let mut digest = BookDigest::default();
         for (order, rank, shares) in all {
-            digest.order(order.locate, order.side, order.price, rank, shares);
+            digest.order(order.locate, order.side, order.shown_price, rank, shares);
         }
         digest.finish()
     }

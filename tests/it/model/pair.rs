@@ -195,9 +195,7 @@ impl Pair {
             event.encode(&mut bytes);
             assert_eq!(Event::decode(event.body.kind(), &bytes).as_ref(), Some(event));
         }
-        if matches!(command, Command::Phase(phase) if phase != Phase::Closed)
-            && !self.fast.roster().closed
-        {
+        if matches!(command, Command::Phase(phase) if phase != Phase::Closed) {
             self.oversight.reopen();
         }
         if self.naive.genesis().core_version == CORE_VERSION {
