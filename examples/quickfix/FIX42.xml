@@ -48,6 +48,7 @@
    <field name='Rule80A' required='N'/>
    <field name='OrderCapacity' required='N'/>
    <field name='SecurityType' required='N'/>
+   <field name='LocateReqd' required='N'/>
    <field name='Text' required='N'/>
    <group name='NoTradingSessions' required='N'><field name='TradingSessionID' required='N'/></group>
   </message>
@@ -86,6 +87,7 @@
    <field name='Rule80A' required='N'/>
    <field name='OrderCapacity' required='N'/>
    <field name='SecurityType' required='N'/>
+   <field name='LocateReqd' required='N'/>
    <field name='Text' required='N'/>
   </message>
   <message name='OrderStatusRequest' msgtype='H' msgcat='app'>
@@ -338,6 +340,7 @@
   <field number='110' name='MinQty' type='QTY'/>
   <field number='111' name='MaxFloor' type='QTY'/>
   <field number='112' name='TestReqID' type='STRING'/>
+  <field number='114' name='LocateReqd' type='BOOLEAN'/>
   <field number='115' name='OnBehalfOfCompID' type='STRING'/>
   <field number='116' name='OnBehalfOfSubID' type='STRING'/>
   <field number='122' name='OrigSendingTime' type='UTCTIMESTAMP'/>

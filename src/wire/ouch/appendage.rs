@@ -89,7 +89,9 @@ fn says_nothing(number: u8, value: &[u8], offered: bool, defaults: Defaults) -> 
         AIQ_STRATEGY if offered && defaults == Defaults::OfFirm => value == b"*",
         // Off, or the port's default, which is off.
         AIQ_STRATEGY => value == b"N" || value == b"*",
-        CUSTOMER_TYPE | POST_ONLY | TRADE_NOW | SHARES_LOCATED => value == b"N",
+        CUSTOMER_TYPE | POST_ONLY | TRADE_NOW => value == b"N",
+        // Each sell holds its shares.
+        SHARES_LOCATED => value == b"N" || value == b"Y",
         PRICE_TYPE => value == b"L",
         _ => false,
     }

@@ -329,8 +329,8 @@ fn ouch_options_that_state_what_holds_anyway_are_passed_over() {
 fn ouch_no_self_match_prevention_and_no_minimum_are_passed_over() {
     let decode = |fixed: &str, rest: &str| ouch::decode_inbound(&[hex(fixed), hex(rest)].concat());
     for fixed in [O_FIXED, U_FIXED, X_FIXED] {
-        // AiqStrategy N, and the port's default.
-        for rest in ["0003 02 1d 4e", "0003 02 1d 2a"] {
+        // AiqStrategy N, the port's default, and SharesLocated Y.
+        for rest in ["0003 02 1d 4e", "0003 02 1d 2a", "0003 02 19 59"] {
             assert_eq!(decode(fixed, rest), decode(fixed, "0000"), "{rest}");
         }
     }

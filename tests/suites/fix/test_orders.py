@@ -132,7 +132,9 @@ def test_d1_filled_order(venue, alfa):
         "38=4294967396 44=10.00",
         "38=100 44=10.00 1=B001",
         "38=100 44=10.00 1=A002 54=2",
-        "38=100 44=10.00 54=5",
+        "38=100 44=10.00 1=A002 54=5",
+        "38=100 44=10.00 54=5 114=Y",
+        "38=100 44=10.00 54=3",
         "38=100 44=10.00 59=6",
         "38=100 44=10.00 59=3 110=50",
         "38=100 44=10.00 59=2",
@@ -143,6 +145,18 @@ def test_d1_filled_order(venue, alfa):
 def test_d1_rejected_order(alfa, order):
     alfa.send(f"D 11=X {order}", valid=False)
     alfa.expect(f"8 11=X {REJECTED} 37=NONE 103=* 14=0 151=0")
+
+
+@pytest.mark.parametrize("side", ["5", "6"])
+def test_a_short_sale_keeps_its_side(venue, alfa, side):
+    assert alfa.enter(f"11=X 54={side} 114=N 38=100 44=10.00")[54] == side
+    alfa.send(f"G 11=Y 41=X 54={side} 38=110 44=10.00")
+    alfa.expect(f"8 11=Y 41=X {REPLACED} 54={side}")
+    venue.brvo.enter(f"11={next(venue.ids)} 54=1 38=10 44=10.00")
+    venue.brvo.expect(f"8 {FILLED}")
+    alfa.expect(f"8 11=Y {PARTLY} 54={side}")
+    alfa.send(f"F 11=Z 41=Y 54={side}")
+    alfa.expect(f"8 11=Z 41=Y {CANCELED} 54={side} 14=10")
 
 
 def test_fees_and_average_price(venue, alfa):

@@ -62,6 +62,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (110, "MinQty", "QTY", ""),
     (111, "MaxFloor", "QTY", ""),
     (112, "TestReqID", "STRING", ""),
+    (114, "LocateReqd", "BOOLEAN", ""),
     (115, "OnBehalfOfCompID", "STRING", ""),
     (116, "OnBehalfOfSubID", "STRING", ""),
     (122, "OrigSendingTime", "UTCTIMESTAMP", ""),
@@ -130,9 +131,9 @@ const GROUP: (u32, u32) = (386, 336);
 /// Type, name and tags of what a client may send.
 #[rustfmt::skip]
 const REQUESTS: &[(&str, &str, Tags)] = &[
-    ("D", "NewOrderSingle", Tags(&[11, 55, 54, 40], &[38, 44, 59, 60, 21, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 58, 386])),
+    ("D", "NewOrderSingle", Tags(&[11, 55, 54, 40], &[38, 44, 59, 60, 21, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58, 386])),
     ("F", "OrderCancelRequest", Tags(&[11, 41], &[55, 54, 38, 60, 37, 1, 167, 58])),
-    ("G", "OrderCancelReplaceRequest", Tags(&[11, 41], &[55, 54, 40, 38, 44, 59, 60, 21, 37, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 58])),
+    ("G", "OrderCancelReplaceRequest", Tags(&[11, 41], &[55, 54, 40, 38, 44, 59, 60, 21, 37, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58])),
     ("H", "OrderStatusRequest", Tags(&[11], &[55, 54, 37, 1, 790])),
     ("q", "OrderMassCancelRequest", Tags(&[11, 530], &[55, 54, 1, 60, 58])),
     ("e", "SecurityStatusRequest", Tags(&[324, 55, 263], &[])),

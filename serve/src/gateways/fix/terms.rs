@@ -80,6 +80,9 @@ pub fn check_names(message: &Message<'_>, order: &Order) -> Result<(), Refusal> 
 
 /// `order` with all that a D or a G says.
 fn overlay(message: &Message<'_>, mut order: Order) -> Result<Order, Refusal> {
+    if message.get(114) == Some("Y") {
+        return Err("LocateReqd must be N: the venue finds no shares to borrow".into());
+    }
     order.quantity = shares(message, 38)?.unwrap_or(order.quantity);
     put_type(message, &mut order)?;
     put_time_in_force(message, &mut order)?;
