@@ -3,7 +3,7 @@
 //! Consumes the deed, which has both sides; changes the wallet and the price of record, and cancels orders that hold what must go back. The rules
 //! stand in `trading.md`. O(acts of the day), and O(open orders of a firm) up to [`FIRM_ORDERS_MAX`].
 
-use super::act::open::{Deed, Party, Refusal, Standing};
+use super::act::open::{Deed, Party, Record, Refusal, Standing};
 use super::bands;
 use super::event::*;
 use super::order_manager::{Cause, cancel_all};
@@ -98,7 +98,7 @@ impl Bust {
         let mut held = self.short(|c| state.wallet.free_of(c.account, c.asset));
         if !(1..=matches).contains(&number.0) {
             Err(Refusal::NoMatch)
-        } else if self.is_busted(state, (number, price)) {
+        } else if self.bust_of(state, (number, price)).is_some() {
             Err(Refusal::Busted)
         } else if has_fees && state.trading.fees.is_none() {
             Err(Refusal::BadValue)
@@ -111,18 +111,22 @@ impl Bust {
         }
     }
 
-    fn is_busted(&self, state: &State, of_match: (MatchNumber, Price)) -> bool {
-        state.journal.records().iter().any(|record| record.has_busted(self.symbol, of_match))
+    /// The act that has taken this match back.
+    fn bust_of<'a>(&self, state: &'a State, of_match: (MatchNumber, Price)) -> Option<&'a Record> {
+        state.journal.records().iter().find(|record| record.has_busted(self.symbol, of_match))
     }
 
     /// If the match has the price of record, the one that stands takes its place. The moving band forgets it in any case.
     fn restore_price<S: EventSink>(&self, state: &mut State, out: &mut Output<'_, S>) {
         let Broken { match_number, locate, .. } = self.sides[0].1;
         if state.market.symbol(locate).source == match_number && !planted::is(Bug::BustKeepsPrice) {
-            let (standing, (low, high)) =
+            let (mut standing, (low, high)) =
                 (self.standing.of(match_number), state.market.roster.listing(locate).book);
-            // Another bust may have come since the sender looked.
-            let stands = (low..=high).contains(&standing.1) && !self.is_busted(state, standing);
+            // Other busts may have come since the sender looked. Each leads to an earlier match.
+            while let Some(other) = self.bust_of(state, standing) {
+                standing = other.left_standing();
+            }
+            let stands = (low..=high).contains(&standing.1);
             state.market.note_price(locate, if stands { standing } else { Default::default() });
         }
         bands::restart(state, locate, state.market.price(locate));

@@ -188,6 +188,18 @@ impl Journal {
 }
 
 impl Record {
+    /// For a bust: the last match before its own that stood then, and its price. Zeros where that is not known: a range by price
+    /// may have left matches between its own.
+    pub(in crate::exchange) fn left_standing(&self) -> (MatchNumber, Price) {
+        match self.deed {
+            Deed::Bust { number, standing, .. } => standing.of(number),
+            Deed::BustRange { range, standing } if range.below.0 == 0 && range.above.0 == 0 => {
+                standing.of(range.first)
+            }
+            _ => Default::default(),
+        }
+    }
+
     /// True when this act has taken back the match of `symbol` with this number and price.
     pub fn has_busted(&self, symbol: Symbol, (number, price): (MatchNumber, Price)) -> bool {
         self.is_done()

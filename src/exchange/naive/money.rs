@@ -192,11 +192,13 @@ impl Naive {
         }
         let locate = self.locate(symbol).expect("it is known");
         if self.market(locate).source == number.0 && !planted::is(Bug::BustKeepsPrice) {
-            let (earlier, (lowest, highest)) =
+            let (mut earlier, (lowest, highest)) =
                 (standing.of(number), self.book_prices[locate.0 as usize - 1]);
-            let is_busted = self.records.iter().any(|act| act.has_busted(symbol, earlier));
+            while let Some(act) = self.records.iter().find(|act| act.has_busted(symbol, earlier)) {
+                earlier = act.left_standing();
+            }
             match earlier {
-                (source, Price(price)) if !is_busted && lowest <= price && price <= highest => {
+                (source, Price(price)) if lowest <= price && price <= highest => {
                     self.set_price(locate, source.0, price)
                 }
                 _ => self.set_price(locate, 0, 0),

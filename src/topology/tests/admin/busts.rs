@@ -65,6 +65,18 @@ fn the_last_match_that_stands_has_the_price() {
 }
 
 #[test]
+fn an_approval_without_the_logs_passes_over_what_was_busted_meanwhile() {
+    let b = Bench::started();
+    trade(&b, [1_010, 1_020, 1_030, 1_040]);
+    let deed = b.client(ANNA).bust_of(&tape(&b).find(MatchNumber(4)).unwrap()).unwrap();
+    let Deed::Approve { request, .. } = ask(&b, 4, deed) else { unreachable!() };
+    bust(&b, 3);
+    bust(&b, 2);
+    assert!(b.act(BERT, 4, approve(request)).record.is_done());
+    assert_eq!(price(&b), 1_010);
+}
+
+#[test]
 fn the_price_of_an_operator_stands_when_a_later_match_is_busted() {
     let b = Bench::started();
     trade(&b, [1_000]);
