@@ -34,13 +34,16 @@ pub struct Range {
 }
 
 impl Range {
-    /// In the day with this `midnight`, where the symbol has this `locate`. Err: a time cannot be read.
+    /// In the day with this `midnight`, where the symbol has this `locate`. Err: a time cannot be read, or they are in the wrong order.
     pub fn select(&self, locate: Locate, midnight: Nanos) -> Result<Selection, Fault> {
         let allowed = "must be a time such as 10:31:05 or 10:31:05.250, or RFC 3339";
         let time =
             |key, text| time_of(text, midnight).ok_or_else(|| fault(key, Some(text), allowed));
         let ([from, to], [below, above]) = (&self.times, self.prices);
         let times = *time("from", from)?.start()..=*time("to", to)?.end();
+        if times.is_empty() {
+            return Err(fault("to", Some(to), &format!("must not be before {from:.60}")));
+        }
         Ok(Selection { symbol: (self.symbol, locate), times, below, above })
     }
 }
@@ -280,11 +283,12 @@ mod tests {
             ("act=bust symbol=S match=7", "Bust(S, 7)"),
             (
                 "act=bust symbol=S from=10:00 to=10:01 below=9.5",
-                "Range(S, 36000..=36060, 95000, 0)",
+                "Range(S, 36000..=36119, 95000, 0)",
             ),
             ("act=bust symbol=S from=10:00 to=10:01 above=0", "above = \"0\": must be a price"),
             ("act=bust symbol=S from=10:00 to=noon", "to = \"noon\": must be a time"),
             ("act=breaker market=true level=4", "level = \"4\": must be 1, 2 or 3"),
+            ("act=bust symbol=S from=10:01 to=10:00", "to = \"10:00\": must not be before 10:01"),
             ("act=hold symbol=S", "Hold S in a call"),
             ("act=price symbol=S price=10", "Set the price of S to 10.00"),
             ("act=halt", "the target: is missing"),

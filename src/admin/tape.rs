@@ -12,18 +12,25 @@ use std::ops::RangeInclusive;
 
 const SECOND: u64 = 1_000_000_000;
 
-/// The instants that `text` stands for: `10:31`, `10:31:05` or `10:31:05.250` after `midnight`, or RFC 3339. A time without a
-/// fraction is a whole second.
+/// The instants that `text` stands for: `10:31`, `10:31:05` or `10:31:05.250` after `midnight`, or RFC 3339. A time without
+/// seconds is a whole minute, and one without a fraction a whole second. Hours go on behind 23, as in the reports.
 pub(super) fn time_of(text: &str, midnight: Nanos) -> Option<RangeInclusive<Nanos>> {
     let first = match text.parse::<jiff::Timestamp>() {
         Ok(stamp) => Nanos(stamp.as_nanosecond().try_into().ok()?),
         Err(_) => {
-            let time =
-                text.parse::<jiff::civil::Time>().ok().filter(|_| text.find(':') == Some(2))?;
-            midnight.plus(time.duration_since(jiff::civil::Time::MIN).as_nanos() as u64)
+            let (hours, rest) = text.split_once(':')?;
+            let time = format!("00:{rest}").parse::<jiff::civil::Time>().ok()?;
+            let hours = parse_decimal(hours, 0).filter(|&hours| hours < 1_000)?;
+            let in_hour = time.duration_since(jiff::civil::Time::MIN).as_nanos() as u64;
+            midnight.plus(hours * 3_600 * SECOND + in_hour)
         }
     };
-    Some(first..=first.plus(if text.contains('.') { 0 } else { SECOND - 1 }))
+    let length = match text.matches(':').count() {
+        _ if text.contains('.') => 1,
+        1 => 60 * SECOND,
+        _ => SECOND,
+    };
+    Some(first..=first.plus(length - 1))
 }
 
 /// The matches that an operator wants to take back.
@@ -197,11 +204,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_without_a_fraction_is_a_whole_second() {
+    fn a_time_includes_all_of_its_last_unit() {
         let read = |text| time_of(text, Nanos(7)).map(|time| (time.start().0, time.end().0));
-        assert_eq!(read("00:01"), Some((60 * SECOND + 7, 61 * SECOND + 6)));
+        assert_eq!(read("00:01"), Some((60 * SECOND + 7, 120 * SECOND + 6)));
+        assert_eq!(read("24:00:02"), Some((86_402 * SECOND + 7, 86_403 * SECOND + 6)));
         assert_eq!(read("00:00:02.5"), Some((2_500_000_007, 2_500_000_007)));
         assert_eq!(read("1970-01-01T01:00:03+01:00"), Some((3 * SECOND, 4 * SECOND - 1)));
-        assert_eq!(["10", "24:00", "1031", "2025-01-02T10:00"].map(read), [const { None }; 4]);
+        assert_eq!(["10", "10:60", "1031", "2025-01-02T10:00"].map(read), [const { None }; 4]);
     }
 }

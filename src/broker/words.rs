@@ -204,7 +204,9 @@ pub fn cancel_text(reason: u8) -> &'static str {
         b'S' => "by an operator of the venue, or by the firm's risk officer",
         b'Q' => "self-match prevention: it met an order of the same firm",
         b'G' => "it is post-only, and would have traded at once",
-        b'D' => "the price test forbids this short sale: it must be a shown limit above the bid",
+        b'D' => {
+            "the price test forbids this short sale: it must be a shown limit order above the best bid; without a bid or in a call, above the last price"
+        }
         b'T' => "its time in force is over: the day has ended",
         b'E' => "the day is over",
         _ => "for a reason this program does not know",

@@ -325,7 +325,9 @@ fn contradiction(verb: &Verb) -> Option<&'static str> {
         Verb::Cancel { which: Which::All, keep: 1.., .. } => {
             "--keep works only with the number of one order"
         }
-        Verb::Buy(order) if order.kind.short => "--short works only with `sell`",
+        Verb::Buy(order) if order.kind.short || order.kind.exempt => {
+            "--short and --exempt work only with `sell`"
+        }
         Verb::Buy(order) | Verb::Sell(order) => return order.contradiction(),
         _ => return None,
     })

@@ -211,6 +211,7 @@ fn kinds_of_orders_by_hand() {
         ("buy ALPH 1 9.00 --good-till 24h", 2, "below 24h"),
         ("buy ALPH 1 9.00 --tif gtc --good-till 1h", 2, "takes a last date"),
         ("buy ALPH 1 market --hidden", 2, "need a limit price"),
+        ("buy ALPH 1 9.00 --exempt", 2, "only with `sell`"),
         ("buy ALPH 1 9.00 --tif close --json", 0, r#""tif":"close""#),
     ]);
     let config = rialto::config::Config::load(&file).unwrap();

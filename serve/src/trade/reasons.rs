@@ -220,7 +220,7 @@ pub fn of_order(order: &Order) -> Option<String> {
             "it came from the day before, and fails a check of today, or its symbol's reference price was changed".into()
         }
         _ if is_by(CanceledBy::Capacity) => "the exchange had no room for its next peak, or for the triggered stop".into(),
-        Reason::Canceled(b'D') => "the price test applies: a short sale must be a shown limit order above the best bid".into(),
+        Reason::Canceled(b'D') => "the price test applies: a short sale must be a shown limit order above the best bid; without a bid or in a call, above the last price".into(),
         Reason::Canceled(letter) => {
             cancel_cause(letter, &instruct(Instructions::default(), &order.terms, 0)).into()
         }

@@ -12,12 +12,18 @@ use serde::Serialize;
 /// The deed of a command. Only an approval asks the port.
 pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
     let mut more: Vec<(&str, String)> = Vec::new();
-    // The fields that are options here, with the option's name.
-    let mut options = vec![("code", "code")];
+    // The fields that have another name on the command line.
+    let mut options =
+        vec![("code", "--code"), ("per_share", "dividend"), ("new", "NEW"), ("old", "OLD")];
     match act {
         Act::Add(add) => return addition(add),
         Act::Close | Act::Breaker { .. } => more.push(("market", "true".into())),
-        Act::Cancel(_) => options.extend(["firm", "account", "user", "symbol"].map(|it| (it, it))),
+        Act::Cancel(_) => options.extend([
+            ("firm", "--firm"),
+            ("account", "--account"),
+            ("user", "--user"),
+            ("symbol", "--symbol"),
+        ]),
         Act::Split { ratio, .. } => {
             let both = ratio.split_once(':');
             let (new, old) =
@@ -28,8 +34,8 @@ pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
             more.extend(it.shares.clone().or(it.cash.clone()).map(|amount| ("amount", amount)));
             // Made of the act's id, so that a repeat with `--act-id` is the same deed.
             more.push(("id", it.id.clone().unwrap_or_else(|| format!("{:016x}", console.id))));
-            let amount = if it.shares.is_some() { "shares" } else { "cash" };
-            options.extend([("amount", amount), ("symbol", "symbol"), ("id", "id")]);
+            let amount = if it.shares.is_some() { "--shares" } else { "--cash" };
+            options.extend([("amount", amount), ("symbol", "--symbol"), ("id", "--id")]);
         }
         _ => {}
     }
@@ -98,13 +104,15 @@ pub fn keys(options: &impl Serialize) -> Table {
 
 /// One line for each fault, with keys as options.
 pub fn refusal(faults: &[Fault]) -> anyhow::Error {
-    refusal_with(faults, |key| (!["name", "user"].contains(&key)).then(|| key.replace('_', "-")))
+    refusal_with(faults, |key| {
+        (!["name", "user"].contains(&key)).then(|| format!("--{}", key.replace('_', "-")))
+    })
 }
 
-/// The same, where `option` names the option of a key; `None` = it is a plain argument.
+/// The same, where `option` gives a key's name on the command line; `None` = it is the key.
 fn refusal_with(faults: &[Fault], option: impl Fn(&str) -> Option<String>) -> anyhow::Error {
     let line = |fault: &Fault| {
-        let key = option(&fault.key).map_or(fault.key.clone(), |option| format!("--{option}"));
+        let key = option(&fault.key).unwrap_or_else(|| fault.key.clone());
         let value = fault.value.as_ref().map_or(String::new(), |value| format!(" {value}"));
         // The configuration writes a list in another way.
         let allowed = match fault.key.as_str() {

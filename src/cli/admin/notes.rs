@@ -32,6 +32,21 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
         (Deed::Withdraw { account, .. }, Outcome::Refused(Refusal::NotEnough)) => {
             vec![format!("`rialto admin limit --account {account}` shows what is free.")]
         }
+        (Deed::Bust { symbol, .. }, Outcome::Done) => {
+            let shown = client.show(Target::Symbol(symbol))?;
+            let has_none =
+                shown.iter().any(|row| row.limit == Limit::Reference as u8 && row.used == 0);
+            Vec::from_iter(has_none.then(|| {
+                format!("{symbol} has no price of record now. `rialto admin price` sets one.")
+            }))
+        }
+        (Deed::Price { .. }, Outcome::Refused(Refusal::BadValue)) => {
+            vec!["The price must be a multiple of the symbol's tick.".into()]
+        }
+        (Deed::Hold { symbol }, Outcome::Done) => vec![format!(
+            "`rialto admin uncross {symbol}` ends it: an opening call after the opening, a closing call after the close. \
+             The day's end waits for that only a few minutes, and then there is no auction."
+        )],
         (Deed::Resume { .. }, Outcome::Done | Outcome::Refused(Refusal::NotHalted)) => {
             let venue = client.venue()?;
             let breaker = client.symbols()?.iter().any(|row| row.breaker > 0);

@@ -210,7 +210,7 @@ pub struct Bust {
     /// The venue's time, such as 10:31:05 or 10:31:05.250, or RFC 3339
     #[arg(long, value_name = "TIME")]
     pub from: Option<String>,
-    /// The same; a time without a fraction includes its whole second
+    /// The same; 10:31:05 includes its whole second, and 10:31 its whole minute
     #[arg(long, value_name = "TIME")]
     pub to: Option<String>,
     /// Only matches below this price
@@ -219,7 +219,7 @@ pub struct Bust {
     /// Only matches above this price; with --below, those of either
     #[arg(long, value_name = "PRICE")]
     pub above: Option<String>,
-    /// Show the matches, and change nothing
+    /// With --symbol: show the matches, and change nothing
     #[arg(long)]
     #[serde(skip)]
     pub dry_run: bool,

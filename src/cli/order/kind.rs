@@ -42,9 +42,9 @@ pub(super) struct Kind {
     /// Mark a sell as a short sale. The account must hold the shares, borrowed ones too
     #[arg(long)]
     pub(super) short: bool,
-    /// With --short: mark it as exempt from price tests
-    #[arg(long, requires = "short")]
-    exempt: bool,
+    /// Mark a sell as a short sale that is exempt from the price test
+    #[arg(long)]
+    pub(super) exempt: bool,
 }
 
 impl OrderArguments {
@@ -95,11 +95,8 @@ impl Session {
         let order = NewOrder { account: a.account, cl_ord_id: a.id, ..order };
         let mut asked = Instructions::new(a.post_only, a.prevention.map(SelfMatch::from));
         (asked.peak, asked.hidden, asked.stop) = (a.kind.peak, a.kind.hidden, a.kind.stop);
-        asked.short = a.kind.short.then_some(if a.kind.exempt {
-            ShortMark::Exempt
-        } else {
-            ShortMark::Short
-        });
+        asked.short =
+            a.kind.exempt.then_some(ShortMark::Exempt).or(a.kind.short.then_some(ShortMark::Short));
         asked.cross = match a.tif {
             Lifetime::Open => Some(Cross::Open),
             Lifetime::Close => Some(Cross::Close),
