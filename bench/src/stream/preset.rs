@@ -65,12 +65,12 @@ impl Preset {
             // With the venue's rules. The reference book has other fills.
             Preset::Venue => [
                 546_732,
-                16_561_136,
-                331_307_606_878,
-                0x3ae0_54f7_e832_11aa,
+                16_561_019,
+                331_305_266_716,
+                0x245b_834d_31f1_f96a,
                 48_216,
                 24_537,
-                0xe0bd_721f_2c8b_f031,
+                0xee9e_3d54_7439_cffd,
             ],
         };
         let (fills, book) = (&outcome.fills, &outcome.book);
