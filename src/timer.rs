@@ -199,6 +199,26 @@ impl Timer {
         self.push(&Command::Continue)
     }
 
+    /// Says what the time asks for. Returns the work done.
+    #[inline(never)]
+    fn keep_time(&mut self, now: Nanos) -> usize {
+        let mut done = 0;
+        // In this order: no auction, stop or expiry goes by a phase or an end of a call that is out of date.
+        let is_tick_due = now >= self.next_tick;
+        if is_tick_due {
+            done += self.say_return(now);
+        }
+        if now >= self.next_scan.min(self.board.hours_until()) {
+            done += self.follow_hours(now);
+        }
+        if is_tick_due && self.push(&Command::Tick) {
+            (self.ticked, self.next_tick) = (Some(now), now.plus(TICK_NS));
+            self.counters.ticks.add(1);
+            done += 1;
+        }
+        done
+    }
+
     /// Market hours go by the trusted time.
     fn wall(&self, time: Nanos) -> Nanos {
         Nanos(time.0.saturating_add_signed(self.board.wall_ahead()))
@@ -388,20 +408,8 @@ impl Agent for Timer {
             self.reachable_since = now;
         }
         self.last_cycle = now;
-        let mut done = 0;
-        // In this order: no auction, stop or expiry goes by a phase or an end of a call that is out of date.
-        let is_tick_due = now >= self.next_tick;
-        if is_tick_due {
-            done += self.say_return(now);
-        }
-        if now >= self.next_scan.min(self.board.hours_until()) {
-            done += self.follow_hours(now);
-        }
-        if is_tick_due && self.push(&Command::Tick) {
-            (self.ticked, self.next_tick) = (Some(now), now.plus(TICK_NS));
-            self.counters.ticks.add(1);
-            done += 1;
-        }
+        let is_due = now >= self.next_tick.min(self.next_scan).min(self.board.hours_until());
+        let mut done = if is_due { self.keep_time(now) } else { 0 };
         // The count first: whoever sees a Continue counted also sees whether another is wanted.
         let continues = self.status.continues();
         let is_stuck = planted::is(Bug::TimerKeepsCounts) && continues != self.continues_pushed;

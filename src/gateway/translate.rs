@@ -128,11 +128,15 @@ fn flags_of(instructions: Instructions) -> u8 {
 }
 
 /// Adds an order's instructions, its mark and the condition that it echoes to its Accepted in `out[..len]`; returns the new
-/// length.
+/// length. It takes values: a reference to the event would make the caller store every event.
 #[cold]
 #[inline(never)]
-fn put_instructions(m: &crate::exchange::event::Accepted, out: &mut [u8], len: usize) -> usize {
-    let (flags, tif, echoed) = (m.flags, m.tif, m.echoed());
+fn put_instructions(
+    [flags, tif, mark]: [u8; 3],
+    echoed: Conditions,
+    out: &mut [u8],
+    len: usize,
+) -> usize {
     let self_match = Prevention::of_flags(flags).map(|prevention| match prevention {
         Prevention::None => SelfMatch::None,
         Prevention::Newest => SelfMatch::Newest,
@@ -144,7 +148,7 @@ fn put_instructions(m: &crate::exchange::event::Accepted, out: &mut [u8], len: u
     instructions.peak = (echoed.peak.0 != 0).then_some(echoed.peak);
     instructions.stop = (echoed.stop.0 != 0).then_some(echoed.stop);
     instructions.good_till = GoodTill::new(tif, echoed.until);
-    instructions.short = m.short_mark();
+    instructions.short = ShortMark::from_number(mark);
     instructions.put(out, len)
 }
 
@@ -306,10 +310,11 @@ pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize 
     match &event.body {
         EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
         EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.zero != 0 => {
-            put_instructions(m, out, len)
+            put_instructions([m.flags, m.tif, m.zero], m.echoed(), out, len)
         }
         EventBody::Replaced(m) if m.zero[0] != 0 => {
-            m.short_mark().into_iter().for_each(|mark| ouch::put_short_mark(out, mark));
+            let mark = ShortMark::from_number(m.zero[0]);
+            mark.into_iter().for_each(|mark| ouch::put_short_mark(out, mark));
             len
         }
         _ => len,
