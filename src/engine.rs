@@ -282,7 +282,10 @@ fn apply(
             }
             kind::END_OF_DAY => status.set_day_ended(record.time.min(now)),
             kind::CONTINUE => status.count_continue(),
-            kind::TICK => note_tick(exchange, record.seq, status),
+            kind::TICK => {
+                status.set_ticked(record.time);
+                note_tick(exchange, record.seq, status);
+            }
             _ => {}
         }
     }

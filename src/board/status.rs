@@ -16,6 +16,8 @@ pub struct EngineStatus {
     open_orders: AtomicU64,
     continues: AtomicU64,
     modes: AtomicU64,
+    /// Time of the last Tick; 0 = this run has applied none.
+    ticked: AtomicU64,
     continue_wanted: AtomicBool,
     phase: AtomicU8,
     closed_early: AtomicBool,
@@ -142,6 +144,18 @@ impl EngineStatus {
         Mode::from_byte(self.mode.load(Ordering::Acquire)).unwrap_or_default()
     }
 
+    /// Time of the last Tick, or of the last command if this run has applied no Tick.
+    pub(crate) fn ticked(&self) -> Nanos {
+        Some(Nanos(self.ticked.load(Ordering::Acquire)))
+            .filter(|time| time.0 != 0)
+            .unwrap_or(self.time())
+    }
+
+    /// A Tick with this time was applied. Engine only.
+    pub(crate) fn set_ticked(&self, time: Nanos) {
+        self.ticked.store(time.0, Ordering::Release);
+    }
+
     /// True once EndOfDay was applied: orders expire, nothing else happens any more.
     pub fn day_ended(&self) -> bool {
         self.day_ended.load(Ordering::Acquire) != 0
@@ -249,6 +263,7 @@ impl EngineStatus {
     pub fn set_live(&self) {
         self.continues.store(0, Ordering::Release);
         self.modes.store(0, Ordering::Release);
+        self.ticked.store(0, Ordering::Release);
         self.live.store(true, Ordering::Release);
     }
 }
