@@ -6,7 +6,7 @@
 use crate::exchange::act::open::Deed;
 use crate::exchange::event::{Conditioned, Event, EventBody, Executed, Rejected};
 use crate::exchange::genesis::Genesis;
-use crate::exchange::roster::Roster;
+use crate::exchange::roster::{Place, Roster};
 use crate::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -104,7 +104,7 @@ pub struct Oversight {
     conditioned: Option<Conditioned>,
     /// Shares that no sell holds.
     free: BTreeMap<(AccountSlot, Locate), i64>,
-    busted: BTreeSet<u64>,
+    busted: BTreeSet<(Locate, u64)>,
     has_opened: bool,
     has_closed: bool,
     /// Times of the last event, of the last Clock, and of the first event after the last outage.
@@ -181,12 +181,14 @@ impl Oversight {
                 }
             }
             EventBody::Broken(m) => {
-                self.busted.insert(m.match_number.0);
+                self.busted.insert((m.locate, m.match_number.0));
                 let shares = i64::from(m.quantity.0);
                 *self.free.entry((m.account, m.locate)).or_default() +=
                     if m.side == Side::Buy { -shares } else { shares };
             }
-            EventBody::Rejected(m) => return ensure(!self.sells_rest(&m), Breach::Unsellable),
+            EventBody::Rejected(m) => {
+                return ensure(!self.sells_rest(&m, event.head.session), Breach::Unsellable);
+            }
             _ => {}
         }
         Ok(())
@@ -194,8 +196,9 @@ impl Oversight {
 
     /// All events of a command were read. O(symbols) in a day with a bust.
     pub fn end_command(&self) -> Result<(), Breach> {
-        let is_busted = |symbol: &Watched| self.busted.contains(&symbol.source.0);
-        ensure(self.busted.is_empty() || !self.symbols.values().any(is_busted), Breach::BustedPrice)
+        let is_busted =
+            |(&locate, it): (&Locate, &Watched)| self.busted.contains(&(locate, it.source.0));
+        ensure(self.busted.is_empty() || !self.symbols.iter().any(is_busted), Breach::BustedPrice)
     }
 
     fn symbol(&mut self, locate: Locate) -> &mut Watched {
@@ -284,8 +287,11 @@ impl Oversight {
     }
 
     /// True when `m` refuses a sell for a quantity whose part below one lot is that of the account's free shares.
-    fn sells_rest(&self, m: &Rejected) -> bool {
-        let holding = self.roster.account(m.account).zip(self.roster.locate(m.symbol));
+    fn sells_rest(&self, m: &Rejected, session: SessionSlot) -> bool {
+        let firm = |place| self.roster.firm_of(place);
+        let is_own = |&account: &_| firm(Place::Account(account)) == firm(Place::Session(session));
+        let holding =
+            self.roster.account(m.account).filter(is_own).zip(self.roster.locate(m.symbol));
         let is_for_quantity =
             m.is_order() && m.reason == RejectReason::Quantity as u16 && m.side == b'S';
         holding.filter(|_| is_for_quantity).is_some_and(|holding| {

@@ -148,7 +148,8 @@ impl Hours {
         }
         if let Command::Phase(phase) = command {
             self.judge_call(seq, time, *phase, faults);
-            if self.closed && self.clocks_agree && *phase != Phase::Closed {
+            let trades = !matches!(phase, Phase::PreOpen | Phase::Closed);
+            if trades && self.phase() == Phase::Closed && self.clocks_agree {
                 faults.add("the market opens after its close", format!("command {seq}"));
             }
         }

@@ -297,7 +297,7 @@ impl Public {
             Some((*self.orders.get(&order)?, rank, Quantity(shares)))
         };
         let mut all = Vec::from_iter(self.shown.iter().filter_map(with_order));
-        all.sort_by_key(|&(Order { locate, side, price, .. }, rank, _)| {
+        all.sort_by_key(|&(Order { locate, side, shown_price: price, .. }, rank, _)| {
             (locate, side.index(), if side == Side::Buy { !price.0 } else { price.0 }, rank)
         });
         let mut digest = BookDigest::default();

@@ -356,7 +356,7 @@ impl Round {
                 at if mutant != 0 && (mutant - 1) * 16 / mutants == at => {}
                 1 => self.venue.command(&Command::Mode(Mode::CancelOnly)),
                 2 => self.venue.command(&Command::Mode(Mode::Normal)),
-                3 => self.halt(b'H'),
+                3 => self.replace_in_a_halt(),
                 4 => self.halt(b'T'),
                 5 => self.fill_the_book(),
                 6 => self.stall(),
@@ -662,6 +662,19 @@ impl Round {
                 ..SymbolState::get(&[0; SymbolState::SIZE]).expect("zeros")
             }));
         }
+    }
+
+    /// The halt begins between an order and its replace. Few mutants find an order to replace.
+    fn replace_in_a_halt(&mut self) {
+        self.log_in_for_sure(2);
+        let [old, new] = [0, 1].map(|more| self.urns[2].saturating_add(more));
+        self.urns[2] = new.saturating_add(1);
+        self.clients[2].send(&[&buy(old, 500_000)]);
+        self.venue.settle();
+        self.halt(b'H');
+        self.clients[2].send(&[&replace(old, new, 500_100)]);
+        self.venue.settle();
+        drain(&mut self.clients[2].port);
     }
 
     /// More resting orders than the venue has room for.
