@@ -129,6 +129,7 @@ impl Engine {
         if exchange.day_ended() {
             status.set_day_ended(LONG_AGO);
         }
+        status.set_served(exchange.served());
         status.set_applied(last, time);
         note_closing(&exchange, last, &status);
         Engine::recovered(exchange, commands, outbound, status, guard, last, &mut make_room)
@@ -282,10 +283,7 @@ fn apply(
             }
             kind::END_OF_DAY => status.set_day_ended(record.time.min(now)),
             kind::CONTINUE => status.count_continue(),
-            kind::TICK => {
-                status.set_ticked(record.time);
-                note_tick(exchange, record.seq, status);
-            }
+            kind::TICK => note_tick(exchange, record.seq, status),
             _ => {}
         }
     }
@@ -305,6 +303,7 @@ fn note_phase(exchange: &Exchange, status: &EngineStatus) {
 #[cold]
 fn note_tick(exchange: &Exchange, seq: Seq, status: &EngineStatus) {
     status.set_calls(exchange.calls() > 0);
+    status.set_served(exchange.served());
     if status.wants_ticks() {
         status.note_tick(seq, exchange.state_hash());
     }

@@ -292,7 +292,7 @@ impl Timer {
     /// After an outage it says mode Normal again, so the exchange prolongs its calls. The end of another mode does the same.
     #[inline(never)]
     fn say_return(&mut self, now: Nanos) -> usize {
-        let away_ns = now.since(self.ticked.unwrap_or(self.status.ticked()));
+        let away_ns = now.since(self.ticked.unwrap_or(self.status.served()));
         let modes = self.status.modes();
         let is_due = matches!(self.schedule, Schedule::Calls(..))
             && away_ns > FAILOVER_NS

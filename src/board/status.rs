@@ -16,8 +16,7 @@ pub struct EngineStatus {
     open_orders: AtomicU64,
     continues: AtomicU64,
     modes: AtomicU64,
-    /// Time of the last Tick; 0 = this run has applied none.
-    ticked: AtomicU64,
+    served: AtomicU64,
     continue_wanted: AtomicBool,
     phase: AtomicU8,
     closed_early: AtomicBool,
@@ -144,16 +143,15 @@ impl EngineStatus {
         Mode::from_byte(self.mode.load(Ordering::Acquire)).unwrap_or_default()
     }
 
-    /// Time of the last Tick, or of the last command if this run has applied no Tick.
-    pub(crate) fn ticked(&self) -> Nanos {
-        Some(Nanos(self.ticked.load(Ordering::Acquire)))
-            .filter(|time| time.0 != 0)
-            .unwrap_or(self.time())
+    /// Time of the last Tick at which members could trade; without one, of the last command.
+    pub(crate) fn served(&self) -> Nanos {
+        let served = Nanos(self.served.load(Ordering::Acquire));
+        if served.0 == 0 { self.time() } else { served }
     }
 
-    /// A Tick with this time was applied. Engine only.
-    pub(crate) fn set_ticked(&self, time: Nanos) {
-        self.ticked.store(time.0, Ordering::Release);
+    /// See [`EngineStatus::served`]; 0 = there was none. Engine only.
+    pub(crate) fn set_served(&self, time: Nanos) {
+        self.served.store(time.0, Ordering::Release);
     }
 
     /// True once EndOfDay was applied: orders expire, nothing else happens any more.
@@ -263,7 +261,6 @@ impl EngineStatus {
     pub fn set_live(&self) {
         self.continues.store(0, Ordering::Release);
         self.modes.store(0, Ordering::Release);
-        self.ticked.store(0, Ordering::Release);
         self.live.store(true, Ordering::Release);
     }
 }

@@ -273,6 +273,11 @@ impl Exchange {
         &self.state.market.roster
     }
 
+    /// Time of the last Tick at which members could trade; 0 = there was none, or the day has no calls to prolong.
+    pub(crate) fn served(&self) -> Nanos {
+        self.state.agenda.served
+    }
+
     /// The day's acts.
     pub fn acts(&self) -> &open::Journal {
         &self.state.journal

@@ -149,7 +149,7 @@ impl Hours {
         if let Command::Phase(phase) = command {
             self.judge_call(seq, time, *phase, faults);
             let trades = !matches!(phase, Phase::PreOpen | Phase::Closed);
-            if trades && self.phase() == Phase::Closed && self.clocks_agree {
+            if trades && self.phase() == Phase::Closed && self.clocks_agree && !self.healing {
                 faults.add("the market opens after its close", format!("command {seq}"));
             }
         }
