@@ -67,6 +67,8 @@ struct Binding {
     /// When its L came. After a loss of memory generations start anew, and whoever uses its nonces again gets the same
     /// token: what came under it before is not of this login.
     since: Nanos,
+    /// The log has a message of it.
+    has_spoken: bool,
     keys: Option<PacketKeys>,
     /// Blocks received under each client sequence.
     blocks: BTreeMap<u64, Received>,
@@ -155,10 +157,20 @@ impl Upstream {
         let (slot, generation) = (login.session, login.generation);
         let token = session::login_token(&GATEWAY_KEY, slot, &user, generation, nonces);
         let Some(Alpha(token)) = token else { return };
-        let (blocks, arrivals, logoffs, heard) = Default::default();
+        let (has_spoken, blocks, arrivals, logoffs, heard) = Default::default();
         let since = login.received;
-        let mut binding =
-            Binding { slot, generation, address, since, keys, blocks, arrivals, logoffs, heard };
+        let mut binding = Binding {
+            slot,
+            generation,
+            address,
+            since,
+            has_spoken,
+            keys,
+            blocks,
+            arrivals,
+            logoffs,
+            heard,
+        };
         for datagram in self.waiting.remove(&token).unwrap_or_default() {
             self.waiting_count -= 1;
             self.taken.extend(binding.take(datagram.from, &datagram.bytes, datagram.at));
@@ -176,6 +188,14 @@ impl Upstream {
         let mut taken = std::mem::take(&mut self.taken);
         taken.sort_by_key(|t| t.at);
         taken
+    }
+
+    /// Notes a message of this login in the log. True for its first one: only that shows that the gateway knows the token. A
+    /// client that uses its nonces again has the token before the login is committed.
+    pub fn is_first_message(&mut self, (slot, generation): (SessionSlot, u32)) -> bool {
+        let binding =
+            self.tokens.get(&(slot.0, generation)).and_then(|it| self.bindings.get_mut(it));
+        binding.is_some_and(|binding| !std::mem::replace(&mut binding.has_spoken, true))
     }
 
     /// The first of these numbers that had come since the login and by `until`.

@@ -230,14 +230,16 @@ impl DayWatch {
         made: &[Event],
         faults: &mut Faults,
     ) {
-        let few = few(&self.grants, head.session);
+        let (few, login) = (few(&self.grants, head.session), (head.session, head.generation));
+        if self.upstream.is_first_message(login) {
+            return;
+        }
         for event in made {
             let EventBody::NotApplied(m) = &event.body else { continue };
             let numbers = m.from..head.client_seq.min(m.from + NEAR);
             if !self.clocks_agree || numbers.is_empty() {
                 continue;
             }
-            let login = (head.session, head.generation);
             let came = self.upstream.passed_over(login, numbers, head.received);
             let Some(came @ PassedOver { number, at, .. }) = came else { continue };
             let session = self.sessions.get(head.session.0 as usize);
