@@ -87,6 +87,12 @@ struct Watched {
 }
 
 impl Watched {
+    /// The order is no stop any more.
+    fn forget(&mut self, order: OrderRef) {
+        self.stops.remove(&order);
+        self.triggered.remove(&order);
+    }
+
     fn trigger(&mut self, price: Price) {
         self.stops.retain(|&order, &mut (side, stop)| {
             let is_reached = if side == Side::Buy { price >= stop } else { price <= stop };
@@ -170,7 +176,7 @@ impl Oversight {
                 self.reduce(m.old_ref, 0, true);
                 self.open(m.order_ref, (m.account, m.locate), m.side, m.quantity);
             }
-            EventBody::Restated(m) => _ = self.symbol(m.locate).triggered.remove(&m.order_ref),
+            EventBody::Restated(m) => self.symbol(m.locate).forget(m.order_ref),
             EventBody::Canceled(m) => self.reduce(m.order_ref, m.leaves.0, true),
             EventBody::Executed(m) => return self.on_executed(&m),
             EventBody::Crossed(m) => {
@@ -252,8 +258,7 @@ impl Oversight {
         }
         if leaves == 0 {
             self.orders.remove(&reference);
-            self.symbol(holding.1).stops.remove(&reference);
-            self.symbol(holding.1).triggered.remove(&reference);
+            self.symbol(holding.1).forget(reference);
         }
     }
 

@@ -356,7 +356,7 @@ impl Round {
                 at if mutant != 0 && (mutant - 1) * 16 / mutants == at => {}
                 1 => self.venue.command(&Command::Mode(Mode::CancelOnly)),
                 2 => self.venue.command(&Command::Mode(Mode::Normal)),
-                3 => self.replace_in_a_halt(),
+                3 => self.close_and_halt(),
                 4 => self.halt(b'T'),
                 5 => self.fill_the_book(),
                 6 => self.stall(),
@@ -664,13 +664,17 @@ impl Round {
         }
     }
 
-    /// The halt begins between an order and its replace. Few mutants find an order to replace.
-    fn replace_in_a_halt(&mut self) {
+    /// An order meets a closed market, and the halt begins between another order and its replace. Mutants come to these
+    /// answers only by chance.
+    fn close_and_halt(&mut self) {
         self.log_in_for_sure(2);
-        let [old, new] = [0, 1].map(|more| self.urns[2].saturating_add(more));
+        let [early, old, new] = [0, 1, 2].map(|more| self.urns[2].saturating_add(more));
         self.urns[2] = new.saturating_add(1);
-        self.clients[2].send(&[&buy(old, 500_000)]);
-        self.venue.settle();
+        for (phase, urn) in [(Phase::Closed, early), (Phase::Open, old)] {
+            self.venue.command(&Command::Phase(phase));
+            self.clients[2].send(&[&buy(urn, 500_000)]);
+            self.venue.settle();
+        }
         self.halt(b'H');
         self.clients[2].send(&[&replace(old, new, 500_100)]);
         self.venue.settle();
