@@ -336,6 +336,16 @@ impl Bench {
 }
 
 #[test]
+fn an_outage_counts_from_the_last_tick_and_not_from_a_later_order() {
+    for (served_ms, said) in [(9_900, &[][..]), (5_000, &["10010 Normal"])] {
+        let mut b = left_in(Phase::Open, 10_000);
+        b.status.set_served(START.plus(served_ms * MS));
+        b.status.set_live();
+        assert_eq!(b.hours(10_010, 10_300), said);
+    }
+}
+
+#[test]
 fn ingress_waits_until_the_phase_is_sequenced() {
     let mut b = left_in(Phase::ClosingCall, 21_000);
     let at = |ms| START.plus(ms * MS);
