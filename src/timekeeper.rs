@@ -41,6 +41,17 @@ pub struct Reading {
     pub is_agreed: bool,
 }
 
+impl Reading {
+    /// True if `time` does not fit the last record, and `host` does.
+    fn is_corrected(&self) -> bool {
+        let behind = if self.is_agreed { 0 } else { self.last_record.since(self.time) };
+        // Hours behind may also mean that the record has a wrong clock's time. Then only that time is no new risk.
+        let leeway = if self.waits || behind > ABSENCE_NS { ABSENCE_NS } else { DOUBT_NS };
+        (self.waits || behind > DOUBT_NS)
+            && (self.last_record..self.last_record.plus(leeway)).contains(&self.host)
+    }
+}
+
 /// How far `time` is ahead of `base`, ns.
 pub fn lead(time: Nanos, base: Nanos) -> i64 {
     time.0.wrapping_sub(base.0).cast_signed()
@@ -131,10 +142,7 @@ impl State {
         // This thread may have been stopped between the two clocks.
         let host = if self.clock.now().since(steady) > SECOND / 10 { expected } else { host };
         self.last = Reading { steady, host, time, ..before };
-        let fits = |at| (before.last_record..before.last_record.plus(ABSENCE_NS)).contains(&at);
-        let was_wrong =
-            before.waits || time.plus(DOUBT_NS) < before.last_record && !before.is_agreed;
-        let is_back = is_same(host, time) && !before.waits || was_wrong && fits(host);
+        let is_back = is_same(host, time) && !before.waits || self.last.is_corrected();
         let end = match self.doubt.filter(|_| is_same(host, expected)) {
             _ if is_back || planted::is(Bug::TrustsClock) => "is no longer in doubt",
             None => return self.begin_doubt(steady),
@@ -262,5 +270,11 @@ mod tests {
             Some(0),
             "a time before the log is corrected at once"
         );
+    }
+
+    #[test]
+    fn a_start_hours_before_the_last_record_believes_only_a_jump_to_that_record() {
+        assert_eq!(doubt(-7_200, &[("jump", 7_260)]), Some(0));
+        assert_eq!(doubt(-7_200, &[("jump", 10_800)]), Some(10_800));
     }
 }
