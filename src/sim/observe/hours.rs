@@ -50,8 +50,8 @@ pub struct Hours {
     /// Commands that were there when the exchange came up, and when its start began.
     found: (u64, Nanos),
     last_tick: Option<Nanos>,
-    /// Time of the last Tick, also of an earlier life.
-    ticked: Nanos,
+    /// Time of the last Tick in mode Normal, also of an earlier life.
+    served: Nanos,
     /// The last command says that the venue is back after an outage.
     is_return: bool,
     /// The opening call began after the time of the opening.
@@ -83,7 +83,7 @@ impl Hours {
             healing: false,
             found: (0, Nanos(0)),
             last_tick: None,
-            ticked: Nanos(0),
+            served: Nanos(0),
             is_return: false,
             opens_late: false,
             opened: false,
@@ -156,13 +156,16 @@ impl Hours {
         self.judge_overdue(seq, command, faults);
         let is_normal =
             self.said[MODE].as_ref().is_none_or(|said| said.1 == Command::Mode(Mode::Normal));
-        let was_away = time.since(self.ticked) > FAILOVER_NS || !self.clocks_agree;
+        let was_away = time.since(self.served) > FAILOVER_NS || !self.clocks_agree;
         self.is_return = *command == Command::Mode(Mode::Normal)
             && is_normal
             && was_away
             && self.calls.is_some();
         if self.is_return {
             return;
+        }
+        if is_normal && *command == Command::Tick {
+            self.served = time;
         }
         self.opens_late |= *command == Command::Phase(Phase::OpeningCall) && time >= self.open_at;
         match command {
@@ -275,7 +278,6 @@ impl Hours {
     }
 
     fn judge_tick(&mut self, seq: u64, time: Nanos, faults: &mut Faults) {
-        self.ticked = time;
         if let Some(last) = self.last_tick.replace(time) {
             let gap = time.since(last);
             let out = gap + SLACK_NS < TICK_NS || gap > TICK_NS + SLACK_NS;

@@ -197,6 +197,8 @@ impl Host {
     }
 
     pub(super) fn set_sync_ns(&mut self, ns: u64) {
+        // What a dying process has left of an earlier slow disk stalls nobody.
+        self.exchange.take_stall_ns();
         self.sync_ns = ns;
         self.change(Tier::Disk, |f| f.sync_ns = (ns / 2, ns));
     }

@@ -41,15 +41,13 @@ impl SessionWatch {
         let who = self.slot.0;
         // With a packet MAC of the binding at this address, or without one; behind A with its own.
         let accepted = |l: &&Login| l.event.generation >= self.accepted_as;
-        let logins = self.logins.iter().filter(|l| l.address == sent.peer).filter(accepted);
-        let body = logins.rev().find_map(|l| match &l.keys {
-            None => Some(&sent.bytes[..]),
-            Some(keys) => {
-                let (body, tag) = sent.bytes.split_last_chunk::<8>()?;
-                let right = session::packet_tag(&keys.server, body).to_be_bytes() == *tag;
-                right.then_some(body)
-            }
+        let mut logins = self.logins.iter().filter(|l| l.address == sent.peer).filter(accepted);
+        let sealed = logins.clone().find_map(|l| {
+            let (body, tag) = sent.bytes.split_last_chunk::<8>()?;
+            (session::packet_tag(&l.keys.as_ref()?.server, body).to_be_bytes() == *tag)
+                .then_some(body)
         });
+        let body = sealed.or_else(|| logins.any(|l| l.keys.is_none()).then_some(&sent.bytes[..]));
         let plain = (!downstream).then_some(&sent.bytes[..]);
         let unsealed = plain.filter(|b| packet(b).is_some_and(|(_, b)| is_accepted(&b)));
         let Some(body) = unsealed.or(body) else {
