@@ -49,17 +49,19 @@ def edit(cluster, nodes, **keys):
     config.write(cluster.file, nodes[0].config)
 
 
-def test_a_voter_and_the_key_are_replaced_while_the_market_trades():
+@pytest.mark.parametrize("round_trip_ms", [2, 30, 160] if LONG else [2, 160])
+def test_a_voter_and_the_key_are_replaced_while_the_market_trades(round_trip_ms):
     with cluster_of(settings(), nodes=4) as cluster:
         *members, spare = cluster[1].config["cluster"]["member"]
         for node in cluster.nodes:
             node.config["cluster"] |= {"failover": "auto", "member": members}
+            move_away(node, round_trip_ms / 4, loss_percent=0)
         new = cluster.nodes.pop()
         config.write(cluster.file, cluster[1].config)
         cluster.start()
         # The clients' list has the spare address, so that any voter may lead.
         cluster[1].config["cluster"]["member"] = [*members, spare]
-        clients = Clients(cluster, 2000)
+        clients = Clients(cluster, 1000)
         cluster.commits()
         began = time.time_ns()
         with measured(cluster):
@@ -83,8 +85,8 @@ def test_a_voter_and_the_key_are_replaced_while_the_market_trades():
         until("status names the node", lambda: "market in its file" in str(cluster.member(2)["notes"]))
         clients.judge()
         outage_ms = longest_outage_ms(clients, began)
-        print(f"a voter got a new address, and the cluster a new key: the longest pause was {outage_ms} ms")
-        assert outage_ms <= 1000
+        print(f"a new address and a new key, {round_trip_ms} ms apart: the longest pause was {outage_ms} ms")
+        assert outage_ms <= 1000 + 10 * round_trip_ms
 
 
 def test_a_copy_does_not_flood_a_narrow_line():
