@@ -33,18 +33,15 @@ pub fn timekeeper(
     Timekeeper::open(clock, (storage.clone(), &config.data), last, !config.test_keys)
 }
 
-/// The time of the last command of `day`, or its date if a wrong clock has ended it: that was long after the date, and
-/// a later day was taken back. A late end alone proves nothing. It follows each long outage, whose clock was confirmed.
+/// The time of the last command of `day`, or its date if a wrong clock has ended it: a later
+/// day was taken back. A late end alone proves nothing. It follows each long outage, whose clock was confirmed.
 fn believed_time(config: &Config, storage: &Arc<dyn Storage>, day: &FoundDay) -> Option<Nanos> {
     let last = last_time(storage, &day.dir)?;
     let midnight =
         day.date.get(..10).and_then(date_days).map_or(last, |date| config.midnight(date));
-    let is_disowned = || {
-        let names = storage.list(&config.data).unwrap_or_default();
-        let mut taken = names.iter().filter_map(|name| name.to_str()?.strip_suffix(TAKEN_BACK));
-        taken.any(|name| name > day.date.as_str())
-    };
-    Some(if last.since(midnight) > ABSENCE_NS && is_disowned() { midnight } else { last })
+    let names = storage.list(&config.data).unwrap_or_default();
+    let mut taken = names.iter().filter_map(|name| name.to_str()?.strip_suffix(TAKEN_BACK));
+    Some(if taken.any(|name| name > day.date.as_str()) { midnight } else { last })
 }
 
 /// The time of the last command of the day in `dir`; `None` if it cannot be read. Cost: reads a segment.

@@ -164,10 +164,15 @@ def test_a_day_that_is_taken_back_after_a_restore_does_not_begin_again(node):
     assert node.days()[-1].name.endswith("-C")
 
 
-def test_a_jump_at_night_begins_no_day(node):
+@pytest.mark.parametrize("was_taken_back", [False, True])
+def test_a_jump_at_night_begins_no_day(node, was_taken_back):
+    if was_taken_back:  # the last record then has the time to which the clock jumps
+        restart(node, 3 * DAY, "(?s)^carried.*^ready")
+    node.stop()
+    if was_taken_back:
+        node.rialto("days", "take-back", node.days()[-1].name)
     clock = node.directory / "clock"
     clock.write_text("+8h")
-    node.stop()
     node.config["host"] = {"sandbox": "off"}  # libfaketime reads the clock's file
     node.env = faketime(0) | {"FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1"}
     del node.env["FAKETIME"]
@@ -177,7 +182,7 @@ def test_a_jump_at_night_begins_no_day(node):
         clock.with_suffix(".new").write_text(offset)
         clock.with_suffix(".new").replace(clock)
         node.process.expect(line)
-    assert len(node.days()) == 1
+    assert len([day for day in node.days() if not day.suffix]) == 1
 
 
 def test_a_cluster_continues_after_a_move_and_needs_force_after_a_restore():

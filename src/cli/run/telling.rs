@@ -44,9 +44,9 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     }
     if facts.clock_ahead_ns > SECOND {
         tracing::warn!(
-            "the newest time in this day's log is {} s ahead of this host's clock: the clock was \
+            "the newest time in this day's log is {} s ahead of the trusted time: the clock was \
              wrong then, or is wrong now. Times in the log and on the feed continue from the \
-             newest one; logins and market hours use this host's clock",
+             newest one; logins and market hours use the trusted time",
             grouped((facts.clock_ahead_ns + SECOND / 2) / SECOND)
         );
     }
