@@ -156,7 +156,9 @@ impl Repairs {
             let what = format!("{to} got {blocks} from {first}");
             faults.at("more was repaired than was asked for", what, sent.at);
         }
-        let wanted = |o: &Owed| o.from == to && o.first == first;
+        // An older request, whose silence was excused, must not take this answer.
+        let wanted =
+            |o: &Owed| o.from == to && o.first == first && sent.at <= o.since.plus(SLACK_NS);
         let exactly = self.owed.iter().position(|o| wanted(o) && o.count as usize == blocks);
         let place = exactly.or_else(|| self.owed.iter().position(wanted));
         let few = asked.is_some_and(|asked| asked.0.iter().all(|&count| blocks < count as usize));

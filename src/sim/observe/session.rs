@@ -318,6 +318,8 @@ impl SessionWatch {
         let lasts = self.bound(at).is_some_and(|login| {
             login.event.generation == generation && at.plus(ANSWER_NS) < login.until
         });
+        // A client that uses its nonces again has the token before A, and before the gateway knows it.
+        let lasts = lasts && self.accepted_as == generation;
         let near = applied < sequence && sequence <= said + 1 + JUMP_MAX;
         let settled = said == applied && at.since(self.message_at) > ANSWER_NS;
         match count {

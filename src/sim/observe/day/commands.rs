@@ -142,7 +142,8 @@ impl DayWatch {
         }
         let user = crate::sim::user(slot);
         let mut key = Err(format!("its session does not exist, or is blocked: {login:?}"));
-        for (_, grant) in self.grants.possible(slot, login.received, faults) {
+        // The newest first: a client may have sent the same nonces with a key that was refused.
+        for (_, grant) in self.grants.possible(slot, login.received, faults).into_iter().rev() {
             if let (Err(_), Some(own), false) = (&key, grant.key, grant.blocked) {
                 key =
                     self.upstream.check_login(login, user, &own, GATEWAY, challenges).map(|()| own);
