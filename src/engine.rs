@@ -129,7 +129,6 @@ impl Engine {
         if exchange.day_ended() {
             status.set_day_ended(LONG_AGO);
         }
-        status.set_served(exchange.served());
         status.set_applied(last, time);
         note_closing(&exchange, last, &status);
         Engine::recovered(exchange, commands, outbound, status, guard, last, &mut make_room)
@@ -146,6 +145,7 @@ impl Engine {
         make_room: &mut dyn FnMut() -> bool,
     ) -> Result<Engine, EngineError> {
         outbound.set_rules(exchange.rules());
+        status.set_wants_pace(exchange.wants_pace());
         let stands_before = guard.halted_before().and(guard.crash().cloned());
         let applier = Applier::new(exchange, guard.voids().clone(), stands_before);
         let (commands, counters) = (Coming::new(commands), Arc::default());
@@ -279,6 +279,7 @@ fn apply(
             kind::PHASE | kind::ACT => note_phase(exchange, status),
             kind::MODE => {
                 status.set_mode(exchange.mode());
+                status.set_wants_pace(exchange.wants_pace());
                 status.count_mode();
             }
             kind::END_OF_DAY => status.set_day_ended(record.time.min(now)),
@@ -303,7 +304,6 @@ fn note_phase(exchange: &Exchange, status: &EngineStatus) {
 #[cold]
 fn note_tick(exchange: &Exchange, seq: Seq, status: &EngineStatus) {
     status.set_calls(exchange.calls() > 0);
-    status.set_served(exchange.served());
     if status.wants_ticks() {
         status.note_tick(seq, exchange.state_hash());
     }

@@ -17,7 +17,6 @@ use crate::agent::Agent;
 use crate::board::{EngineStatus, SessionBoard};
 use crate::counters::counters;
 use crate::exchange::command::{Command, Mode, Phase, SessionDown};
-use crate::exchange::genesis::FAILOVER_NS;
 use crate::planted::{self, Bug};
 use crate::ring::Producer;
 use crate::store::{Control, LogIndex};
@@ -67,8 +66,6 @@ pub struct Timer {
     /// End of the day; `None` = it has none.
     end: Option<Nanos>,
     end_pushed: Option<Nanos>,
-    /// When it pushed the last Tick; `None` = it has pushed none in this turn.
-    ticked: Option<Nanos>,
     next_tick: Nanos,
     /// The trusted time at which a late opening call ends.
     late_opening: Option<Nanos>,
@@ -109,7 +106,6 @@ impl Timer {
             schedule,
             end: None,
             end_pushed: None,
-            ticked: None,
             next_tick: Nanos(0),
             late_opening: None,
             next_scan: Nanos(0),
@@ -166,7 +162,7 @@ impl Timer {
             self.modes_pushed = self.status.modes();
         }
         (self.phase_pushed, self.end_pushed) = (None, None);
-        (self.ticked, self.late_opening, self.continue_after) = (None, None, None);
+        (self.late_opening, self.continue_after) = (None, None);
         self.downs.fill((0, Nanos(0)));
         (self.next_tick, self.next_scan, self.unscanned) = (now, now, 0..0);
         (self.reachable_since, self.last_cycle) = (now, now);
@@ -206,13 +202,13 @@ impl Timer {
         // In this order: no auction, stop or expiry goes by a phase or an end of a call that is out of date.
         let is_tick_due = now >= self.next_tick;
         if is_tick_due {
-            done += self.say_return(now);
+            done += self.promise_pace();
         }
         if now >= self.next_scan.min(self.board.hours_until()) {
             done += self.follow_hours(now);
         }
         if is_tick_due && self.push(&Command::Tick) {
-            (self.ticked, self.next_tick) = (Some(now), now.plus(TICK_NS));
+            self.next_tick = now.plus(TICK_NS);
             self.counters.ticks.add(1);
             done += 1;
         }
@@ -289,21 +285,18 @@ impl Timer {
         Some(phases.len())
     }
 
-    /// After an outage it says mode Normal again, so the exchange prolongs its calls. The end of another mode does the same.
+    /// Repeats mode Normal, once a day. From then on the exchange takes a gap between Ticks for an outage.
     #[inline(never)]
-    fn say_return(&mut self, now: Nanos) -> usize {
-        let away_ns = now.since(self.ticked.unwrap_or(self.status.served()));
+    fn promise_pace(&mut self) -> usize {
         let modes = self.status.modes();
-        let is_due = matches!(self.schedule, Schedule::Calls(..))
-            && away_ns > FAILOVER_NS
-            && modes >= self.modes_pushed
+        let is_due = modes >= self.modes_pushed
+            && self.status.wants_pace()
             && self.status.mode() == Mode::Normal
             && !self.status.day_ended();
         if !is_due || !self.push(&Command::Mode(Mode::Normal)) {
             return 0;
         }
         self.modes_pushed = modes + 1;
-        self.counters.modes.add(1);
         1
     }
 

@@ -16,7 +16,7 @@ pub struct EngineStatus {
     open_orders: AtomicU64,
     continues: AtomicU64,
     modes: AtomicU64,
-    served: AtomicU64,
+    wants_pace: AtomicBool,
     continue_wanted: AtomicBool,
     phase: AtomicU8,
     closed_early: AtomicBool,
@@ -143,15 +143,14 @@ impl EngineStatus {
         Mode::from_byte(self.mode.load(Ordering::Acquire)).unwrap_or_default()
     }
 
-    /// Time of the last Tick at which members could trade; without one, of the last command.
-    pub(crate) fn served(&self) -> Nanos {
-        let served = Nanos(self.served.load(Ordering::Acquire));
-        if served.0 == 0 { self.time() } else { served }
+    /// True while the exchange waits for the timer's promise of regular Ticks.
+    pub(crate) fn wants_pace(&self) -> bool {
+        self.wants_pace.load(Ordering::Acquire)
     }
 
-    /// See [`EngineStatus::served`]; 0 = there was none. Engine only.
-    pub(crate) fn set_served(&self, time: Nanos) {
-        self.served.store(time.0, Ordering::Release);
+    /// Engine only, before it counts the Mode command.
+    pub(crate) fn set_wants_pace(&self, wants: bool) {
+        self.wants_pace.store(wants, Ordering::Release);
     }
 
     /// True once EndOfDay was applied: orders expire, nothing else happens any more.

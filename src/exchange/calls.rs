@@ -120,8 +120,16 @@ pub(super) fn follow_phase<S: EventSink>(state: &mut State, out: &mut Output<'_,
     }
 }
 
-/// Mode Normal is said. If members could not trade for longer than a failover takes, they get as much time before any timed
-/// call ends, at most that of a re-opening call.
+/// Before a command that can end a call. Only its stamp shows an outage: it may have waited in the timer's ring meanwhile.
+#[inline(never)]
+pub(super) fn watch_pace<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
+    if state.agenda.is_paced && state.market.mode == Mode::Normal {
+        follow_outage(state, out);
+    }
+}
+
+/// If members could not trade for longer than a failover takes, they get as much time before any timed call ends, at most
+/// that of a re-opening call.
 pub(super) fn follow_outage<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
     let Some(auctions) = state.trading.auctions.filter(|_| state.rules.usable_calls()) else {
         return;

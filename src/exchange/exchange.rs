@@ -199,7 +199,12 @@ impl Exchange {
                 }
             }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
-            (Day::Running | Day::Ending(_), Command::Continue) => mass::go_on(state, &mut out),
+            (Day::Running | Day::Ending(_), Command::Continue) => {
+                if state.market.day == Day::Running {
+                    calls::watch_pace(state, &out);
+                }
+                mass::go_on(state, &mut out);
+            }
             (Day::Before | Day::Ending(_) | Day::Over | Day::Running, _) => {}
         }
     }
@@ -273,9 +278,10 @@ impl Exchange {
         &self.state.market.roster
     }
 
-    /// Time of the last Tick at which members could trade; 0 = there was none, or the day has no calls to prolong.
-    pub(crate) fn served(&self) -> Nanos {
-        self.state.agenda.served
+    /// True in a day whose outages prolong calls, until a timer has promised regular Ticks.
+    pub(crate) fn wants_pace(&self) -> bool {
+        let State { rules, trading, agenda, .. } = &self.state;
+        rules.usable_calls() && trading.auctions.is_some() && !agenda.is_paced
     }
 
     /// The day's acts.
@@ -746,6 +752,7 @@ fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase:
     if state.market.roster.closed || (is_call && state.trading.auctions.is_none()) {
         return;
     }
+    calls::watch_pace(state, out);
     let before = std::mem::replace(&mut state.market.phase, phase);
     match phase {
         Phase::PreOpen | Phase::OpeningCall | Phase::ClosingCall => {}
@@ -766,6 +773,7 @@ fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase:
 /// The exchange's mode: every symbol that is not halted itself says its new state on the feed.
 fn change_mode<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mode: Mode) {
     if mode == Mode::Normal {
+        state.agenda.is_paced |= state.market.mode == mode && state.rules.usable_calls();
         calls::follow_outage(state, out);
     }
     if state.market.mode == mode {

@@ -32,6 +32,8 @@ pub(super) struct Agenda {
     pub(super) ticked: Nanos,
     /// Time of the last Tick in mode Normal.
     pub(super) served: Nanos,
+    /// The timer has promised regular Ticks, so a gap between them is an outage.
+    pub(super) is_paced: bool,
     /// After an outage no timed call ends before this.
     pub(super) usable: Nanos,
     /// The market has closed out of the phase PreOpen, so without a call that members could use.

@@ -21,6 +21,7 @@ const PRICE_UNITS: u32 = 64;
 
 /// A Tick of a day with rules of `trading.md`.
 pub(super) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_new_second: bool) {
+    calls::watch_pace(state, out);
     let before = std::mem::replace(&mut state.agenda.ticked, out.time());
     if state.market.mode == Mode::Normal {
         state.agenda.served = out.time();

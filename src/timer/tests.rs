@@ -324,6 +324,7 @@ impl Bench {
                     seen.push(format!("{ms} {phase:?}"));
                 }
                 Command::Mode(mode) => {
+                    self.status.set_wants_pace(false);
                     self.status.count_mode();
                     seen.push(format!("{ms} {mode:?}"));
                 }
@@ -336,13 +337,13 @@ impl Bench {
 }
 
 #[test]
-fn an_outage_counts_from_the_last_tick_and_not_from_a_later_order() {
-    for (served_ms, said) in [(9_900, &[][..]), (5_000, &["10010 Normal"])] {
-        let mut b = left_in(Phase::Open, 10_000);
-        b.status.set_served(START.plus(served_ms * MS));
-        b.status.set_live();
-        assert_eq!(b.hours(10_010, 10_300), said);
-    }
+fn regular_ticks_are_promised_once_and_only_in_mode_normal() {
+    let mut b = left_in(Phase::Open, 10_000);
+    b.status.set_wants_pace(true);
+    b.status.set_mode(Mode::CancelOnly);
+    assert_eq!(b.hours(10_000, 10_300), [""; 0]);
+    b.status.set_mode(Mode::Normal);
+    assert_eq!(b.hours(10_300, 11_000), ["10300 Normal"]);
 }
 
 #[test]
@@ -362,14 +363,14 @@ fn ingress_waits_until_the_phase_is_sequenced() {
 
 #[test]
 fn a_missed_opening_call_takes_place_late_and_a_missed_closing_call_not_at_all() {
-    let late = ["9000 Normal", "9000 OpeningCall", "11000 Open"];
+    let late = ["9000 OpeningCall", "11000 Open"];
     assert_eq!(left_in(Phase::PreOpen, 500).hours(9_000, 12_000), late);
     // A failover in the late call begins it again, and one across the opening changes nothing.
     assert_eq!(left_in(Phase::OpeningCall, 9_500).hours(9_700, 12_000), ["11700 Open"]);
     assert_eq!(left_in(Phase::OpeningCall, 2_900).hours(3_100, 6_000), ["3100 Open"]);
 
-    let missed = ["25000 Normal", "25000 PreOpen", "25000 Closed"];
+    let missed = ["25000 PreOpen", "25000 Closed"];
     assert_eq!(left_in(Phase::Open, 19_000).hours(25_000, 26_000), missed);
-    let begun = ["25000 Normal", "25000 Closed"];
+    let begun = ["25000 Closed"];
     assert_eq!(left_in(Phase::ClosingCall, 21_000).hours(25_000, 26_000), begun);
 }

@@ -108,7 +108,7 @@ impl Naive {
         self.rules.usable_calls() && (is_missed || self.halt_of(locate).is_some())
     }
 
-    /// Mode Normal is said.
+    /// Prolongs the calls if there was an outage.
     pub(super) fn come_back(&mut self) {
         let (away, auctions) =
             (self.now.saturating_sub(self.served), self.genesis.trading.auctions);

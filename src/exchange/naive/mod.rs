@@ -215,6 +215,8 @@ pub struct Naive {
     ticked: u64,
     /// Time of the last Tick in mode Normal, and the earliest end of a call after an outage, ns.
     served: u64,
+    /// Mode Normal was said in mode Normal.
+    is_paced: bool,
     usable: u64,
     /// The last change of the phase by a Phase command: from, to.
     changed: (Phase, Phase),
@@ -272,6 +274,7 @@ impl Naive {
             now: 0,
             ticked: 0,
             served: 0,
+            is_paced: false,
             usable: 0,
             changed: (Phase::PreOpen, Phase::PreOpen),
             accounts: accounts.collect(),
@@ -315,6 +318,10 @@ impl Naive {
     ) {
         self.seq = seq;
         (self.now, self.received) = (time.0, Nanos(0));
+        let can_end_call = matches!(command, Command::Tick | Command::Phase(_) | Command::Continue);
+        if can_end_call && self.is_paced && (self.day, self.mode) == (Day::Running, Mode::Normal) {
+            self.come_back();
+        }
         match (self.day, command) {
             (Day::New, Command::Genesis(bytes)) => {
                 self.genesis_left -= bytes.len();
@@ -456,6 +463,7 @@ impl Naive {
 
     fn on_mode(&mut self, mode: Mode) {
         if mode == Mode::Normal {
+            self.is_paced |= self.mode == mode;
             self.come_back();
         }
         if mode == self.mode {

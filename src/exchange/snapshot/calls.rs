@@ -31,6 +31,7 @@ pub(super) fn write(exchange: &Exchange, out: &mut Vec<u8>) {
         put(out, state.agenda.served);
         put(out, state.agenda.usable);
         put(out, state.agenda.missed_close);
+        put(out, state.agenda.is_paced);
     }
     for (locate, window) in state.locates().zip(&state.windows) {
         let call = state.call(locate);
@@ -50,8 +51,8 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), Res
     state.market.breaker = get::<Breaker>(bytes)?;
     if state.rules.usable_calls() {
         let agenda = &mut state.agenda;
-        (agenda.served, agenda.usable, agenda.missed_close) =
-            (get(bytes)?, get(bytes)?, get(bytes)?);
+        (agenda.served, agenda.usable, agenda.missed_close, agenda.is_paced) =
+            (get(bytes)?, get(bytes)?, get(bytes)?, get(bytes)?);
     }
     let mut sound = state.market.breaker.level <= 3 && state.agenda.usable.0 < 1 << 63;
     for locate in state.locates() {

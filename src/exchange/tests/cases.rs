@@ -228,6 +228,7 @@ pub(super) fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Ve
         "opening" | "open" | "closing" | "closed" => vec![(0, format!("phase {verb}"))],
         "wait" => vec![(1, "tick".into()); seconds() as usize],
         "away" => vec![(0, "tick".into()), (seconds(), "mode normal".into())],
+        "skip" => vec![(seconds(), "tick".into())],
         "keep" => vec![(0, format!("0 X {urn} {value}"))],
         _ => {
             *urn += 1;
@@ -258,6 +259,20 @@ pub(super) fn meeting_rules() -> Genesis {
 #[test]
 fn the_rule_book_is_right_where_rules_meet() {
     run_steps(&meeting_rules(), "| case | steps | trades | left | price of record |");
+}
+
+#[test]
+fn after_a_promise_of_regular_ticks_no_late_command_ends_a_call() {
+    let has_auction = |steps: &str| {
+        let (mut case, mut urn, mut events) = (Case::open(&meeting_rules()), 0, Vec::new());
+        let steps = format!("opening B10@10.00 S10@10.00 {steps}");
+        steps.split(' ').for_each(|word| step(&mut case, &mut urn, word, &mut events));
+        !matches(&events).is_empty()
+    };
+    assert!(has_auction("wait=1 skip=30 open wait=1"), "without a promise");
+    assert!(!has_auction("away=0 skip=30 open wait=9"));
+    assert!(has_auction("away=0 skip=30 open wait=11"));
+    assert!(!has_auction("away=0 open skip=30"), "the Tick that would end it");
 }
 
 #[test]

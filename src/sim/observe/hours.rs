@@ -7,7 +7,6 @@
 use super::Faults;
 use super::scene::{Calls, Scene};
 use crate::exchange::command::{Command, Mode, Phase};
-use crate::exchange::genesis::FAILOVER_NS;
 use crate::types::*;
 
 const MS: u64 = 1_000_000;
@@ -50,10 +49,8 @@ pub struct Hours {
     /// Commands that were there when the exchange came up, and when its start began.
     found: (u64, Nanos),
     last_tick: Option<Nanos>,
-    /// Time of the last Tick in mode Normal, also of an earlier life.
-    served: Nanos,
-    /// The last command says that the venue is back after an outage.
-    is_return: bool,
+    /// The command that has promised regular Ticks.
+    promise: Option<u64>,
     /// The opening call began after the time of the opening.
     opens_late: bool,
     opened: bool,
@@ -83,8 +80,7 @@ impl Hours {
             healing: false,
             found: (0, Nanos(0)),
             last_tick: None,
-            served: Nanos(0),
-            is_return: false,
+            promise: None,
             opens_late: false,
             opened: false,
             closed: false,
@@ -156,16 +152,10 @@ impl Hours {
         self.judge_overdue(seq, command, faults);
         let is_normal =
             self.said[MODE].as_ref().is_none_or(|said| said.1 == Command::Mode(Mode::Normal));
-        let was_away = time.since(self.served) > FAILOVER_NS || !self.clocks_agree;
-        self.is_return = *command == Command::Mode(Mode::Normal)
-            && is_normal
-            && was_away
-            && self.calls.is_some();
-        if self.is_return {
+        let is_repeat = is_normal && *command == Command::Mode(Mode::Normal);
+        if is_repeat && self.calls.is_some() && self.promise.is_none() {
+            self.promise = Some(seq);
             return;
-        }
-        if is_normal && *command == Command::Tick {
-            self.served = time;
         }
         self.opens_late |= *command == Command::Phase(Phase::OpeningCall) && time >= self.open_at;
         match command {
@@ -268,7 +258,7 @@ impl Hours {
         wanted: bool,
         faults: &mut Faults,
     ) {
-        if self.is_return {
+        if self.promise == Some(seq) {
             return;
         }
         if self.cancels_wait && matches!(command, Command::Mode(Mode::Normal)) {
@@ -278,6 +268,10 @@ impl Hours {
     }
 
     fn judge_tick(&mut self, seq: u64, time: Nanos, faults: &mut Faults) {
+        let is_undisturbed = self.said[MODE].is_none() && self.over.is_none();
+        if is_undisturbed && self.calls.is_some() && self.promise.is_none() {
+            faults.add("regular Ticks were not promised", format!("command {seq}"));
+        }
         if let Some(last) = self.last_tick.replace(time) {
             let gap = time.since(last);
             let out = gap + SLACK_NS < TICK_NS || gap > TICK_NS + SLACK_NS;
