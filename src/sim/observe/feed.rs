@@ -297,10 +297,11 @@ impl FeedWatch {
         (now > left.max(since).plus(wait)).then_some(last + 1)
     }
 
-    /// Nobody hears a message privately before it left for all.
+    /// Nobody hears a message privately before it left for all, or all have seen that it is missing. After a power cut a
+    /// publisher that was far behind repeats only the last messages.
     fn repaired_before_all(&self, number: u64, sent: &Sent, faults: &mut Faults) {
         let at = (number as usize).wrapping_sub(1);
-        if !self.left.iter().all(|line| line.get(at) == Some(&true)) {
+        if number > self.repairable() && !self.left.iter().all(|line| line.get(at) == Some(&true)) {
             let what = format!("message {number} had not left on both lines");
             faults.at("repaired before it left", what, sent.at);
         }
