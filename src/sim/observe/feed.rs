@@ -60,6 +60,8 @@ pub struct FeedWatch {
     left: [Vec<bool>; 2],
     /// The last message of which the venue knows that it left on A, on B.
     noted: [u64; 2],
+    /// Messages up to this one may come by repair alone: after a power cut the publisher repeats only the last ones.
+    unrepeated: u64,
     /// When each message left last.
     left_at: Vec<Nanos>,
     rhythm: [Rhythm; 2],
@@ -91,6 +93,7 @@ impl FeedWatch {
             commands: Vec::new(),
             left: Default::default(),
             noted: [0; 2],
+            unrepeated: 0,
             left_at: Vec::new(),
             rhythm: [Rhythm::of("publisher"), Rhythm::of("publisher")],
             beats: Default::default(),
@@ -297,11 +300,11 @@ impl FeedWatch {
         (now > left.max(since).plus(wait)).then_some(last + 1)
     }
 
-    /// Nobody hears a message privately before it left for all, or all have seen that it is missing. After a power cut a
-    /// publisher that was far behind repeats only the last messages.
+    /// Nobody hears a message privately before it left for all, or all have seen that it is missing.
     fn repaired_before_all(&self, number: u64, sent: &Sent, faults: &mut Faults) {
         let at = (number as usize).wrapping_sub(1);
-        if number > self.repairable() && !self.left.iter().all(|line| line.get(at) == Some(&true)) {
+        let is_missed = number <= self.unrepeated.min(self.repairable());
+        if !is_missed && !self.left.iter().all(|line| line.get(at) == Some(&true)) {
             let what = format!("message {number} had not left on both lines");
             faults.at("repaired before it left", what, sent.at);
         }
@@ -311,7 +314,7 @@ impl FeedWatch {
     pub fn finish(&self, faults: &mut Faults) {
         for (line, name) in self.left.iter().zip(["A", "B"]) {
             let told = self.messages.told() as usize;
-            let missing = (0..told).find(|&at| line.get(at) != Some(&true));
+            let missing = (self.unrepeated as usize..told).find(|&at| line.get(at) != Some(&true));
             if let Some(at) = missing {
                 let what = format!("line {name}: message {} of {told} never left", at + 1);
                 faults.add("a feed message never left", what);
@@ -394,6 +397,7 @@ impl FeedWatch {
         // Ranges of earlier starts stay while nothing was sent: a start notes where it begins.
         self.resumes.push(earliest..=if note == Note::Kept { next } else { resent });
         if note != Note::Kept {
+            self.unrepeated = resent - 1;
             self.noted = self.noted.map(|noted| noted.min(earliest - 1));
         }
         (self.half, self.first_on) = (None, None);
