@@ -69,8 +69,10 @@ fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
     // Where the search ends today. It only saves time: if that seed no longer finds the bug, the others follow.
     let likely = match bug {
         Bug::AppendBeforeCommit | Bug::ConfirmBeforeSync => Some(4),
-        Bug::TimerKeepsCounts | Bug::TrustsClock | Bug::TrustsHeartbeats => Some(11),
-        Bug::TrustsDisk => Some(91),
+        Bug::TrustsHeartbeats => Some(13),
+        Bug::TimerKeepsCounts => Some(21),
+        Bug::TrustsClock => Some(37),
+        Bug::TrustsDisk => Some(57),
         _ => None,
     };
     likely.filter(|_| first == 1).into_iter().chain(first..first + world.seeds_max).find_map(
