@@ -49,19 +49,20 @@ def edit(cluster, nodes, **keys):
     config.write(cluster.file, nodes[0].config)
 
 
-@pytest.mark.parametrize("round_trip_ms", [2, 30, 160] if LONG else [2, 160])
+@pytest.mark.parametrize("round_trip_ms", [0, 30, 160] if LONG else [0, 160])
 def test_a_voter_and_the_key_are_replaced_while_the_market_trades(round_trip_ms):
     with cluster_of(settings(), nodes=4) as cluster:
         *members, spare = cluster[1].config["cluster"]["member"]
         for node in cluster.nodes:
             node.config["cluster"] |= {"failover": "auto", "member": members}
-            move_away(node, round_trip_ms / 4, loss_percent=0)
+            if round_trip_ms:
+                move_away(node, round_trip_ms / 4, loss_percent=0)
         new = cluster.nodes.pop()
         config.write(cluster.file, cluster[1].config)
         cluster.start()
         # The clients' list has the spare address, so that any voter may lead.
         cluster[1].config["cluster"]["member"] = [*members, spare]
-        clients = Clients(cluster, 1000)
+        clients = Clients(cluster, 1000 if round_trip_ms else 2000)
         cluster.commits()
         began = time.time_ns()
         with measured(cluster):
