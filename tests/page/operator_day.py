@@ -92,7 +92,8 @@ def two_operators_run_the_market(browser: Browser) -> None:
             prepare(first, "Symbol", "Halt", Symbol="ALPH", Why=MARKUP)
             first.keyboard.press("Enter")
             expect(answer).to_contain_text("No answer")
-            first.unroute("**/v1/send")
+            # The page renews its pass every 5 s by the same path. That request may be in `lose_answer` now.
+            first.unroute_all(behavior="wait")
             first.get_by_role("button", name="Send it again").click()
             expect(answer).to_contain_text("Done: Halt ALPH. Log number")
             expect(second.locator(".status")).to_contain_text("1 symbol halted: ALPH")
