@@ -100,8 +100,11 @@ impl World {
         let kinds = if self.plan.trial_day_seconds == 0 { 4 } else { 3 };
         let (first, then) = match self.dice.below(kinds) {
             0 => (Fault::Line { node, line: Some(Line { bytes_max: 600, ..Line::GOOD }) }, None),
-            1 => (Fault::Line { node: follower, line: Some(far) }, Some(cut)),
-            2 => (self.episodes.wrong_clock(follower), Some(cut)),
+            // A login then takes over a second: 620 ms at the address that is cut off, and three trips of 160 ms.
+            1 if self.plan.trial_day_seconds != 1 => {
+                (Fault::Line { node: follower, line: Some(far) }, Some(cut))
+            }
+            1 | 2 => (self.episodes.wrong_clock(follower), Some(cut)),
             _ => (
                 Fault::Cut { node, from: Others::Outside, sends: false, receives: true, time },
                 None,
