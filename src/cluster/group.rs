@@ -194,7 +194,9 @@ pub(super) fn review(
     }
     let lost = reports().filter(|report| report.joined == 0 || report.forgotten != 0).count();
     let start = others.iter().fold(own.place, |newest, other| newest.later(other.place));
-    let may_lack = start.is_open() || others.iter().chain([own]).any(|node| node.restored != 0);
+    let is_restored = others.iter().chain([own]).any(|node| node.restored != 0);
+    // A node may remember the generation, and have none of its days.
+    let may_lack = start.is_open() || is_restored || !start.reaches(&state.group.start);
     if voters.ids[0] != own.id || !settled || lost < voters.count().min(2) || may_lack {
         return None;
     }

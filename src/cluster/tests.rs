@@ -240,6 +240,17 @@ fn an_accepted_loss_outlasts_a_generation_that_began_no_day() {
 }
 
 #[test]
+fn no_generation_begins_by_itself_before_the_one_that_it_follows() {
+    let group = Group { start: Place { state: DayState::Ended, ..place(5) }, ..group(&[1]) };
+    // The only voter has an empty disk, and has heard of the generation from a copy without any day.
+    let [own, copy] = [1, 2].map(|id| Report { id, group, ..Report::default() });
+    let founds =
+        |copy| review(&State::default().emptied(group, 77), &own, &[copy], (true, 3), 1).is_some();
+    assert!(!founds(copy));
+    assert!(founds(Report { place: group.start, ..copy }));
+}
+
+#[test]
 fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
     let ended = Place { state: DayState::Ended, ..place(32) };
     let mut fetcher = fetch::Fetcher::default();
