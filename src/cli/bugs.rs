@@ -66,13 +66,13 @@ pub fn run(world: &World, chosen: &[Bug], first: u64, jobs: usize) -> anyhow::Re
 }
 
 fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
-    // Where the search ends today. It only saves time: if that seed no longer finds the bug, the others follow.
+    // A seed that finds it today. It only saves time: if that seed no longer finds the bug, the others follow.
     let likely = match bug {
         Bug::AppendBeforeCommit | Bug::ConfirmBeforeSync => Some(4),
         Bug::TrustsHeartbeats => Some(13),
         Bug::TimerKeepsCounts => Some(21),
         Bug::TrustsClock => Some(37),
-        Bug::TrustsDisk => Some(57),
+        Bug::TrustsDisk => Some(69),
         _ => None,
     };
     likely.filter(|_| first == 1).into_iter().chain(first..first + world.seeds_max).find_map(

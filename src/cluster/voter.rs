@@ -308,12 +308,13 @@ impl Voter {
         }
         let (State { id, joined, .. }, mut sent) = (node.store().state, 0);
         let mut send = |messages: Vec<Message>| {
-            for message in messages {
+            for (at, message) in messages.iter().enumerate() {
                 assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
-                let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask;
+                let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask
+                    || messages.get(at + 1).is_some_and(|next| is_implied(message, next));
                 if let Some(to) = config.member(message.to as u8).filter(|_| !is_held) {
                     link.send((to.id, to.raft), Kind::Raft, |out| {
-                        message::encode(&message, id, out)
+                        message::encode(message, id, out)
                     });
                     sent += 1;
                 }
@@ -389,6 +390,15 @@ impl Voter {
         }
         done
     }
+}
+
+/// True if `next` confirms all that `message` does. So a burst of appends gets one answer.
+fn is_implied(message: &Message, next: &Message) -> bool {
+    let confirms = |m: &Message| m.msg_type == MessageType::MsgAppendResponse && !m.reject;
+    confirms(message)
+        && confirms(next)
+        && (message.to, message.term) == (next.to, next.term)
+        && message.index <= next.index
 }
 
 fn conf(change: &VoterChange) -> ConfChange {
