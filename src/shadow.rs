@@ -96,6 +96,8 @@ pub struct Shadow {
     due: Option<Nanos>,
     /// Not level with the log yet since it was started.
     catching_up: bool,
+    /// The last cycle had a full batch of commands.
+    is_working: bool,
     /// When a snapshot was last written, or should have been.
     saved_at: Nanos,
     /// Command of the newest snapshot.
@@ -232,6 +234,7 @@ impl Shadow {
             every_commands: EVERY_COMMANDS,
             due: None,
             catching_up: true,
+            is_working: false,
             saved_at: Nanos(0),
             written,
             tried: written,
@@ -289,6 +292,14 @@ impl Shadow {
         self.is_far(control.committed(LogIndex::Command).seq)
     }
 
+    /// Committed commands that it has not applied yet, and could. None wait behind a command that the engine stands before,
+    /// or behind the end of the day.
+    pub fn waiting_commands(&self) -> u64 {
+        let committed =
+            self.control.as_ref().map_or(0, |control| control.committed(LogIndex::Command).seq.0);
+        if self.is_working { committed.saturating_sub(self.applied().0) } else { 0 }
+    }
+
     fn is_far(&self, seq: Seq) -> bool {
         seq.0.saturating_sub(self.tried.0) >= self.every_commands / FAR
     }
@@ -322,6 +333,7 @@ impl Shadow {
             done += 1;
         }
         self.counters.commands.add(done as u64);
+        self.is_working = done == BATCH;
         Ok(done)
     }
 

@@ -56,6 +56,9 @@ first=$(status snapshot.shadow_pid)
 grep -qE '^CapEff:\s0+$' "/proc/$first/status" || fail "the shadow has capabilities"
 confined() { grep -qE '^Seccomp:\s2$' "/proc/$first/status"; }
 wait_for "the shadow's filter" confined
+# One that took the hot tier for another boot's would read the disk, and not know how far it is behind.
+reads_memory() { grep -q '/command-.*\.seg$' "/proc/$first/maps"; }
+wait_for "the shadow to map the hot tier" reads_memory
 kill -9 "$first"
 another() { shadow && [ "$(status snapshot.shadow_pid)" != "$first" ]; }
 wait_for "another shadow" another

@@ -42,6 +42,11 @@ pub struct Arguments {
 /// Exit code of a shadow whose day says something else than its commands: starting it again is in
 /// vain.
 pub(super) const DIVERGED: u8 = 3;
+/// Exit code of a kept shadow that has given way, and has then got too little CPU time. A process cannot raise its
+/// priority again, so the keeper starts another one at once.
+pub(super) const STARVED: u8 = 4;
+/// So many commands that wait for a shadow are too many: with the million since its snapshot, 2 s of a start.
+const STARVED_COMMANDS: u64 = 1_000_000;
 /// Exit code of a shadow that SIGTERM ended (128 + 15) before the day's last snapshot.
 const STOPPED: u8 = 143;
 /// Nothing to do: look again after this.
@@ -76,6 +81,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         if !nice && !shadow.is_far_behind() {
             nice = true;
             give_way();
+        }
+        if nice && a.parent.is_some() && shadow.waiting_commands() > STARVED_COMMANDS {
+            return Ok(ExitCode::from(STARVED));
         }
         let before = shadow.applied();
         let done = shadow.duty_cycle(clock.now());

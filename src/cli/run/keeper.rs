@@ -6,7 +6,7 @@
 //! its output: `pid N`, `none`, `diverged`. Ends with its input, or with the venue. Opens no socket, and has no
 //! capability. For a node of a cluster it also reads the configuration when that changes, and says `edit` and its JSON.
 
-use crate::cli::shadow::{DIVERGED, die_with, orphaned};
+use crate::cli::shadow::{DIVERGED, STARVED, die_with, orphaned};
 use crate::cli::voice;
 use anyhow::Context;
 use clap::Args;
@@ -297,6 +297,9 @@ impl Keeper {
                 self.dir.display()
             );
             return;
+        }
+        if code == Some(i32::from(STARVED)) {
+            return self.start();
         }
         if code == Some(0) {
             // The day is over and its last snapshot written.

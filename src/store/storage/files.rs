@@ -108,13 +108,15 @@ impl Storage for FileStorage {
     }
 
     fn boot(&self) -> u64 {
-        match fs::read("/proc/sys/kernel/random/boot_id") {
+        // Read once: a process in the sandbox can no longer, and would take its hot tier for that of another boot.
+        static BOOT: std::sync::OnceLock<u64> = std::sync::OnceLock::new();
+        *BOOT.get_or_init(|| match fs::read("/proc/sys/kernel/random/boot_id") {
             Ok(id) => {
                 let (low, high) = id.split_at(id.len() / 2);
                 u64::from(crc32c::crc32c(low)) << 32 | u64::from(crc32c::crc32c(high))
             }
             Err(_) => 0, // no /proc: then nothing tells boots apart
-        }
+        })
     }
 
     fn random(&self) -> io::Result<u64> {
