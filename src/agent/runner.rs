@@ -141,6 +141,8 @@ pub struct Runner {
     agents: Vec<Box<dyn Agent + Send>>,
     options: RunnerOptions,
     counters: Arc<RunnerCounters>,
+    /// Not among the counters, because programs may construct that released type.
+    busy_ns: Arc<AtomicU64>,
     stages: Arc<Stages>,
     watch: Stopwatch,
     /// For each agent: the stopwatch's ticks behind it if it has worked in this cycle, else 0.
@@ -167,6 +169,7 @@ impl Runner {
             ends: vec![0; agents.len()].into(),
             agents,
             counters: Arc::new(RunnerCounters::default()),
+            busy_ns: Arc::default(),
             stages,
             watch: Stopwatch::new(options.clock),
             parking: Parking::new(&options.park_fds),
@@ -205,6 +208,7 @@ impl Runner {
         let mut runner = self;
         let (name, whole_cycles) = (runner.name.clone(), runner.options.stages);
         let (counters, stages) = (runner.counters(), runner.stages.clone());
+        let busy_ns = runner.busy_ns.clone();
         let (prepared_tx, prepared_rx) = mpsc::channel();
         let thread = std::thread::Builder::new().name(name.clone()).spawn(move || {
             let prepared = runner.prepare_thread();
@@ -223,6 +227,7 @@ impl Runner {
             scheduling,
             idle,
             counters,
+            busy_ns,
             stages,
             whole_cycles,
             thread,
@@ -280,6 +285,7 @@ impl Runner {
         if let Some(start) = self.busy_since {
             self.busy_since = None;
             let took = now.since(start);
+            add(&self.busy_ns, took);
             raise(&self.counters.longest_cycle_ns, took);
             if took > self.options.cycle_budget_ns {
                 add(&self.counters.overruns, 1);
@@ -380,6 +386,7 @@ pub struct RunnerHandle {
     scheduling: Scheduling,
     idle: IdleStrategy,
     counters: Arc<RunnerCounters>,
+    busy_ns: Arc<AtomicU64>,
     stages: Arc<Stages>,
     whole_cycles: bool,
     thread: JoinHandle<Result<(), AgentPanic>>,
@@ -409,6 +416,11 @@ impl RunnerHandle {
     /// The counters, shared.
     pub fn counters(&self) -> Arc<RunnerCounters> {
         self.counters.clone()
+    }
+
+    /// The time that all cycles with work have taken, ns.
+    pub fn busy_ns(&self) -> u64 {
+        self.busy_ns.load(Ordering::Relaxed)
     }
 
     /// Where the time of a cycle goes; `None` when whole cycles are not measured ([`RunnerOptions::stages`]).

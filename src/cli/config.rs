@@ -109,8 +109,13 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     };
     say!("  durability {survives}");
     say!("  a day of {} messages (capacity.orders_per_day) needs", grouped(s.orders_per_day));
-    say!("    disk    {:>9}  command log", size(s.command_log));
-    say!("    disk    {:>9}  event log", size(s.event_log));
+    let form = if config.later().pack { ", packed" } else { "" };
+    say!("    disk    {:>9}  command log{form}", size(s.command_log));
+    say!("    disk    {:>9}  event log{form}", size(s.event_log));
+    say!(
+        "    disk    {:>9}  report, trades and day files, if `rialto serve` runs",
+        size(s.services())
+    );
     say!("    memory  {:>9}  hot tier of both logs (shared memory)", size(s.hot_tier));
     say!("    memory  {:>9}  orders, price pages and indices", size(s.tables));
     say!("    memory  {:>9}  accounts and their holdings", size(s.accounts));
@@ -219,7 +224,7 @@ fn repair_note(config: &Config) -> Option<String> {
 }
 
 /// Whether the file has tables of `rialto serve`, which reads and checks them itself.
-fn has_services(path: &Path) -> bool {
+pub(super) fn has_services(path: &Path) -> bool {
     let is_table = |line: &str| line.trim_start().trim_start_matches('[').starts_with("serve");
     std::fs::read_to_string(path).is_ok_and(|text| text.lines().any(is_table))
 }

@@ -58,7 +58,8 @@ impl HostArguments {
     pub fn needs(&self) -> anyhow::Result<(Config, Needs)> {
         let config = practice::load(&self.config)?;
         let options = HostOptions { interface: self.interface.clone(), path: self.path };
-        let needs = Needs::of(&config, hot_place(&config), &options);
+        let mut needs = Needs::of(&config, hot_place(&config), &options);
+        needs.services_bytes = super::days::room::services_bytes(&config);
         Ok((config, needs))
     }
 }

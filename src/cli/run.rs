@@ -128,7 +128,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     let mut run = Run {
         alarms: Alarms::default(),
-        disk: Disk::default(),
+        disk: Disk::of(&config),
         // A process of its own, made before this one can make none any more.
         shadows: Shadows::start(&config)?,
         services: config.cluster.as_ref().and_then(|_| {
@@ -276,6 +276,9 @@ fn serve(
         }
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
+        if let Some(line) = run.alarms.old_snapshot(config, &now) {
+            tracing::error!("{line}");
+        }
         minutes.look(&venue, clock.now());
         if begins(&mut long, is_endless(config, &venue)) {
             tracing::warn!(

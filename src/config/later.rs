@@ -13,6 +13,8 @@ pub struct Later {
     pub two_people_keys: bool,
     /// `cluster.second_key`: datagrams that are signed with it are accepted too. Never printed, never logged.
     pub second_key: Option<[u8; 32]>,
+    /// `storage.pack`: the venue packs archived segments that are full.
+    pub pack: bool,
 }
 
 /// Shows no value, as some are secrets.

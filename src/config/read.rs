@@ -78,6 +78,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let network = root.table("network");
     let capture = root.table("capture");
     let snapshot = root.table("snapshot");
+    let storage = root.table("storage");
     let audit = root.table("audit");
     let threads = root.tables("thread");
     let host = root.table("host");
@@ -135,6 +136,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), faults);
     let capture = read_capture(base, capture, faults);
     let snapshot_every_seconds = read_snapshot(snapshot, faults);
+    later.pack = read_storage(storage, faults);
     let audit = read_audit(audit, faults);
     let observe = read_observe(observe, faults);
     // First: what else is wrong with the tables may come of it.
@@ -406,6 +408,14 @@ fn read_snapshot(table: Table, faults: &mut Faults) -> Option<u64> {
     let every = s.number("every_seconds", Some(15), 0..=86_400, "seconds, 0 = no snapshots");
     s.finish(faults);
     every
+}
+
+/// Whether the logs are packed.
+fn read_storage(table: Table, faults: &mut Faults) -> bool {
+    let mut s = Section::new("storage", table);
+    let pack = s.flag("pack", false);
+    s.finish(faults);
+    pack
 }
 
 /// Where the old values of the host are kept when nothing else is said: gone after a boot, as the

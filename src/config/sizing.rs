@@ -17,14 +17,19 @@ const EXECUTIONS_PER_1000: u64 = 90;
 const CANCELS_PER_1000: u64 = 460;
 const NEW_PER_1000: u64 = 540;
 
+/// Bytes for each message in the packed command log and event log: a third more than `rialto-bench day` measures.
+const PACKED_BYTES: [u64; 2] = [10, 25];
+/// The same for the report, and for the trades and the day's files, as `rialto-bench records` measures them.
+const SERVICES_BYTES: u64 = 210;
+
 /// Figures in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sizing {
     /// Commands of the day.
     pub orders_per_day: u64,
-    /// Command log of the day, on disk.
+    /// Command log of the day, on disk; packed if the configuration says so.
     pub command_log: u64,
-    /// Event log of the day, on disk.
+    /// Event log of the day, on disk; packed if the configuration says so.
     pub event_log: u64,
     /// Hot tier, in shared memory: both logs' segments.
     pub hot_tier: u64,
@@ -60,6 +65,11 @@ impl RecordBytes {
 }
 
 impl Sizing {
+    /// What `rialto serve` stores of the day, on disk: the report, the trades and the day's files.
+    pub fn services(&self) -> u64 {
+        self.orders_per_day * SERVICES_BYTES
+    }
+
     pub(super) fn of(config: &Config) -> Sizing {
         let bytes = RecordBytes::new();
         let n = config.orders_per_day;
@@ -72,10 +82,14 @@ impl Sizing {
         let with = |count: usize, spare: u16| count + usize::from(spare);
         let (symbols_max, accounts_max) =
             (with(symbols.len(), room.symbols), with(accounts.len(), room.accounts));
+        let [command_log, event_log] = match config.later().pack {
+            true => PACKED_BYTES.map(|bytes| n * bytes),
+            false => [n * bytes.message, (n as u128 * per_1000 as u128 / 1_000) as u64],
+        };
         Sizing {
             orders_per_day: n,
-            command_log: n * bytes.message,
-            event_log: (n as u128 * per_1000 as u128 / 1_000) as u64,
+            command_log,
+            event_log,
             hot_tier: 2 * config.hot_segments_max as u64 * config.segment_bytes,
             tables: config.capacities.order_bytes_with(
                 symbols,

@@ -467,7 +467,7 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
     note(&format!("nokey = 1\n{GOOD}"));
     let root: Vec<&str> = vec![
         "venue", "capacity", "gateway", "feed", "network", "capture", "snapshot", "host",
-        "observe", "admin", "orders", "auctions", "breakers", "fees", "audit",
+        "observe", "admin", "orders", "auctions", "breakers", "fees", "audit", "storage",
     ];
     let mut text = GOOD.to_string();
     for table in root {

@@ -51,6 +51,8 @@ pub struct Needs {
     pub data: PathBuf,
     /// Both logs of a day, bytes.
     pub day_bytes: u64,
+    /// What the services store of a day on the same disk, bytes. The caller knows where they are.
+    pub services_bytes: u64,
     /// Network interface; `None` = the one that has the address of `gateway.listen`.
     pub interface: Option<String>,
     /// Address that orders come to.
@@ -116,6 +118,7 @@ impl Needs {
             table_bytes: 2 * (sizing.tables + sizing.accounts),
             data: config.data.clone(),
             day_bytes: sizing.command_log + sizing.event_log,
+            services_bytes: 0,
             interface,
             listen: *config.gateway.listen.ip(),
             path,

@@ -191,6 +191,9 @@ pub struct Disk {
     pub bytes_per_day: u64,
     /// `None` if nothing was written yet.
     pub full_in_hours: Option<u64>,
+    /// At the rate of the last minutes; only if that is within an hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub full_in_minutes: Option<u64>,
 }
 
 /// The packet capture.

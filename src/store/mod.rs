@@ -8,6 +8,7 @@
 mod archived;
 mod archiver;
 mod bookmark;
+mod columns;
 mod confirmed;
 mod control;
 mod day;
@@ -18,6 +19,8 @@ mod follower;
 mod hot;
 #[cfg(feature = "cli")]
 pub(crate) mod original;
+mod packed;
+mod packer;
 mod pool;
 mod preparer;
 #[cfg(loom)]
@@ -48,6 +51,8 @@ pub use ended::{FoundDay, all_days, day_names, newest_days};
 pub use error::{AppendError, Damage, ReadError, StoreError};
 pub use follower::{Followed, Follower, Lag, Start, UpTo};
 pub use hot::memory_free_bytes;
+pub use packed::{Conversion, Form, PlainFile};
+pub use packer::{EndedSegments, Packer, PackerCounters};
 pub use preparer::Preparer;
 pub use reader::Reader;
 pub(crate) use record::checksum;

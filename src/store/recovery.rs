@@ -5,6 +5,7 @@
 //! Rules: `store.md`, Recovery. Runs in the writing process, before any writer is open.
 
 use super::confirmed::ConfirmedFile;
+use super::packed::make_plain;
 use super::preparer::AHEAD;
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, is_zero, list, sync_dir};
 use super::target::{clear_marks, vouched};
@@ -373,6 +374,7 @@ fn clear_archive(
     if !exists {
         return Ok(false);
     }
+    make_plain(storage, &path)?;
     let file =
         storage.open(&path, OpenMode::Write).map_err(|e| StoreError::io("open", &path, e))?;
     if marks == Marks::Clear {

@@ -6,6 +6,7 @@
 //! every acknowledged group but the last is vouched for without a sync more. Layout: `store.md`,
 //! Group marks.
 
+use super::packed::make_plain;
 use super::record::checksum;
 use super::segment::{SEGMENT_HEADER_BYTES, check_header, file_name, header_bytes, sync_dir};
 use super::{LogOptions, OpenMode, StorageFile, StoreError};
@@ -66,11 +67,15 @@ impl Target {
         index: u64,
     ) -> Result<Option<Target>, StoreError> {
         let path = dir.join(file_name(options.log, index));
-        let file = match options.storage.open(&path, OpenMode::Write) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(StoreError::io("open", &path, error)),
-        };
+        // The confirmed position can go back below a packed segment: after a cut, or with a damaged slot.
+        match make_plain(&*options.storage, &path) {
+            Err(StoreError::Io { cause, .. }) if cause.kind() == io::ErrorKind::NotFound => {
+                return Ok(None);
+            }
+            made => made?,
+        }
+        let file = options.storage.open(&path, OpenMode::Write);
+        let file = file.map_err(|error| StoreError::io("open", &path, error))?;
         let read = |error| StoreError::io("read", &path, error);
         let mut header = [0; SEGMENT_HEADER_BYTES];
         file.read_exact_at(&mut header, 0).map_err(read)?;

@@ -5,10 +5,11 @@
 
 use super::segment::{SEGMENT_HEADER_BYTES, list, read_header};
 use super::{
-    Control, Copied, Log, LogIndex, LogOptions, OpenMode, Storage, StoreError, confirmed,
+    Control, Copied, Log, LogIndex, LogOptions, PlainFile, Storage, StoreError, confirmed,
     file_name, files, hot,
 };
 use crate::types::Seq;
+use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -144,9 +145,8 @@ fn identity_from_segment(
     let Some(&index) = list(storage, dir, log)?.first() else { return Ok(None) };
     let path = dir.join(file_name(log, index));
     let mut header = [0; SEGMENT_HEADER_BYTES];
-    storage
-        .open(&path, OpenMode::Read)
-        .and_then(|f| f.read_exact_at(&mut header, 0))
+    PlainFile::open(storage, &path)
+        .and_then(|mut file| file.read_exact(&mut header))
         .map_err(|e| StoreError::io("read", &path, e))?;
     let (log_id, _, segment_bytes) = read_header(&header, log, &path)?;
     if !segment_bytes.is_multiple_of(4096) || segment_bytes < 8192 {

@@ -1,4 +1,4 @@
-//! An archived segment, read piece by piece with system calls.
+//! An archived segment of either form, read piece by piece with system calls.
 //!
 //! Consumes a file; hands out records. Archived segments are not mapped: a page that the disk cannot read,
 //! or a file that somebody cut short, would kill the process with SIGBUS, where a read fails with an error.
@@ -6,7 +6,7 @@
 
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, check_header, file_name};
-use super::{Damage, LogOptions, OpenMode, StorageFile, StoreError};
+use super::{Damage, LogOptions, PlainFile, StoreError};
 use crate::planted::{self, Bug};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ const PIECE_BYTES_MAX: usize = 32 << 10;
 
 /// A segment's file and the piece of it that was read last.
 pub(super) struct Window {
-    file: Box<dyn StorageFile>,
+    file: PlainFile,
     path: PathBuf,
     /// Bytes used, a multiple of 32; less than `segment_bytes` only for a file cut short.
     bytes: usize,
@@ -37,12 +37,12 @@ impl Window {
         index: u64,
     ) -> Result<Option<Window>, StoreError> {
         let path = dir.join(file_name(options.log, index));
-        let file = match options.storage.open(&path, OpenMode::Read) {
+        let file = match PlainFile::open(&*options.storage, &path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(StoreError::io("open", &path, error)),
         };
-        let len = file.len().map_err(|e| StoreError::io("stat", &path, e))?;
+        let len = file.size();
         if len < SEGMENT_HEADER_BYTES as u64 {
             let why = "shorter than a segment header".into();
             return Err(StoreError::NotALog { path, why });

@@ -22,6 +22,7 @@ pub const BUDGETS_US: &[(&str, u64)] = &[
     ("admin", 10_000),
     ("archiver", 50_000),
     ("sealer", 1_000_000),
+    ("packer", 1_000_000),
 ];
 
 /// Budget of `agent`, ns: that of the order path for one that stands in no table.

@@ -73,7 +73,7 @@ use crate::net::Port;
 use crate::net::capture::{CaptureCounters, CycleStart};
 use crate::net::xdp::{Duties, Nic, Path};
 use crate::publisher::Released;
-use crate::store::{Control, Day, FileStorage, give_back_unwritten};
+use crate::store::{Control, Day, FileStorage, Packer, give_back_unwritten};
 use crate::types::Nanos;
 use capture::Recorder;
 use groups::{GroupClaim, Listening};
@@ -306,6 +306,13 @@ impl Venue {
         let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
         if let Some(sealer) = &sealer {
             let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        if config.later().pack {
+            let packer = Packer::new(&assembly.day, give_way);
+            assembly.counters.push(packer.counters());
+            let handle = spawn("rialto-packer", vec![Box::new(packer)], plain())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }

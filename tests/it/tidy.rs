@@ -29,7 +29,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("wire", &["types"]),
     ("table", &[]),
     ("exchange", &["types", "layout", "table"]),
-    ("store", &["types", "random", "agent", "table"]),
+    ("store", &["types", "random", "agent", "counters", "table"]),
     // Egress names the clock: it measures when a report was handed to the socket.
     (
         "gateway",
@@ -157,6 +157,7 @@ const COLD: &[&str] = &[
     // Agents with threads of their own.
     "src/store/archiver.rs",
     "src/store/preparer.rs",
+    "src/store/packer.rs",
 ];
 /// Functions in other files that may log. This one does so only for the copy of a day, never in a venue.
 const COLD_FUNCTIONS: &[(&str, &str)] = &[("src/store/reader.rs", "fn stop(")];

@@ -3,14 +3,16 @@
 //! The file gets its name only after it was read again and compared, so one that has it is whole. Layout of the
 //! headers: POSIX.1-1988 (ustar), as GNU tar reads it.
 
+use super::copy::plain_sum;
 use super::{FoundDay, space};
 use crate::cli::text::{counted, size};
 use anyhow::{Context, ensure};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use rialto::store::{FileStorage, PlainFile};
 use std::fs::File;
-use std::io::{BufReader, BufWriter, Read, Seek, SeekFrom, Write};
+use std::io::{BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -45,6 +47,11 @@ pub fn names(dir: &Path) -> anyhow::Result<Vec<String>> {
     }
     names.sort();
     Ok(names)
+}
+
+/// Opens a file of a day. A packed segment is read as the plain one.
+pub fn plain(path: &Path) -> std::io::Result<PlainFile> {
+    PlainFile::open(&FileStorage, path)
 }
 
 /// Copies all of `from` into `to`; its length and checksum.
@@ -102,9 +109,7 @@ pub fn compress(day: &FoundDay, to: &Path) -> anyhow::Result<String> {
 /// The files as they are now.
 fn parts_of(day: &FoundDay) -> anyhow::Result<Vec<Part>> {
     let part = |name: String| {
-        let path = day.dir.join(&name);
-        let read = File::open(&path).and_then(|mut file| pour(&mut file, &mut std::io::sink()));
-        let (bytes, sum) = read.with_context(|| format!("cannot read {}", path.display()))?;
+        let (bytes, sum) = plain_sum(&day.dir.join(&name))?;
         Ok(Part { name, bytes, sum })
     };
     names(&day.dir)?.into_iter().map(part).collect()
@@ -116,13 +121,14 @@ pub fn expected(day: &FoundDay) -> anyhow::Result<Vec<(String, u64)>> {
     let of = |name: String| {
         let path = day.dir.join(&name);
         let sample = || {
-            let mut file = File::open(&path)?;
-            let bytes = file.metadata()?.len();
+            let mut file = plain(&path)?;
+            let (bytes, mut sample) = (file.size(), [0; SAMPLE_BYTES as usize]);
             let mut out = GzEncoder::new(Vec::new(), Compression::fast());
             let (mut at, mut read) = (0, 0);
             while at < bytes {
-                file.seek(SeekFrom::Start(at))?;
-                read += pour(&mut Read::by_ref(&mut file).take(SAMPLE_BYTES), &mut out)?.0;
+                let len = file.read_at(&mut sample, at)?;
+                out.write_all(&sample[..len])?;
+                read += len as u64;
                 at += (bytes / SAMPLES).max(SAMPLE_BYTES);
             }
             std::io::Result::Ok((bytes, read, out.finish()?.len() as u64))
@@ -145,11 +151,11 @@ fn write(day: &FoundDay, expected: &[(String, u64)], draft: &Path) -> anyhow::Re
         space::check(draft, *bytes)?;
         let path = day.dir.join(name);
         let read = || format!("cannot read {}", path.display());
-        let mut from = File::open(&path).with_context(read)?;
-        let meta = from.metadata().with_context(read)?;
-        out.write_all(&header(&format!("{}/{name}", day.name), &meta)?)?;
+        let mut from = plain(&path).with_context(read)?;
+        let meta = path.metadata().with_context(read)?;
+        out.write_all(&header(&format!("{}/{name}", day.name), from.size(), &meta)?)?;
         let (bytes, sum) = pour(&mut from, &mut out)?;
-        ensure!(bytes == meta.len(), "{} has changed while it was read", path.display());
+        ensure!(bytes == from.size(), "{} has changed while it was read", path.display());
         out.write_all(&vec![0; padding(bytes)])?;
         parts.push(Part { name: name.clone(), bytes, sum });
     }
@@ -164,8 +170,8 @@ fn padding(bytes: u64) -> usize {
     (BLOCK - (bytes % BLOCK as u64) as usize) % BLOCK
 }
 
-fn header(name: &str, meta: &std::fs::Metadata) -> anyhow::Result<[u8; BLOCK]> {
-    ensure!(name.len() < 100 && meta.len() < FILE_BYTES_MAX, "{name} does not fit into a tar file");
+fn header(name: &str, bytes: u64, meta: &std::fs::Metadata) -> anyhow::Result<[u8; BLOCK]> {
+    ensure!(name.len() < 100 && bytes < FILE_BYTES_MAX, "{name} does not fit into a tar file");
     let mut header = [0; BLOCK];
     let mut put =
         |at: usize, text: &str| header[at..at + text.len()].copy_from_slice(text.as_bytes());
@@ -174,7 +180,7 @@ fn header(name: &str, meta: &std::fs::Metadata) -> anyhow::Result<[u8; BLOCK]> {
     // Whoever restores it is the owner.
     put(108, "0000000");
     put(116, "0000000");
-    put(124, &format!("{:011o}", meta.len()));
+    put(124, &format!("{bytes:011o}"));
     put(136, &format!("{:011o}", meta.mtime().clamp(0, (1 << 33) - 1)));
     put(148, "        ");
     put(156, "0");

@@ -1,9 +1,9 @@
-//! A copy of a day in another place, equal to the last byte.
+//! A copy of a day in another place, equal to the last byte. Its segments are plain, so that any program can read them.
 //!
 //! Until all of it is there and compared, the copy is called `<day>.partial`, which no exchange takes for a day.
 
 use super::FoundDay;
-use super::compress::{names, pour};
+use super::compress::{names, plain, pour};
 use super::space;
 use crate::cli::text::{counted, size};
 use anyhow::{Context, ensure};
@@ -18,7 +18,7 @@ pub fn copy(day: &FoundDay, to: &Path) -> anyhow::Result<String> {
     if target.exists() {
         ensure!(!is_same(&target, &day.dir), "{} is the day itself", target.display());
         for name in names(&day.dir)? {
-            let equal = sum(&target.join(&name))? == sum(&day.dir.join(&name))?;
+            let equal = plain_sum(&target.join(&name))? == plain_sum(&day.dir.join(&name))?;
             ensure!(equal, "{} differs from the original", target.join(&name).display());
         }
         return Ok(format!("{} is there already, and equal", target.display()));
@@ -31,7 +31,7 @@ pub fn copy(day: &FoundDay, to: &Path) -> anyhow::Result<String> {
     let (mut count, mut kept, mut bytes) = (0, 0, 0);
     for name in names(&day.dir)? {
         let (from, into) = (day.dir.join(&name), partial.join(&name));
-        let expected = sum(&from)?;
+        let expected = plain_sum(&from)?;
         // One that has its name was complete: it is compared, not trusted.
         if into.exists() && sum(&into)? == expected {
             kept += 1;
@@ -77,9 +77,9 @@ fn missing_bytes(from: &Path, partial: &Path) -> anyhow::Result<u64> {
     Ok(missing)
 }
 
-/// Bytes of a file; 0 when it is not there.
+/// Bytes of a file, when it is plain; 0 when it is not there.
 fn len(path: &Path) -> u64 {
-    path.metadata().map_or(0, |meta| meta.len())
+    plain(path).map_or(0, |file| file.size())
 }
 
 /// What a file is called until all of it is there.
@@ -95,12 +95,22 @@ pub fn sum(path: &Path) -> anyhow::Result<(u64, u32)> {
     read.with_context(|| format!("cannot read {}", path.display()))
 }
 
+/// The same of the plain form of a segment.
+pub fn plain_sum(path: &Path) -> anyhow::Result<(u64, u32)> {
+    let read = plain(path).and_then(|mut file| pour(&mut file, &mut sink()));
+    read.with_context(|| format!("cannot read {}", path.display()))
+}
+
 fn copy_file(from: &Path, into: &Path) -> anyhow::Result<()> {
     let draft = draft_of(into);
-    let copied = std::fs::copy(from, &draft)
-        .and_then(|_| File::open(&draft)?.sync_all())
-        .and_then(|()| std::fs::rename(&draft, into));
-    copied.with_context(|| {
+    let copy = || {
+        let mut file = File::create(&draft)?;
+        file.set_permissions(from.metadata()?.permissions())?;
+        pour(&mut plain(from)?, &mut file)?;
+        file.sync_all()?;
+        std::fs::rename(&draft, into)
+    };
+    copy().with_context(|| {
         format!("cannot copy to {}; run it again, and it continues there", into.display())
     })
 }

@@ -1,6 +1,6 @@
 //! `rialto days`: what the data directory holds, whether it is good, copies of it, and what may go.
 //!
-//! Consumes the data directory; only `remove --yes` and `take-back` change a day. Days that an exchange still writes are
+//! Consumes the data directory; only `remove --yes`, `take-back`, `pack` and `unpack` change a day. Days that an exchange still writes are
 //! read and never touched.
 
 mod chain;
@@ -8,6 +8,7 @@ mod compress;
 mod copy;
 mod export;
 mod found;
+mod pack;
 mod remove;
 pub(super) mod room;
 pub(super) mod space;
@@ -28,12 +29,13 @@ use rialto::applier::NoExchange;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::serve::{self, Section};
 use rialto::config::{Config, Value};
+use rialto::store::Form;
 use serde_json::json;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Lists the stored days, checks them, exports a firm, compresses, copies and removes them
+/// Lists the stored days, checks them, exports a firm, packs, compresses, copies and removes them
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto days                                        lists them, with the room that is left
@@ -41,6 +43,7 @@ use std::process::ExitCode;
   rialto days verify 2026-01-30
   rialto days verify --data /copy --key audit.pub    needs only the days and the public key
   rialto days export --firm ALFA --from 2026-01-26 --to 2026-01-30 > alfa.csv
+  rialto days pack                                   makes every ended day about ten times smaller
   rialto days compress 2026-01-30 --to /backup       one file, 2026-01-30.tar.gz
   rialto days copy 2026-01-30 --to /backup           the directory; continues where it was interrupted
   rialto days remove --older-than 90                 shows what it would remove
@@ -80,6 +83,18 @@ enum Verb {
     ///
     /// Each row has the times of receipt and of sequence, in UTC. Exit code 1 if a day of the range is missing.
     Export(export::Arguments),
+    /// Packs the logs of ended days in place, to about a tenth
+    ///
+    /// All of rialto reads packed days. Run it again after an interruption: it continues.
+    Pack {
+        /// Names of days, such as 2026-01-30 [default: all that have ended]
+        days: Vec<String>,
+    },
+    /// Makes the logs of ended days plain again, for other programs and for releases before 0.4
+    Unpack {
+        /// Names of days, such as 2026-01-30 [default: all that have ended]
+        days: Vec<String>,
+    },
     /// Writes an ended day into one compressed file, and reads that again to check it
     ///
     /// The day itself stays. `tar -xzf FILE -C DATA` restores it.
@@ -139,9 +154,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         bail!(why);
     }
     match a.verb.unwrap_or(Verb::List { json: false }) {
-        Verb::List { json } => list(&data, json),
+        Verb::List { json } => list(&data, config.as_ref(), json),
         Verb::Verify { days, key } => verify_days(&data, &days, &key),
         Verb::Export(a_export) => export::run(&a_export, &data),
+        Verb::Pack { days } => each(&over(&data, &days)?, |day| pack::convert(day, Form::Packed)),
+        Verb::Unpack { days } => each(&over(&data, &days)?, |day| pack::convert(day, Form::Plain)),
         Verb::Compress { days, to } => {
             each(&over(&data, &days)?, |day| compress::compress(day, &to))
         }
@@ -167,9 +184,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
 }
 
-fn list(data: &Path, json: bool) -> anyhow::Result<ExitCode> {
+fn list(data: &Path, config: Option<&Config>, json: bool) -> anyhow::Result<ExitCode> {
     let days = found::all(data)?;
-    let room = room::look(data, SystemClock::new().wall());
+    let room =
+        config.map(room::Watch::of).unwrap_or_default().look(data, SystemClock::new().wall());
     if json {
         let days: Vec<_> = days.iter().map(FoundDay::json).collect();
         say!("{:#}", json!({ "days": days, "disk": room.as_ref().map(room::Room::status) }));
@@ -232,8 +250,11 @@ fn named(data: &Path, names: &[String]) -> anyhow::Result<Vec<FoundDay>> {
     Ok(days)
 }
 
-/// The same, all of them over.
+/// The same, all of them over. Without names: every day that is over.
 fn over(data: &Path, names: &[String]) -> anyhow::Result<Vec<FoundDay>> {
+    if names.is_empty() {
+        return Ok(found::all(data)?.into_iter().filter(|day| day.state.is_over()).collect());
+    }
     let days = named(data, names)?;
     if let Some(open) = days.iter().find(|day| !day.state.is_over()) {
         bail!("day {} has not ended: its files still change", open.name);

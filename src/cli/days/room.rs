@@ -5,6 +5,7 @@
 //! anything.
 
 use crate::cli::text::{counted, size};
+use rialto::config::Config;
 use rialto::status::Disk;
 use rialto::store::files;
 use rialto::types::Nanos;
@@ -12,7 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 const HOUR_NS: u64 = 3_600_000_000_000;
@@ -21,6 +22,8 @@ const DAY_NS: u64 = 24 * HOUR_NS;
 const RECENT_NS: u64 = 7 * DAY_NS;
 /// A disk that is full earlier than this is an alarm.
 pub const ALARM_HOURS: u64 = 48;
+/// The present rate is that of so long.
+const PRESENT_NS: u64 = 5 * 60_000_000_000;
 
 /// The room for further days.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,11 +33,21 @@ pub struct Room {
     /// What 24 hours may take: the largest of what the exchange has written in the last 24 hours, its largest day of the
     /// last week (24 hours of one that lasted longer), and what the disk has lost in the last 24 hours.
     pub bytes_per_day: u64,
+    /// What the days have grown by in a minute, in the last five.
+    pub bytes_per_minute: u64,
 }
 
 impl Room {
-    /// Until the disk is full at this rate; `None` = nothing was written.
+    /// Until the disk is full at the present rate, if that is less than an hour. No peak lasts much longer.
+    pub fn full_in_minutes(&self) -> Option<u64> {
+        self.free_bytes.checked_div(self.bytes_per_minute).filter(|minutes| *minutes < 60)
+    }
+
+    /// Until the disk is full; `None` = nothing was written.
     pub fn full_in_hours(&self) -> Option<u64> {
+        if self.full_in_minutes().is_some() {
+            return Some(0);
+        }
         let hours = u128::from(self.free_bytes) * 24 / u128::from(self.bytes_per_day.max(1));
         (self.bytes_per_day > 0).then_some(u64::try_from(hours).unwrap_or(u64::MAX))
     }
@@ -59,14 +72,28 @@ impl Room {
 
     /// For programs.
     pub fn status(&self) -> Disk {
-        let Room { free_bytes, bytes_per_day } = *self;
-        Disk { free_bytes, bytes_per_day, full_in_hours: self.full_in_hours() }
+        let Room { free_bytes, bytes_per_day, .. } = *self;
+        Disk {
+            free_bytes,
+            bytes_per_day,
+            full_in_hours: self.full_in_hours(),
+            full_in_minutes: self.full_in_minutes(),
+        }
     }
 }
 
-/// Looks at the disk once. See [`Watch::look`].
-pub fn look(data: &Path, now: Nanos) -> Option<Room> {
-    Watch::default().look(data, now)
+/// What the services store of a day of `orders_per_day` on the disk of the data directory. 0 if they have neither a table
+/// nor a directory, or are on another disk.
+pub fn services_bytes(config: &Config) -> u64 {
+    let disk = |path: &Path| {
+        let path = std::path::absolute(path).ok()?;
+        path.ancestors().find_map(|dir| dir.metadata().ok()).map(|meta| meta.dev())
+    };
+    let is_set_up = crate::cli::config::has_services(&config.path);
+    let places = super::services(Some(config), &config.path).unwrap_or_default();
+    let is_here =
+        |place: &PathBuf| (is_set_up || place.exists()) && disk(place) == disk(&config.data);
+    if places.iter().any(is_here) { config.sizing().services() } else { 0 }
 }
 
 /// What earlier looks at the disk have shown.
@@ -76,14 +103,26 @@ pub struct Watch {
     past: BTreeMap<OsString, (i64, u64)>,
     /// Free bytes, once an hour, of the last 24 hours.
     free: VecDeque<(Nanos, u64)>,
+    /// Bytes of the recent days at each look of the last minutes.
+    grown: VecDeque<(Nanos, u64)>,
+    /// What the services store for 100 bytes of the logs. They write most of it after the day.
+    services_percent: u64,
 }
 
 impl Watch {
+    /// For the venue of `config`. The running venue cannot read the services' files, so it goes by their usual size.
+    pub fn of(config: &Config) -> Watch {
+        let sizing = config.sizing();
+        let services_percent =
+            100 * services_bytes(config) / (sizing.command_log + sizing.event_log);
+        Watch { services_percent, ..Watch::default() }
+    }
+
     /// Looks at the disk at `now`, the host's time; `None` = it tells no size. Cost: looks at each file of the days of the
     /// last 24 hours, some thousands for a busy one; the first time, at those of a week.
     pub fn look(&mut self, data: &Path, now: Nanos) -> Option<Room> {
         let free_bytes = files().file_system(data).ok()?.free_bytes?;
-        let (mut written, mut age, mut largest) = (0, HOUR_NS, 0);
+        let (mut written, mut stored, mut age, mut largest) = (0, 0, HOUR_NS, 0);
         let mut past = BTreeMap::new();
         for dir in std::fs::read_dir(data).ok()?.flatten() {
             let Ok(meta) = dir.metadata() else { continue };
@@ -94,6 +133,7 @@ impl Watch {
             // A day that is written gets new files all the time, if only `status.json`: the other ones have nothing recent.
             if is_within(&meta, now, DAY_NS) {
                 let (all, recent) = bytes_of(&dir.path(), now);
+                stored += all;
                 (written, largest) =
                     (written + recent, largest.max(per_day(all, lasted_ns(&meta))));
             } else if is_within(&meta, now, RECENT_NS) {
@@ -108,8 +148,21 @@ impl Watch {
         self.past = past;
         // A data directory that is younger than a day: at the rate since it was made; its first hour counts as a whole one.
         let written = per_day(written, age.min(DAY_NS));
-        let bytes_per_day = written.max(largest).max(self.lost(free_bytes, now));
-        Some(Room { free_bytes, bytes_per_day })
+        let with_services = written.max(largest).saturating_mul(100 + self.services_percent) / 100;
+        let bytes_per_day = with_services.max(self.lost(free_bytes, now));
+        Some(Room { free_bytes, bytes_per_day, bytes_per_minute: self.per_minute(stored, now) })
+    }
+
+    /// How fast the days grow now, which have `stored` bytes. 0 at the first look.
+    fn per_minute(&mut self, stored: u64, now: Nanos) -> u64 {
+        self.grown.retain(|(at, _)| *at < now && now.since(*at) <= PRESENT_NS);
+        // The faster of the last minute and the last five: a peak is told at once, and a pause does not hide it.
+        let since = |&(at, before): &(Nanos, u64)| {
+            per_day(stored.saturating_sub(before), now.since(at)) / (24 * 60)
+        };
+        let rate = self.grown.iter().map(since).max().unwrap_or(0);
+        self.grown.push_back((now, stored));
+        rate
     }
 
     /// What the disk has less than 24 hours ago, or than when this began; 0 after somebody has made room.
@@ -162,6 +215,37 @@ fn age_ns(meta: &Metadata, now: Nanos) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_peak_counts_at_its_own_rate_for_five_minutes() {
+        let mut watch = Watch::default();
+        let mut look = |minute: u64, stored: u64| {
+            watch.per_minute(stored, Nanos((1_000 + minute) * HOUR_NS / 60))
+        };
+        assert_eq!(
+            [look(0, 500), look(1, 510), look(2, 6_510), look(3, 6_510), look(8, 6_510)],
+            [0, 10, 6_000, 3_000, 0]
+        );
+        let room = Room { free_bytes: 66_000, bytes_per_day: 144_000, bytes_per_minute: 6_000 };
+        assert_eq!((room.full_in_minutes(), room.full_in_hours()), (Some(11), Some(0)));
+        let room = Room { bytes_per_minute: 1_000, ..room };
+        assert_eq!((room.full_in_minutes(), room.full_in_hours()), (None, Some(11)));
+    }
+
+    #[test]
+    fn the_services_count_once_they_are_set_up_on_the_same_disk() {
+        let home = tempfile::tempdir().unwrap();
+        let percent = |tables: &str| {
+            let (path, market) = (
+                home.path().join("rialto.toml"),
+                crate::cli::practice::EXAMPLE.split("\n[[serve").next().unwrap(),
+            );
+            std::fs::write(&path, format!("{market}\n{tables}")).unwrap();
+            Watch::of(&Config::load(&path).unwrap()).services_percent
+        };
+        assert_eq!([percent(""), percent("[serve]\ndata = \"/proc/serve\"")], [0, 0]);
+        assert_eq!([percent("[serve]"), percent("[serve]\n[storage]\npack = true")], [73, 600]);
+    }
 
     #[test]
     fn other_programs_fill_the_disk_too() {

@@ -194,13 +194,15 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
     };
     let day = stored(home.path());
     let now = now(day.dir.metadata().unwrap());
-    let young = room::look(home.path(), now).unwrap();
+    let young = room::Watch::default().look(home.path(), now).unwrap();
     // It is younger than an hour.
     assert!(young.bytes_per_day >= 24 * 300_000, "{young:?}");
-    let later = |hours: u64| room::look(home.path(), now.plus(hours * 3_600_000_000_000)).unwrap();
+    let later = |hours: u64| {
+        room::Watch::default().look(home.path(), now.plus(hours * 3_600_000_000_000)).unwrap()
+    };
     let rate = later(25).bytes_per_day;
     assert!((300_000..600_000).contains(&rate), "{rate}");
-    let last_hour = room::Room { free_bytes: 10, bytes_per_day: 240 };
+    let last_hour = room::Room { free_bytes: 10, bytes_per_day: 240, bytes_per_minute: 0 };
     assert!(last_hour.text().ends_with("full in 1 hour"), "{}", last_hour.text());
     let old = later(8 * 24);
     assert_eq!((old.bytes_per_day, old.full_in_hours()), (0, None));
@@ -208,7 +210,7 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
     let end = now.plus(72 * 3_600_000_000_000);
     let changed = std::time::UNIX_EPOCH + std::time::Duration::from_nanos(end.0);
     fs::File::open(&day.dir).unwrap().set_modified(changed).unwrap();
-    let third = room::look(home.path(), end).unwrap().bytes_per_day;
+    let third = room::Watch::default().look(home.path(), end).unwrap().bytes_per_day;
     assert!((100_000..200_000).contains(&third), "{third}");
 }
 

@@ -11,11 +11,13 @@ mod slow;
 use crate::cli::text::{grouped, with_causes};
 use frames::LostFrames;
 use rialto::clock::Clock;
+use rialto::config::Config;
 use rialto::counters::CounterSet;
 use rialto::exchange::command::Mode;
 use rialto::gateway::Refusals;
 use rialto::net::capture::CaptureCounters;
 use rialto::net::xdp::LINK_GONE;
+use rialto::status::Status;
 use rialto::store::LogIndex;
 use rialto::topology::Venue;
 use rialto::types::Nanos;
@@ -31,6 +33,7 @@ pub(super) struct Alarms {
     /// Agents told of that cannot read a log.
     unreadable: Vec<&'static str>,
     status: bool,
+    old_snapshot: bool,
     capture_error: bool,
     /// Kicks, and those refused, until the last look.
     kicks: (u64, u64),
@@ -60,6 +63,22 @@ impl Alarms {
                 with_causes(&error)
             );
         }
+    }
+
+    /// The line to tell when a restart would begin to take longer than 5 s. It is told again after the snapshot has been
+    /// half as old.
+    pub(super) fn old_snapshot(&mut self, config: &Config, status: &Status) -> Option<String> {
+        let behind = status.commands_applied.saturating_sub(status.snapshot.command.unwrap_or(0));
+        let limit = RESTART_COMMANDS * if self.old_snapshot { 5 } else { 10 } / 2;
+        // Who switches snapshots off knows that a start reads the whole day.
+        begins(&mut self.old_snapshot, config.snapshot_every_seconds > 0 && behind > limit).then(|| {
+            format!(
+                "a restart would take about {} s: {} commands have come since the newest snapshot. Check that the \
+                 shadow runs and gets CPU time, and that the disk takes its snapshots",
+                behind / RESTART_COMMANDS,
+                grouped(behind)
+            )
+        })
     }
 
     /// A NIC that takes nothing (its queue is stuck, or the interface gone), or has no link, which an
@@ -298,6 +317,8 @@ fn unreadable(counters: &[Arc<dyn CounterSet>]) -> Vec<&'static str> {
 const KICK_REFUSALS: u64 = 20;
 /// Between two lines about refused logins.
 const REFUSALS_NS: u64 = 10_000_000_000;
+/// Commands that a start executes again in a second, as `rialto-bench day` measures it from packed logs.
+const RESTART_COMMANDS: u64 = 1_000_000;
 /// The alarm comes before backpressure, which begins at 50%.
 const BACKLOG_PERCENT: u64 = 25;
 
@@ -398,6 +419,26 @@ mod tests {
         assert!(alarms.refusals(&another_day, at(40)).unwrap().ends_with("this address"));
         another_day.note(Refusal { user, from, why: Why::Source });
         assert!(alarms.refusals(&another_day, at(3)).is_some(), "the clock was set back");
+    }
+
+    #[test]
+    fn a_snapshot_that_is_too_old_for_a_restart_in_five_seconds_is_told_once() {
+        let config = Config::parse("rialto.toml".as_ref(), crate::cli::practice::EXAMPLE).unwrap();
+        let mut status: Status =
+            serde_json::from_str(include_str!("../../status/0.2.0.json")).unwrap();
+        let mut alarms = Alarms::default();
+        for (seconds, is_told) in
+            [(5, false), (6, true), (9, false), (4, false), (6, false), (2, false), (6, true)]
+        {
+            (status.snapshot.command, status.commands_applied) =
+                (Some(77), 77 + seconds * RESTART_COMMANDS);
+            let line = alarms.old_snapshot(&config, &status);
+            assert_eq!(
+                line.map(|line| line.contains("about 6 s")),
+                is_told.then_some(true),
+                "{seconds}"
+            );
+        }
     }
 
     #[test]

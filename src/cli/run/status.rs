@@ -76,7 +76,13 @@ pub(super) fn status(
         let thread = Thread {
             cpu: runner.pinned_core(),
             scheduling: runner.scheduling().to_string(),
-            counters: runner.counters().values().map(|(name, value)| (name.into(), value)).into(),
+            counters: runner
+                .counters()
+                .values()
+                .into_iter()
+                .chain([("busy_ns", runner.busy_ns())])
+                .map(|(name, value)| (name.into(), value))
+                .collect(),
         };
         by_thread.insert(runner.name().into(), thread);
         if let Some(measured) = runner.stages() {

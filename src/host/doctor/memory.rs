@@ -105,10 +105,12 @@ fn memory(host: &Host) -> Row {
 }
 
 fn disk(host: &Host) -> Row {
-    let place = anchor(&host.needs.data);
+    let (place, needed) =
+        (anchor(&host.needs.data), host.needs.day_bytes + host.needs.services_bytes);
+    let what = if host.needs.services_bytes > 0 { "with the services" } else { "of both logs" };
     let ask = ask(
         "disk of the data directory",
-        format!("{} free, for one day of both logs", size(host.needs.day_bytes)),
+        format!("{} free, for one day {what}", size(needed)),
         "when it is full, orders get no answers: at once with durability disk, later with \
          durability memory",
         "use a larger disk, move old days away, or correct capacity.orders_per_day",
@@ -116,7 +118,7 @@ fn disk(host: &Host) -> Row {
     match &host.machine.data {
         Ok(room) => {
             let seen = format!("{} at {}", size(room.free), place.display());
-            ask.warn_unless(room.free >= host.needs.day_bytes, seen)
+            ask.warn_unless(room.free >= needed, seen)
         }
         Err(reason) => ask.none(format!("{} cannot be read: {reason}", place.display())),
     }

@@ -134,6 +134,8 @@ features! {
     Controls "controls" 25,
     /// Fees, calls, moving bands, breakers, and all further order types.
     Trading "trading" 25,
+    /// The venue packs its logs.
+    Pack "pack" 30,
 }
 
 /// A set of features.
@@ -145,15 +147,17 @@ const _: () = assert!(Feature::ALL.len() <= 64);
 impl Features {
     pub(super) fn draw(dice: &mut Dice) -> Features {
         let mut set = Features(0);
-        for feature in Feature::ALL {
-            if dice.percent(feature.percent()) {
-                set.0 |= 1 << feature as u64;
-            }
+        let draw = |dice: &mut Dice, feature: Feature| {
+            u64::from(dice.percent(feature.percent())) << feature as u64
+        };
+        for &feature in &Feature::ALL[..=Feature::Trading as usize] {
+            set.0 |= draw(dice, feature);
         }
         // Busts and the operators' calls need both.
         if set.has(Feature::Trading) && dice.percent(40) {
             set.0 |= 1 << Feature::Acts as u64;
         }
+        set.0 |= draw(dice, Feature::Pack);
         set
     }
 

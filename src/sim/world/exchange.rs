@@ -90,7 +90,7 @@ impl Exchange {
 
     /// True while a thread stands still, those apart that nobody on the way of an order waits for.
     pub(super) fn is_frozen(&self, now: u64) -> bool {
-        let aside = |agent: &dyn Agent| matches!(agent.name(), "archiver" | "preparer");
+        let aside = |agent: &dyn Agent| matches!(agent.name(), "archiver" | "preparer" | "packer");
         let mut frozen = self.threads.iter().filter(|thread| thread.frozen_until > now);
         frozen.any(|thread| !thread.agents.iter().all(|agent| aside(&**agent)))
     }

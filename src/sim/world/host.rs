@@ -3,11 +3,12 @@
 use crate::guard::Place;
 use crate::sim::plan::Plan;
 use crate::store::{
-    DayView, Faults, HEADER_BYTES, LogIndex, MemoryStorage, ReadError, SimulatedCrash, Storage,
-    StoreError, Tier,
+    DayView, Faults, HEADER_BYTES, LogIndex, MemoryStorage, PlainFile, ReadError, SimulatedCrash,
+    Storage, StoreError, Tier,
 };
 use crate::topology::StartError;
 use std::any::Any;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -61,6 +62,25 @@ impl Damaged {
             _ => false,
         }
     }
+}
+
+/// True for the bytes of a segment of version 2 (store.md, Packed segment).
+fn is_packed(bytes: &[u8]) -> bool {
+    bytes.starts_with(b"RIALTOSG\x02")
+}
+
+/// What the bytes of a packed segment unpack to, as far as they do. Other bytes stay as they are.
+fn plain(bytes: Vec<u8>) -> Vec<u8> {
+    if !is_packed(&bytes) {
+        return bytes;
+    }
+    let (storage, path, mut plain) =
+        (MemoryStorage::new(0, Path::new("/memory")), Path::new("/file"), Vec::new());
+    // Whoever looks finds what is missing.
+    let _ = storage
+        .put(path, &bytes)
+        .and_then(|()| PlainFile::open(&storage, path)?.read_to_end(&mut plain));
+    plain
 }
 
 /// See the module's head.
@@ -270,6 +290,10 @@ impl Host {
         let dirs = if power { [dir, hot] } else { [hot, dir] };
         let path = dirs.map(|d| d.join(&name)).into_iter().find(|p| self.outside.exists(p))?;
         let copy = hot.join(&name);
+        // The store's own tests damage packed segments.
+        if let Some(packed) = self.outside.look(&path).filter(|bytes| is_packed(bytes)) {
+            self.outside.put(&path, &plain(packed)).ok()?;
+        }
         if !self.outside.damage(&path, offset, mask) {
             return None;
         }
@@ -316,14 +340,14 @@ impl Host {
         names.into_iter().filter_map(|name| name.into_string().ok()).collect()
     }
 
-    /// The bytes of a file.
+    /// The bytes of a file; of a packed segment, the plain ones.
     pub(super) fn look(&self, path: &Path) -> Option<Vec<u8>> {
-        self.outside.look(path)
+        self.outside.look(path).map(plain)
     }
 
     /// What the disk has of a file whatever happens.
     pub(super) fn look_durable(&self, path: &Path) -> Option<Vec<u8>> {
-        self.outside.look_durable(path)
+        self.outside.look_durable(path).map(plain)
     }
 
     /// Where notes about a command lie that killed the exchange, and which log they speak of.

@@ -12,8 +12,9 @@ use crate::engine::EngineError;
 use crate::gateway::Entropy;
 use crate::net::AnyPort;
 use crate::replay::ReplayError;
+use crate::sim::plan::Feature;
 use crate::sim::{ADMIN, Dice, EXCHANGE, GATEWAY, Happening, REPAIR, When};
-use crate::store::{LogIndex, ReadError, StoreError};
+use crate::store::{LogIndex, Packer, ReadError, StoreError};
 use crate::topology::{Ports, StartError, Surroundings, assemble};
 use crate::types::*;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -65,6 +66,9 @@ impl World<'_> {
                 let admin = assembly.admin.take().map(|service| service.at(port()));
                 let mut exchange = Exchange::new(assembly, &self.plan.threads, clock, self.wall_ns);
                 admin.into_iter().for_each(|admin| exchange.add_thread(Box::new(admin)));
+                if self.plan.has(Feature::Pack) {
+                    exchange.add_thread(Box::new(Packer::new(&exchange.day, || {})));
+                }
                 self.serve(exchange, took);
             }
             Ok(Err(error)) => {

@@ -7,6 +7,7 @@ mod follower;
 mod format;
 mod lives;
 mod log;
+mod packed;
 mod positions;
 mod recovery;
 mod reuse;

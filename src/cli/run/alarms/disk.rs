@@ -2,6 +2,7 @@
 
 use crate::cli::days::room::{ALARM_HOURS, Room, Watch};
 use crate::cli::text::{counted, size};
+use rialto::config::Config;
 use rialto::status;
 use rialto::types::Nanos;
 use std::path::Path;
@@ -17,9 +18,16 @@ pub(in crate::cli) struct Disk {
     watch: Watch,
     room: Option<Room>,
     told: bool,
+    /// The same for a disk that is full within the hour.
+    told_minutes: bool,
 }
 
 impl Disk {
+    /// For the venue of `config`. Call it before the sandbox: it looks where the services are.
+    pub fn of(config: &Config) -> Disk {
+        Disk { watch: Watch::of(config), ..Disk::default() }
+    }
+
     /// For `status.json`; `None` = the disk tells no size.
     pub fn status(&self) -> Option<status::Disk> {
         self.room.as_ref().map(Room::status)
@@ -39,18 +47,24 @@ impl Disk {
     fn judge(&mut self, data: &Path) -> Option<String> {
         let room = self.room?;
         let hours = room.full_in_hours().unwrap_or(u64::MAX);
-        if self.told || !room.is_short() {
+        let is_urgent = super::begins(&mut self.told_minutes, room.full_in_minutes().is_some());
+        if !is_urgent && (self.told || !room.is_short()) {
             self.told &= hours < OVER_HOURS;
             return None;
         }
         self.told = true;
+        let (left, rate) = match room.full_in_minutes() {
+            Some(minutes) => (
+                counted(minutes, "minute"),
+                format!("a minute now takes {}", size(room.bytes_per_minute)),
+            ),
+            None => (counted(hours, "hour"), format!("24 hours take {}", size(room.bytes_per_day))),
+        };
         Some(format!(
-            "the disk of {} may be full in {}: {} are free, and 24 hours take {}. Copy old days away and remove \
+            "the disk of {} may be full in {left}: {} are free, and {rate}. Copy old days away and remove \
              them (`rialto days copy`, `rialto days remove`), look whether other programs fill it, or enlarge the disk",
             data.display(),
-            counted(hours, "hour"),
             size(room.free_bytes),
-            size(room.bytes_per_day)
         ))
     }
 }
@@ -72,10 +86,18 @@ mod tests {
             (61, false),
             (40, true),
         ] {
-            disk.room = Some(Room { free_bytes: free_gib << 30, bytes_per_day: per_day });
+            disk.room = Some(Room {
+                free_bytes: free_gib << 30,
+                bytes_per_day: per_day,
+                bytes_per_minute: 0,
+            });
             let line = disk.judge(Path::new("data"));
             assert_eq!(line.is_some(), told, "{free_gib} GiB free: {line:?}");
         }
+        disk.room =
+            Some(Room { free_bytes: 11 << 30, bytes_per_day: per_day, bytes_per_minute: 1 << 30 });
+        assert!(disk.judge(Path::new("data")).unwrap().contains("full in 11 minutes"));
+        assert_eq!(disk.judge(Path::new("data")), None);
         disk.room = None;
         assert_eq!(disk.judge(Path::new("data")), None);
         assert!(disk.status().is_none());

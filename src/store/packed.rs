@@ -1,0 +1,316 @@
+//! The packed form of an archived segment: blocks that give the plain file again, byte for byte.
+//!
+//! Both forms have the same name, so a rename changes the form at once for every reader. Layout: `store.md`, Packed
+//! segment. Must not know when a segment may be packed.
+
+use super::columns;
+use super::record::{RECORD_ALIGN, checksum};
+use super::segment::{SEGMENT_HEADER_BYTES, sync_dir};
+use super::{OpenMode, Storage, StorageFile, StoreError};
+use std::io;
+use std::path::{Path, PathBuf};
+use zstd::bulk::{Compressor, Decompressor};
+
+/// A segment's magic, and version 2. Releases that know only plain segments refuse it as "another version".
+const SIGNATURE: [u8; 12] = *b"RIALTOSG\x02\0\0\0";
+const HEAD_BYTES: usize = 24;
+const ENTRY_BYTES: usize = 12;
+/// Plain bytes of a block at most. A reader that jumps unpacks a whole block. With 1 MiB the files are only 4% smaller.
+const BLOCK_BYTES: usize = 256 << 10;
+/// A block before compression is shorter than this: a record that is alone in its group takes twice its bytes.
+const CONTENT_BYTES_MAX: usize = 3 * BLOCK_BYTES;
+/// Level 3 saves 2% more, and takes half as long again.
+const LEVEL: i32 = 1;
+
+/// First byte of a block's content: the plain bytes follow.
+const BYTES: u8 = 0;
+/// The same for the columns of whole records.
+const COLUMNS: u8 = 1;
+
+/// The form of an archived segment.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Form {
+    /// As the archiver writes it.
+    Plain,
+    /// About a tenth of that. It can only be read.
+    Packed,
+}
+
+/// One block: where it is in the plain file, and in the packed one.
+#[derive(Clone, Copy)]
+struct Block {
+    plain_at: u64,
+    plain_len: usize,
+    at: u64,
+    len: usize,
+    checksum: u32,
+}
+
+/// A file of a day, read as if it were plain. Any file but a packed segment is read as it is.
+pub struct PlainFile {
+    file: Box<dyn StorageFile>,
+    len: u64,
+    /// Of a packed file.
+    blocks: Option<(Vec<Block>, Decompressor<'static>)>,
+    /// Plain bytes from `cached_at` on: the block that was read last, or the first page of a plain file.
+    cached: Vec<u8>,
+    cached_at: u64,
+    /// Where [`io::Read`] continues.
+    at: u64,
+}
+
+impl PlainFile {
+    /// Errors: the system's, and `InvalidData` for a packed file whose head or index is damaged. Reads the index.
+    pub fn open(storage: &dyn Storage, path: &Path) -> io::Result<PlainFile> {
+        let file = storage.open(path, OpenMode::Read)?;
+        let mut len = file.len()?;
+        let mut cached = vec![0; len.min(SEGMENT_HEADER_BYTES as u64) as usize];
+        file.read_exact_at(&mut cached, 0)?;
+        let mut blocks = None;
+        if cached.starts_with(&SIGNATURE) {
+            let index = read_index(&*file, len, &cached)?;
+            len = index.last().map_or(0, |last| last.plain_at + last.plain_len as u64);
+            blocks = Some((index, Decompressor::new()?));
+            cached.clear();
+        }
+        Ok(PlainFile { file, len, blocks, cached, cached_at: 0, at: 0 })
+    }
+
+    /// Length of the plain file when it was opened.
+    pub fn size(&self) -> u64 {
+        self.len
+    }
+
+    /// How it is stored.
+    pub fn form(&self) -> Form {
+        if self.blocks.is_some() { Form::Packed } else { Form::Plain }
+    }
+
+    /// Reads some bytes from `offset` on; 0 = the end. `InvalidData`: the block is damaged. Unpacking a block takes
+    /// about 0.2 ms, and the last one is kept.
+    pub fn read_at(&mut self, into: &mut [u8], offset: u64) -> io::Result<usize> {
+        if !(self.cached_at..self.cached_at + self.cached.len() as u64).contains(&offset) {
+            let Some((index, decompressor)) = &mut self.blocks else {
+                return self.file.read_at(into, offset);
+            };
+            if offset >= self.len {
+                return Ok(0);
+            }
+            let block = index[index.partition_point(|block| block.plain_at <= offset) - 1];
+            let mut stored = vec![0; block.len];
+            self.file.read_exact_at(&mut stored, block.at)?;
+            self.cached_at = block.plain_at;
+            unpack(&block, &stored, decompressor, &mut self.cached)?;
+        }
+        let rest = &self.cached[(offset - self.cached_at) as usize..];
+        let len = rest.len().min(into.len());
+        into[..len].copy_from_slice(&rest[..len]);
+        Ok(len)
+    }
+}
+
+impl io::Read for PlainFile {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.read_at(into, self.at).inspect(|&len| self.at += len as u64)
+    }
+}
+
+fn damaged(what: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("{what} of this packed segment is damaged"))
+}
+
+fn read_index(file: &dyn StorageFile, len: u64, head: &[u8]) -> io::Result<Vec<Block>> {
+    let wrong = || damaged("the index");
+    let head = head.first_chunk::<HEAD_BYTES>().ok_or_else(wrong)?;
+    let index_at = u64::from_le_bytes(head[16..].try_into().expect("eight bytes"));
+    let mut entries = vec![0; len.checked_sub(index_at).ok_or_else(wrong)? as usize];
+    file.read_exact_at(&mut entries, index_at)?;
+    if head[12..16] != checksum(&entries).to_le_bytes() {
+        return Err(wrong());
+    }
+    let (mut blocks, mut plain_at, mut at) = (Vec::new(), 0, HEAD_BYTES as u64);
+    for entry in entries.as_chunks::<ENTRY_BYTES>().0 {
+        let [plain_len, len, checksum] =
+            std::array::from_fn(|at| u32::from_le_bytes(entry.as_chunks().0[at]));
+        let (plain_len, len) = (plain_len as usize, len as usize);
+        blocks.push(Block { plain_at, plain_len, at, len, checksum });
+        (plain_at, at) = (plain_at + plain_len as u64, at + len as u64);
+    }
+    let fits = blocks.iter().all(|block| (1..=BLOCK_BYTES).contains(&block.plain_len));
+    if fits && at == index_at { Ok(blocks) } else { Err(wrong()) }
+}
+
+/// Makes `out` the plain bytes of `block`. After an error it is empty.
+fn unpack(
+    block: &Block,
+    stored: &[u8],
+    decompressor: &mut Decompressor<'_>,
+    out: &mut Vec<u8>,
+) -> io::Result<()> {
+    out.clear();
+    let content = (checksum(stored) == block.checksum)
+        .then(|| decompressor.decompress(stored, CONTENT_BYTES_MAX).ok())
+        .flatten();
+    match content.as_deref() {
+        Some([BYTES, bytes @ ..]) if bytes.len() == block.plain_len => {
+            out.extend_from_slice(bytes);
+            return Ok(());
+        }
+        Some([COLUMNS, columns @ ..]) => {
+            out.resize(block.plain_len, 0);
+            if columns::join(columns, out).is_some() {
+                return Ok(());
+            }
+            out.clear();
+        }
+        _ => {}
+    }
+    Err(damaged(&format!("the block at offset {}", block.at)))
+}
+
+/// What packing keeps from block to block.
+struct Packing {
+    compressor: Compressor<'static>,
+    decompressor: Decompressor<'static>,
+    index: Vec<u8>,
+    content: Vec<u8>,
+    again: Vec<u8>,
+}
+
+impl Packing {
+    /// The block of the first bytes of `plain`, and how many these are. What is no whole record is kept as it is, up to
+    /// the next one: damage stays visible. Err: the block does not give those bytes again.
+    fn pack(&mut self, plain: &[u8]) -> io::Result<(Vec<u8>, usize)> {
+        self.content.clear();
+        self.content.push(COLUMNS);
+        let mut plain_len = columns::split(plain, &mut self.content);
+        if plain_len == 0 {
+            let mut starts = (RECORD_ALIGN..plain.len()).step_by(RECORD_ALIGN);
+            let next = starts.find(|&start| columns::whole(&plain[start..]).is_some());
+            plain_len = next.unwrap_or(plain.len());
+            self.content[0] = BYTES;
+            self.content.extend_from_slice(&plain[..plain_len]);
+        }
+        let stored = self.compressor.compress(&self.content)?;
+        let (len, checksum) = (stored.len(), checksum(&stored));
+        let block = Block { plain_at: 0, plain_len, at: 0, len, checksum };
+        let unpacked = unpack(&block, &stored, &mut self.decompressor, &mut self.again);
+        if unpacked.is_err() || self.again != plain[..plain_len] {
+            return Err(io::Error::other("a block does not unpack to the same bytes"));
+        }
+        self.index.extend([plain_len as u32, len as u32, checksum].map(u32::to_le_bytes).concat());
+        Ok((stored, plain_len))
+    }
+}
+
+/// A segment on its way to the other form. The new form is a draft until [`Conversion::finish`], so a crash at any step
+/// leaves one whole form under the segment's name.
+pub struct Conversion {
+    path: PathBuf,
+    from: PlainFile,
+    draft: Box<dyn StorageFile>,
+    /// Bytes of the draft.
+    written: u64,
+    /// The draft has all its bytes.
+    is_written: bool,
+    /// Read and not yet written.
+    waiting: Vec<u8>,
+    /// `None`: it unpacks.
+    packing: Option<Packing>,
+}
+
+impl Conversion {
+    /// `None` if the segment at `path` has that form. Nobody else may write it, or convert it at the same time.
+    pub fn begin(
+        storage: &dyn Storage,
+        path: &Path,
+        form: Form,
+    ) -> Result<Option<Conversion>, StoreError> {
+        let from = PlainFile::open(storage, path).map_err(|e| StoreError::io("read", path, e))?;
+        if from.form() == form {
+            return Ok(None);
+        }
+        let packing = || {
+            let (compressor, decompressor) = (Compressor::new(LEVEL)?, Decompressor::new()?);
+            let (index, content, again) = Default::default();
+            Ok(Packing { compressor, decompressor, index, content, again })
+        };
+        let draft = Conversion::draft_of(path);
+        let io = |error| StoreError::io("create", &draft, error);
+        let packing = (form == Form::Packed).then(packing).transpose().map_err(io)?;
+        Ok(Some(Conversion {
+            path: path.into(),
+            from,
+            draft: storage.open(&draft, OpenMode::Create).map_err(io)?,
+            written: if packing.is_some() { HEAD_BYTES as u64 } else { 0 },
+            is_written: false,
+            waiting: Vec::new(),
+            packing,
+        }))
+    }
+
+    /// The name of the new form of the segment at `path`, until it is complete.
+    pub fn draft_of(path: &Path) -> PathBuf {
+        path.with_extension("tmp")
+    }
+
+    /// Converts one block, in about 1 ms. False when the draft is complete. After an error the draft is removed.
+    pub fn step(&mut self, storage: &dyn Storage) -> Result<bool, StoreError> {
+        self.write_block().map_err(|error| self.give_up(storage, error))
+    }
+
+    fn write_block(&mut self) -> io::Result<bool> {
+        let room = BLOCK_BYTES - self.waiting.len();
+        io::Read::read_to_end(&mut io::Read::take(&mut self.from, room as u64), &mut self.waiting)?;
+        if self.waiting.is_empty() {
+            if let Some(Packing { index, .. }) = &self.packing {
+                let head =
+                    [&SIGNATURE[..], &checksum(index).to_le_bytes(), &self.written.to_le_bytes()];
+                self.draft.write_all_at(index, self.written)?;
+                self.draft.write_all_at(&head.concat(), 0)?;
+            }
+            self.is_written = true;
+            return Ok(false);
+        }
+        let packed =
+            self.packing.as_mut().map(|packing| packing.pack(&self.waiting)).transpose()?;
+        let (bytes, taken) = match &packed {
+            Some((stored, taken)) => (stored, *taken),
+            None => (&self.waiting, self.waiting.len()),
+        };
+        self.draft.write_all_at(bytes, self.written)?;
+        self.written += bytes.len() as u64;
+        self.waiting.drain(..taken);
+        Ok(true)
+    }
+
+    /// Converts what is left, syncs the draft, and gives it the segment's name. Returns the bytes of the new form. The
+    /// directory is not synced: a power cut may bring the old form back.
+    pub fn finish(mut self, storage: &dyn Storage) -> Result<u64, StoreError> {
+        self.complete(storage).map_err(|error| self.give_up(storage, error))
+    }
+
+    fn complete(&mut self, storage: &dyn Storage) -> io::Result<u64> {
+        while !self.is_written && self.write_block()? {}
+        self.draft.sync_all()?;
+        let (draft, bytes) = (Conversion::draft_of(&self.path), self.draft.len()?);
+        if PlainFile::open(storage, &draft)?.size() != self.from.size() {
+            return Err(io::Error::other("its new form has another length"));
+        }
+        storage.rename(&draft, &self.path)?;
+        Ok(bytes)
+    }
+
+    fn give_up(&self, storage: &dyn Storage, error: io::Error) -> StoreError {
+        // The draft may be what has filled the disk. If it stays, the next attempt writes over it.
+        let _ = storage.unlink(&Conversion::draft_of(&self.path));
+        StoreError::io(if self.packing.is_some() { "pack" } else { "unpack" }, &self.path, error)
+    }
+}
+
+/// Makes the segment at `path` plain, durably, so that it can be written.
+pub(super) fn make_plain(storage: &dyn Storage, path: &Path) -> Result<(), StoreError> {
+    let Some(conversion) = Conversion::begin(storage, path, Form::Plain)? else { return Ok(()) };
+    conversion.finish(storage)?;
+    sync_dir(storage, path.parent().unwrap_or(Path::new(".")))
+}
