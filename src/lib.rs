@@ -135,6 +135,9 @@ pub mod status;
 // Test support.
 #[cfg(feature = "cli")]
 pub mod flow;
+#[cfg(feature = "cli")]
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod load;
 pub mod random;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]

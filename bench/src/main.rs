@@ -6,6 +6,7 @@
 mod abuse;
 mod auction;
 mod compare;
+mod day;
 mod flood;
 mod frames;
 mod host;
@@ -54,6 +55,8 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
+    /// Runs a whole trading day with kills, and checks that nothing is lost: one machine or a cluster
+    Day(day::DayArgs),
     /// Measures matching alone and the whole engine, on one core
     Core(CoreArgs),
     /// Drives the whole order path on one thread over a card in memory; times it, or counts its
@@ -171,6 +174,7 @@ struct StreamArgs {
 
 fn main() -> ExitCode {
     let done = match Cli::parse().command {
+        Command::Day(args) => day::run(&args),
         Command::Core(args) => core(&args),
         Command::Path(args) => wire::path::run(&args),
         Command::Replay(args) => replay::run(&args),

@@ -13,7 +13,7 @@ pub const SYMBOLS: u32 = 100;
 /// Firms that trade. One more has the account for the fees.
 const FIRMS: u32 = 20;
 /// Accounts that trade.
-const ACCOUNTS: u32 = 2_000;
+pub const ACCOUNTS: u32 = 2_000;
 /// Shares that an iceberg shows.
 pub const PEAK: Quantity = Quantity(25);
 /// One new order in so many is unusual.

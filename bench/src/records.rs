@@ -177,10 +177,7 @@ fn serve(program: &Path, place: &Path, service: &str, day: &str) -> Result<Cost>
         if child.0.try_wait()?.is_some() || text(&log).contains(" ERROR ") {
             return Err(format!("the service {service} failed:\n{}", text(&log)).into());
         }
-        let status = text(Path::new(&format!("/proc/{}/status", child.0.id())));
-        let own = status.lines().find_map(|line| line.strip_prefix("RssAnon:"));
-        let kib = own.and_then(|own| own.trim_end_matches("kB").trim().parse::<u64>().ok());
-        memory = memory.max(kib.map(|kib| kib << 10));
+        memory = memory.max(crate::host::own_memory(child.0.id()));
         std::thread::sleep(LOOK);
     }
     let clock = Duration::from_nanos(clock.now().since(begun));

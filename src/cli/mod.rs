@@ -16,6 +16,7 @@ mod doctor;
 mod feed;
 mod fill;
 mod find;
+mod load;
 mod log;
 mod man;
 mod minutes;
@@ -60,6 +61,7 @@ enum Command {
     Admin(Box<admin::Arguments>),
     Order(order::Arguments),
     Feed(feed::Arguments),
+    Load(load::Arguments),
     Serve(serve::Arguments),
     Replay(replay::Arguments),
     Log(log::Arguments),
@@ -102,6 +104,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Admin(a) => admin::run(*a),
         Command::Order(a) => order::run(a),
         Command::Feed(a) => feed::run(a),
+        Command::Load(a) => load::run(a),
         Command::Serve(a) => serve::run(a),
         Command::Replay(a) => replay::run(a),
         Command::Log(a) => log::run(a),

@@ -393,14 +393,14 @@ fn given_key(a: &Arguments) -> anyhow::Result<Option<[u8; 32]>> {
     key.map(Some).with_context(|| format!("{KEY_VARIABLE}: must hold 64 hex digits"))
 }
 
-fn read_key(file: &Path) -> anyhow::Result<[u8; 32]> {
+pub(super) fn read_key(file: &Path) -> anyhow::Result<[u8; 32]> {
     let text = std::fs::read_to_string(file)
         .with_context(|| format!("--key-file {} cannot be read", file.display()))?;
     parse_hex(text.trim())
         .with_context(|| format!("--key-file {}: must hold 64 hex digits", file.display()))
 }
 
-fn parse_symbol(text: &str) -> Result<Symbol, String> {
+pub(super) fn parse_symbol(text: &str) -> Result<Symbol, String> {
     let symbol = Symbol::new(text).filter(|symbol| !symbol.is_blank());
     symbol.ok_or_else(|| "must be 1 to 8 characters, such as ALPH".into())
 }
@@ -427,7 +427,7 @@ fn parse_id(text: &str) -> Result<ClOrdId, String> {
     ClOrdId::new(text).ok_or_else(|| "must be at most 14 characters of printable ASCII".into())
 }
 
-fn parse_user(text: &str) -> Result<User, String> {
+pub(super) fn parse_user(text: &str) -> Result<User, String> {
     let user = User::new(text).filter(|user| !user.is_blank());
     user.ok_or_else(|| "must be 1 to 6 characters of A-Z and 0-9, such as ALFA01".into())
 }

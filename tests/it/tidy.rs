@@ -77,6 +77,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("broker", &["types", "random", "agent", "clock", "net", "wire"]),
     ("subscriber", &["types", "agent", "clock", "net", "wire"]),
     ("flow", &["types", "random"]),
+    ("load", &["types", "agent", "clock", "net", "wire", "broker", "subscriber", "flow"]),
     // A calendar is a table as those of order flow.
     ("config", &["types", "exchange::data", "guard", "net", "flow", "status", "wire"]),
     // The measured gaps need a pinned thread and a clock.

@@ -80,6 +80,11 @@ GROUPS = {
               "pytest tests/suites/test_demo.py::test_hour", seconds=120, root=True, recording=True),
         Suite("rate", "43,000 orders/s in 100 symbols; over sockets and AF_XDP",
               "pytest tests/suites/test_demo.py::test_rate", ALONE, 50, root=True),
+        Suite("load", "rialto load finds losses and outages, also from another host; all readers take packed logs",
+              "pytest tests/suites/test_load.py", seconds=60, debian="nftables", root=True),
+        Suite("day", "a day with auctions, acts, packing, services and kills, on one machine and on three (--long: 20 times as many orders)",
+              'for voters in 1 3; do "$RIALTO_PROGRAMS/rialto-bench" day --voters $voters --kills 2 '
+              '--messages $((RIALTO_LONG ? 8000000 : 400000)); done', ALONE, 60, programs=f"{SERVICES} rialto-bench"),
         Suite("days", "a whole day with its auctions; days one after the other; a venue that runs over a weekend",
               "pytest tests/suites/test_days.py", seconds=90, debian="faketime"),
         Suite("run", "rialto run by hand: day after day, each in the sandbox; signals; kill -9 of either process",

@@ -107,6 +107,18 @@ def test_days_are_read_as_they_were(release):
 
 
 @each(RELEASES)
+def test_ended_days_are_packed_and_unpacked(release):
+    with stored(release, "two-days") as node:
+        ended, _ = node.days()
+        before = {file: (file.read_bytes(), file.stat().st_mtime_ns) for file in ended.glob("*.seg")}
+        node.rialto("days", "pack")
+        assert sum(file.stat().st_size for file in before) < sum(len(data) for data, _ in before.values()) / 10
+        check_replay(ended, release / "ended-day.txt")
+        node.rialto("days", "unpack", ended.name)
+        assert before == {file: (file.read_bytes(), file.stat().st_mtime_ns) for file in ended.glob("*.seg")}
+
+
+@each(RELEASES)
 @pytest.mark.parametrize("data", ["open-day", "two-days"])
 def test_the_day_continues_and_the_next_one_follows(release, data):
     with stored(release, data) as node:

@@ -27,12 +27,14 @@ mod search;
 pub mod steady;
 pub mod subscribers;
 pub mod sustain;
-mod svg;
 mod switches;
 mod text;
 mod timeline;
 mod undisturbed;
 mod venue;
+
+pub use place::{Place, check_interrupt};
+pub use venue::{CONFIG, Venue};
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -43,7 +45,6 @@ use serde_json::{Value, json};
 
 use crate::real::Rules;
 use args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
-use place::{Place, check_interrupt};
 use results::Results;
 use rows::{Part, Plan, Row};
 

@@ -66,8 +66,8 @@ struct Goal {
 /// The exchange's thread, between two looks.
 #[derive(Clone, Copy, Default, Debug)]
 struct Share {
-    /// Part of the time that went into cycles without work.
-    idle: f64,
+    /// Part of the time that went into cycles without work. `None`: a release before 0.4 does not say.
+    idle: Option<f64>,
     /// Duty cycles with work.
     busy_cycles: u64,
     /// Longest of them since the start, ns.
@@ -278,11 +278,10 @@ fn load(
         errand();
         client.one_in_flight(15_000_000, SILENCE_NS);
     }
-    // How long a cycle without work takes: nothing happens between these two looks.
-    let quiet = [venue.status()?, venue.status()?];
-    let before = cpu_ns(quiet[1].1.pid);
+    let quiet = venue.status()?;
+    let before = cpu_ns(quiet.1.pid);
     let out = client.open_loop(goal.rate, goal.packed, goal.rate * goal.seconds, SILENCE_NS)?;
-    let after = cpu_ns(quiet[1].1.pid);
+    let after = cpu_ns(quiet.1.pid);
     let last = venue.status()?;
     let cpu_ms = after
         .into_iter()
@@ -300,20 +299,21 @@ fn load(
 pub const THREAD: &str = "rialto-ingress";
 
 impl Share {
-    /// From the end of `quiet`, in which nothing was asked for, to `last`.
-    fn between(quiet: &[(Nanos, Status); 2], last: &(Nanos, Status)) -> Share {
-        let get = |status: &Status, name: &str| {
-            status.threads.get(THREAD).map_or(0, |t| t.counters[name])
-        };
-        let idle = |status: &Status| get(status, "cycles") - get(status, "busy_cycles");
-        let [(begun, first), (from, second)] = quiet;
-        let cycle_ns = from.since(*begun) as f64 / (idle(second) - idle(first)).max(1) as f64;
-        let idle_ns = (idle(&last.1) - idle(second)) as f64 * cycle_ns;
+    fn between((from, first): &(Nanos, Status), (to, last): &(Nanos, Status)) -> Share {
+        let get =
+            |status: &Status, name: &str| status.threads.get(THREAD)?.counters.get(name).copied();
+        let more = |name: &str| Some(get(last, name)? - get(first, name)?);
         Share {
-            idle: idle_ns / last.0.since(*from).max(1) as f64,
-            busy_cycles: get(&last.1, "busy_cycles") - get(second, "busy_cycles"),
-            longest_cycle_ns: get(&last.1, "longest_cycle_ns"),
+            // The times are those of the reading, some ms after the counts.
+            idle: more("busy_ns")
+                .map(|ns| (1.0 - ns as f64 / to.since(*from).max(1) as f64).max(0.0)),
+            busy_cycles: more("busy_cycles").unwrap_or(0),
+            longest_cycle_ns: get(last, "longest_cycle_ns").unwrap_or(0),
         }
+    }
+
+    fn idle_text(&self) -> String {
+        self.idle.map_or("an unknown part".into(), |idle| format!("{:.0}%", idle * 100.0))
     }
 }
 
@@ -353,8 +353,8 @@ fn tell_try(held: &Held) {
         p50(&out.latency),
         p50(&out.lateness)
     );
-    if *server != Server::Echo {
-        print!(", idle {:.0}%", share.idle * 100.0);
+    if share.idle.is_some() {
+        print!(", idle {}", share.idle_text());
     }
     for (name, count) in &held.faults {
         print!(", {name} = {count}");
@@ -404,8 +404,8 @@ fn tell(held: &Held) {
     );
     let per_cycle = out.sent as f64 / share.busy_cycles.max(1) as f64;
     println!(
-        "  exchange: idle {:.0}% of the time, {per_cycle:.1} orders per busy cycle, longest {}",
-        share.idle * 100.0,
+        "  exchange: idle {} of the time, {per_cycle:.1} orders per busy cycle, longest {}",
+        share.idle_text(),
         chart::time(share.longest_cycle_ns as f64)
     );
     let cpu: Vec<String> = held.cpu_ms.iter().map(|(name, ms)| format!("{name} {ms}")).collect();
@@ -445,7 +445,7 @@ fn as_json(held: &Held) -> Value {
         "executions": out.executed,
         "answered_per_second": out.rate().round(),
         "sent_late_p99": out.lateness.value_at_quantile(0.99),
-        "exchange_idle": (share.idle * 1_000.0).round() / 1_000.0,
+        "exchange_idle": share.idle.map(|idle| (idle * 1_000.0).round() / 1_000.0),
         "exchange_busy_cycles": share.busy_cycles,
         "exchange_longest_cycle_ns": share.longest_cycle_ns,
         "exchange_cpu_ms": pairs(&held.cpu_ms),

@@ -4,19 +4,19 @@
 //! Brokers and subscribers are the same processes and connections throughout. Expected cash and
 //! shares come from the brokers' reports alone, from the configured opening on.
 
-use super::desks::{DeskDay, Desks, ReportDigest, Tally};
+use super::desks::{DeskDay, Desks, ReportDigest};
 use super::interrupt::Interrupt;
 use super::judge::Seen;
 use super::plan::{CASH, Plan, SHARES, user};
 use super::viewer::{Viewed, Viewer};
 use crate::cli::mirror::{SessionLog, SessionSeen};
 use crate::cli::text::{grouped, money, say};
-use anyhow::{Context, bail};
+use anyhow::{Context, ensure};
 use rialto::broker::LoggedIn;
-use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::Exchange as State;
 use rialto::exchange::genesis::Genesis;
 use rialto::gateway::report_of;
+use rialto::load::Tally;
 use rialto::publisher::feed;
 use rialto::replay::{Until, genesis, replay};
 use rialto::store::DayView;
@@ -46,21 +46,20 @@ pub fn end(
     limit_ns: u64,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Day> {
-    let clock = SystemClock::new();
-    let since = clock.now();
-    while !desks.ended() {
-        if desks.poll() == 0 {
-            std::thread::yield_now();
-        }
-        viewer.tell(&desks.tally);
-        interrupt.check()?;
-        if clock.now().since(since) > limit_ns {
-            bail!("not every broker received the end of the day");
-        }
-    }
-    let sent = desks.tally.sent - before.sent;
-    let unanswered = sent - (desks.tally.answered() - before.answered());
-    Ok(Day { dir, desks: desks.next_day(), sent, unanswered })
+    let has_ended = desks.wait(limit_ns, |desks| {
+        viewer.tell(&desks.tally());
+        interrupt.check().map(|()| desks.has_ended())
+    })?;
+    ensure!(has_ended, "not every broker received the end of the day");
+    let sent = desks.tally().sent - before.sent;
+    let unanswered = sent - (desks.tally().answered() - before.answered());
+    desks.next_day();
+    Ok(Day {
+        dir,
+        desks: desks.observer.today.iter_mut().map(std::mem::take).collect(),
+        sent,
+        unanswered,
+    })
 }
 
 /// Cash and shares of an account, by broker.

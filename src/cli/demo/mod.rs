@@ -17,7 +17,6 @@ mod history;
 mod interrupt;
 mod judge;
 mod market;
-mod pace;
 mod plan;
 mod report;
 mod serve;
@@ -30,14 +29,14 @@ use cluster::Failover;
 use crashes::Crashes;
 use desks::Desks;
 use exchange::{Exchange, Signal};
-use interrupt::Interrupt;
+pub(super) use interrupt::Interrupt;
 use judge::Judge;
 use market::Market;
-use pace::{one_in_flight, open_loop};
 use plan::Plan;
 use report::Outcome;
 use rialto::clock::{Clock, SystemClock};
 use rialto::flow::{BboReader, CommandReader, Synthetic, SyntheticOptions};
+use rialto::load::Pace;
 use rialto::net::xdp::PathWish;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -230,8 +229,8 @@ fn run_in(
         [exchange] => say!("exchange: {}", exchange.ready),
         nodes => nodes.iter().zip(1..).for_each(|(node, id)| say!("node {id}: {}", node.ready)),
     }
-    let mut desks = Desks::new(plan, clock, a.loss, a.data.is_some())?;
-    desks.log_in(interrupt)?;
+    let mut desks = desks::open(plan, clock, a.loss, a.data.is_some())?;
+    desks::log_in(&mut desks, interrupt)?;
     say!(
         "brokers: 4 logged in; subscribers: 2 listening on {} and {}",
         plan.groups[0],
@@ -242,23 +241,19 @@ fn run_in(
     let kills = if plan.is_cluster() {
         cluster::operate(a, (plan, &mut nodes), (clock, interrupt), |progress| {
             let between = &mut || interrupt.check().and_then(|()| progress.check());
-            send_flow(a, rows, (&mut desks, &clock, &viewer), &|| progress.needs_orders(), between)
+            send_flow(a, rows, (&mut desks, &viewer), &|| progress.needs_orders(), between)
         })?
     } else {
         let mut crashes = Crashes::new(a, &clock, interrupt.clone());
         let between = &mut || crashes.step(&clock, &mut nodes[0]);
-        send_flow(a, rows, (&mut desks, &clock, &viewer), &|| false, between)?;
+        send_flow(a, rows, (&mut desks, &viewer), &|| false, between)?;
         crashes.finish(&mut nodes[0])?;
         Vec::new()
     };
-    let waiting_since = clock.now();
-    while desks.unanswered() > 0 && clock.now().since(waiting_since) < PATIENCE_NS {
-        if desks.poll() == 0 {
-            desks.rest();
-        }
-        viewer.tell(&desks.tally);
-        interrupt.check()?;
-    }
+    desks.wait(PATIENCE_NS, |desks| {
+        viewer.tell(&desks.tally());
+        interrupt.check().map(|()| desks.unsettled() == 0)
+    })?;
     let nanos = clock.now().since(begin);
     nodes.iter_mut().try_for_each(Exchange::check)?;
 
@@ -267,7 +262,7 @@ fn run_in(
         false => 0,
     };
     let feed_next = settled_feed(&nodes[leader], &mut desks, interrupt)?;
-    desks.close_files()?;
+    desks::close_files(&mut desks)?;
     let seen = judge.finish(feed_next, interrupt)?;
     let viewed = viewer.finish(feed_next, interrupt)?;
     let (_, status) = nodes[leader].status()?;
@@ -284,6 +279,7 @@ fn run_in(
         feed_next,
         nanos,
         crashes: a.crash,
+        is_undisturbed: a.crash == 0 && a.loss == 0 && a.data.is_none(),
         oracle,
     })?;
     if plan.is_cluster() {
@@ -298,13 +294,17 @@ fn run_in(
 fn send_flow(
     a: &Arguments,
     rows: Option<(&Path, CommandReader)>,
-    (desks, clock, viewer): (&mut Desks, &SystemClock, &Viewer),
+    (desks, viewer): (&mut Desks, &Viewer),
     goes_on: &dyn Fn() -> bool,
     between: &mut dyn FnMut() -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     if let Some((path, rows)) = rows {
         say!("flow: {}, one order at a time", path.display());
-        return one_in_flight(rows, a.rows.unwrap_or(u64::MAX), desks, clock, viewer, between);
+        let mut read = Ok(());
+        let rows = rows.take(a.rows.map_or(usize::MAX, |rows| rows as usize));
+        let rows = rows.map_while(|row| row.map_err(|error| read = Err(error)).ok());
+        desks::send(desks, (rows, Pace::Waiting(1)), viewer, between)?;
+        return Ok(read?);
     }
     let fails_over = a.cluster.is_some() && a.crash > 0;
     say!(
@@ -321,7 +321,7 @@ fn send_flow(
     let flow =
         Synthetic::new(&SyntheticOptions::random_symbols(a.seed, a.symbols, a.rate, seconds))?;
     let flow = flow.take_while(|row| row.at_ns < a.seconds * 1_000_000_000 || goes_on());
-    open_loop(flow, desks, clock, viewer, between)
+    desks::send(desks, (flow, Pace::Timed), viewer, between)
 }
 
 /// Several days, one after the other, in one process of the exchange.
@@ -331,7 +331,7 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
     let judge = Judge::start(plan, a.loss, false, Some(a.days))?;
     let viewer = Viewer::start(plan, clock, a.loss)?;
     let mut exchange = Exchange::start(plan, a.loss, interrupt)?;
-    let mut desks = Desks::new(plan, clock, a.loss, false)?;
+    let mut desks = desks::open(plan, clock, a.loss, false)?;
     let mut crashes = Crashes::new(a, &clock, interrupt.clone());
     let mut days = Vec::new();
     for day in 0..a.days {
@@ -341,7 +341,7 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
             say!("{}", path_line(plan, &exchange));
         }
         say!("exchange: day {}, {}", exchange.day_name(), exchange.ready);
-        desks.log_in(interrupt)?;
+        desks::log_in(&mut desks, interrupt)?;
         let seed = a.seed.wrapping_add(day);
         say!(
             "flow: {} orders a second in {} symbols for {} s, seed {seed}",
@@ -349,10 +349,12 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
             a.symbols,
             a.seconds
         );
-        let before = desks.tally;
+        let before = desks.tally();
         let options = SyntheticOptions::random_symbols(seed, a.symbols, a.rate, a.seconds);
         let flow = Synthetic::new(&options)?;
-        open_loop(flow, &mut desks, &clock, &viewer, &mut || crashes.step(&clock, &mut exchange))?;
+        desks::send(&mut desks, (flow, Pace::Timed), &viewer, &mut || {
+            crashes.step(&clock, &mut exchange)
+        })?;
         let dir = exchange.day.clone();
         let limit_ns = plan.day_seconds * 1_000_000_000 + PATIENCE_NS;
         days.push(days::end(dir, &mut desks, before, &viewer, limit_ns, interrupt)?);

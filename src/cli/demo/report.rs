@@ -17,6 +17,9 @@ use rialto::types::*;
 use serde_json::{Value, json};
 use std::path::Path;
 
+/// An exchange that is so far behind the rate is a fault. Less may be a host that was busy for a moment.
+const BEHIND_NS_MAX: u64 = 5_000_000_000;
+
 /// All that is known at the end.
 pub struct Evidence<'a> {
     pub desks: &'a Desks,
@@ -27,6 +30,8 @@ pub struct Evidence<'a> {
     pub feed_next: u64,
     pub nanos: u64,
     pub crashes: u32,
+    /// Orders came at a rate, without crashes and losses.
+    pub is_undisturbed: bool,
     pub oracle: Option<Vec<Quote>>,
 }
 
@@ -97,7 +102,8 @@ impl Outcome {
             resting == e.seen.book.len() as u64,
             "the subscriber's book has another number of orders",
         );
-        let evidence = e.desks.evidence();
+        let (brokers, timing) = (&e.desks.observer, e.desks.timing());
+        let evidence: Vec<_> = brokers.today.iter().map(|day| day.reports).collect();
         told.resize(evidence.len(), ReportDigest::default());
         let messages_equal = check(
             r["checksum"] == published,
@@ -107,15 +113,24 @@ impl Outcome {
             told == evidence,
             "the reports that brokers received differ from those in the log, or are not in order",
         );
-        let tally = e.desks.tally;
+        let tally = e.desks.tally();
         let unanswered = tally.sent - tally.answered();
         check(unanswered == 0, "messages without an answer");
 
-        let exact = exact_matches(&e.desks.expected, &e.seen.fills, |id| e.desks.reference(id));
-        let expected = e.desks.expected.len() as u64;
+        let exact = exact_matches(&brokers.expected, &e.seen.fills, |id| {
+            brokers.references.get(&id).copied()
+        });
+        let expected = brokers.expected.len() as u64;
         if expected > 0 {
             check(exact == expected, "a recorded execution hit another order or size");
         }
+        // Crashes and losses make orders wait on purpose.
+        let is_far_behind =
+            e.is_undisturbed && timing.latency.max() > BEHIND_NS_MAX && !timing.kept_up();
+        check(
+            !is_far_behind,
+            "the exchange did not keep up with --rate: orders waited for more than 5 s",
+        );
         let inside = &e.status.inside_ns;
         let mut json = json!({
             "path": e.status.path,
@@ -126,6 +141,8 @@ impl Outcome {
             "not_applied": tally.not_applied,
             "unanswered": unanswered,
             "repeated": tally.repeated,
+            "rate": tally.answered() * 1_000 / (e.nanos / 1_000_000).max(1),
+            "kept_up": timing.kept_up(),
             "executions": tally.executions,
             "matches": e.seen.fills.len(),
             "matches_expected": expected,
@@ -141,7 +158,7 @@ impl Outcome {
                 "book_equal": book_equal,
                 "messages_equal": messages_equal,
             },
-            "latency_ns": { "wire": percentiles(&e.desks.latency), "inside": inside },
+            "latency_ns": { "wire": percentiles(&timing.latency), "inside": inside },
             "scheduling": e.status.scheduling,
             "state_hash": format!("{:016x}", x.state_hash()),
             "commands": replayed.seq.0,
@@ -222,6 +239,13 @@ impl Outcome {
         );
         if !j["cluster"].is_null() {
             super::failovers::print(j);
+        }
+        if j["kept_up"] == false {
+            say!(
+                "The exchange DID NOT KEEP UP: it answered {} messages a second, and orders waited for up to {} ms.",
+                n(&j["rate"]),
+                grouped(j["latency_ns"]["wire"]["max"].as_u64().unwrap_or(0) / 1_000_000)
+            );
         }
         say!("Latency in us ({}):", j["scheduling"].as_str().unwrap_or("scheduling unknown"));
         for (key, what) in [

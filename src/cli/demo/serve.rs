@@ -3,32 +3,27 @@
 use super::super::serve::{MISSING, program};
 use super::super::text::{money, say};
 use super::exchange::{Exchange, Signal};
-use super::history;
 use super::interrupt::Interrupt;
-use super::plan::{BROKERS, Plan, key, user};
+use super::plan::{BROKERS, Plan};
+use super::{desks, history};
 use anyhow::{Context, bail};
-use rialto::broker::{Broker, BrokerConfig, NewOrder, SendError, TimeInForce};
-use rialto::clock::{Clock, SystemClock};
+use rialto::clock::SystemClock;
 use rialto::config::{Config, SERVE_PUBLIC, SERVE_TRADE};
-use rialto::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
-use rialto::net::UdpPort;
+use rialto::flow::{SymbolFlow, Synthetic, SyntheticOptions};
+use rialto::load::Pace;
 use rialto::types::*;
-use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::io::{BufRead, BufReader, ErrorKind};
-use std::net::{Ipv4Addr, SocketAddrV4, TcpListener};
+use std::net::{Ipv4Addr, TcpListener};
 use std::process::{Child, ChildStdout, Command, Stdio};
-use std::time::Duration;
 
 /// Symbols' names: the first ones are those of `rialto.toml`.
 const NAMES: [&str; 12] = [
     "ALPH", "BETA", "GAMA", "DELT", "EPSI", "ZETA", "THET", "IOTA", "KAPP", "LAMB", "SIGM", "OMEG",
 ];
-/// Orders that can still be canceled; of older ones the flow has lost track.
-const ORDERS_KEPT: usize = 100_000;
 /// Longest flow that there is, seconds; then the next one begins.
 const FLOW_SECONDS: u64 = 86_400;
-/// Pause between two looks at answers, signals and children.
+/// Pause between two looks at signals and children.
 const LOOK_NS: u64 = 1_000_000;
 /// Account, session and API key for whoever wants to trade. On loopback and known to all: nothing is secret here.
 const VISITOR: &str = "
@@ -194,102 +189,29 @@ impl Drop for Services {
     }
 }
 
-/// Brokers with the flow's open orders.
-struct Traders {
-    brokers: Vec<Broker<UdpPort>>,
-    symbols: Vec<Symbol>,
-    /// Broker, client's reference and shares less those taken off, by the flow's number.
-    orders: BTreeMap<u64, (usize, Urn, u32)>,
-}
-
-impl Traders {
-    fn new(plan: &Plan) -> anyhow::Result<Traders> {
-        let broker = |index| -> anyhow::Result<Broker<UdpPort>> {
-            let name = User::new(&user(index)).context("user name")?;
-            let port = UdpPort::bind(SocketAddrV4::new(plan.own, 0))?;
-            Ok(Broker::new(BrokerConfig::new(name, key(index), plan.gateways()), port)?)
-        };
-        let brokers = (0..BROKERS).map(broker).collect::<anyhow::Result<_>>()?;
-        let symbols = plan.symbols.iter().filter_map(|name| Symbol::new(name)).collect();
-        Ok(Traders { brokers, symbols, orders: BTreeMap::new() })
-    }
-
-    fn poll(&mut self, now: Nanos) {
-        for broker in &mut self.brokers {
-            broker.poll(now, |_| {});
-        }
-    }
-
-    /// An order that cannot leave now is left out: the market goes on without it.
-    fn send(&mut self, row: &FlowCommand) -> anyhow::Result<()> {
-        let index = (row.order_id % BROKERS as u64) as usize;
-        let sent = match row.op {
-            FlowOp::New | FlowOp::Immediate => {
-                let symbol = self.symbols[usize::from(row.symbol)];
-                let mut order = NewOrder::limit(row.side, symbol, row.quantity, row.price);
-                if row.op == FlowOp::Immediate {
-                    order.tif = TimeInForce::Immediate;
-                }
-                self.brokers[index].enter(&order).map(|sent| {
-                    if row.op == FlowOp::New {
-                        self.orders.insert(row.order_id, (index, sent.urn, row.quantity.0));
-                    }
-                })
-            }
-            FlowOp::Cancel | FlowOp::Reduce => {
-                let Some((index, urn, total)) = self.orders.get_mut(&row.order_id) else {
-                    return Ok(());
-                };
-                let cancels = row.op == FlowOp::Cancel;
-                *total = if cancels { 0 } else { total.saturating_sub(row.quantity.0) };
-                let (total, sent) =
-                    (*total, self.brokers[*index].cancel(*urn, Quantity(*total)).map(|_| ()));
-                if total == 0 {
-                    self.orders.remove(&row.order_id);
-                }
-                sent
-            }
-        };
-        if self.orders.len() > ORDERS_KEPT {
-            self.orders.pop_first();
-        }
-        match sent {
-            Ok(()) | Err(SendError::WindowFull | SendError::NotLoggedIn) => Ok(()),
-            Err(error) => bail!("a broker cannot send: {error}"),
-        }
-    }
-}
-
 fn trade_on(
     plan: &Plan,
     mut options: SyntheticOptions,
     (exchange, services): (&mut Exchange, &mut Services),
     interrupt: &Interrupt,
 ) -> anyhow::Result<()> {
-    let clock = SystemClock::new();
-    let mut traders = Traders::new(plan)?;
+    let mut traders = desks::driver(plan, SystemClock::new(), 0, ())?;
+    traders.shares_cpu = true;
+    desks::log_in(&mut traders, interrupt)?;
     let mut looked = Nanos(0);
     loop {
-        let start = clock.now();
-        for row in Synthetic::new(&options)? {
-            loop {
-                let now = clock.now();
-                // Also when the orders are late, as they are when the rate is too high or the host has slept.
-                if now.since(looked) >= LOOK_NS {
-                    looked = now;
-                    traders.poll(now);
-                    interrupt.check()?;
-                    exchange.check()?;
-                    services.check()?;
-                }
-                if now.since(start) >= row.at_ns {
-                    break;
-                }
-                std::thread::sleep(Duration::from_nanos(LOOK_NS));
+        traders.send_all(Synthetic::new(&options)?, Pace::Timed, |traders| {
+            if traders.now().since(looked) >= LOOK_NS {
+                looked = traders.now();
+                interrupt.check()?;
+                exchange.check()?;
+                services.check()?;
             }
-            traders.send(&row)?;
-            traders.brokers.iter_mut().for_each(|broker| broker.flush(clock.now()));
-        }
+            if traders.has_ended() {
+                traders.next_day();
+            }
+            anyhow::Ok(true)
+        })?;
         options.seed = options.seed.wrapping_add(1);
     }
 }

@@ -1,12 +1,12 @@
 //! The second subscriber, in a thread of the demo: rebuilds the books and shows them live.
 
-use super::desks::Tally;
 use super::interrupt::Interrupt;
 use super::plan::Plan;
 use crate::cli::mirror::SessionLog;
 use crate::cli::text::{grouped, money};
 use anyhow::bail;
 use rialto::clock::{Clock, SystemClock};
+use rialto::load::Tally;
 use rialto::net::{AnyPort, LossyPort, UdpPort};
 use rialto::subscriber::{
     BookMirror, Execution, FeedCounters, FeedHandler, FeedListener, FeedOptions, MirrorListener,

@@ -14,7 +14,7 @@ use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
 use super::{search, sustain, write_json};
 use nodes::{Load, Site, Trial};
-pub(super) use nodes::{Yielding, free_ports};
+pub(crate) use nodes::{Yielding, free_ports};
 
 #[derive(Args)]
 pub struct ClusterArgs {

@@ -1,4 +1,4 @@
-//! As much of SVG as the chart needs. Coordinates in pixels from the top left.
+//! As much of SVG as the charts need. Coordinates in pixels from the top left.
 
 use std::fmt::Write;
 

@@ -1,0 +1,271 @@
+//! `day`: a whole trading day on the real venue, with everything that runs beside it, and with kills.
+//!
+//! One thread sends (`day/sender.rs`). This one is the operator: it acts, kills, ends the day, and checks what is stored.
+
+mod nodes;
+mod sender;
+
+use crate::wire::{Place, check_interrupt};
+use clap::Args;
+use nodes::Nodes;
+use rialto::clock::{Clock, SystemClock};
+use rialto::load::chart;
+use rialto::store::spare_bytes;
+use sender::{Progress, Sent};
+use serde_json::json;
+use std::path::PathBuf;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+type Result<T> = std::result::Result<T, String>;
+
+const GB: u64 = 1_000_000_000;
+/// The aim for both logs, packed, and what they take before that; bytes for each message.
+const PACKED_BYTES: u64 = 35;
+const PLAIN_BYTES: u64 = 290;
+/// What the report and the day's files take for each message, bytes.
+const RECORDS_BYTES: u64 = 210;
+/// The sender waits while a node has more than this to pack.
+const WAITING_BYTES_MAX: u64 = 4 * GB;
+/// The operator acts so many times.
+const ACTS: u64 = 12;
+
+#[derive(Args)]
+pub struct DayArgs {
+    /// Messages of the brokers
+    #[arg(long, default_value_t = 10_000_000, value_name = "N", value_parser = clap::value_parser!(u64).range(100_000..=3_000_000_000))]
+    messages: u64,
+    /// 1: one machine. 3: a cluster
+    #[arg(long, default_value = "1", value_name = "N", value_parser = ["1", "3"])]
+    voters: String,
+    /// How often the venue, or the leader, is killed [default: 3, in a cluster 5]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..=100))]
+    kills: Option<u64>,
+    /// Mean rate in messages a second, five times that at the open and the close; open loop [default: as fast as the
+    /// host allows]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1_000..=2_000_000))]
+    rate: Option<u64>,
+    /// File for the results as JSON
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// SVG file for rate, latency and outages over time
+    #[arg(long, value_name = "FILE")]
+    chart: Option<PathBuf>,
+}
+
+/// What the operator has seen while orders flowed.
+#[derive(Default)]
+struct Watched {
+    /// Own memory of all processes after the first tenth, and the most since then, bytes.
+    memory: Option<(u64, u64)>,
+    /// The most commands behind a newest snapshot.
+    unsaved_max: u64,
+    /// How long each killed node took to be ready again, ms.
+    starts_ms: Vec<u64>,
+}
+
+pub fn run(args: &DayArgs) -> Result<()> {
+    let voters = if args.voters == "3" { 3 } else { 1 };
+    let (messages, kills) = (args.messages, args.kills.unwrap_or(if voters == 3 { 5 } else { 3 }));
+    let has_records = check_room(messages, voters)?;
+    let place = Place::around(())?;
+    let mut nodes = Nodes::start(&place, voters, has_records)?;
+    let without = if has_records {
+        ""
+    } else {
+        ", without reports and day files: the disk has no room for them"
+    };
+    println!(
+        "a day of {messages} messages on {voters} node(s) with {kills} kill(s); the services follow{without}"
+    );
+    let done = trade(args, kills, &mut nodes)
+        .and_then(|(sent, watched)| conclude(args, &mut nodes, &sent, &watched));
+    done.inspect_err(|_| eprint!("{}", nodes.log_tail()))
+}
+
+/// Err if the disk has no room for the logs. True if it has room for reports and day files too.
+fn check_room(messages: u64, voters: u64) -> Result<bool> {
+    let dir = std::env::temp_dir();
+    let free =
+        spare_bytes(&dir).map_err(|e| format!("{}: {e}", dir.display()))?.unwrap_or(u64::MAX);
+    let logs = voters
+        * ((PLAIN_BYTES * messages).min(PACKED_BYTES * messages + WAITING_BYTES_MAX) + GB / 2);
+    if free < logs {
+        let fits = (free / voters).saturating_sub(WAITING_BYTES_MAX + GB / 2) / PACKED_BYTES;
+        let fits = fits.max((free / voters).saturating_sub(GB / 2) / PLAIN_BYTES);
+        let [free, logs] = [free, logs].map(|bytes| bytes as f64 / 1e9);
+        return Err(format!(
+            "{} has {free:.1} GB free, and this day needs {logs:.1} GB. --messages {fits} would fit; TMPDIR names another disk",
+            dir.display()
+        ));
+    }
+    Ok(free >= logs + RECORDS_BYTES * messages)
+}
+
+/// From the opening call to the closing auction.
+fn trade(args: &DayArgs, kills: u64, nodes: &mut Nodes) -> Result<(Sent, Watched)> {
+    let (progress, addresses) = (&Progress::default(), nodes.addresses());
+    // A process is told to end when the thread that started it does. So this thread starts them all.
+    std::thread::scope(|scope| {
+        let sender = scope.spawn(|| sender::run(args, &addresses, progress));
+        let watched = operate(args.messages, kills, nodes, progress, || sender.is_finished());
+        progress.is_given_up.store(watched.is_err(), Relaxed);
+        let sent = sender.join().unwrap_or_else(|_| Err("the sender panicked".into()));
+        watched.and_then(|watched| Ok((sent?, watched)))
+    })
+}
+
+fn operate(
+    messages: u64,
+    kills: u64,
+    nodes: &mut Nodes,
+    progress: &Progress,
+    has_ended: impl Fn() -> bool,
+) -> Result<Watched> {
+    let mut watched = Watched::default();
+    // The kills keep out of the first and the last tenth, which are compared.
+    let kill_at = |done: u64| {
+        if done < kills {
+            messages / 10 + messages * 8 / 10 * (done + 1) / (kills + 1)
+        } else {
+            u64::MAX
+        }
+    };
+    let (mut killed, mut acts) = (0, 0);
+    while !has_ended() {
+        check_interrupt()?;
+        // Orders flow during a kill, but not past the next one, and not into the closing auction.
+        progress.allowed.store(
+            if killed < kills { kill_at(killed + 1).min(messages * 9 / 10) } else { u64::MAX },
+            Relaxed,
+        );
+        let (sent, statuses) = (progress.sent.load(Relaxed), nodes.statuses()?);
+        let waiting = statuses
+            .iter()
+            .filter_map(|status| status.agents.get("packer")?.get("waiting_bytes").copied())
+            .max();
+        progress.must_wait.store(waiting > Some(WAITING_BYTES_MAX), Relaxed);
+        progress
+            .is_open
+            .store(statuses.iter().any(|status| status.phase.as_deref() == Some("open")), Relaxed);
+        let unsaved = statuses.iter().map(|status| {
+            status.commands_applied.saturating_sub(status.snapshot.command.unwrap_or(0))
+        });
+        watched.unsaved_max = unsaved.fold(watched.unsaved_max, u64::max);
+        if sent >= messages / 10 {
+            let now = nodes.memory(&statuses);
+            watched.memory =
+                Some(watched.memory.map_or((now, now), |(first, most)| (first, most.max(now))));
+        }
+        if sent >= kill_at(killed) {
+            watched.starts_ms.push(nodes.kill_leader()?);
+            killed += 1;
+        } else if acts < ACTS && sent >= messages * (acts + 1) / (ACTS + 2) {
+            act(nodes, acts)?;
+            acts += 1;
+        } else if acts == ACTS && progress.wants_close.swap(false, Relaxed) {
+            nodes.admin("close")?;
+        } else {
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+    Ok(watched)
+}
+
+fn act(nodes: &Nodes, number: u64) -> Result<()> {
+    match number % 3 {
+        0 => nodes.admin(&format!("deposit {number:04} --cash 1000.00")),
+        1 => nodes.admin(&format!("limit {number:04} --order-quantity-max 90000")),
+        _ => ["call", "uncross"]
+            .iter()
+            .try_for_each(|verb| nodes.admin(&format!("{verb} S{number}"))),
+    }
+}
+
+/// Ends the day, checks what is stored, and prints the result. Err: something is wrong. A missed aim is only printed.
+fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -> Result<()> {
+    let (Sent { figures, tenths, auctions }, clock) = (sent, SystemClock::new());
+    let (tally, mut faults) = (figures.tally, figures.faults.clone());
+    println!(
+        "sent {}, answered {}, rejected {}, lost {}, doubled {}",
+        tally.sent,
+        tally.answered(),
+        tally.rejects,
+        figures.lost,
+        figures.doubled
+    );
+    let mut step = |what: &str, work: &mut dyn FnMut() -> Result<String>| {
+        let begun = clock.now();
+        match work() {
+            Ok(found) => {
+                println!("{what}: {found} ({} s)", clock.now().since(begun) / 1_000_000_000)
+            }
+            Err(error) => faults.push(format!("{what}: {error}")),
+        }
+    };
+    let patience_ns = 60_000_000_000 + 30_000 * args.messages;
+    step("executions in the opening and the closing auction", &mut || match auctions {
+        [0, _] | [_, 0] => Err(format!("{auctions:?}")),
+        [opening, closing] => Ok(format!("{opening} and {closing}")),
+    });
+    step("rejected orders", &mut || {
+        let found =
+            format!("{}, most often: {}", tally.rejects, figures.rejection.unwrap_or("none"));
+        if tally.rejects + tally.not_applied > tally.sent / 100 { Err(found) } else { Ok(found) }
+    });
+    let day = nodes.day();
+    step("the next day", &mut || nodes.begin_next_day());
+    step("the services", &mut || nodes.await_services(&day, patience_ns));
+    let mut stored = 0;
+    step("both logs, packed", &mut || {
+        stored = nodes.await_packed(&day, patience_ns)?;
+        Ok(format!("{:.2} GB", stored as f64 / 1e9))
+    });
+    step("days verify", &mut || nodes.verify(&day));
+
+    let rate = |tenth: usize| {
+        (args.messages / 10) as f64 * 1e9 / tenths[tenth + 1].since(tenths[tenth]).max(1) as f64
+    };
+    let (first, last, bytes) = (rate(0), rate(9), stored as f64 / tally.sent as f64);
+    let (grown, outage_ms) = (
+        watched.memory.map_or(0, |(first, most)| most - first) / 1_000_000,
+        figures.timing.outage_ns / 1_000_000,
+    );
+    let mean = args.messages as f64 * 1e9 / tenths[10].since(tenths[0]).max(1) as f64;
+    let aim =
+        |is_met: bool, aim: &str| format!("(aim {aim}: {})", if is_met { "met" } else { "MISSED" });
+    println!(
+        "rate: {mean:.0} a second; the first tenth {first:.0}, the last {last:.0} {}",
+        aim(last >= 0.9 * first, "at most 10% slower")
+    );
+    println!("logs: {bytes:.1} bytes for each message {}", aim(bytes <= PACKED_BYTES as f64, "35"));
+    println!(
+        "memory of all processes: grew by {grown} MB after the first tenth {}",
+        aim(grown <= 200, "200")
+    );
+    // A cluster's aim is for five failovers. One machine has a day's whole budget: 99.99% of 24 hours.
+    let outages = if nodes.is_cluster() {
+        aim(outage_ms < 2_000, "2,000")
+    } else {
+        aim(outage_ms <= 8_640, "8,640")
+    };
+    println!("outages: {}, {outage_ms} ms in all {outages}", figures.timing.outages);
+    println!(
+        "starts after a kill: {:?} ms; a snapshot was {} commands old at most",
+        watched.starts_ms, watched.unsaved_max
+    );
+    let mut json = figures.json();
+    json["day"] = json!({
+        "rate": mean.round(), "rate_first_tenth": first.round(), "rate_last_tenth": last.round(), "log_bytes": stored,
+        "memory_growth_mb": grown, "starts_ms": watched.starts_ms, "snapshot_age_commands_max": watched.unsaved_max, "faults": faults,
+    });
+    let title = format!("A day of {} messages on {} node(s)", args.messages, args.voters);
+    for (path, text) in
+        [(&args.json, format!("{json:#}\n")), (&args.chart, chart(&title, &figures.timing))]
+    {
+        path.iter().try_for_each(|path| {
+            std::fs::write(path, &text).map_err(|e| format!("write {}: {e}", path.display()))
+        })?;
+    }
+    if faults.is_empty() { Ok(()) } else { Err(faults.join("\n")) }
+}

@@ -1,0 +1,376 @@
+//! The processes of a day: the nodes, and the services beside the last one. All of them share the host's CPUs.
+
+use super::Result;
+use crate::real::{self, Rules};
+use crate::wire::cluster::free_ports;
+use crate::wire::{CONFIG, Place, Venue, check_interrupt, program};
+use rialto::clock::{Clock, SystemClock};
+use rialto::status::Status;
+use rialto::store::{FileStorage, Form, PlainFile};
+use rialto::subscriber::FeedAddresses;
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::{Ipv4Addr, SocketAddrV4, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+/// One for each firm.
+pub const SESSIONS: u32 = 20;
+const REPAIR_RATE: u64 = 100_000_000;
+/// Ports of one node, with those that its services derive from them.
+const PORTS: u16 = 30;
+/// The day must not end by itself, also not at a start after midnight.
+const DAY_SECONDS: u64 = 86_400;
+const MINUTE_NS: u64 = 60_000_000_000;
+
+pub fn user(session: u32) -> String {
+    format!("U{session}")
+}
+
+pub fn key(session: u32) -> [u8; 32] {
+    [session as u8 + 1; 32]
+}
+
+/// Where the brokers find the venue.
+pub struct Addresses {
+    pub gateways: Vec<SocketAddrV4>,
+    pub feed: FeedAddresses,
+    /// Bytes a second.
+    pub repair_rate: u64,
+}
+
+/// See the module's head.
+pub struct Nodes<'a> {
+    place: &'a Place<()>,
+    program: PathBuf,
+    first_port: u16,
+    voters: usize,
+    running: Vec<Venue>,
+    services: Option<Venue>,
+    has_records: bool,
+    clock: SystemClock,
+    begun: rialto::types::Nanos,
+}
+
+impl<'a> Nodes<'a> {
+    /// Returns when all serve. `has_records`: the services also make the report and the day's files.
+    pub fn start(place: &'a Place<()>, voters: u64, has_records: bool) -> Result<Nodes<'a>> {
+        let (serve, program, clock) =
+            (program("rialto-serve")?, program("rialto")?, SystemClock::new());
+        let (first_port, voters, begun) = (free_ports(3 * PORTS)?, voters as usize, clock.now());
+        let mut nodes = Nodes {
+            place,
+            program,
+            first_port,
+            voters,
+            running: Vec::new(),
+            services: None,
+            has_records,
+            clock,
+            begun,
+        };
+        let start = |nodes: &mut Nodes| {
+            nodes.start_all(DAY_SECONDS)?;
+            let only = if has_records { "public,feeds,store,report" } else { "public,feeds" };
+            let services = Venue::run(
+                Command::new(serve).args(["--only", only]),
+                &nodes.dir(voters - 1),
+                nodes.log()?.into(),
+            )?;
+            nodes.services.insert(services).wait_ready()
+        };
+        start(&mut nodes).inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
+        Ok(nodes)
+    }
+
+    pub fn is_cluster(&self) -> bool {
+        self.voters > 1
+    }
+
+    fn dir(&self, node: usize) -> PathBuf {
+        self.place.dir.join((node + 1).to_string())
+    }
+
+    /// Gateway, Raft, peer, admin, the services' public port, and repair.
+    fn ports(&self, node: usize) -> [SocketAddrV4; 6] {
+        std::array::from_fn(|n| {
+            SocketAddrV4::new(Ipv4Addr::LOCALHOST, self.first_port + PORTS * node as u16 + n as u16)
+        })
+    }
+
+    pub fn addresses(&self) -> Addresses {
+        let all = |port: usize| (0..self.voters).map(|node| self.ports(node)[port]).collect();
+        let [group_a, group_b] = [1, 2].map(|line| {
+            SocketAddrV4::new(
+                Ipv4Addr::new(239, 192, 77, line),
+                self.first_port + 1_000 + u16::from(line),
+            )
+        });
+        let feed =
+            FeedAddresses { group_a, group_b, interface: Ipv4Addr::LOCALHOST, repair: all(5) };
+        Addresses { gateways: all(0), feed, repair_rate: REPAIR_RATE }
+    }
+
+    fn text(&self, node: usize, day_seconds: u64) -> String {
+        let ([gateway, _, _, admin, public, repair], feed) =
+            (self.ports(node), self.addresses().feed);
+        let (hot, secret) =
+            (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
+        let mut text = format!(
+            "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n{}\
+             [capacity]\norders_max = 400000\nsegment_mib = 32\nhot_segments_max = 16\n[storage]\npack = true\n\
+             [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\n\
+             [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"127.0.0.1\"\nrepair_bytes_per_second = {REPAIR_RATE}\n\
+             [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
+            real::VENUE_KEYS,
+            secret(0xA1),
+            feed.group_a,
+            feed.group_b,
+            secret(0xB1),
+        );
+        text += &real::tables(Rules::Venue, "200.00")
+            .replace("[auctions]\n", "[auctions]\nopening_seconds = 12\nrandom_ms = 1000\n");
+        for session in 0..SESSIONS {
+            text += &format!(
+                "[[session]]\nuser = \"{}\"\nfirm = \"{}\"\naccount = \"{}\"\nkey = \"{}\"\nallow = [\"127.0.0.1\"]\n\
+                 rate = 10000000\nburst = 10000000\n",
+                user(session),
+                real::firm(session),
+                real::account(session),
+                secret(key(session)[0]),
+            );
+        }
+        if self.is_cluster() {
+            text += &format!(
+                "[cluster]\nnode = {}\nkey = \"{}\"\nvoters = [1, 2, 3]\nfailover = \"auto\"\n",
+                node + 1,
+                secret(0xC1)
+            );
+            for (id, [gateway, raft, peer, admin, _, repair]) in
+                (1..).zip((0..self.voters).map(|node| self.ports(node)))
+            {
+                text += &format!(
+                    "[[cluster.member]]\nid = {id}\nraft = \"{raft}\"\npeer = \"{peer}\"\ngateway = \"{gateway}\"\n\
+                     repair = \"{repair}\"\nadmin = \"{admin}\"\n"
+                );
+            }
+        }
+        text
+    }
+
+    fn log(&self) -> Result<File> {
+        File::options()
+            .create(true)
+            .append(true)
+            .open(self.place.dir.join("log"))
+            .map_err(|e| e.to_string())
+    }
+
+    /// The last lines that the processes have logged.
+    pub fn log_tail(&self) -> String {
+        let text = std::fs::read_to_string(self.place.dir.join("log")).unwrap_or_default();
+        text.split_inclusive('\n').skip(text.lines().count().saturating_sub(60)).collect()
+    }
+
+    fn spawn(&self, node: usize) -> Result<Venue> {
+        Venue::run(Command::new(&self.program).arg("run"), &self.dir(node), self.log()?.into())
+    }
+
+    fn start_all(&mut self, day_seconds: u64) -> Result<()> {
+        for node in 0..self.voters {
+            let written = std::fs::create_dir_all(self.dir(node)).and_then(|()| {
+                std::fs::write(self.dir(node).join(CONFIG), self.text(node, day_seconds))
+            });
+            written.map_err(|e| format!("write into {}: {e}", self.dir(node).display()))?;
+            self.running.push(self.spawn(node)?);
+        }
+        self.running.iter_mut().try_for_each(Venue::wait_ready)
+    }
+
+    /// Looks every 100 ms until `find` finds something.
+    fn until<T>(
+        &self,
+        what: &str,
+        limit_ns: u64,
+        mut find: impl FnMut() -> Result<Option<T>>,
+    ) -> Result<T> {
+        let begun = self.clock.now();
+        while self.clock.now().since(begun) < limit_ns {
+            check_interrupt()?;
+            if let Some(found) = find()? {
+                return Ok(found);
+            }
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        Err(format!("waited for {} s in vain for {what}", limit_ns / 1_000_000_000))
+    }
+
+    /// What each node has said last.
+    pub fn statuses(&self) -> Result<Vec<Status>> {
+        let read = |node: &Venue| {
+            Status::read(&node.status).map_err(|e| format!("{}: {e}", node.status.display()))
+        };
+        self.running.iter().map(read).collect()
+    }
+
+    /// Own memory of the venues, their shadows and the services, bytes.
+    pub fn memory(&self, statuses: &[Status]) -> u64 {
+        let pids =
+            statuses.iter().flat_map(|status| [Some(status.pid), status.snapshot.shadow_pid]);
+        pids.chain([self.services.as_ref().map(Venue::pid)])
+            .filter_map(|pid| crate::host::own_memory(pid?))
+            .sum()
+    }
+
+    /// The index of the node that leads, once the cluster can bear its loss.
+    fn leader(&self) -> Result<usize> {
+        self.until("all nodes to be level", 5 * MINUTE_NS, || {
+            let leads = |status: &Status| {
+                status
+                    .cluster
+                    .as_ref()
+                    .is_none_or(|own| own.leader == Some(own.row.id) && own.level == "full")
+            };
+            Ok(self.statuses()?.iter().position(leads))
+        })
+    }
+
+    /// Kills the node that serves, and starts it again. Returns how long that took, ms.
+    pub fn kill_leader(&mut self) -> Result<u64> {
+        let node = self.leader()?;
+        let (serving, begun) = (self.statuses()?[node].pid, self.clock.now());
+        for pid in [self.running[node].pid(), serving] {
+            // SAFETY: plain integers. Both processes are ours: the node, and its child that serves the day.
+            unsafe { libc::kill(pid as libc::pid_t, libc::SIGKILL) };
+        }
+        self.running[node] = self.spawn(node)?;
+        self.running[node].wait_ready()?;
+        Ok(self.clock.now().since(begun) / 1_000_000)
+    }
+
+    /// Runs `rialto WORDS` on the first node, and returns what it prints.
+    fn command(&self, words: &str) -> Result<String> {
+        let output = Command::new(&self.program)
+            .args(words.split(' '))
+            .current_dir(self.dir(0))
+            .output()
+            .map_err(|e| e.to_string())?;
+        let [out, errors] = [&output.stdout, &output.stderr]
+            .map(|bytes| String::from_utf8_lossy(bytes).trim().to_string());
+        if output.status.success() {
+            Ok(out)
+        } else {
+            Err(format!("rialto {words}: {out} {}", errors.lines().last().unwrap_or("")))
+        }
+    }
+
+    pub fn admin(&self, act: &str) -> Result<()> {
+        self.command(&format!("admin {act} --why benchmark --timeout-ms 60000")).map(drop)
+    }
+
+    /// The name of the day that the first node serves.
+    pub fn day(&self) -> String {
+        let dir = self.running[0].status.parent().and_then(Path::file_name);
+        dir.unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Starts all nodes again with a day so short that it has just ended.
+    pub fn begin_next_day(&mut self) -> Result<String> {
+        let (day, seconds) = (self.day(), self.clock.now().since(self.begun) / 1_000_000_000);
+        self.leader()?;
+        std::mem::take(&mut self.running).into_iter().try_for_each(Venue::stop)?;
+        self.start_all(seconds.min(DAY_SECONDS))?;
+        for node in &mut self.running {
+            while node.status.with_file_name("").ends_with(&day) {
+                node.wait_ready()?;
+            }
+        }
+        let ended = |node| {
+            std::fs::read_to_string(self.dir(node).join("data").join(&day).join("ended"))
+                .map_err(|e| format!("node {}: {e}", node + 1))
+        };
+        let hashes = (0..self.voters).map(ended).collect::<Result<Vec<_>>>()?;
+        match hashes.iter().all(|hash| *hash == hashes[0]) {
+            true => Ok(format!(
+                "{} has begun; every node ended {day} with state hash {}",
+                self.day(),
+                hashes[0].trim()
+            )),
+            false => Err(format!("the nodes have different state hashes: {hashes:?}")),
+        }
+    }
+
+    /// Waits until the services have read all of `day`, and have made its records.
+    pub fn await_services(&self, day: &str, limit_ns: u64) -> Result<String> {
+        let status = || {
+            let (mut stream, mut answer) =
+                (TcpStream::connect(self.ports(self.voters - 1)[4])?, String::new());
+            stream.write_all(
+                b"GET /v1/status HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n",
+            )?;
+            stream.read_to_string(&mut answer)?;
+            std::io::Result::Ok(
+                serde_json::from_str::<serde_json::Value>(
+                    answer.rsplit("\r\n").next().unwrap_or(""),
+                )
+                .unwrap_or_default(),
+            )
+        };
+        self.until("the services to read the day", limit_ns, || {
+            let status = status().map_err(|e| format!("they do not answer: {e}"))?;
+            Ok(status["day"]
+                .as_str()
+                .is_some_and(|shown| shown.get(..10) > day.get(..10))
+                .then_some(()))
+        })?;
+        if !self.has_records {
+            return Ok("have read the day".into());
+        }
+        let text = |path: &str| {
+            std::fs::read_to_string(self.dir(self.voters - 1).join("serve").join(path))
+                .unwrap_or_default()
+        };
+        self.until("the report and the day's files", limit_ns, || {
+            Ok(["read/report", "read/store"]
+                .iter()
+                .all(|note| text(note).trim() >= day)
+                .then_some(()))
+        })?;
+        let summary = text(&format!("private/reports/{day}/summary.csv"));
+        if summary.contains(",reconciled,over,") {
+            Ok("have made the day's files and a reconciled report".into())
+        } else {
+            Err(summary)
+        }
+    }
+
+    /// Waits until the first node has packed all of `day`. Returns the bytes of its logs.
+    pub fn await_packed(&self, day: &str, limit_ns: u64) -> Result<u64> {
+        let look = || {
+            let mut bytes = 0;
+            for entry in std::fs::read_dir(self.dir(0).join("data").join(day))? {
+                let path = entry?.path();
+                match path.extension().is_some_and(|extension| extension == "seg") {
+                    true if PlainFile::open(&FileStorage, &path)?.form() == Form::Plain => {
+                        return Ok(None);
+                    }
+                    true => bytes += path.metadata()?.len(),
+                    false => {}
+                }
+            }
+            std::io::Result::Ok(Some(bytes))
+        };
+        self.until("the packer", limit_ns, || look().map_err(|e| e.to_string()))
+    }
+
+    /// Stops all processes, and executes `day` again.
+    pub fn verify(&mut self, day: &str) -> Result<String> {
+        self.services
+            .take()
+            .into_iter()
+            .chain(std::mem::take(&mut self.running))
+            .try_for_each(Venue::stop)?;
+        Ok(self.command(&format!("days verify {day}"))?.lines().next().unwrap_or_default().into())
+    }
+}

@@ -1,0 +1,210 @@
+//! The brokers of a day: one session for each firm, and the synthetic flow with the real venue's unusual orders.
+
+use super::nodes::{Addresses, SESSIONS, key, user};
+use super::{DayArgs, Result};
+use crate::real::{self, Mix, Unusual};
+use rialto::broker::{BrokerConfig, BrokerEvent, NewOrder, TimeInForce};
+use rialto::clock::SystemClock;
+use rialto::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
+use rialto::load::{Driver, Figures, Observer, Pace, day_shape};
+use rialto::net::{AnyPort, UdpPort};
+use rialto::subscriber::{FeedHandler, FeedOptions};
+use rialto::types::*;
+use rialto::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+
+const SECOND: u64 = 1_000_000_000;
+/// Longest wait for an answer, a login or an auction.
+const PATIENCE_NS: u64 = 120 * SECOND;
+/// The mean rate of a billion messages in 6.5 hours.
+const RATE: u64 = 43_000;
+/// Messages that wait for their answers when there is no `--rate`: some full datagrams of each session.
+const WAITING: u64 = 4_000;
+/// Messages in each of the two calls.
+const CALL: usize = 20_000;
+/// All symbols open at 200.00, and stay within 4% of that: inside the collars and the moving band.
+const FLOW: SymbolFlow = SymbolFlow {
+    start: Price(2_000_000),
+    tick: Price(100),
+    lowest: Price(1_920_000),
+    highest: Price(2_080_000),
+    lot: Quantity(1),
+    weight: 1,
+};
+
+/// What sender and operator tell each other.
+#[derive(Default)]
+pub struct Progress {
+    /// Messages since the market opened.
+    pub sent: AtomicU64,
+    /// The sender waits at this number of them.
+    pub allowed: AtomicU64,
+    /// It also waits while the packers are too far behind.
+    pub must_wait: AtomicBool,
+    pub is_open: AtomicBool,
+    /// The orders for the closing auction are in the book.
+    pub wants_close: AtomicBool,
+    pub is_given_up: AtomicBool,
+}
+
+/// What the brokers have seen.
+pub struct Sent {
+    pub figures: Figures,
+    /// When the market opened, and when each tenth of the messages was sent.
+    pub tenths: Vec<Nanos>,
+    /// Executions in the opening and in the closing auction.
+    pub auctions: [u64; 2],
+}
+
+/// Gives each order an account and its kind.
+struct Members {
+    /// By session.
+    accounts: Vec<Vec<AccountName>>,
+    mix: Mix,
+    /// By symbol: about where its last match was.
+    prices: Vec<u32>,
+    /// In a call: the auction for which the aggressive orders are.
+    call: Option<Cross>,
+    auctions: [u64; 2],
+}
+
+impl Observer for Members {
+    fn choose(&mut self, seat: usize, row: &FlowCommand, order: &mut NewOrder) -> Instructions {
+        let (accounts, last) = (&self.accounts[seat], &mut self.prices[usize::from(row.symbol)]);
+        order.account =
+            Some(accounts[(row.order_id / u64::from(SESSIONS)) as usize % accounts.len()]);
+        let mut with = Instructions::default();
+        if row.op == FlowOp::Immediate {
+            (*last, with.cross) = (row.price.0, self.call);
+            order.tif = if self.call.is_some() { TimeInForce::Day } else { order.tif };
+        }
+        let fits = |kind| {
+            row.op == FlowOp::New
+                && self.call.is_none()
+                && (kind != Unusual::Iceberg || row.quantity > real::PEAK)
+        };
+        match self.mix.next(fits) {
+            Some(Unusual::Iceberg) => with.peak = Some(real::PEAK),
+            Some(Unusual::Hidden) => with.hidden = true,
+            Some(Unusual::Stop) => {
+                with.stop =
+                    Some(Price(if row.side == Side::Buy { *last + 3_000 } else { *last - 3_000 }))
+            }
+            Some(Unusual::GoodTill) => with.good_till = Some(GoodTill::Seconds(2)),
+            None => {}
+        }
+        with
+    }
+
+    fn on_event(&mut self, _: usize, event: &BrokerEvent, _: &[u8], _: Nanos) {
+        if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event {
+            self.auctions[0] += u64::from(m.liquidity == b'O');
+            self.auctions[1] += u64::from(m.liquidity == b'C');
+        }
+    }
+}
+
+fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
+    let session = |index| {
+        let port =
+            UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).map_err(|e| e.to_string())?;
+        let name = User::new(&user(index)).expect("a short name");
+        Ok((BrokerConfig::new(name, key(index), addresses.gateways.clone()), AnyPort::Udp(port)))
+    };
+    let accounts = |session| {
+        let own =
+            (0..real::ACCOUNTS).filter(move |&account| real::firm(account) == real::firm(session));
+        own.filter_map(|account| AccountName::new(&real::account(account))).collect()
+    };
+    let members = Members {
+        accounts: (0..SESSIONS).map(accounts).collect(),
+        mix: Mix::new(1),
+        prices: vec![FLOW.start.0; real::SYMBOLS as usize],
+        call: Some(Cross::Open),
+        auctions: [0; 2],
+    };
+    let symbols =
+        (0..real::SYMBOLS).filter_map(|index| Symbol::new(&real::symbol(index))).collect();
+    let sessions = (0..SESSIONS).map(session).collect::<Result<_>>()?;
+    let mut driver = Driver::new(sessions, symbols, SystemClock::new(), members)?;
+    let mut feed =
+        FeedHandler::join(&addresses.feed, FeedOptions::default()).map_err(|e| e.to_string())?;
+    feed.set_repair_rate(addresses.repair_rate);
+    driver.listen(feed);
+    driver.shares_cpu = true;
+    Ok(driver)
+}
+
+/// Trades from the opening call to the closing auction.
+pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result<Sent> {
+    let goes_on = |driver: &Driver<Members>| match (
+        progress.is_given_up.load(Relaxed),
+        driver.timing().silent_ns() > PATIENCE_NS,
+    ) {
+        (false, false) => Ok(true),
+        (true, _) => Err("the day is given up".to_string()),
+        (_, true) => Err("the venue has not answered for two minutes".to_string()),
+    };
+    let mut driver = connect(addresses)?;
+    driver.log_in(PATIENCE_NS, crate::wire::check_interrupt)?;
+    // One more in a hundred, in place of the cancels that are skipped.
+    let rate = args.rate.unwrap_or(RATE);
+    let seconds = (args.messages / 100 * 101 + 2 * CALL as u64).div_ceil(rate);
+    let mut options = SyntheticOptions {
+        seed: 1,
+        rate,
+        seconds,
+        symbols: vec![FLOW; real::SYMBOLS as usize],
+        resting: None,
+    };
+    options.randomise_weights();
+    let mut flow = Synthetic::new(&options).map_err(|e| e.to_string())?;
+
+    driver.send_all(flow.by_ref().take(CALL), Pace::Waiting(WAITING), |driver| goes_on(driver))?;
+    // The auctions of the symbols end at random times within a second after that.
+    driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| progress.is_open.load(Relaxed)))?;
+    driver.until(SECOND * 3 / 2, |_| false);
+    driver.observer.call = None;
+
+    let (before, mut tenths, mut first) = (driver.tally().sent, vec![driver.now()], None);
+    let length_ns = args.messages / rate * SECOND + SECOND;
+    let shaped = |row: FlowCommand| FlowCommand {
+        at_ns: day_shape(row.at_ns - *first.get_or_insert(row.at_ns), length_ns),
+        ..row
+    };
+    let pace = args.rate.map_or(Pace::Waiting(WAITING), |_| Pace::Timed);
+    driver.send_all(flow.by_ref().map(shaped), pace, |driver| {
+        let sent = driver.tally().sent - before;
+        progress.sent.store(sent, Relaxed);
+        if sent >= args.messages * tenths.len() as u64 / 10 {
+            let ns = driver.now().since(tenths[tenths.len() - 1]).max(1);
+            println!(
+                "{:>4}0% after {} s, at {} a second",
+                tenths.len(),
+                driver.now().since(tenths[0]) / SECOND,
+                args.messages * (SECOND / 10) / ns
+            );
+            tenths.push(driver.now());
+        }
+        let may_send =
+            || sent < progress.allowed.load(Relaxed) && !progress.must_wait.load(Relaxed);
+        driver
+            .wait(u64::MAX, |driver| goes_on(driver).map(|_| may_send()))
+            .map(|_| tenths.len() <= 10)
+    })?;
+    if tenths.len() <= 10 {
+        return Err(format!(
+            "the flow ended early: {} cancels were skipped",
+            driver.tally().skipped
+        ));
+    }
+
+    driver.observer.call = Some(Cross::Close);
+    driver.send_all(flow.take(CALL), Pace::Waiting(WAITING), |driver| goes_on(driver))?;
+    driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| driver.unsettled() == 0))?;
+    progress.wants_close.store(true, Relaxed);
+    driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| driver.observer.auctions[1] > 0))?;
+    driver.until(2 * SECOND, |_| false);
+    Ok(Sent { figures: driver.finish(0, PATIENCE_NS), tenths, auctions: driver.observer.auctions })
+}

@@ -1,0 +1,370 @@
+//! `rialto load`: sends orders to a running venue, and says whether it lost nothing and held the rate.
+
+mod target;
+
+use super::demo::Interrupt;
+use super::practice;
+use super::text::{counted, grouped, say};
+use anyhow::{Context, ensure};
+use clap::{Args, ValueEnum};
+use rialto::clock::SystemClock;
+use rialto::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
+use rialto::load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
+use rialto::net::xdp::PathWish;
+use rialto::types::*;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use target::Target;
+
+const SECOND: u64 = 1_000_000_000;
+
+/// Sends orders to a running venue or cluster, and measures it
+///
+/// Each order leaves at its time, whether or not earlier ones have answers. The reports are compared with the feed. At
+/// the end, also after Ctrl-C, the open orders are canceled. Its trades move the real cash and shares of the accounts.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  rialto load                                       5,000 messages a second for 10 s
+  rialto load --rate 20 --seconds 86400             a living market to test in
+  rialto load --rate 43000 --seconds 600 --shape day --chart day.svg --yes
+  rialto load --data hour_commands.csv.gz --speed 60
+  rialto load --gateway 10.1.0.5:9001 --user LOAD01 --key-file 1.key --user LOAD02 --key-file 2.key \\
+      --symbol ALPH=10.00 --group-a 239.192.0.1:9101 --group-b 239.192.0.2:9102 --request 10.1.0.5:9103 --yes
+
+Exit code 0: nothing was lost or doubled, and the rate was held. 1: otherwise. docs/load.md has more.")]
+pub struct Arguments {
+    /// Configuration file of the venue, for addresses, sessions and symbols
+    #[arg(long, default_value = practice::DEFAULT_PATH, value_name = "FILE")]
+    config: PathBuf,
+    /// Messages a second, on average: new orders and cancels
+    #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
+    rate: u64,
+    /// How long to send
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    seconds: u64,
+    /// How the rate changes over the run
+    #[arg(long, value_enum, default_value = "even")]
+    shape: Shape,
+    /// Seed of the synthetic orders
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// Recorded orders in the command CSV format, gzip or plain, at their recorded times and prices, in the first symbol
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["rate", "seconds", "shape", "seed"])]
+    data: Option<PathBuf>,
+    /// Play the recorded orders so many times as fast
+    #[arg(long, value_name = "FACTOR", requires = "data", value_parser = parse_speed)]
+    speed: Option<f64>,
+    /// Trade this symbol, near this price; may be given several times [default: all symbols, near their reference
+    /// price, or else 100.00]
+    #[arg(long, value_name = "NAME[=PRICE]", value_parser = target::parse_symbol)]
+    symbol: Vec<(Symbol, Option<Price>)>,
+    /// Log in as this user; may be given several times [default: the last session of each firm, and more if the rate
+    /// needs them]
+    #[arg(long, value_parser = super::order::parse_user)]
+    user: Vec<User>,
+    /// File with the key of a --user (64 hex digits), instead of the configuration's; one for each, in the same order
+    #[arg(long, value_name = "FILE", requires = "user")]
+    key_file: Vec<PathBuf>,
+    /// Gateway address; for a cluster, one for each node. Then no configuration is read
+    #[arg(long, value_name = "IP:PORT", requires_all = ["key_file", "symbol"], conflicts_with = "config", value_parser = rialto::config::parse_address)]
+    gateway: Vec<SocketAddrV4>,
+    /// Multicast group of the feed's line A, with --gateway
+    #[arg(long, value_name = "IP:PORT", requires_all = ["gateway", "group_b", "request"], value_parser = rialto::config::parse_address)]
+    group_a: Option<SocketAddrV4>,
+    /// The same for line B
+    #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto::config::parse_address)]
+    group_b: Option<SocketAddrV4>,
+    /// The feed's repair server; for a cluster, one for each node
+    #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto::config::parse_address)]
+    request: Vec<SocketAddrV4>,
+    /// Do not listen to the feed
+    #[arg(long, conflicts_with = "group_a")]
+    no_feed: bool,
+    /// This host's address that faces the venue [default: the one that leads to the gateway]
+    #[arg(long, value_name = "IP")]
+    interface: Option<Ipv4Addr>,
+    /// How orders and reports travel: udp, or af_xdp with its modes as in network.path. The feed always uses sockets
+    #[arg(long, default_value = "udp")]
+    path: PathWish,
+    /// Give up after this time without an answer, also to the logins
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    timeout: u64,
+    /// Write the figures to this file as one JSON object
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Draw rate, latency and outages over time into this SVG file
+    #[arg(long, value_name = "FILE")]
+    chart: Option<PathBuf>,
+    /// Trade on a venue that is not known to be for practice (venue.test_keys)
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Shape {
+    /// The same all the time, with the bursts of real flow
+    Even,
+    /// As on a trading day: five times the rate at the start and at the end, less at noon
+    Day,
+}
+
+fn parse_speed(text: &str) -> Result<f64, String> {
+    let speed = text.parse().ok().filter(|speed| (0.01..=1e6).contains(speed));
+    speed.ok_or_else(|| "must be a number from 0.01 to 1000000, such as 60".into())
+}
+
+/// What is to be sent.
+struct Plan {
+    messages: u64,
+    length_ns: u64,
+    /// Messages a second in its busiest moments.
+    peak: u64,
+    text: String,
+}
+
+impl Plan {
+    /// Reads all of a file, so that a fault in it is told before anything is sent.
+    fn of(a: &Arguments) -> anyhow::Result<Plan> {
+        let Some(path) = &a.data else {
+            let (factor, shape) =
+                if a.shape == Shape::Day { (DAY_PEAK, ", shaped as a day") } else { (1, "") };
+            let text = format!(
+                "{} messages a second for {} s{shape}",
+                grouped(a.rate),
+                grouped(a.seconds)
+            );
+            return Ok(Plan {
+                messages: a.rate * a.seconds,
+                length_ns: a.seconds * SECOND,
+                peak: 2 * factor * a.rate,
+                text,
+            });
+        };
+        ensure!(
+            path.is_file(),
+            "--data {}: there is no such file. A pipe will not do, as it is read twice",
+            path.display()
+        );
+        let (mut messages, mut length_ns, mut peak, mut second) = (0, 0, 0, (0, 0));
+        for row in recorded(path, a.speed)? {
+            (messages, length_ns) = (messages + 1, row?.at_ns);
+            second =
+                (length_ns / SECOND, if second.0 == length_ns / SECOND { second.1 + 1 } else { 1 });
+            peak = peak.max(2 * second.1);
+        }
+        ensure!(messages > 0, "{} has no orders", path.display());
+        let text = format!(
+            "{} of {} in {} s",
+            counted(messages, "message"),
+            path.display(),
+            grouped(length_ns / SECOND)
+        );
+        Ok(Plan { messages, length_ns, peak, text })
+    }
+}
+
+/// The rows of a file, with times from 0 on.
+fn recorded(
+    path: &Path,
+    speed: Option<f64>,
+) -> anyhow::Result<impl Iterator<Item = anyhow::Result<FlowCommand>> + use<>> {
+    let mut first = None;
+    Ok(CommandReader::open(path)?.map(move |row| {
+        let row = row?;
+        let at_ns = row.at_ns.saturating_sub(*first.get_or_insert(row.at_ns));
+        Ok(FlowCommand { at_ns: (at_ns as f64 / speed.unwrap_or(1.0)) as u64, ..row })
+    }))
+}
+
+pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    let plan = Plan::of(&a)?;
+    let target = Target::of(&a, plan.peak)?;
+    ensure!(
+        a.yes || target.is_practice,
+        "this trades with the real cash and shares of {}, and cannot be undone. Add --yes to do it",
+        target.users()
+    );
+    let flow: Box<dyn Iterator<Item = FlowCommand>> = match &a.data {
+        // A row that has become unreadable ends the flow, and the rest counts as not sent.
+        Some(path) => Box::new(recorded(path, a.speed)?.map_while(Result::ok)),
+        None => {
+            let (seed, rate, seconds, symbols) = (a.seed, a.rate, a.seconds, target.flows.clone());
+            let (is_day, length_ns) = (a.shape == Shape::Day, plan.length_ns);
+            let shaped = move |row: FlowCommand| FlowCommand {
+                at_ns: if is_day { day_shape(row.at_ns, length_ns) } else { row.at_ns },
+                ..row
+            };
+            Box::new(
+                Synthetic::new(&SyntheticOptions { seed, rate, seconds, symbols, resting: None })?
+                    .map(shaped),
+            )
+        }
+    };
+    // A run of hours must not end with a file that cannot be written.
+    for path in [&a.json, &a.chart].into_iter().flatten() {
+        let opened = std::fs::File::options().create(true).append(true).open(path);
+        opened.with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    let (interrupt, patience_ns) = (Interrupt::watch()?, a.timeout * SECOND);
+    let (mut driver, path) = target.connect(&a, SystemClock::new())?;
+    driver.log_in(patience_ns, || interrupt.check())?;
+    let symbols = if a.data.is_some() {
+        target.symbols[0].text()
+    } else {
+        counted(target.symbols.len() as u64, "symbol")
+    };
+    say!("{}, in {symbols}, as {}, over {path}", plan.text, target.users());
+
+    let (start, mut shown) = (driver.now(), (0, 0));
+    let every_ns = (plan.length_ns / 100 / SECOND).clamp(1, 10) * SECOND;
+    let sent = driver.send_all(flow, Pace::Timed, |driver| {
+        if driver.has_ended() {
+            eprintln!("the day is over; orders continue when the next one begins");
+            driver.next_day();
+        }
+        let step = driver.now().since(start) / every_ns;
+        if step > shown.0 {
+            progress(
+                driver,
+                step * every_ns,
+                (driver.tally().answered() - shown.1) * SECOND / ((step - shown.0) * every_ns),
+            );
+            shown = (step, driver.tally().answered());
+        }
+        // A venue that is far too slow would make the run endless.
+        let is_late = driver.now().since(start) > 2 * plan.length_ns + patience_ns;
+        anyhow::Ok(
+            interrupt.signal().is_none() && driver.timing().silent_ns() < patience_ns && !is_late,
+        )
+    });
+    let is_silent = driver.timing().silent_ns() >= patience_ns;
+    let length_ns = plan.length_ns.min(driver.now().since(start).next_multiple_of(SECOND / 10));
+    let figures = driver.finish(length_ns, if is_silent { 0 } else { patience_ns });
+    let open = driver.leave(plan.peak / 4);
+
+    let mut faults = figures.faults.clone();
+    faults.extend(sent.err().map(|error| error.to_string()));
+    faults.extend(is_silent.then(|| format!("the venue gave no answer for {} s", a.timeout)));
+    let unsent = plan.messages - figures.tally.sent - figures.tally.skipped;
+    let missed = missed(
+        &figures,
+        if interrupt.signal().is_some() { 0 } else { unsent },
+        plan.messages - unsent,
+    );
+    let limit =
+        missed.as_ref().map(|_| if figures.timing.is_own_limit() { "load" } else { "venue" });
+    faults.extend(missed);
+    let mut json = figures.json();
+    (json["path"], json["held"], json["limit"]) =
+        (path.into(), limit.is_none().into(), limit.into());
+    (json["left_open"], json["faults"]) = (open.into(), faults.clone().into());
+    print(&figures, &json);
+    let write = |path: &Path, text: String| {
+        std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+    };
+    a.json.iter().try_for_each(|path| write(path, format!("{json:#}\n")))?;
+    a.chart.iter().try_for_each(|path| write(path, chart(&plan.text, &figures.timing)))?;
+    faults.iter().for_each(|fault| eprintln!("FAULT: {fault}"));
+    Ok(ExitCode::from(
+        interrupt
+            .signal()
+            .filter(|_| faults.is_empty())
+            .map_or(u8::from(!faults.is_empty()), |signal| 128 + signal),
+    ))
+}
+
+fn progress(driver: &Driver<()>, ns: u64, rate: u64) {
+    let (tally, p99) = (driver.tally(), driver.timing().latency.value_at_quantile(0.99));
+    let [sent, answered, executions, rate, p99] =
+        [tally.sent, tally.answered(), tally.executions, rate, p99 / 1_000].map(grouped);
+    eprintln!(
+        "{:>5} s  sent {sent:>11}  answered {answered:>11} ({rate:>7}/s)  executions {executions:>9}  p99 {p99} us",
+        ns / SECOND
+    );
+}
+
+/// Why the rate was not held, if it was not. Of `due` messages 1% may be refused or skipped.
+fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<String> {
+    let Figures { tally, timing, .. } = figures;
+    let refused = tally.not_applied + figures.throttled;
+    let why = if unsent > 0 {
+        format!("the run ended with {} not sent", counted(unsent, "message"))
+    } else if !timing.kept_up() {
+        let [half, most] =
+            [0.5, 0.99].map(|share| grouped(timing.latency.value_at_quantile(share) / 1_000_000));
+        format!("half of the messages waited for {half} ms or more, 1% for {most} ms")
+    } else if refused > due / 100 {
+        format!(
+            "the venue refused {}. Raise `rate` and `burst` of the sessions",
+            counted(refused, "message")
+        )
+    } else if tally.skipped > due / 100 {
+        format!(
+            "{} fell between two days, or were cancels of unknown orders",
+            counted(tally.skipped, "message")
+        )
+    } else if tally.rejects > due / 10 {
+        // Rejections cost the venue less than orders do.
+        format!(
+            "{} were rejected, most often: {}",
+            counted(tally.rejects, "order"),
+            figures.rejection.unwrap_or_default()
+        )
+    } else {
+        return None;
+    };
+    Some(format!("the rate was not held: {why}"))
+}
+
+fn print(figures: &Figures, json: &serde_json::Value) {
+    let n = |value: &serde_json::Value| grouped(value.as_u64().unwrap_or(0));
+    let [sent, answered, lost, doubled, rate, rejected, not_applied, skipped] =
+        ["sent", "answered", "lost", "doubled", "rate", "rejected", "not_applied", "skipped"]
+            .map(|key| n(&json[key]));
+    say!("sent {sent}, answered {answered}, lost {lost}, doubled {doubled}");
+    let reason =
+        figures.rejection.map_or(String::new(), |reason| format!(" (most often: {reason})"));
+    say!("rejected {rejected}{reason}, not applied {not_applied}, skipped {skipped}");
+    let verdict = match json["limit"].as_str() {
+        None => "held",
+        Some("load") => {
+            "NOT HELD. This program was the limit: give it a CPU of its own, or run several"
+        }
+        Some(_) => "NOT HELD. This program was not the limit",
+    };
+    say!("rate: {rate} a second over {} s, {verdict}", json["seconds"]);
+    for (key, what) in
+        [("latency_us", "due -> answer, us:"), ("send_delay_us", "due -> sent, us:  ")]
+    {
+        let [p50, p90, p99, p999, max] =
+            ["p50", "p90", "p99", "p999", "max"].map(|at| json[key][at].to_string());
+        say!("{what} p50 {p50:>8}  p90 {p90:>8}  p99 {p99:>8}  p99.9 {p999:>8}  max {max:>9}");
+    }
+    match (&json["outages"], figures.timing.outages) {
+        (_, 0) => say!("outages of 50 ms or more: none"),
+        (all, count) => say!(
+            "outages of 50 ms or more: {count}, {} ms in all, the longest {} ms",
+            n(&all["total_ms"]),
+            n(&all["longest_ms"])
+        ),
+    }
+    match &json["feed"] {
+        serde_json::Value::Null => say!("feed: not compared"),
+        feed => say!(
+            "feed: {} messages, {} repaired, {} lost; compared {} executions and {} open orders with it: {} differ",
+            n(&feed["messages"]),
+            n(&feed["repaired"]),
+            n(&feed["lost"]),
+            n(&feed["executions_compared"]),
+            n(&feed["orders_compared"]),
+            n(&feed["differences"])
+        ),
+    }
+    if json["left_open"] != 0 {
+        say!(
+            "{} orders could not be canceled: `rialto order cancel all --user USER` does it",
+            n(&json["left_open"])
+        );
+    }
+}

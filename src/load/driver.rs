@@ -1,0 +1,435 @@
+//! The driver's sessions: turns rows of a flow into messages, and counts and times their answers.
+
+use super::feed::{DayName, Seen, day_of};
+use super::orders::{Name, Orders};
+use super::{Timing, Wrong};
+use crate::agent::Agent;
+use crate::broker::*;
+use crate::clock::{Clock, SystemClock};
+use crate::flow::{FlowCommand, FlowOp};
+use crate::net::xdp::Errand;
+use crate::net::{AnyPort, UdpPort};
+use crate::subscriber::FeedHandler;
+use crate::types::*;
+use crate::wire::ouch::{Cancel, Instructions, Outbound};
+use crate::wire::session::RefusedCode;
+use std::collections::{BTreeMap, VecDeque};
+
+/// Why a run cannot go on. The text says what to do.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct LoadError(pub(super) String);
+
+impl From<LoadError> for String {
+    fn from(error: LoadError) -> String {
+        error.0
+    }
+}
+
+/// A message as it was sent.
+#[derive(Clone, Copy, Debug)]
+pub enum Message {
+    /// A new order.
+    Enter(NewOrder),
+    /// A cancel of all or some shares.
+    Cancel(Cancel),
+}
+
+/// What a caller does beside the driver. `seat` is the index of a session.
+#[allow(unused_variables)]
+pub trait Observer {
+    /// May change a new order before it is sent, and returns its instructions.
+    fn choose(&mut self, seat: usize, row: &FlowCommand, order: &mut NewOrder) -> Instructions {
+        Instructions::default()
+    }
+
+    /// The library has taken the message of `row`.
+    fn on_sent(&mut self, seat: usize, row: &FlowCommand, sent: Sent, message: &Message) {}
+
+    /// Every event of the library, with the bytes of a report.
+    fn on_event(&mut self, seat: usize, event: &BrokerEvent, block: &[u8], now: Nanos) {}
+}
+
+impl Observer for () {}
+
+/// What was sent, and what came of it.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Tally {
+    /// Messages sent, each counted once.
+    pub sent: u64,
+    /// Answered: accepted, or applied.
+    pub acks: u64,
+    /// Answered with Rejected.
+    pub rejects: u64,
+    /// Answered with NotApplied, or not applied because the day ended.
+    pub not_applied: u64,
+    /// Executed reports received.
+    pub executions: u64,
+    /// Messages sent more than once.
+    pub repeated: u64,
+    /// Rows that were not sent: between two days, or cancels of an order that is not known.
+    pub skipped: u64,
+}
+
+impl Tally {
+    /// Messages with an answer.
+    pub fn answered(&self) -> u64 {
+        self.acks + self.rejects + self.not_applied
+    }
+}
+
+/// A message that is not settled.
+struct Pending {
+    sequence: u64,
+    due: Nanos,
+    /// A cancel is answered by its report. It is settled later.
+    is_answered: bool,
+}
+
+/// What the driver knows of one session.
+#[derive(Default)]
+struct Seat {
+    pending: VecDeque<Pending>,
+    /// `None` before the first login, and between two days.
+    day: Option<DayName>,
+    /// The driver's first order of the day. Reports about earlier ones are another program's.
+    first_urn: Option<Urn>,
+    /// The order that the last Rejected named: it is settled right after it.
+    rejected: Urn,
+    has_ended: bool,
+    refusal: Option<RefusedCode>,
+    is_displaced: bool,
+}
+
+/// All that the events of the sessions change.
+pub(super) struct Books {
+    pub tally: Tally,
+    pub timing: Timing,
+    pub orders: Orders,
+    pub seen: Option<Seen>,
+    /// Acknowledged orders that the venue no longer has.
+    pub lost: Wrong,
+    /// Rejected orders by reason.
+    pub reasons: BTreeMap<u16, u64>,
+    /// Messages without an answer.
+    pub waiting: u64,
+}
+
+/// Sends a flow over some sessions of one venue. An order's number in the flow chooses its session.
+pub struct Driver<O> {
+    /// The caller's part.
+    pub observer: O,
+    /// True if the venue needs this CPU too: without work the driver then always sleeps, which adds some 100 us.
+    pub shares_cpu: bool,
+    pub(super) clock: SystemClock,
+    pub(super) books: Books,
+    pub(super) feed: Option<FeedHandler<UdpPort>>,
+    brokers: Vec<Broker<AnyPort>>,
+    users: Vec<User>,
+    seats: Vec<Seat>,
+    symbols: Vec<Symbol>,
+    /// With AF_XDP, and when it is next due.
+    errand: Option<(Errand, Nanos)>,
+}
+
+impl<O: Observer> Driver<O> {
+    /// `symbols`: by their index in the flow. Nothing is sent before the first poll. Err: a session's settings are wrong.
+    pub fn new(
+        sessions: Vec<(BrokerConfig, AnyPort)>,
+        symbols: Vec<Symbol>,
+        clock: SystemClock,
+        observer: O,
+    ) -> Result<Driver<O>, LoadError> {
+        let users = sessions.iter().map(|(config, _)| config.user).collect();
+        let seats = sessions.iter().map(|_| Seat::default()).collect();
+        let brokers = sessions.into_iter().map(|(config, port)| Broker::new(config, port));
+        let brokers =
+            brokers.collect::<Result<_, _>>().map_err(|error| LoadError(error.to_string()))?;
+        let (tally, orders, lost, reasons) = Default::default();
+        let timing = Timing::new(clock.now());
+        let books = Books { tally, timing, orders, seen: None, lost, reasons, waiting: 0 };
+        Ok(Driver {
+            observer,
+            shares_cpu: false,
+            clock,
+            books,
+            feed: None,
+            brokers,
+            users,
+            seats,
+            symbols,
+            errand: None,
+        })
+    }
+
+    /// Compares the reports with `feed` from now on. It must begin at the first packet that it hears.
+    pub fn listen(&mut self, feed: FeedHandler<UdpPort>) {
+        (self.feed, self.books.seen) = (Some(feed), Some(Seen::default()));
+    }
+
+    /// The sessions' ports are those of a NIC with this errand.
+    pub fn set_errand(&mut self, errand: Errand) {
+        self.errand = Some((errand, Nanos(0)));
+    }
+
+    /// The sessions, in the order in which they were given.
+    pub fn brokers(&mut self) -> &mut [Broker<AnyPort>] {
+        &mut self.brokers
+    }
+
+    /// The counts so far.
+    pub fn tally(&self) -> Tally {
+        self.books.tally
+    }
+
+    /// The times so far.
+    pub fn timing(&self) -> &Timing {
+        &self.books.timing
+    }
+
+    /// Messages that are not settled.
+    pub fn unsettled(&self) -> usize {
+        self.seats.iter().map(|seat| seat.pending.len()).sum()
+    }
+
+    /// Why the first session that is not logged in is not; `None` if all are.
+    pub(super) fn absent(&self) -> Option<String> {
+        let at = self.brokers.iter().position(|broker| !broker.is_bound())?;
+        let (user, gateway) = (self.users[at], self.brokers[at].gateway());
+        Some(match self.seats[at].refusal {
+            Some(why) => format!("the login of {user} was refused: {}", refusal_text(why)),
+            None => format!(
+                "no answer from {gateway}. Check that the venue runs there, and that no firewall blocks UDP"
+            ),
+        })
+    }
+
+    /// True when every session has all reports of a day that is over.
+    pub fn has_ended(&self) -> bool {
+        self.seats.iter().all(|seat| seat.has_ended)
+    }
+
+    /// Begins to log in to the next day.
+    pub fn next_day(&mut self) {
+        self.seats.iter_mut().for_each(|seat| seat.has_ended = false);
+        self.brokers.iter_mut().for_each(Broker::login);
+    }
+
+    /// Gives the library the message of `row`, which was `due` then. False: its session has no room, so try again after
+    /// a poll.
+    pub(super) fn send(&mut self, row: &FlowCommand, due: Nanos) -> Result<bool, LoadError> {
+        let Driver { brokers, books, seats, observer, .. } = self;
+        let found = match row.op {
+            FlowOp::New | FlowOp::Immediate => None,
+            FlowOp::Cancel | FlowOp::Reduce => match books.orders.find(row.order_id) {
+                None => return Ok(books.skip()),
+                found => found,
+            },
+        };
+        let seat =
+            found.map_or((row.order_id % seats.len() as u64) as usize, |(name, _)| name.seat);
+        let broker = &mut brokers[seat];
+        // The library would keep the message, and give it up at the next day's login.
+        if seats[seat].day.is_none() {
+            return Ok(books.skip());
+        } else if broker.free() == 0 {
+            return Ok(false);
+        }
+        let sent = match found {
+            None => {
+                let symbol = self.symbols[usize::from(row.symbol)];
+                let (rests, mut order) = (
+                    row.op == FlowOp::New,
+                    NewOrder::limit(row.side, symbol, row.quantity, row.price),
+                );
+                order.tif = if rests { TimeInForce::Day } else { TimeInForce::Immediate };
+                let instructions = observer.choose(seat, row, &mut order);
+                let is_plain = instructions == Instructions::default();
+                let sent = if is_plain {
+                    broker.enter(&order)
+                } else {
+                    broker.enter_with(&order, instructions, None)
+                };
+                sent.map(|sent| {
+                    seats[seat].first_urn.get_or_insert(sent.urn);
+                    let (name, id) = (Name { seat, urn: sent.urn }, rests.then_some(row.order_id));
+                    books.orders.enter(
+                        name,
+                        id,
+                        (order.price, order.quantity.0),
+                        rests && is_plain,
+                    );
+                    (sent, Message::Enter(order))
+                })
+            }
+            Some((name, total)) => {
+                let left =
+                    if row.op == FlowOp::Cancel { 0 } else { total.saturating_sub(row.quantity.0) };
+                broker.cancel(name.urn, Quantity(left)).map(|sent| {
+                    books.orders.cancel(name, row.order_id, left, sent.sequence);
+                    (sent, Message::Cancel(Cancel { urn: name.urn, quantity: Quantity(left) }))
+                })
+            }
+        };
+        let user = self.users[seat];
+        match sent {
+            Ok((sent, message)) => {
+                observer.on_sent(seat, row, sent, &message);
+                seats[seat].pending.push_back(Pending {
+                    sequence: sent.sequence,
+                    due,
+                    is_answered: false,
+                });
+                (books.tally.sent, books.waiting) = (books.tally.sent + 1, books.waiting + 1);
+                Ok(true)
+            }
+            Err(_) if seats[seat].is_displaced => {
+                Err(LoadError(format!("another program has logged in as {user}")))
+            }
+            Err(SendError::NotLoggedIn) => Ok(books.skip()),
+            Err(error) => Err(LoadError(format!("{user} cannot send: {error}"))),
+        }
+    }
+
+    /// Hands what was sent to the network.
+    pub(super) fn flush(&mut self) {
+        let now = self.clock.now();
+        self.brokers.iter_mut().for_each(|broker| broker.flush(now));
+    }
+
+    /// Takes what has arrived, and sends what is due. Returns the number of datagrams.
+    pub fn poll(&mut self) -> usize {
+        let Driver { brokers, seats, books, observer, clock, .. } = self;
+        let mut work = 0;
+        for (index, (broker, seat)) in brokers.iter_mut().zip(seats).enumerate() {
+            let now = clock.now();
+            work += broker.poll_with_bytes(now, |event, block| {
+                observer.on_event(index, &event, block, now);
+                books.on_event(index, seat, &event, now);
+            });
+        }
+        let now = clock.now();
+        match books.waiting {
+            0 => books.timing.end_silence(),
+            _ => books.timing.on_wait(now),
+        }
+        if let Some((errand, due)) = self.errand.as_mut().filter(|(_, due)| now >= *due) {
+            *due = now.plus(1_000_000);
+            errand.duty_cycle(now);
+        }
+        work + self
+            .feed
+            .as_mut()
+            .zip(books.seen.as_mut())
+            .map_or(0, |(feed, seen)| feed.poll(now, seen))
+    }
+}
+
+impl Books {
+    fn skip(&mut self) -> bool {
+        self.tally.skipped += 1;
+        true
+    }
+
+    fn on_event(&mut self, index: usize, seat: &mut Seat, event: &BrokerEvent, now: Nanos) {
+        match event {
+            BrokerEvent::Report { report, .. } => self.on_report(index, seat, report, now),
+            BrokerEvent::Settled(settled) => self.on_settled(index, seat, settled, now),
+            BrokerEvent::LoggedIn(login) => {
+                (seat.day, seat.refusal) = (Some(day_of(login.name)), None)
+            }
+            BrokerEvent::Refused { why, .. }
+                if *why != RefusedCode::NotLeader || seat.refusal.is_none() =>
+            {
+                seat.refusal = Some(*why);
+            }
+            BrokerEvent::Disconnected(Gone::Displaced) => seat.is_displaced = true,
+            BrokerEvent::SessionChanged { old, new } => {
+                let resting = self.orders.forget(index);
+                // The same date under another letter: the venue has given the day up.
+                if day_of(*old)[1..] == day_of(*new)[1..] {
+                    self.lost.note(
+                        resting,
+                        format_args!("{old} continues as {new}, without its open orders"),
+                    );
+                }
+                seat.first_urn = None;
+            }
+            BrokerEvent::EndOfDay => {
+                self.orders.forget(index);
+                (seat.has_ended, seat.day, seat.first_urn) = (true, None, None);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_report(&mut self, index: usize, seat: &mut Seat, report: &Outbound, now: Nanos) {
+        let (urn, shares) = match report {
+            Outbound::Accepted(m) => (m.urn, Quantity(0)),
+            Outbound::Rejected(m) => (m.urn, Quantity(0)),
+            Outbound::Executed(m) => (m.urn, m.quantity),
+            Outbound::Canceled(m) => (m.urn, m.decrement),
+            _ => return,
+        };
+        if seat.first_urn.is_none_or(|first| urn < first) {
+            return;
+        }
+        let name = Name { seat: index, urn };
+        match report {
+            Outbound::Accepted(m) => return self.orders.on_accepted(name, m.order_ref),
+            Outbound::Rejected(m) => {
+                seat.rejected = urn;
+                *self.reasons.entry(m.reason).or_default() += 1;
+                return self.orders.end(name);
+            }
+            _ => {}
+        }
+        let Some(order) = self.orders.take(name, shares) else { return };
+        if let Outbound::Executed(m) = report {
+            self.tally.executions += 1;
+            self.seen.iter_mut().for_each(|seen| seen.on_executed(seat.day.unwrap_or_default(), m));
+        } else if let Some(first) = seat.pending.front()
+            && let Some(at) = order.cancel.checked_sub(first.sequence)
+            && let Some(cancel) = seat.pending.get_mut(at as usize)
+        {
+            self.on_answer(cancel, now);
+        }
+        if let (Some(seen), Some(reference), 0, true) =
+            (&mut self.seen, order.reference, order.open, order.is_shown)
+        {
+            seen.on_done(reference);
+        }
+    }
+
+    fn on_answer(&mut self, message: &mut Pending, now: Nanos) {
+        if !std::mem::replace(&mut message.is_answered, true) {
+            self.waiting -= 1;
+            self.timing.on_answer(message.due, now);
+        }
+    }
+
+    /// Messages are settled in order, but those that are withdrawn from the last one on.
+    fn on_settled(&mut self, index: usize, seat: &mut Seat, settled: &Settled, now: Nanos) {
+        let is_it = |message: &Pending| message.sequence == settled.sequence;
+        let message = match settled.by {
+            SettledBy::Withdrawn if seat.pending.back().is_some_and(is_it) => {
+                seat.pending.pop_back()
+            }
+            _ if seat.pending.front().is_some_and(is_it) => seat.pending.pop_front(),
+            _ => None,
+        };
+        let Some(mut message) = message else { return };
+        self.on_answer(&mut message, now);
+        self.tally.repeated += u64::from(settled.transmissions > 1);
+        match (settled.by, settled.kind) {
+            (SettledBy::Report, _) if settled.urn == seat.rejected => self.tally.rejects += 1,
+            // Nobody knows what became of it, or an order was applied without a report. Both count as lost.
+            (SettledBy::Unknown, _) | (SettledBy::Applied, b'O') => {}
+            (SettledBy::Report | SettledBy::Applied, _) => self.tally.acks += 1,
+            (SettledBy::NotApplied | SettledBy::Withdrawn, _) => {
+                self.tally.not_applied += 1;
+                self.orders.end(Name { seat: index, urn: settled.urn });
+            }
+        }
+    }
+}
