@@ -297,9 +297,10 @@ impl Oversight {
         let is_own = |&account: &_| firm(Place::Account(account)) == firm(Place::Session(session));
         let holding =
             self.roster.account(m.account).filter(is_own).zip(self.roster.locate(m.symbol));
-        let is_for_quantity =
-            m.is_order() && m.reason == RejectReason::Quantity as u16 && m.side == b'S';
-        holding.filter(|_| is_for_quantity).is_some_and(|holding| {
+        // A wrong peak has the same reason, and is named in `barred`.
+        let is_for_quantity = m.reason == RejectReason::Quantity as u16 && m.barred == 0;
+        let is_sell = m.is_order() && m.side == b'S';
+        holding.filter(|_| is_for_quantity && is_sell).is_some_and(|holding| {
             let lot = i64::from(self.roster.listing(holding.1).spec.lot);
             let (free, sold) =
                 (self.free.get(&holding).copied().unwrap_or(0), i64::from(m.quantity.0));
