@@ -12,7 +12,7 @@ import tomli_w
 from guest import Guest, until
 from harness import REPOSITORY, config
 from harness.config import Config
-from image import Card
+from image import IGB, Card
 
 PAGE = (REPOSITORY / "docs/appliance.md").read_text()
 FILE = "/etc/rialto/rialto.toml"
@@ -39,6 +39,8 @@ class Appliance:
         self.guest, self.card = guest, card
         self.key = secrets.token_hex(32)
         self.config: Config = {}
+        # The guest has virtio_net as a module, which must not send without a copy (docs/host.md).
+        self.path = "(af_xdp:native:zero-copy)" if card == IGB else "(af_xdp:native:copy)"
 
     def install(self, packages: list[Path]) -> None:
         """Steps 1 to 4, with the reboot."""
@@ -110,9 +112,13 @@ class Appliance:
         return status
 
     def trades(self) -> None:
-        """Waits until 200 more commands are applied."""
-        enough = self.status()["commands_applied"] + 200
-        until("the brokers trade", lambda: self.status()["commands_applied"] >= enough)
+        """Waits until 200 more messages of brokers are sequenced. A broker logs in only if answers reach it."""
+
+        def messages() -> int:
+            return int(self.status()["agents"]["gateway_ingress"]["messages"])
+
+        enough = messages() + 200
+        until("the brokers trade", lambda: messages() >= enough)
 
     def link_downs(self) -> int:
         """How often the card has lost its link since the boot."""

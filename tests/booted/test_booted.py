@@ -23,7 +23,6 @@ import flow
 
 TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
 HOUR = Path(os.environ.get("RIALTO_SHARED", REPOSITORY / "../shared"), "data/aapl_2012-06-21_0930-1030_commands.csv.gz")
-ZERO_COPY = "(af_xdp:native:zero-copy)"
 
 
 @pytest.fixture(scope="session")
@@ -77,7 +76,7 @@ def assert_healthy(host):
     assert "unset environment" not in host.guest.run("journalctl -b -u rialto-configure")
 
 
-def test_the_steps_of_the_page_give_a_venue_in_zero_copy_mode(host, tmp_path):
+def test_the_steps_of_the_page_give_a_venue_on_the_best_path_that_is_safe(host, tmp_path):
     guest = host.guest
     guest.run(step(5))
     assert "rialto: " not in guest.run("journalctl -b -u rialto-configure -o cat")
@@ -87,7 +86,8 @@ def test_the_steps_of_the_page_give_a_venue_in_zero_copy_mode(host, tmp_path):
     assert [row for row in rows if row["state"] == "fail"] == []
     # What `configure` has just applied, `doctor` does not recommend.
     assert [row for row in rows if row["state"] == "warn" and "configure init" in row["mend"]] == []
-    assert ZERO_COPY in host.ready(1)
+    assert host.path in host.ready(1)
+    assert ("can lose all that is sent without a copy" in host.journal()) == (host.card == VIRTIO)
     assert "the memory for packets is on huge pages" in host.journal()
     assert_healthy(host)
     print(f"link down {host.link_downs()} times from the boot to the first start")
@@ -105,7 +105,7 @@ def test_after_a_reboot_the_venue_starts_by_itself(host):
     host.save()
     host.guest.run(f"rm {GRUB_FILE}; update-grub")
     host.guest.reboot()
-    assert ZERO_COPY in host.ready(1)
+    assert host.path in host.ready(1)
     assert_healthy(host)
 
 
@@ -197,7 +197,7 @@ def test_kill_cable_reboot_and_day_change_under_flow(host):
     def restart(command):
         starts = host.starts()
         guest.run(command)
-        assert ZERO_COPY in host.ready(starts + 1)
+        assert host.path in host.ready(starts + 1)
 
     def pull_cable():
         guest.set_cable(host.card, plugged=False)
@@ -208,7 +208,7 @@ def test_kill_cable_reboot_and_day_change_under_flow(host):
 
     def reboot():
         guest.reboot()
-        assert ZERO_COPY in host.ready(1)
+        assert host.path in host.ready(1)
 
     with Venue() as outside:
         day = Flow(host, outside)
@@ -226,7 +226,7 @@ def test_kill_cable_reboot_and_day_change_under_flow(host):
         until("the day is over", lambda: "over: day" in host.journal())
         day.witnesses.stop()
         ready = host.ready(starts + 1)
-        assert ZERO_COPY in ready and "durability disk" in ready and host.day() > day.day
+        assert host.path in ready and "durability disk" in ready and host.day() > day.day
         day.report("day change", downs, 0)
         day.audit()
     assert_healthy(host)
@@ -236,7 +236,7 @@ def test_a_power_cut_at_level_disk_loses_nothing(host):
     def cut_power():
         host.guest.cut_power()
         host.guest.power_on()
-        assert ZERO_COPY in host.ready(1)
+        assert host.path in host.ready(1)
 
     with Venue() as outside:
         day = Flow(host, outside)

@@ -193,7 +193,7 @@ GROUPS = {
               debian="systemd man-db dpkg-dev python3", root=True),
         Suite("host", "doctor and configure on this machine, killed during a change; all settings are restored",
               "tests/host.sh", ALONE, 40, root=True, isolated=False),
-        Suite("booted", "docs/appliance.md in QEMU: zero-copy on igb and virtio-net; kill, cable, reboot, power cut",
+        Suite("booted", "docs/appliance.md in QEMU: zero-copy on igb, a copy on virtio-net; kill, cable, reboot, power cut",
               "pytest tests/booted", ALONE, 1800, programs=SERVICES, root=True, long=True, isolated=False, live=True,
               recording=True, build="tests/booted/qemu.sh",
               debian="mmdebstrap debian-archive-keyring e2fsprogs fdisk openssh-client dpkg-dev"),

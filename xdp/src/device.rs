@@ -136,6 +136,14 @@ impl Interface {
         }
     }
 
+    /// True for `virtio_net` as a loadable module. In zero-copy mode it sends one constant header before each frame, and gives
+    /// the device a physical address for it that is only right for built-in code. Whenever the memory there is not zero,
+    /// frames are completed and never arrive. Source: `xsk_hdr` in `virtnet_xsk_pool_enable`; seen with Linux 7.3.
+    pub fn zero_copy_is_unreliable(&self) -> bool {
+        self.driver == "virtio_net"
+            && std::path::Path::new("/sys/module/virtio_net/initstate").exists()
+    }
+
     /// The interface that has address `ip`, in the calling thread's network namespace.
     pub fn with_address(ip: Ipv4Addr) -> Result<Interface> {
         let mut name = None;

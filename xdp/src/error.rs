@@ -79,6 +79,11 @@ pub enum Error {
         /// The queue.
         queue: u32,
     },
+    /// The driver offers zero-copy, and can lose every frame that is sent so: [`crate::Interface::zero_copy_is_unreliable`].
+    ZeroCopyUnreliable {
+        /// Name of the interface.
+        interface: String,
+    },
     /// Frames of the interface do not fit: into a chunk ([`crate::Config::frame_size`]), or into what its
     /// driver takes under XDP.
     MtuTooLarge {
@@ -229,6 +234,11 @@ impl fmt::Display for Error {
                 f,
                 "MTU {mtu} of {interface} (or of its peer) is more than its driver allows with \
                  XDP: ip link set {interface} mtu 1500"
+            ),
+            Error::ZeroCopyUnreliable { interface } => write!(
+                f,
+                "the driver of {interface}, virtio_net, can lose all that is sent without a copy when it is a \
+                 module; use a kernel that has it built in"
             ),
             Error::Verifier { log } => {
                 write!(f, "the kernel refused the XDP program (Linux 5.11 or newer?): {log}")

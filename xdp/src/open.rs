@@ -201,6 +201,15 @@ fn open_any(config: &Config, kept: &mut Option<Link>, wait: Option<Wait>) -> Res
     for &mode in &config.modes {
         // Asked anew on each rung: a driver may change its queues with the program.
         let interface = Interface::named(&config.interface)?;
+        // A caller that allows no other mode still gets it.
+        let is_last = config.modes.last() == Some(&mode);
+        if mode == Mode::NativeZeroCopy && !is_last && interface.zero_copy_is_unreliable() {
+            refused.push(Refusal {
+                mode,
+                reason: Error::ZeroCopyUnreliable { interface: interface.name },
+            });
+            continue;
+        }
         let opened = program.attach_keeping(&interface, mode.attach(), kept).and_then(|link| {
             Ok((open_mode(config, &mut wait, mode, &interface, &program, &mut unused)?, link))
         });

@@ -115,7 +115,12 @@ fn xdp(host: &Host) -> Row {
     };
     let native = netdev::BASIC | netdev::REDIRECT;
     let (native, copies) = (features & native == native, features & netdev::XSK_ZEROCOPY == 0);
+    let is_virtio_module = host.card(NicItem::Driver).is_ok_and(|driver| driver == "virtio_net")
+        && host.surface.text("/sys/module/virtio_net/initstate").is_ok();
     match (native, copies) {
+        (true, false) if is_virtio_module => {
+            ask.warn("native; the module's zero copy loses frames")
+        }
         (true, false) => {
             let segments = host.card(NicItem::XdpZeroCopySegments).unwrap_or_default();
             ask.ok(format!("native, zero copy, {segments} fragments at most"))

@@ -355,6 +355,17 @@ fn a_driver_without_the_rung_that_is_insisted_on_fails() {
         let report = examine(&Live::under(dir.path()), &good_machine(), &needs(path), 0);
         assert_eq!(row(&report, "XDP of the driver").state, state, "{features} {path}");
     }
+    plant(
+        dir.path(),
+        &[("/ethtool/eth1/xdp-features", all), ("/ethtool/eth1/driver", "virtio_net")],
+    );
+    let state = || {
+        let report = examine(&Live::under(dir.path()), &good_machine(), &needs(PathWish::AfXdp), 0);
+        row(&report, "XDP of the driver").state
+    };
+    assert_eq!(state(), State::Ok, "built in");
+    plant(dir.path(), &[("/sys/module/virtio_net/initstate", "live")]);
+    assert_eq!(state(), State::Warn);
 }
 
 #[test]
