@@ -63,7 +63,7 @@ layout! {
         31 start: Place,
         /// Not 0 if commands after `start` may have been lost: the next day skips so many incarnations.
         48 after_loss: u8,
-        /// Ids of the Raft files of the first voters. These voters have forgotten nothing of this generation.
+        /// Ids of the Raft files of the first voters. These voters have forgotten nothing of this generation. Zeros after `force`.
         49 founders: [u8; 24],
     }
 }
@@ -79,17 +79,23 @@ impl Group {
         Group { cluster, origin, generation, voters, start, after_loss, ..Group::default() }
     }
 
+    /// Its number, and whether `force` began it. Old voters can begin a generation by themselves while another node is
+    /// forced. Both then have one number, and the operator's is the later one.
+    pub(crate) fn rank(&self) -> (u32, bool) {
+        (self.generation, self.generation != 0 && self.founders == [0; 24])
+    }
+
     /// True if the two belong to different clusters, or if two nodes were forced into the same generation.
     pub fn is_foreign_to(&self, other: &Group) -> bool {
         self.generation != 0
             && other.generation != 0
             && (self.cluster != other.cluster
-                || self.generation == other.generation && self.origin != other.origin)
+                || self.rank() == other.rank() && self.origin != other.origin)
     }
 
     /// Orders groups by age.
     pub fn key(&self) -> (u32, u64) {
-        (self.generation, self.voters.index)
+        (self.generation, u64::from(self.rank().1) << 63 | self.voters.index)
     }
 }
 
@@ -226,7 +232,7 @@ fn resume(state: &State, own: &Report, voters: Vec<&Report>, others: &[Report]) 
 
 /// Another node knows the group `newer`.
 fn follow(state: &State, own: &Report, newer: Group, random: u64) -> Change {
-    if newer.generation == state.group.generation {
+    if newer.rank() == state.group.rank() {
         return Change::Voters(newer.voters);
     }
     if newer.after_loss != 0 && state.group.generation != 0 && !newer.start.reaches(&own.place) {

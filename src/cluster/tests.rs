@@ -251,6 +251,25 @@ fn no_generation_begins_by_itself_before_the_one_that_it_follows() {
 }
 
 #[test]
+fn a_generation_that_began_by_itself_gives_way_to_a_forced_one_of_its_number() {
+    let (old, ended) = (group(&[1, 2, 3]), Place { state: DayState::Ended, ..place(5) });
+    let by_itself = Group { founders: [7; 24], ..old.next(10, old.voters, ended) };
+    let forced = Group { after_loss: 1, ..old.next(11, Voters::of([2]), ended) };
+    let hears = |(id, group), place, (other, heard)| {
+        let own = Report { id, group, place, joined: 1, ..Report::default() };
+        let other = Report { id: other, group: heard, ..own };
+        assert!(!other.is_foreign_to(&own));
+        review(&State { id: 77, ..State::default() }.founding(group), &own, &[other], (true, 3), 1)
+    };
+    assert!(hears((2, forced), ended, (1, by_itself)).is_none());
+    let Some(Change::Restart(copy)) = hears((1, by_itself), ended, (2, forced)) else { panic!() };
+    assert_eq!((copy.group, copy.joined), (forced, 0));
+    let next_day = Place { day: day_number("2026-12-24"), ..place(1) };
+    assert!(matches!(hears((1, by_itself), next_day, (2, forced)), Some(Change::Foreign(_))));
+    assert!(forced.is_foreign_to(&Group { origin: 12, ..forced }), "two that were forced");
+}
+
+#[test]
 fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
     let ended = Place { state: DayState::Ended, ..place(32) };
     let mut fetcher = fetch::Fetcher::default();

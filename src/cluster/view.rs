@@ -302,7 +302,7 @@ impl<'a> View<'a> {
         }
         let known = survivor.as_ref().map_or(identity.group, Survivor::group);
         let newest = if self.group.key() > known.key() { self.group } else { known };
-        let is_whole = newest.generation == known.generation
+        let is_whole = newest.rank() == known.rank()
             && survivor.is_some_and(|found| found.has_everything(id, &place));
         // One of two voters has the newest commands in its Raft file, also if another node's log is longer.
         let longest =

@@ -33,8 +33,8 @@ struct Machine {
     doom: Option<(Loss, u64, u64)>,
     /// Its last report; `None` if it has lost its Raft file since then.
     report: Option<Report>,
-    /// The generation of its last report.
-    generation: u32,
+    /// `Group::rank` of its last report.
+    generation: (u32, bool),
     /// The last line of the history about its role.
     role: String,
     /// It has a mass cancel or the end of a day under way.
@@ -73,8 +73,8 @@ struct World {
     /// When the last change of voters was asked for.
     changed_at: u64,
     /// The generation that the last `force` has asked for, and the last one that has accepted a loss.
-    forced: u32,
-    forced_with_loss: u32,
+    forced: (u32, bool),
+    forced_with_loss: (u32, bool),
     /// The first voter before that loss, and the forced node, until the former knows of it.
     replaced: Option<(u8, u8)>,
     /// The end of the log when the faults ended, and when all clients had their answers.
@@ -106,7 +106,7 @@ impl World {
                 node,
                 doom: None,
                 report: None,
-                generation: 0,
+                generation: (0, false),
                 role: String::new(),
                 is_busy: false,
                 stale_file: None,
@@ -134,8 +134,8 @@ impl World {
             leader: 1,
             group: Group::default(),
             changed_at: 0,
-            forced: 0,
-            forced_with_loss: 0,
+            forced: (0, false),
+            forced_with_loss: (0, false),
             replaced: None,
             healed: None,
             answered: None,
@@ -266,7 +266,12 @@ impl World {
         for index in 0..self.machines.len() {
             let machine = &mut self.machines[index];
             let Some(report) = machine.node.report() else { continue };
-            (machine.report, machine.generation) = (Some(report), report.group.generation);
+            let rank = report.group.rank();
+            let is_rival = rank != machine.generation
+                && rank == (self.forced_with_loss.0, false)
+                && rank.0 != 0;
+            self.counts.add("voters beside a forced node", is_rival.into());
+            (machine.report, machine.generation) = (Some(report), rank);
             if report.group.key() > self.group.key() {
                 self.group = report.group;
             }

@@ -13,7 +13,7 @@ const PATIENCE_NS: u64 = 800 * MS;
 impl World {
     /// True if the operator would force now. Each node must have heard of the last time, or two could be forced.
     pub(super) fn may_force(&self) -> bool {
-        let newest = self.forced.max(self.group.generation).max(1);
+        let newest = self.forced.max(self.group.rank()).max((1, false));
         self.plan.reckless && self.machines.iter().all(|machine| machine.generation == newest)
     }
 
@@ -45,7 +45,7 @@ impl World {
             Loss::Nothing,
             10 * MS,
         );
-        self.forced = force.after + 1;
+        self.forced = (force.after + 1, true);
         if force.with_loss != 0 {
             self.forced_with_loss = self.forced;
             self.ledger.on_loss(&last);
@@ -72,15 +72,18 @@ impl World {
         }
     }
 
-    /// An old first voter that has lost its memory between two days would begin a generation beside the forced one. The
+    /// The second generation that an old first voter begins by itself would be later than the forced one. The
     /// operator must not let it run by itself (docs/cluster.md, "A second site"): this one empties it.
     fn prevent_rival(&mut self) {
         let Some((old, new)) = self.replaced else { return };
         let index = usize::from(old) - 1;
-        let Machine { node, report, .. } = &self.machines[index];
+        let Machine { node, report, generation, .. } = &self.machines[index];
         if !self.is_fenced(index) {
             self.replaced = None;
-        } else if report.is_none_or(|own| own.role == Role::Recovering) && node.is_between_days() {
+        } else if generation.0 == self.forced_with_loss.0
+            && report.is_none_or(|own| own.role == Role::Recovering)
+            && node.is_between_days()
+        {
             self.replaced = None;
             self.replace(index, "could begin a generation");
             self.machines[index].node.config.cluster.iter_mut().for_each(|c| c.voters = vec![new]);

@@ -101,11 +101,7 @@ impl World {
         // A frozen thread can hold an instruction up for longer, and reports come later than the change itself.
         let is_reported = |m: &Machine| m.node.last_change() <= Some(self.group.voters.index);
         let are_known = self.ledger.last_time().0 > self.changed_at + SECOND
-            && self
-                .machines
-                .iter()
-                .filter(|m| m.generation == self.group.generation)
-                .all(is_reported);
+            && self.machines.iter().filter(|m| m.generation == self.group.rank()).all(is_reported);
         let is_whole = |voter: u8| {
             let Machine { report, stale_file, .. } = &self.machines[usize::from(voter) - 1];
             report.filter(|report| Some(report.file) != *stale_file).is_some_and(|report| {
@@ -115,7 +111,7 @@ impl World {
         };
         let mut others = self.group.voters.iter().filter(|voter| *voter != id).peekable();
         are_known
-            && self.group.generation >= self.forced
+            && self.group.rank() >= self.forced
             && others.peek().is_some()
             && others.all(is_whole)
     }
