@@ -118,6 +118,17 @@ impl Link {
         self.keys.map(|key| u128::from_le_bytes(mac(&key, &[])) as u16)
     }
 
+    /// Full datagrams that the port holds while nobody reads it; 0 = not known. Costs a system call.
+    pub fn window(&self) -> u16 {
+        match &self.port {
+            // The kernel charges each with up to a page.
+            AnyPort::Udp(port) => (port.receive_buffer_bytes() / 4_096).min(u16::MAX.into()) as u16,
+            // A port sends 512 frames in a cycle, and a leader has two followers.
+            AnyPort::Xdp(_) => 240,
+            _ => 0,
+        }
+    }
+
     /// Queues a datagram for node `to`. `fill` gets [`BODY_BYTES_MAX`] bytes and returns the length of the body.
     pub fn send(
         &mut self,

@@ -17,14 +17,14 @@ use super::node::Tuning;
 use super::place::{Place, day_name};
 use super::report::Report;
 use super::shared::{Shared, Stop};
-use super::voter::Voter;
+use super::voter::{Voter, WINDOW_MAX};
 use crate::agent::Agent;
 use crate::board::EngineStatus;
 use crate::config::ClusterConfig;
 use crate::counters::{CounterSet, ReceiptBoard};
 use crate::exchange::command::{Command, MessageHead, kind};
 use crate::guard::Voids;
-use crate::net::{AnyPort, Port};
+use crate::net::{AnyPort, BURST, Port};
 use crate::planted::{self, Bug};
 use crate::publisher::Released;
 use crate::ring::Consumer;
@@ -38,6 +38,8 @@ use std::sync::atomic::Ordering;
 
 /// A leader that has had nothing to send for so long tells the followers what is committed.
 const IDLE_NS: u64 = 1_000_000;
+/// At level `disk` a sync waits for so long at most while commands keep coming.
+const GATHER_NS: u64 = 1_000_000;
 
 /// What connects a member to the rest of an assembled day.
 pub struct DayLinks {
@@ -69,6 +71,8 @@ pub struct Member {
     draft: Option<Draft>,
     /// Commands of a gateway of this thread since the last cycle.
     own: usize,
+    /// Since when each cycle has brought commands that wait for one sync.
+    gathering: Option<Nanos>,
     /// The entries that begin the next day, until the ring has room for them.
     opening: VecDeque<Vec<u8>>,
     /// The commit index that the followers were told, and when the leader last sent anything.
@@ -103,6 +107,7 @@ impl Member {
             rings: Vec::new(),
             draft: None,
             own: 0,
+            gathering: None,
             opening: VecDeque::new(),
             told: (0, now),
             files: Vec::new(),
@@ -191,7 +196,7 @@ impl Member {
         self.log.is_halted = day.engine.halted_before().is_some();
         self.rings = inbound.take_rings();
         self.log.open = Some((inbound, day.control.clone()));
-        self.day = Some(day);
+        (self.day, self.report.window) = (Some(day), self.link.window());
         self.ticks.begin_again();
     }
 
@@ -275,8 +280,8 @@ impl Member {
         }
     }
 
-    /// Proposes what waits in the rings and in the draft; returns how many commands the rings had.
-    fn propose(&mut self, now: Nanos) -> usize {
+    /// Sequences what waits in the rings; returns how many commands they had.
+    fn take_commands(&mut self, now: Nanos) -> usize {
         let (mut rings, mut done) = (std::mem::take(&mut self.rings), 0);
         // A silent node empties the rings, so that no command of an earlier turn is left for the next one.
         let batch = if self.draft.is_some() { BATCH } else { usize::MAX };
@@ -292,11 +297,24 @@ impl Member {
             done += (0..batch).take_while(|_| ring.try_pop(&mut take) == Some(Ok(()))).count();
         }
         self.rings = rings;
+        done
+    }
+
+    /// True while the next sync should wait: this cycle has brought commands, so more may be in the queue. An order that
+    /// comes alone waits for one empty cycle. Raft stands still meanwhile, so the draft stays that of a leader.
+    fn gathers(&mut self, has_commands: bool, now: Nanos) -> bool {
+        let since = self.gathering.take().unwrap_or(now);
+        let gathers = has_commands && self.draft.is_some() && now.0.abs_diff(since.0) < GATHER_NS;
+        self.gathering = gathers.then_some(since);
+        gathers
+    }
+
+    /// Proposes the draft, and what Raft has room for of the next day.
+    fn propose(&mut self) {
         self.propose_draft();
         while !self.opening.is_empty() && self.voter.has_room() {
             self.opening.pop_front().into_iter().for_each(|entry| self.voter.propose(entry));
         }
-        done
     }
 
     fn receive(&mut self, now: Nanos) -> usize {
@@ -331,10 +349,23 @@ impl Member {
     }
 
     fn cycle(&mut self, now: Nanos) -> std::io::Result<usize> {
-        if self.voter.file().syncs {
+        let mut done = std::mem::take(&mut self.own) + self.take_commands(now);
+        let syncs = self.voter.file().syncs;
+        if syncs {
             self.time_sync(now);
+            if self.gathers(done > 0, now) {
+                return Ok(done);
+            }
         }
-        let mut done = self.propose(now) + self.receive(now);
+        self.propose();
+        // A follower's sync serves the leader's whole window.
+        for _ in 0..if syncs { WINDOW_MAX / BURST } else { 1 } {
+            let received = self.receive(now);
+            done += received;
+            if received < BURST {
+                break;
+            }
+        }
         self.tick_if_due(now)?;
         let sent = self.voter.flush(&mut self.link, &self.config, &self.log, self.ticks.may_ask)?;
         let state = self.log.place.state;
@@ -395,7 +426,7 @@ impl Agent for Member {
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         if self.shared.stop().is_some() {
             self.silence();
-            return self.link.port.receive(|_, _| {});
+            return std::mem::take(&mut self.own) + self.link.port.receive(|_, _| {});
         }
         self.cycle(now).unwrap_or_else(|error| {
             // After a failed sync nobody knows what the disk has. The next start reads it.
@@ -422,6 +453,6 @@ impl Commands for Member {
     }
 
     fn proceed(&mut self, now: Nanos) -> usize {
-        std::mem::take(&mut self.own) + self.duty_cycle(now)
+        self.duty_cycle(now)
     }
 }

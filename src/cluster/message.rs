@@ -54,7 +54,11 @@ layout! {
 }
 field!(EntryHead);
 
-const _: () = assert!(MessageHead::SIZE + EntryHead::SIZE + ENTRY_BYTES_MAX <= BODY_BYTES_MAX);
+/// An append with the longest entry.
+const FULL_BYTES: usize = MessageHead::SIZE + EntryHead::SIZE + ENTRY_BYTES_MAX;
+const _: () = assert!(FULL_BYTES <= BODY_BYTES_MAX);
+/// An entry that has no room for another order is shorter than the longest one by less than this.
+const PADDING_MAX: usize = 128;
 
 /// Raft's form of an entry of ours. Raft parses the `data` of a change of voters, so our bytes are its `context`.
 pub(super) fn to_raft(index: u64, term: u64, bytes: &[u8]) -> Entry {
@@ -105,6 +109,16 @@ pub(super) fn encode(message: &Message, file: u64, out: &mut [u8]) -> usize {
     len
 }
 
+/// Fills a nearly full append of `len` bytes up with zeros, and returns its length. Those of a burst then have one size, and
+/// can pass the kernel as a bundle. 0.3.0 refuses such an append.
+pub(super) fn pad(out: &mut [u8], len: usize) -> usize {
+    if !(FULL_BYTES - PADDING_MAX..FULL_BYTES).contains(&len) {
+        return len;
+    }
+    out[len..FULL_BYTES].fill(0);
+    FULL_BYTES
+}
+
 /// The message without `from` and `to`, and the id of the sender's Raft file. `None` if no voter can have sent it.
 pub(super) fn decode(bytes: &[u8]) -> Option<(Message, u64)> {
     let head = MessageHead::get(bytes)?;
@@ -136,6 +150,9 @@ pub(super) fn decode(bytes: &[u8]) -> Option<(Message, u64)> {
     }
     let mut previous = log_term.max(1);
     while message.msg_type == MessageType::MsgAppend && !rest.is_empty() {
+        if bytes.len() == FULL_BYTES && rest.iter().all(|byte| *byte == 0) {
+            return Some((message, head.file));
+        }
         let entry = EntryHead::get(rest).filter(|entry| (previous..=term).contains(&entry.term))?;
         let (bytes, after) = rest[EntryHead::SIZE..].split_at_checked(usize::from(entry.len))?;
         entry::Entry::decode(bytes)?;

@@ -44,7 +44,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 473, first 337 {
+    pub struct Report: 475, first 337 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -181,6 +181,8 @@ layout! {
         470 accepts: u16,
         /// It was restored, and no other node has given it what followed.
         472 restored: u8,
+        /// Appends that may be on their way to it, or from it to one follower; 0 = not known.
+        473 window: u16,
     }
 }
 field!(Report);

@@ -71,6 +71,23 @@ fn an_append_has_the_documented_bytes() {
 }
 
 #[test]
+fn full_appends_are_padded_to_one_size_and_short_ones_are_not() {
+    let padded = |size| {
+        let mut draft = Draft::new(place(0), Nanos(0));
+        draft.push((3, size), Nanos(0), |out| out.fill(0));
+        let entries = vec![message::to_raft(1, 1, &draft.take().unwrap())].into();
+        let sent =
+            Message { msg_type: MessageType::MsgAppend, term: 1, entries, ..Message::default() };
+        let mut out = [0xFF; link::BODY_BYTES_MAX];
+        let len = message::encode(&sent, 1, &mut out);
+        let len = message::pad(&mut out, len);
+        assert_eq!(message::decode(&out[..len]), Some((sent, 1)));
+        len
+    };
+    assert_eq!([70, 1_100, 1_180, GENESIS_BYTES_MAX].map(padded), [170, 1_284, 1_284, 1_284]);
+}
+
+#[test]
 fn a_link_drops_and_counts_what_is_not_new_and_signed() {
     let network = MemoryNetwork::new();
     let [one, two]: [SocketAddrV4; 2] = ["10.0.0.1:1", "10.0.0.2:1"].map(|a| a.parse().unwrap());

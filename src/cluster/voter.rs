@@ -4,6 +4,7 @@
 
 use super::entry::{self, Entry, VoterChange};
 use super::file::{Point, RaftFile, State};
+use super::group::Voters;
 use super::link::{Kind, Link};
 use super::log::DayLog;
 use super::message;
@@ -23,6 +24,8 @@ const SNAPSHOT_TICKS: u64 = 3;
 const MESSAGE_BYTES: u64 = 1_100;
 /// Messages to one follower without an answer, for each 4 ms of the round trip. They fit into a receive buffer of the kernel's default size.
 const IN_FLIGHT_MAX: usize = 128;
+/// The same for the longest round trip and the largest buffer: as many as a leader has entries under way.
+pub(super) const WINDOW_MAX: usize = 2_048;
 /// The longest timeout: several round trips of 2 s, in ticks of 2 ms.
 const TIMEOUT_TICKS_MAX: usize = 1 << 14;
 /// Entries applied in one cycle.
@@ -44,6 +47,8 @@ pub(super) struct Voter {
     pub is_contradicted: bool,
     /// Messages that may be on their way to one follower.
     in_flight_max: usize,
+    /// The voters that have said that they take a padded append.
+    pub take_padding: Voters,
 }
 
 impl Voter {
@@ -57,6 +62,7 @@ impl Voter {
             beyond_log: 0,
             is_contradicted: false,
             in_flight_max: IN_FLIGHT_MAX,
+            take_padding: Voters::default(),
         }
     }
 
@@ -206,9 +212,11 @@ impl Voter {
         raft.become_follower(raft.term, raft::INVALID_ID);
     }
 
-    /// Of a leader, before each tick: its window, and its wait for answers, grow with the longest round trip.
-    pub fn allow_for(&mut self, round_trip_ms: usize, round_trip_ticks: usize) {
-        let window = IN_FLIGHT_MAX * (1 + round_trip_ms / 4).next_power_of_two().min(16);
+    /// Of a leader, before each tick: its window, and its wait for answers, grow with the longest round trip. The window is
+    /// at least `room`, the datagrams that each voter's port holds: followers that pause then find all that they have missed.
+    pub fn allow_for(&mut self, room: usize, round_trip_ms: usize, round_trip_ticks: usize) {
+        let window =
+            (IN_FLIGHT_MAX * (1 + round_trip_ms / 4).next_power_of_two()).max(room).min(WINDOW_MAX);
         let is_new = std::mem::replace(&mut self.in_flight_max, window) != window;
         // Of so many ticks, those of one election timeout count. They are spread evenly.
         let span = ELECTION_TICKS + 2 * round_trip_ticks;
@@ -302,19 +310,22 @@ impl Voter {
         if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.keeps(place, syncs)) {
             self.node_mut().step(snapshot).expect("a snapshot is no answer");
         }
-        let node = self.node_mut();
+        let (take_padding, node) = (self.take_padding, self.node_mut());
         if !node.has_ready() {
             return Ok(0);
         }
         let (State { id, joined, .. }, mut sent) = (node.store().state, 0);
-        let mut send = |messages: Vec<Message>| {
+        let mut send = |mut messages: Vec<Message>| {
+            // Those to one node follow each other, as a bundle needs.
+            messages.sort_by_key(|message| message.to);
             for (at, message) in messages.iter().enumerate() {
                 assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
                 let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask
                     || messages.get(at + 1).is_some_and(|next| is_implied(message, next));
                 if let Some(to) = config.member(message.to as u8).filter(|_| !is_held) {
                     link.send((to.id, to.raft), Kind::Raft, |out| {
-                        message::encode(message, id, out)
+                        let len = message::encode(message, id, out);
+                        if take_padding.has(to.id) { message::pad(out, len) } else { len }
                     });
                     sent += 1;
                 }

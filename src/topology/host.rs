@@ -58,11 +58,11 @@ impl Joining {
     pub fn open_here(config: &Config, clock: SystemClock) -> Result<Joining, StartError> {
         let own = config.cluster.as_ref().ok_or(StartError::NotJoined)?.own();
         let bind = |what, address| {
-            let port = UdpPort::bind(address).map(AnyPort::Udp);
-            port.map_err(|cause| StartError::Address { what, address, cause })
+            UdpPort::bind(address).map_err(|cause| StartError::Address { what, address, cause })
         };
-        let raft = bind("cluster.member.raft", own.raft)?;
-        let ports = cluster::Ports { raft, peer: bind("cluster.member.peer", own.peer)? };
+        let raft = AnyPort::Udp(bind("cluster.member.raft", own.raft)?.bundled());
+        let ports =
+            cluster::Ports { raft, peer: AnyPort::Udp(bind("cluster.member.peer", own.peer)?) };
         groups::refuse_taken(config)?;
         Joining::open(
             config,

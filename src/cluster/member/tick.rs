@@ -102,6 +102,9 @@ impl Member {
         }
         self.review_group()?;
         self.remember()?;
+        self.voter.take_padding = Voters::of(
+            self.other_voters().filter(|voter| !voter.is_of_0_3()).map(|voter| voter.id),
+        );
         self.watch_commits(instruction);
         self.watch_gateway();
         self.voter.commit_last_removal();
@@ -288,7 +291,9 @@ impl Member {
                 _ => 2 + 3 * before,
             };
         if self.voter.leads() {
-            self.voter.allow_for(round_trip_ms, round_trip);
+            let room =
+                self.other_voters().fold(self.report.window, |room, voter| room.min(voter.window));
+            self.voter.allow_for(room.into(), round_trip_ms, round_trip);
         }
         self.voter.tick(timeout, may_ask);
     }

@@ -161,13 +161,13 @@ pub(super) struct Received {
     pub(super) truncated: bool,
 }
 
-fn errno() -> i32 {
+pub(super) fn errno() -> i32 {
     // Reads errno only; allocates nothing.
     std::io::Error::last_os_error().raw_os_error().unwrap_or(0)
 }
 
 #[inline]
-fn to_kernel(address: SocketAddrV4) -> libc::sockaddr_in {
+pub(super) fn to_kernel(address: SocketAddrV4) -> libc::sockaddr_in {
     libc::sockaddr_in {
         sin_family: libc::AF_INET as libc::sa_family_t,
         sin_port: address.port().to_be(),
@@ -177,7 +177,7 @@ fn to_kernel(address: SocketAddrV4) -> libc::sockaddr_in {
 }
 
 #[inline]
-fn from_kernel(address: &libc::sockaddr_in) -> SocketAddrV4 {
+pub(super) fn from_kernel(address: &libc::sockaddr_in) -> SocketAddrV4 {
     SocketAddrV4::new(
         Ipv4Addr::from(address.sin_addr.s_addr.to_ne_bytes()),
         u16::from_be(address.sin_port),

@@ -4,6 +4,7 @@
 //! is counted and never an error: a venue does not stop because one client's port is closed. Must
 //! not know what datagrams mean.
 
+mod bundles;
 mod messages;
 mod open;
 mod transmit;
@@ -14,7 +15,8 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 
 use socket2::Socket;
 
-use super::port::{BURST, Port};
+use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
+use bundles::Bundles;
 use messages::Messages;
 pub use transmit::QUEUED_MAX;
 use transmit::TransmitQueue;
@@ -39,6 +41,8 @@ pub struct UdpPort {
     local: SocketAddrV4,
     incoming: Messages<BURST>,
     outgoing: TransmitQueue,
+    /// See [`UdpPort::bundled`].
+    bundles: Option<Box<Bundles>>,
     multicast: Multicast,
     /// Datagrams refused until the interface was set last.
     refused: u64,
@@ -75,6 +79,7 @@ impl UdpPort {
             local,
             incoming: Messages::new(),
             outgoing: TransmitQueue::new(),
+            bundles: None,
             multicast,
             refused: 0,
             truncated: 0,
@@ -86,7 +91,15 @@ impl UdpPort {
     /// A second handle on the same socket with buffers and counters of its own, for another
     /// thread: ingress receives on one, egress sends on the other.
     pub fn try_clone(&self) -> Result<UdpPort> {
-        UdpPort::over(self.socket.try_clone()?, self.multicast)
+        let port = UdpPort::over(self.socket.try_clone()?, self.multicast)?;
+        Ok(if self.bundles.is_some() { port.bundled() } else { port })
+    }
+
+    /// For bursts to few peers: datagrams of one size to one address, sent in a row, pass the kernel together. A receive
+    /// ends with the bundle that completes a burst, so it can have more than [`BURST`] datagrams. Call it before
+    /// [`UdpPort::try_clone`].
+    pub(crate) fn bundled(self) -> UdpPort {
+        UdpPort { bundles: Some(Box::new(Bundles::new(self.socket.as_fd()))), ..self }
     }
 
     /// Receive buffer as the kernel accounts it, bytes: what it granted, doubled for its own
@@ -123,7 +136,53 @@ impl UdpPort {
 
     /// Datagrams that wait for a flush, or for room in the kernel; at most [`QUEUED_MAX`].
     pub fn queued(&self) -> usize {
-        self.outgoing.queued()
+        self.outgoing.queued() + self.bundles.as_ref().map_or(0, |bundles| bundles.count())
+    }
+
+    /// Sends the waiting bundle. A single datagram, and a bundle that the kernel refuses, join the queue.
+    #[inline(never)]
+    fn send_bundle(&mut self) {
+        if self.bundles.as_ref().is_some_and(|bundles| bundles.count() > 1) {
+            self.send_queued();
+        }
+        let UdpPort { socket, outgoing, bundles: Some(bundles), .. } = self else { return };
+        // A bundle must not overtake the queue.
+        if bundles.count() > 1 && outgoing.queued() == 0 {
+            bundles.send(socket.as_fd());
+        }
+        let mut is_due = false;
+        bundles.take(|to, datagram| {
+            is_due |= outgoing.push(to, |out| {
+                out[..datagram.len()].copy_from_slice(datagram);
+                datagram.len()
+            });
+        });
+        if is_due {
+            self.send_queued();
+        }
+    }
+
+    #[inline(never)]
+    fn receive_bundles(&mut self, on_datagram: &mut dyn FnMut(&[u8], SocketAddrV4)) -> usize {
+        let UdpPort { socket, bundles: Some(bundles), .. } = self else { return 0 };
+        let mut delivered = 0;
+        for _ in 0..BURST {
+            match bundles.receive(socket.as_fd()) {
+                Ok((datagrams, from)) => datagrams.for_each(|datagram| match datagram.len() {
+                    0..=DATAGRAM_BYTES_MAX => {
+                        delivered += 1;
+                        on_datagram(datagram, from);
+                    }
+                    _ => self.truncated += 1,
+                }),
+                Err(libc::EAGAIN) => self.drained = true,
+                Err(errno) => self.receive_errors += u64::from(errno != libc::EINTR),
+            }
+            if self.drained || delivered >= BURST {
+                break;
+            }
+        }
+        delivered
     }
 
     #[inline(never)]
@@ -138,6 +197,9 @@ impl Port for UdpPort {
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
         let mut count = 0;
         self.drained = false;
+        if self.bundles.is_some() {
+            return self.receive_bundles(&mut on_datagram);
+        }
         for _ in 0..RECEIVE_TRIES {
             match self.incoming.receive(self.socket.as_fd()) {
                 Ok(received) => {
@@ -169,13 +231,21 @@ impl Port for UdpPort {
 
     #[inline]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
-        if self.outgoing.push(to, fill) {
+        if let Some(bundles) = &mut self.bundles {
+            let len = fill(&mut bundles.made);
+            while len > 0 && self.bundles.as_mut().is_some_and(|bundles| !bundles.add(to, len)) {
+                self.send_bundle();
+            }
+        } else if self.outgoing.push(to, fill) {
             self.flush();
         }
     }
 
     #[inline]
     fn flush(&mut self) {
+        if self.bundles.is_some() {
+            self.send_bundle();
+        }
         if self.outgoing.queued() > 0 {
             self.send_queued();
         }

@@ -3,7 +3,7 @@
 use std::io::{Error, Result};
 use std::mem::size_of;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 
 use socket2::{Domain, Protocol, Socket, Type};
 
@@ -79,14 +79,22 @@ fn new_socket() -> Result<Socket> {
 /// SO_RCVBUFFORCE or SO_SNDBUFFORCE (socket(7)): beyond the limits, with CAP_NET_ADMIN; without
 /// it a refusal that does no harm.
 fn grow_buffer(socket: &Socket, option: libc::c_int) {
-    let wanted = BUFFER_BYTES_WANTED as libc::c_int;
+    set_option(socket.as_fd(), (libc::SOL_SOCKET, option), BUFFER_BYTES_WANTED as libc::c_int);
+}
+
+/// Sets an option that the socket works without. A refusal is ignored.
+pub(super) fn set_option(
+    socket: BorrowedFd<'_>,
+    (level, option): (libc::c_int, libc::c_int),
+    value: libc::c_int,
+) {
     // SAFETY: the option takes one int, which lives through the call.
     unsafe {
         libc::setsockopt(
             socket.as_raw_fd(),
-            libc::SOL_SOCKET,
+            level,
             option,
-            (&raw const wanted).cast(),
+            (&raw const value).cast(),
             size_of::<libc::c_int>() as libc::socklen_t,
         );
     }

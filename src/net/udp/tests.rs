@@ -1,7 +1,6 @@
 //! Over the loopback interface. Each test skips, loudly, where sockets are forbidden.
 
 use super::*;
-use crate::net::port::DATAGRAM_BYTES_MAX;
 use crate::testing::skipped;
 
 /// A port on the loopback, or a loud reason why the test says nothing here.
@@ -211,4 +210,36 @@ fn loss_is_seeded_and_counted() {
     }
     assert_eq!(received as u64 + lossy.lost(), 1_000);
     assert!((50..200).contains(&lossy.lost()), "{}", lossy.lost());
+}
+
+#[test]
+fn bundles_arrive_as_the_datagrams_that_were_sent_whether_or_not_the_receiver_takes_them_whole() {
+    let Some(([sender, whole], mut plain)) =
+        loopback().zip(loopback()).map(<[_; 2]>::from).zip(loopback())
+    else {
+        return;
+    };
+    let (mut sender, mut whole) = (sender.bundled(), whole.bundled().try_clone().unwrap());
+    // A shorter datagram ends a bundle, and a longer one begins the next.
+    let sizes = [vec![7], vec![1_300; 40], vec![90, 90, DATAGRAM_BYTES_MAX, 1, 0, 1]].concat();
+    let sent = Vec::from_iter((0..).zip(sizes).map(|(n, size)| (vec![n; size], sender.local())));
+    for to in [whole.local(), plain.local()] {
+        sent.iter().for_each(|(payload, _)| send(&mut sender, to, payload));
+    }
+    sender.flush();
+    let expected = Vec::from_iter(sent.into_iter().filter(|(payload, _)| !payload.is_empty()));
+    assert_eq!(receive(&mut whole, expected.len()), expected);
+    assert_eq!(receive(&mut plain, expected.len()), expected);
+    assert_eq!((sender.queued(), sender.dropped()), (0, 0));
+}
+
+#[test]
+fn a_bundle_that_the_kernel_refuses_leaves_as_datagrams() {
+    let Some((sender, mut receiver)) = loopback().zip(loopback()) else { return };
+    // A socket without checksums takes no bundle.
+    open::set_option(sender.socket.as_fd(), (libc::SOL_SOCKET, libc::SO_NO_CHECK), 1);
+    let mut sender = sender.bundled();
+    (0..3).for_each(|n| send(&mut sender, receiver.local(), &[n; 100]));
+    sender.flush();
+    assert_eq!(receive(&mut receiver, 3), [0, 1, 2].map(|n| (vec![n; 100], sender.local())));
 }

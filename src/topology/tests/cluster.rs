@@ -9,6 +9,7 @@ use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Ver
 use crate::exchange::fixture::POISON;
 use crate::guard::{Place, Void, crash};
 use crate::net::memory::SenderCrashed;
+use crate::sequencer::inbound::OWN_BATCH;
 use crate::store::{Storage, all_days};
 use crate::testing::MustReplace;
 use crate::topology::{Joined, Joining, close_day};
@@ -197,6 +198,22 @@ impl Cluster {
         self.world.firms[1].broker.enter(&order(Side::Buy, 10_0000)).unwrap();
         self.run_until(|cluster| cluster.world.firms[1].reports.len() == before + 2);
     }
+}
+
+#[test]
+fn at_level_disk_one_sync_serves_all_commands_that_wait() {
+    let (mut cluster, queries) = (Cluster::trading_with("durability = \"disk\""), 7 * OWN_BATCH);
+    cluster.wait(50 * MS);
+    let (saves, reports) =
+        (cluster.machines[0].report().saves, cluster.world.firms[0].reports.len());
+    let Cluster { world, machines } = &mut cluster;
+    (0..queries).for_each(|_| _ = world.firms[0].broker.query().unwrap());
+    world.firms[0].broker.flush(world.clock.now());
+    (0..10).for_each(|_| machines[0].step(&world.network, &world.clock));
+    cluster.run_until(|cluster| cluster.world.firms[0].reports.len() == reports + queries);
+    cluster.wait(50 * MS);
+    // The timer's Tick may take one more.
+    assert!((1..=2).contains(&(cluster.machines[0].report().saves - saves)));
 }
 
 #[test]
