@@ -84,16 +84,24 @@ impl Search {
     }
 }
 
-/// The highest rate that `holds`, to 5%, beginning at `first`; 0 if none down to 1,000 a second does.
+/// The highest rate of each of `count` servers, to 5%, beginning at `first`; 0 if none down to 1,000 a second holds. The
+/// servers take turns try by try. `holds` gets the index of one, and a rate.
 pub fn highest(
-    first: u64,
-    mut holds: impl FnMut(u64) -> Result<bool, String>,
-) -> Result<u64, String> {
-    let mut search = Search::new(first, STEP_PERCENT[0]);
-    while let Some(rate) = search.next {
-        search.take(rate, if holds(rate)? { Tried::Held } else { Tried::ServerFailed });
+    (count, first): (usize, u64),
+    mut holds: impl FnMut(usize, u64) -> Result<bool, String>,
+) -> Result<Vec<u64>, String> {
+    let mut searches = Vec::from_iter((0..count).map(|_| Search::new(first, STEP_PERCENT[0])));
+    while searches.iter().any(|search| search.next.is_some()) {
+        for (index, search) in searches.iter_mut().enumerate() {
+            if let Some(rate) = search.next {
+                search.take(
+                    rate,
+                    if holds(index, rate)? { Tried::Held } else { Tried::ServerFailed },
+                );
+            }
+        }
     }
-    Ok(search.held)
+    Ok(searches.iter().map(|search| search.held).collect())
 }
 
 /// One server with one packing, over the rounds.
@@ -242,11 +250,11 @@ mod tests {
     #[test]
     fn the_highest_rate_is_found_to_5_percent_from_above_and_below() {
         for limit in [1_500, 30_000, 199_999, 200_000, 215_000, 7_000_000] {
-            let found = highest(200_000, |rate| Ok(rate <= limit)).unwrap();
+            let found = highest((2, 200_000), |n, rate| Ok(n == 0 || rate <= limit)).unwrap()[1];
             assert!((limit * 95 / 100..=limit).contains(&found), "{found} of {limit}");
         }
-        assert_eq!(highest(200_000, |_| Ok(false)), Ok(0));
-        assert!(highest(200_000, |_| Ok(true)).unwrap() <= RATE_MAX);
+        assert_eq!(highest((1, 200_000), |_, _| Ok(false)), Ok(vec![0]));
+        assert!(highest((1, 200_000), |_, _| Ok(true)).unwrap()[0] <= RATE_MAX);
     }
 
     #[test]

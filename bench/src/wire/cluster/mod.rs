@@ -9,9 +9,10 @@ use clap::Args;
 use rialto::host::wire::Bridge;
 use serde_json::{Value, json};
 
-use super::args::CommonArgs;
+use super::args::{AgainstArgs, CommonArgs};
 use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
+use super::rows::Plan;
 use super::{search, sustain, write_json};
 use nodes::{Load, Site, Trial};
 pub(crate) use nodes::{Yielding, free_ports};
@@ -34,14 +35,17 @@ pub struct ClusterArgs {
     #[arg(long)]
     quick: bool,
     /// Measure instead how fast a new copy fetches and applies a day of so many orders
-    #[arg(long, value_name = "ORDERS", conflicts_with_all = ["quick", "json"], value_parser = clap::value_parser!(u64).range(100_000..=30_000_000))]
+    #[arg(long, value_name = "ORDERS", conflicts_with_all = ["quick", "json", "against"], value_parser = clap::value_parser!(u64).range(100_000..=30_000_000))]
     catch_up: Option<u64>,
+    #[command(flatten)]
+    against: AgainstArgs,
     #[command(flatten)]
     common: CommonArgs,
 }
 
-/// Voters of each row, and its name.
-const ROWS: [(usize, &str); 3] = [(0, "no cluster"), (1, "1 voter"), (3, "3 voters")];
+/// Voters of each row, and its name. The last row is that of `--against`.
+const ROWS: [(usize, &str); 4] =
+    [(0, "no cluster"), (1, "1 voter"), (3, "3 voters"), (3, "3, against")];
 /// What three voters may add to the median round trip of one, ns.
 const ADDED_AIM_NS: f64 = 45_000.0;
 /// The peak of a day with a billion orders, a second.
@@ -94,6 +98,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 
 pub fn run(args: &ClusterArgs) -> Result<(), String> {
     let plan = args.common.plan(Vec::new())?;
+    let against = args.against.plan(&plan)?;
     let cpus = core_affinity::get_core_ids().unwrap_or_default().into_iter().map(|core| core.id);
     let spare =
         Vec::from_iter(cpus.filter(|id| ![plan.cpus.server, plan.cpus.client].contains(id)));
@@ -101,12 +106,12 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
     let bridge = Bridge::new(4).inspect_err(|why| eprintln!("AF_XDP is not measured: {why}"));
     let mut all = Vec::new();
     for hosts in [None].into_iter().chain(bridge.ok().map(Some)) {
-        let site = Site { place: Place::around(hosts)?, plan: &plan, follower_cpus };
+        let site = Site { place: &Place::around(hosts)?, plan: &plan, follower_cpus };
         if let Some(orders) = args.catch_up {
             catch_up(orders, args.rounds, &site)?;
             continue;
         }
-        let rows = measure(args, &site)?;
+        let rows = measure(args, &site, against.as_ref())?;
         tell(args, &site, &rows);
         all.extend(ROWS.iter().zip(&rows).map(|(name, row)| as_json(*name, row, &rows)));
     }
@@ -133,11 +138,13 @@ fn catch_up(orders: u64, rounds: u32, site: &Site) -> Result<(), String> {
 }
 
 /// Err: most orders at the low rate were not accepted, or with `--quick` any.
-fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
+fn measure(args: &ClusterArgs, site: &Site, against: Option<&Plan>) -> Result<Vec<Row>, String> {
     let (rounds, ms) = if args.quick { (1, 500) } else { (args.rounds, args.seconds * 1_000) };
-    let mut rows: [Row; 3] = Default::default();
+    let sites =
+        Vec::from_iter([*site; 3].into_iter().chain(against.map(|plan| Site { plan, ..*site })));
+    let mut rows = Vec::from_iter(sites.iter().map(|_| Row::default()));
     for round in 1..=rounds {
-        for ((voters, name), row) in ROWS.into_iter().zip(&mut rows) {
+        for (((voters, name), row), site) in ROWS.into_iter().zip(&mut rows).zip(&sites) {
             let load = Load { rate: args.rate, packed: 1, ms, patience_ns: PATIENCE_NS };
             let trial = site.trial(voters, load)?;
             let lost = trial.out.unanswered + trial.out.rejected + trial.out.not_applied;
@@ -152,10 +159,11 @@ fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
         }
         eprintln!("round {round} of {rounds}");
     }
-    for ((voters, name), row) in ROWS.into_iter().zip(&mut rows).filter(|_| !args.quick) {
-        search::highest(RATE_AIM, |rate| {
+    if !args.quick {
+        search::highest((rows.len(), RATE_AIM), |index, rate| {
+            let (voters, name) = ROWS[index];
             let load = Load { rate, packed: args.packed as usize, ms, patience_ns: SILENCE_NS };
-            let trial = site.trial(voters, load)?;
+            let trial = sites[index].trial(voters, load)?;
             let is_held = sustain::holds(&trial.out, rate);
             eprintln!(
                 "{name}, {rate} orders/s: {}; answered {:.0}/s, {} unanswered",
@@ -164,7 +172,7 @@ fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
                 trial.out.unanswered
             );
             if is_held {
-                row.highest = Some((rate, trial));
+                rows[index].highest = Some((rate, trial));
             }
             Ok(is_held)
         })?;
@@ -172,7 +180,7 @@ fn measure(args: &ClusterArgs, site: &Site) -> Result<[Row; 3], String> {
     Ok(rows)
 }
 
-fn tell(args: &ClusterArgs, site: &Site, rows: &[Row; 3]) {
+fn tell(args: &ClusterArgs, site: &Site, rows: &[Row]) {
     let us = |ns: f64| format!("{:.1}", ns / 1_000.0);
     let network = site.network();
     let line = |name: &str, cells: [&str; 8]| {
@@ -206,6 +214,15 @@ fn tell(args: &ClusterArgs, site: &Site, rows: &[Row; 3]) {
         word(added <= ADDED_AIM_NS),
         word(rate >= RATE_AIM)
     );
+    if let Some(other) = rows.get(3) {
+        let (times, added) =
+            (rate as f64 / other.rate().unwrap_or(1) as f64, rows[2].added_to(other));
+        println!(
+            "That is {times:.2} times the rate of the other program (aim 2: {}), and {} us more at p50.",
+            word(times >= 2.0),
+            us(added)
+        );
+    }
     println!("{}", limits(site, &rows[2]));
 }
 
@@ -237,7 +254,7 @@ fn limits(site: &Site, row: &Row) -> String {
     }
 }
 
-fn as_json((voters, name): (usize, &str), row: &Row, rows: &[Row; 3]) -> Value {
+fn as_json((voters, name): (usize, &str), row: &Row, rows: &[Row]) -> Value {
     let [leader, follower, leader_at_highest, follower_at_highest] = row.costs();
     json!({
         "name": name,

@@ -27,10 +27,11 @@ const LOOKS_MAX: usize = 75;
 /// A copy that has not caught up after so long is an error.
 const CATCH_UP_NS_MAX: u64 = 60_000_000_000;
 
-/// Where the trials take place.
+/// Where the trials take place, and with which program.
+#[derive(Clone, Copy)]
 pub struct Site<'a> {
     /// With a bridge: the client's host, then those of the nodes, all with AF_XDP. Without: sockets on loopback.
-    pub place: Place<Option<Bridge>>,
+    pub place: &'a Place<Option<Bridge>>,
     pub plan: &'a Plan,
     /// CPUs of the two followers. `None`: the host has too few, and they share the client's.
     pub follower_cpus: Option<[usize; 2]>,
