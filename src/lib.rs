@@ -100,6 +100,8 @@ pub mod table;
 // The logs, and what is made from them.
 pub mod store;
 #[cfg_attr(not(clippy), doc(hidden))]
+pub mod feed_index;
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod replay;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod snapshot;

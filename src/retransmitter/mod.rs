@@ -13,15 +13,14 @@
 #![forbid(unsafe_code)]
 
 mod budget;
-mod index;
 mod shares;
 
 pub use budget::{Admission, Budget, Rate};
-pub use index::{FeedIndex, STRIDE};
 
 use crate::agent::Agent;
 use crate::counters::counters;
 use crate::exchange::event::{Event, EventHead};
+use crate::feed_index::FeedIndex;
 use crate::net::{BURST, Port};
 use crate::planted::{self, Bug};
 use crate::publisher::{Released, feed};
@@ -150,15 +149,10 @@ impl<P: Port> Retransmitter<P> {
         })
     }
 
-    /// From a snapshot: messages 1 to `last` are known by the positions `noted` of 1, 65, 129 and so
-    /// on; what comes behind the event `(seq, position)` is followed. False, and the whole log is
-    /// followed, when that does not fit.
-    pub fn resume(&mut self, last: u64, noted: &[u64], (seq, position): (Seq, u64)) -> bool {
-        let fits = self.index.restore(last, noted);
-        if fits {
-            self.follower.seek_record(position, Seq(seq.0 + 1));
-        }
-        fits
+    /// From a snapshot: `index` has the messages up to the event `(seq, position)`, and what comes behind it is followed.
+    pub fn resume(&mut self, index: FeedIndex, (seq, position): (Seq, u64)) {
+        self.index = index;
+        self.follower.seek_record(position, Seq(seq.0 + 1));
     }
 
     /// Its counters.

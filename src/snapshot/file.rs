@@ -1,6 +1,7 @@
 //! The file: header with checksums, payload; written whole or not at all, the last few kept.
 
 use super::{Reach, SessionTrail, Trail};
+use crate::feed_index::FeedIndex;
 use crate::store::{LogIndex, OpenMode, Storage};
 use crate::types::*;
 use bytes::{Buf, BufMut, TryGetError};
@@ -248,10 +249,10 @@ impl Snapshot {
 }
 
 fn put_trail(out: &mut Vec<u8>, trail: &Trail) {
-    out.put_u64_le(trail.feed);
+    out.put_u64_le(trail.feed.last);
     out.put_u32_le(trail.sessions.len() as u32);
     out.put_u32_le(trail.day_ended as u32);
-    put_noted(out, &trail.noted);
+    put_noted(out, &trail.feed.noted);
     for session in &trail.sessions {
         for word in
             [session.applied, session.report, session.position, session.login, session.ended]
@@ -269,13 +270,13 @@ fn put_noted(out: &mut Vec<u8>, noted: &[u64]) {
 
 fn get_trail(mut bytes: &[u8]) -> Result<Trail, SnapshotError> {
     let bytes = &mut bytes;
-    let feed = bytes.try_get_u64_le()?;
+    let last = bytes.try_get_u64_le()?;
     let [sessions, day_ended] = [bytes.try_get_u32_le()?, bytes.try_get_u32_le()?];
     if day_ended > 1 {
         return Err(SnapshotError::Inconsistent("flags"));
     }
-    let noted = get_noted(bytes)?;
-    let mut trail = Trail { sessions: Vec::new(), feed, noted, day_ended: day_ended == 1 };
+    let feed = FeedIndex { last, noted: get_noted(bytes)? };
+    let mut trail = Trail { sessions: Vec::new(), feed, day_ended: day_ended == 1 };
     for _ in 0..sessions {
         let mut word = || bytes.try_get_u64_le();
         let [applied, report, position, login, ended] =

@@ -15,7 +15,7 @@ mod trail;
 
 pub use file::{KEPT, Snapshot, SnapshotError, list, name_of, prune, read, write};
 pub use start::{Loaded, Refusal, load, set_aside};
-pub use trail::{FEED_STRIDE, REPORT_STRIDE, SessionTrail, Trail};
+pub use trail::{REPORT_STRIDE, SessionTrail, Trail};
 
 use crate::store::{Record, checksum, record_bytes};
 use crate::types::*;

@@ -104,7 +104,7 @@ fn fit(
         view.map_or(1, |view| view.next_report) == session.report + 1
     });
     let count = exchange.genesis().sessions_max();
-    let numbers_fit = exchange.last_feed() == snapshot.trail.feed;
+    let numbers_fit = exchange.last_feed() == snapshot.trail.feed.last();
     if !reports_fit || !numbers_fit || count != snapshot.trail.sessions.len() {
         return Err(SnapshotError::Inconsistent("exchange and trail"));
     }
@@ -136,12 +136,9 @@ fn check_trail(events: &Log, snapshot: &Snapshot) -> Result<(), SnapshotError> {
         Event::decode(record.kind, record.payload)
     };
     let trail = &snapshot.trail;
-    let mut fits = match trail.noted.last() {
-        Some(&position) => at(position).is_some_and(|event| {
-            event.head.feed == (trail.noted.len() as u64 - 1) * super::FEED_STRIDE + 1
-        }),
-        None => true,
-    };
+    let newest = trail.feed.at_or_below(trail.feed.last());
+    let mut fits = newest
+        .is_none_or(|(feed, position)| at(position).is_some_and(|event| event.head.feed == feed));
     for (slot, session) in (0u16..).map(SessionSlot).zip(&trail.sessions) {
         let is = |head: &EventHead, report| head.session == slot && head.report == report;
         let mut check = |position: u64, test: &dyn Fn(&Event) -> bool| {

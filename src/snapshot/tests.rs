@@ -1,6 +1,7 @@
 //! The file by itself: the same bytes back, and nothing else taken for a snapshot.
 
 use super::*;
+use crate::feed_index::FeedIndex;
 use crate::store::{Faults, LogIndex, MemoryStorage, Storage, Tier};
 use std::path::Path;
 
@@ -27,8 +28,7 @@ fn snapshot() -> Snapshot {
         state_hash: 0x1234_5678_9ABC_DEF0,
         trail: Trail {
             sessions: vec![session(700, 4_200), session(0, 0), session(256, 4_300)],
-            feed: 130,
-            noted: vec![4_096, 20_000, 40_000],
+            feed: FeedIndex { last: 130, noted: vec![4_096, 20_000, 40_000] },
             day_ended: false,
         },
         exchange: (0..=255).collect(),
@@ -68,8 +68,8 @@ fn what_contradicts_itself_is_refused() {
     let rows: [fn(&mut Snapshot); 10] = [
         |s| s.reach[0].seq = Seq(0),
         |s| s.reach[1].end = s.reach[1].start,
-        |s| s.trail.feed = 200,
-        |s| s.trail.noted.swap(0, 1),
+        |s| s.trail.feed.last = 200,
+        |s| s.trail.feed.noted.swap(0, 1),
         |s| s.trail.sessions[0].noted.truncate(1),
         |s| s.trail.sessions[0].position = 0,
         |s| s.trail.sessions[0].position = 1 << 60,

@@ -1,15 +1,14 @@
 //! The trail: where in the event log things stand that readers want again.
 //!
 //! Consumes events in order with their positions; keeps, per session, its numbers, its last login and
-//! end, its last report and every 256th, and of the feed every 64th message. What it knows is what a
+//! end, its last report and every 256th, and the feed's index. What it knows is what a
 //! reader of the whole log would know. Must not know files.
 
 use crate::exchange::event::{Event, EventBody, NO_SESSION};
+use crate::feed_index::FeedIndex;
 
 /// Every so many reports of a session have their position noted; the resender goes back from there.
 pub const REPORT_STRIDE: u64 = 256;
-/// Every so many feed messages have their position noted; repair reads on from there.
-pub const FEED_STRIDE: u64 = 64;
 
 /// One session.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -33,10 +32,8 @@ pub struct SessionTrail {
 pub struct Trail {
     /// By slot, also the spare ones.
     pub sessions: Vec<SessionTrail>,
-    /// Last feed message, 0 = none.
-    pub feed: u64,
-    /// Positions of messages 1, 65, 129, ...
-    pub noted: Vec<u64>,
+    /// Where the messages of the feed stand.
+    pub feed: FeedIndex,
     /// The day's last words were said to the sessions.
     pub day_ended: bool,
 }
@@ -51,10 +48,7 @@ impl Trail {
     pub fn note(&mut self, event: &Event, position: u64) {
         let head = &event.head;
         if head.feed > 0 {
-            self.feed = head.feed;
-            if (head.feed - 1).is_multiple_of(FEED_STRIDE) {
-                self.noted.push(position);
-            }
+            self.feed.push(head.feed, position);
         }
         if head.session == NO_SESSION {
             return;
@@ -91,8 +85,6 @@ impl Trail {
                 && s.ended < end
                 && (s.ended == 0 || s.login < s.ended)
         });
-        sessions
-            && self.noted.len() as u64 == self.feed.div_ceil(FEED_STRIDE)
-            && ascending(&self.noted)
+        sessions && self.feed.is_whole() && ascending(&self.feed.noted)
     }
 }

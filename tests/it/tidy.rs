@@ -70,7 +70,17 @@ const TABLE: &[(&str, &[&str])] = &[
     ("publisher", &["types", "agent", "counters", "net", "wire", "store", "exchange::data"]),
     (
         "retransmitter",
-        &["types", "agent", "counters", "net", "wire", "store", "exchange::data", "publisher"],
+        &[
+            "types",
+            "agent",
+            "counters",
+            "net",
+            "wire",
+            "store",
+            "exchange::data",
+            "publisher",
+            "feed_index",
+        ],
     ),
     ("guard", &["types", "store"]),
     ("timer", &["types", "agent", "ring", "counters", "board", "store", "exchange::data"]),
@@ -84,7 +94,8 @@ const TABLE: &[(&str, &[&str])] = &[
     ("host", &["types", "agent", "clock", "counters", "config", "net", "table"]),
     ("applier", &["types", "guard", "store", "exchange"]),
     ("replay", &["types", "guard", "store", "exchange", "applier"]),
-    ("snapshot", &["types", "store", "exchange"]),
+    ("feed_index", &[]),
+    ("snapshot", &["types", "store", "exchange", "feed_index"]),
     (
         "shadow",
         &["types", "agent", "counters", "store", "guard", "exchange", "applier", "snapshot"],

@@ -21,7 +21,6 @@ use crate::types::*;
 use std::sync::Arc;
 
 const _: () = assert!(crate::gateway::resend::STRIDE == snapshot::REPORT_STRIDE);
-const _: () = assert!(crate::retransmitter::STRIDE == snapshot::FEED_STRIDE);
 
 /// A day whose logs are recovered, before anybody writes to them.
 pub struct RecoveredDay {
@@ -274,8 +273,6 @@ impl Resumed {
     }
 
     pub fn retransmitter<P: Port>(&self, retransmitter: &mut Retransmitter<P>) {
-        let behind = (self.events.seq, self.events.end);
-        let fits = retransmitter.resume(self.trail.feed, &self.trail.noted, behind);
-        assert!(fits, "the snapshot's trail was checked");
+        retransmitter.resume(self.trail.feed.clone(), (self.events.seq, self.events.end));
     }
 }
