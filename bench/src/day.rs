@@ -56,8 +56,9 @@ pub struct DayArgs {
 /// What the operator has seen while orders flowed.
 #[derive(Default)]
 struct Watched {
-    /// Own memory of all processes after the first tenth, and the most since then, bytes.
-    memory: Option<(u64, u64)>,
+    /// The most own memory of all processes in the first tenth, and in the whole day, bytes. One look would not do: a
+    /// shadow that is started again has none for a moment.
+    memory: (u64, u64),
     /// The most commands behind a newest snapshot.
     unsaved_max: u64,
     /// How long each killed node took to be ready again, ms.
@@ -152,11 +153,8 @@ fn operate(
             status.commands_applied.saturating_sub(status.snapshot.command.unwrap_or(0))
         });
         watched.unsaved_max = unsaved.fold(watched.unsaved_max, u64::max);
-        if sent >= messages / 10 {
-            let now = nodes.memory(&statuses);
-            watched.memory =
-                Some(watched.memory.map_or((now, now), |(first, most)| (first, most.max(now))));
-        }
+        let most = watched.memory.1.max(nodes.memory(&statuses));
+        watched.memory = (if sent < messages / 10 { most } else { watched.memory.0 }, most);
         if sent >= kill_at(killed) {
             watched.starts_ms.push(nodes.kill_leader()?);
             killed += 1;
@@ -227,10 +225,8 @@ fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -
         (args.messages / 10) as f64 * 1e9 / tenths[tenth + 1].since(tenths[tenth]).max(1) as f64
     };
     let (first, last, bytes) = (rate(0), rate(9), stored as f64 / tally.sent as f64);
-    let (grown, outage_ms) = (
-        watched.memory.map_or(0, |(first, most)| most - first) / 1_000_000,
-        figures.timing.outage_ns / 1_000_000,
-    );
+    let (grown, outage_ms) =
+        ((watched.memory.1 - watched.memory.0) / 1_000_000, figures.timing.outage_ns / 1_000_000);
     let mean = args.messages as f64 * 1e9 / tenths[10].since(tenths[0]).max(1) as f64;
     let aim =
         |is_met: bool, aim: &str| format!("(aim {aim}: {})", if is_met { "met" } else { "MISSED" });

@@ -40,7 +40,7 @@ pub struct Addresses {
     pub repair_rate: u64,
 }
 
-/// See the module's head.
+/// The running venue of a day, as its operator has it. Dropping it ends all processes.
 pub struct Nodes<'a> {
     place: &'a Place<()>,
     program: PathBuf,
