@@ -192,9 +192,11 @@ impl<O: Observer> Driver<O> {
         self.seats.iter().map(|seat| seat.pending.len()).sum()
     }
 
-    /// Why the first session that is not logged in is not; `None` if all are.
+    /// Why a session is not logged in; `None` if all are.
     pub(super) fn absent(&self) -> Option<String> {
-        let at = self.brokers.iter().position(|broker| !broker.is_bound())?;
+        let absent = (0..self.brokers.len()).filter(|at| !self.brokers[*at].is_bound());
+        let at =
+            absent.min_by_key(|at| self.seats[*at].refusal != Some(RefusedCode::NotAuthorised))?;
         let (user, gateway) = (self.users[at], self.brokers[at].gateway());
         Some(match self.seats[at].refusal {
             Some(why) => format!("the login of {user} was refused: {}", refusal_text(why)),
@@ -202,6 +204,11 @@ impl<O: Observer> Driver<O> {
                 "no answer from {gateway}. Check that the venue runs there, and that no firewall blocks UDP"
             ),
         })
+    }
+
+    /// True if the venue does not accept the key or the address of a session. Waiting does not help then.
+    pub(super) fn is_locked_out(&self) -> bool {
+        self.seats.iter().any(|seat| seat.refusal == Some(RefusedCode::NotAuthorised))
     }
 
     /// True when every session has all reports of a day that is over.

@@ -36,7 +36,7 @@ struct Shown {
     is_done: bool,
 }
 
-/// See the module's head.
+/// The open orders and the last matches that the feed has shown, and where they differ from the reports.
 #[derive(Default)]
 pub(super) struct Seen {
     day: DayName,

@@ -8,7 +8,7 @@ use crate::types::RejectReason;
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-/// See the module's head.
+/// What a driver has counted and timed when its run is over, with the faults that follow from that.
 pub struct Figures {
     /// The counts.
     pub tally: Tally,
@@ -26,7 +26,27 @@ pub struct Figures {
     pub throttled: u64,
     /// What was lost or doubled, or differs between reports and feed. Empty if nothing.
     pub faults: Vec<String>,
-    feed: Value,
+    /// `None` if the driver did not listen to the feed.
+    pub feed: Option<FeedFigures>,
+}
+
+/// What the feed has delivered, and how much of it was compared with the reports.
+#[derive(Clone, Copy, Debug, serde::Serialize)]
+pub struct FeedFigures {
+    /// Messages since the driver joined.
+    pub messages: u64,
+    /// Times that both lines lacked some.
+    pub gaps: u64,
+    /// Messages that the repair server gave.
+    pub repaired: u64,
+    /// Messages that it did not give.
+    pub lost: u64,
+    /// Reported executions whose match the feed has shown.
+    pub executions_compared: u64,
+    /// Orders that were open at the end, and that the feed shows whole.
+    pub orders_compared: u64,
+    /// Matches and orders about which feed and reports disagree.
+    pub differences: u64,
 }
 
 impl Figures {
@@ -55,15 +75,16 @@ impl Figures {
                 &seen.differences.first,
             );
             check(gaps.count, "differences between feed and reports at the end", &gaps.first);
-            json!({
-                "messages": counters.messages,
-                "gaps": counters.gaps,
-                "repaired": counters.repaired,
-                "lost": counters.lost,
-                "executions_compared": seen.compared,
-                "orders_compared": orders.resting().filter(|(_, order)| order.is_shown).count(),
-                "differences": seen.differences.count + gaps.count,
-            })
+            FeedFigures {
+                messages: counters.messages,
+                gaps: counters.gaps,
+                repaired: counters.repaired,
+                lost: counters.lost,
+                executions_compared: seen.compared,
+                orders_compared: orders.resting().filter(|(_, order)| order.is_shown).count()
+                    as u64,
+                differences: seen.differences.count + gaps.count,
+            }
         });
         Figures {
             tally: *tally,
@@ -77,11 +98,11 @@ impl Figures {
                 .map(|(reason, _)| reject_text(*reason)),
             throttled: reasons.get(&(RejectReason::PortRate as u16)).copied().unwrap_or(0),
             faults,
-            feed: feed.into(),
+            feed,
         }
     }
 
-    /// Messages that the venue has applied, a second.
+    /// Messages that the venue has accepted, applied or rejected, a second.
     pub fn rate(&self) -> u64 {
         (u128::from(self.tally.acks + self.tally.rejects) * 1_000_000_000
             / u128::from(self.length_ns)) as u64

@@ -14,7 +14,7 @@ mod timing;
 
 pub use chart::chart;
 pub use driver::{Driver, LoadError, Message, Observer, Tally};
-pub use figures::Figures;
+pub use figures::{FeedFigures, Figures};
 pub use pace::{DAY_PEAK, Pace, day_shape};
 pub use timing::Timing;
 

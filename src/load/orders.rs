@@ -41,7 +41,7 @@ pub(super) struct Order {
     pub cancel: u64,
 }
 
-/// See the module's head.
+/// The orders that wait for an answer or are open, by their own name and by their number in the flow.
 #[derive(Default)]
 pub(super) struct Orders {
     open: Map<Order>,

@@ -71,7 +71,8 @@ impl<O: Observer> Driver<O> {
         let is_silent =
             |driver: &Self| driver.feed.as_ref().is_some_and(|feed| feed.last_heard().is_none());
         self.wait(limit_ns, |driver| {
-            between().map(|()| driver.absent().is_none() && !is_silent(driver))
+            between()
+                .map(|()| driver.is_locked_out() || driver.absent().is_none() && !is_silent(driver))
         })?;
         let silent = "nothing comes on the feed's groups. Check the interface, and that multicast reaches this host";
         let why = self.absent().or(is_silent(self).then(|| silent.into()));

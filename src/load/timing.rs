@@ -24,7 +24,7 @@ pub(super) struct Step {
     pub has_outage: bool,
 }
 
-/// See the module's head.
+/// How long the messages of a run waited, and when nothing was answered. Its memory does not grow with the run.
 #[derive(Clone)]
 pub struct Timing {
     /// From the time a message was due to its answer, ns.

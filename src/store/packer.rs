@@ -50,7 +50,7 @@ enum Source {
     DayBefore,
 }
 
-/// See the module's head. It keeps the day's directory locked.
+/// The agent that replaces full archived segments by packed ones. It keeps the day's directory locked.
 pub struct Packer {
     logs: [Log; 2],
     control: Arc<Control>,

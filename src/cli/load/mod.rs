@@ -53,7 +53,7 @@ pub struct Arguments {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["rate", "seconds", "shape", "seed"])]
     data: Option<PathBuf>,
     /// Play the recorded orders so many times as fast
-    #[arg(long, value_name = "FACTOR", requires = "data", value_parser = parse_speed)]
+    #[arg(long, value_name = "FACTOR", requires = "data", conflicts_with_all = ["rate", "seconds", "shape", "seed"], value_parser = parse_speed)]
     speed: Option<f64>,
     /// Trade this symbol, near this price; may be given several times [default: all symbols, near their reference
     /// price, or else 100.00]
@@ -201,10 +201,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             )
         }
     };
-    // A run of hours must not end with a file that cannot be written.
+    // A run of hours must not end with a file that cannot be written, and one that fails must not leave an earlier result.
     for path in [&a.json, &a.chart].into_iter().flatten() {
-        let opened = std::fs::File::options().create(true).append(true).open(path);
-        opened.with_context(|| format!("cannot write {}", path.display()))?;
+        std::fs::write(path, "").with_context(|| format!("cannot write {}", path.display()))?;
     }
     let (interrupt, patience_ns) = (Interrupt::watch()?, a.timeout * SECOND);
     let (mut driver, path) = target.connect(&a, SystemClock::new())?;
@@ -252,14 +251,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         if interrupt.signal().is_some() { 0 } else { unsent },
         plan.messages - unsent,
     );
-    let limit =
-        missed.as_ref().map(|_| if figures.timing.is_own_limit() { "load" } else { "venue" });
-    faults.extend(missed);
+    let limit = missed.as_ref().map(|(limit, _)| *limit);
+    faults.extend(missed.map(|(_, why)| why));
     let mut json = figures.json();
     (json["path"], json["held"], json["limit"]) =
-        (path.into(), limit.is_none().into(), limit.into());
+        (path.into(), limit.is_none().into(), serde_json::to_value(limit)?);
     (json["left_open"], json["faults"]) = (open.into(), faults.clone().into());
-    print(&figures, &json);
+    print(&figures, limit, open as u64);
     let write = |path: &Path, text: String| {
         std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
     };
@@ -279,15 +277,32 @@ fn progress(driver: &Driver<()>, ns: u64, rate: u64) {
     let [sent, answered, executions, rate, p99] =
         [tally.sent, tally.answered(), tally.executions, rate, p99 / 1_000].map(grouped);
     eprintln!(
-        "{:>5} s  sent {sent:>11}  answered {answered:>11} ({rate:>7}/s)  executions {executions:>9}  p99 {p99} us",
+        "{:>5} s  sent {sent:>11}  answered {answered:>11} ({rate:>7}/s)  executions {executions:>9}  p99 so far {p99} us",
         ns / SECOND
     );
 }
 
+/// What kept a run below its rate.
+#[derive(Clone, Copy, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Limit {
+    /// This program was behind its schedule although the sessions had room.
+    Load,
+    Venue,
+    /// Nobody was too slow: the day was over, or the orders did not suit the venue.
+    Flow,
+}
+
 /// Why the rate was not held, if it was not. Of `due` messages 1% may be refused or skipped.
-fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<String> {
+fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
     let Figures { tally, timing, .. } = figures;
     let refused = tally.not_applied + figures.throttled;
+    let is_slow = unsent > 0 || !timing.kept_up();
+    let limit = match is_slow {
+        true if timing.is_own_limit() => Limit::Load,
+        _ if is_slow || refused > due / 100 => Limit::Venue,
+        _ => Limit::Flow,
+    };
     let why = if unsent > 0 {
         format!("the run ended with {} not sent", counted(unsent, "message"))
     } else if !timing.kept_up() {
@@ -314,57 +329,73 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<String> {
     } else {
         return None;
     };
-    Some(format!("the rate was not held: {why}"))
+    Some((limit, format!("the rate was not held: {why}")))
 }
 
-fn print(figures: &Figures, json: &serde_json::Value) {
-    let n = |value: &serde_json::Value| grouped(value.as_u64().unwrap_or(0));
-    let [sent, answered, lost, doubled, rate, rejected, not_applied, skipped] =
-        ["sent", "answered", "lost", "doubled", "rate", "rejected", "not_applied", "skipped"]
-            .map(|key| n(&json[key]));
+/// `open`: orders that could not be canceled at the end.
+fn print(figures: &Figures, limit: Option<Limit>, open: u64) {
+    let Figures { tally, timing, .. } = figures;
+    let [sent, answered, lost, doubled] =
+        [tally.sent, tally.answered(), figures.lost, figures.doubled].map(grouped);
     say!("sent {sent}, answered {answered}, lost {lost}, doubled {doubled}");
+    let [rejected, not_applied, skipped] =
+        [tally.rejects, tally.not_applied, tally.skipped].map(grouped);
     let reason =
         figures.rejection.map_or(String::new(), |reason| format!(" (most often: {reason})"));
     say!("rejected {rejected}{reason}, not applied {not_applied}, skipped {skipped}");
-    let verdict = match json["limit"].as_str() {
+    let verdict = match limit {
         None => "held",
-        Some("load") => {
+        Some(Limit::Load) => {
             "NOT HELD. This program was the limit: give it a CPU of its own, or run several"
         }
-        Some(_) => "NOT HELD. This program was not the limit",
+        Some(Limit::Venue) => "NOT HELD. This program was not the limit",
+        Some(Limit::Flow) => {
+            "NOT HELD. Nobody was too slow, but too many messages were skipped or rejected"
+        }
     };
-    say!("rate: {rate} a second over {} s, {verdict}", json["seconds"]);
-    for (key, what) in
-        [("latency_us", "due -> answer, us:"), ("send_delay_us", "due -> sent, us:  ")]
+    say!(
+        "rate: {} a second over {:.1} s, {verdict}",
+        grouped(figures.rate()),
+        figures.length_ns as f64 / 1e9
+    );
+    for (ns, what) in
+        [(&timing.latency, "due -> answer, us:"), (&timing.delay, "due -> sent, us:  ")]
     {
         let [p50, p90, p99, p999, max] =
-            ["p50", "p90", "p99", "p999", "max"].map(|at| json[key][at].to_string());
-        say!("{what} p50 {p50:>8}  p90 {p90:>8}  p99 {p99:>8}  p99.9 {p999:>8}  max {max:>9}");
+            [0.5, 0.9, 0.99, 0.999, 1.0].map(|at| (ns.value_at_quantile(at) / 100) as f64 / 10.0);
+        say!(
+            "{what} p50 {p50:>8.1}  p90 {p90:>8.1}  p99 {p99:>8.1}  p99.9 {p999:>8.1}  max {max:>9.1}"
+        );
     }
-    match (&json["outages"], figures.timing.outages) {
-        (_, 0) => say!("outages of 50 ms or more: none"),
-        (all, count) => say!(
-            "outages of 50 ms or more: {count}, {} ms in all, the longest {} ms",
-            n(&all["total_ms"]),
-            n(&all["longest_ms"])
-        ),
+    let [all, longest] = [timing.outage_ns, timing.outage_ns_max].map(|ns| grouped(ns / 1_000_000));
+    match timing.outages {
+        0 => say!("outages of 50 ms or more: none"),
+        count => {
+            say!("outages of 50 ms or more: {count}, {all} ms in all, the longest {longest} ms")
+        }
     }
-    match &json["feed"] {
-        serde_json::Value::Null => say!("feed: not compared"),
-        feed => say!(
-            "feed: {} messages, {} repaired, {} lost; compared {} executions and {} open orders with it: {} differ",
-            n(&feed["messages"]),
-            n(&feed["repaired"]),
-            n(&feed["lost"]),
-            n(&feed["executions_compared"]),
-            n(&feed["orders_compared"]),
-            n(&feed["differences"])
-        ),
+    match figures.feed {
+        None => say!("feed: not compared"),
+        Some(feed) => {
+            let [messages, repaired, lost, executions, orders, differences] = [
+                feed.messages,
+                feed.repaired,
+                feed.lost,
+                feed.executions_compared,
+                feed.orders_compared,
+                feed.differences,
+            ]
+            .map(grouped);
+            say!(
+                "feed: {messages} messages, {repaired} repaired, {lost} lost; compared {executions} executions and {orders} open \
+                 orders with it: {differences} differ"
+            );
+        }
     }
-    if json["left_open"] != 0 {
+    if open != 0 {
         say!(
             "{} orders could not be canceled: `rialto order cancel all --user USER` does it",
-            n(&json["left_open"])
+            grouped(open)
         );
     }
 }

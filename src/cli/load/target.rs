@@ -25,7 +25,7 @@ const FIRMS: usize = 4;
 /// Where a symbol without a reference price trades: 100.00.
 const PRICE: Price = Price(1_000_000);
 
-/// See the module's head.
+/// The venue's addresses, the sessions with their keys, and the symbols with the prices at which they trade.
 pub struct Target {
     /// The configuration says that its keys are public.
     pub is_practice: bool,
