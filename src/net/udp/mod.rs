@@ -43,6 +43,8 @@ pub struct UdpPort {
     outgoing: TransmitQueue,
     /// See [`UdpPort::bundled`].
     bundles: Option<Box<Bundles>>,
+    /// The queue or the bundle may have a datagram. An idle flush looks at nothing else.
+    has_unsent: bool,
     multicast: Multicast,
     /// Datagrams refused until the interface was set last.
     refused: u64,
@@ -80,6 +82,7 @@ impl UdpPort {
             incoming: Messages::new(),
             outgoing: TransmitQueue::new(),
             bundles: None,
+            has_unsent: false,
             multicast,
             refused: 0,
             truncated: 0,
@@ -186,6 +189,13 @@ impl UdpPort {
     }
 
     #[inline(never)]
+    fn send_all(&mut self) {
+        self.send_bundle();
+        self.send_queued();
+        self.has_unsent = self.outgoing.queued() > 0;
+    }
+
+    #[inline(never)]
     fn send_queued(&mut self) {
         let UdpPort { socket, outgoing, .. } = self;
         outgoing.flush(|messages, first, count| messages.send(socket.as_fd(), first, count));
@@ -231,6 +241,7 @@ impl Port for UdpPort {
 
     #[inline]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
+        self.has_unsent = true;
         if let Some(bundles) = &mut self.bundles {
             let len = fill(&mut bundles.made);
             while len > 0 && self.bundles.as_mut().is_some_and(|bundles| !bundles.add(to, len)) {
@@ -243,11 +254,8 @@ impl Port for UdpPort {
 
     #[inline]
     fn flush(&mut self) {
-        if self.bundles.is_some() {
-            self.send_bundle();
-        }
-        if self.outgoing.queued() > 0 {
-            self.send_queued();
+        if self.has_unsent {
+            self.send_all();
         }
     }
 
