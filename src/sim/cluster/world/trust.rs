@@ -1,6 +1,6 @@
 //! Faults that a node cannot see by itself: a wrong clock, a disk that has gone back, a line that is half broken.
 
-use super::World;
+use super::{Machine, World};
 use crate::config::Failover;
 use crate::net::memory::Line;
 use crate::sim::cluster::faults::{Fault, Loss, Others};
@@ -87,7 +87,10 @@ impl World {
         let is_asked = self.plan.deceives
             && self.plan.failover == Failover::Auto
             && self.group.voters.count() == 3;
-        if !is_asked || self.lasting != Lasting::Ahead {
+        // A voter that has gone back to a snapshot looks well until the others tell it. It is one fault already.
+        let is_stale =
+            |m: &Machine| m.report.is_some_and(|report| Some(report.file) == m.stale_file);
+        if !is_asked || self.lasting != Lasting::Ahead || self.machines.iter().any(is_stale) {
             return false;
         }
         let (node, time) = (self.leader, Duration::from_secs(3_600));
