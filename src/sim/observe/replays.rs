@@ -167,7 +167,13 @@ impl Replays {
             let covers = r.from == to && r.first <= head.sequence && end <= r.end;
             covers && r.packets < PACKETS_MAX && alive
         };
-        match self.requests.iter_mut().find(fits) {
+        // The request that begins nearest pays. An earlier, wider one may still wait for a resender that stands still.
+        match self
+            .requests
+            .iter_mut()
+            .filter(fits)
+            .min_by_key(|request| head.sequence - request.first)
+        {
             Some(request) => request.packets += 1,
             None => {
                 let what = format!("session {who}: {} from {} to {to}", head.count, head.sequence);
