@@ -79,11 +79,6 @@ pub enum Error {
         /// The queue.
         queue: u32,
     },
-    /// The driver offers zero-copy, and can lose every frame that is sent so: [`crate::Interface::zero_copy_is_unreliable`].
-    ZeroCopyUnreliable {
-        /// Name of the interface.
-        interface: String,
-    },
     /// Frames of the interface do not fit: into a chunk ([`crate::Config::frame_size`]), or into what its
     /// driver takes under XDP.
     MtuTooLarge {
@@ -135,6 +130,11 @@ pub enum Error {
         object: String,
         /// What the kernel said.
         source: std::io::Error,
+    },
+    /// The driver offers zero-copy, and can lose every frame that is sent so: [`crate::Interface::zero_copy_is_unreliable`].
+    ZeroCopyUnreliable {
+        /// Name of the interface.
+        interface: String,
     },
 }
 
