@@ -12,6 +12,8 @@ export const current = (seen) => (seen.exchange === "running" && seen.status_age
 
 export const backlog = (status) => Math.max(status.command_log.backlog_percent, status.event_log.backlog_percent);
 
+const timeLeft = ({ full_in_hours: hours }) => ["less than an hour", "1 hour"][hours] ?? `${hours} hours`;
+
 /** The worst first. */
 export function alarms({ seen, silent }) {
   const status = current(seen);
@@ -31,7 +33,7 @@ export function alarms({ seen, silent }) {
     status && backlog(status) > BACKLOG_PERCENT && `${backlog(status)}% of the hot tier is not archived.`,
     status?.snapshot.diverged && "The shadow computed other events than the exchange.",
     status?.agents.nic?.link_down && "The network card has no link.",
-    status?.disk?.full_in_hours != null && status.disk.full_in_hours < DISK_HOURS && `The disk is full in ${status.disk.full_in_hours} hours.`,
+    status?.disk?.full_in_hours != null && status.disk.full_in_hours < DISK_HOURS && `The disk is full in ${timeLeft(status.disk)}.`,
     seen.fault && `The log cannot be read, so tables and record are old: ${seen.fault}`,
     seen.behind_ms > BEHIND_MS && `Tables and record are ${Math.round(seen.behind_ms / 1000)} s old.`,
     ...(seen.symbols ?? []).map((symbol) => symbol.warning && `${symbol.warning}.`),

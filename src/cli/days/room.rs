@@ -60,14 +60,20 @@ impl Room {
     /// For people.
     pub fn text(&self) -> String {
         let free = format!("free: {}", size(self.free_bytes));
-        match self.full_in_hours() {
+        match self.time_left() {
             None => free,
-            Some(hours) => {
-                let (long, days) = (hours >= 2 * ALARM_HOURS, hours / 24);
-                let left = if long { counted(days, "day") } else { counted(hours, "hour") };
-                format!("{free}; at {} a day, full in {left}", size(self.bytes_per_day))
-            }
+            Some(left) => format!("{free}; at {} a day, full in {left}", size(self.bytes_per_day)),
         }
+    }
+
+    /// Until the disk is full, in words; `None` = nothing was written.
+    pub fn time_left(&self) -> Option<String> {
+        Some(match (self.full_in_minutes(), self.full_in_hours()?) {
+            (Some(minutes), _) => counted(minutes, "minute"),
+            (None, 0) => "less than an hour".into(),
+            (None, hours) if hours < 2 * ALARM_HOURS => counted(hours, "hour"),
+            (None, hours) => counted(hours / 24, "day"),
+        })
     }
 
     /// For programs.

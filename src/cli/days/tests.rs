@@ -204,6 +204,8 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
     assert!((300_000..600_000).contains(&rate), "{rate}");
     let last_hour = room::Room { free_bytes: 10, bytes_per_day: 240, bytes_per_minute: 0 };
     assert!(last_hour.text().ends_with("full in 1 hour"), "{}", last_hour.text());
+    let sooner = room::Room { free_bytes: 9, ..last_hour };
+    assert_eq!(sooner.time_left().unwrap(), "less than an hour");
     let old = later(8 * 24);
     assert_eq!((old.bytes_per_day, old.full_in_hours()), (0, None));
     // The same in a day that lasted for three.

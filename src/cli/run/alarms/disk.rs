@@ -1,7 +1,7 @@
 //! The alarm about a disk that will soon be full.
 
 use crate::cli::days::room::{ALARM_HOURS, Room, Watch};
-use crate::cli::text::{counted, size};
+use crate::cli::text::size;
 use rialto::config::Config;
 use rialto::status;
 use rialto::types::Nanos;
@@ -53,12 +53,10 @@ impl Disk {
             return None;
         }
         self.told = true;
-        let (left, rate) = match room.full_in_minutes() {
-            Some(minutes) => (
-                counted(minutes, "minute"),
-                format!("a minute now takes {}", size(room.bytes_per_minute)),
-            ),
-            None => (counted(hours, "hour"), format!("24 hours take {}", size(room.bytes_per_day))),
+        let left = room.time_left()?;
+        let rate = match room.full_in_minutes() {
+            Some(_) => format!("a minute now takes {}", size(room.bytes_per_minute)),
+            None => format!("24 hours take {}", size(room.bytes_per_day)),
         };
         Some(format!(
             "the disk of {} may be full in {left}: {} are free, and {rate}. Copy old days away and remove \
