@@ -3,6 +3,7 @@
 //! Consumes and produces bodies; adds and checks a head, a rising number and a MAC. Must not know what a body says.
 
 use crate::counters::{Counter, counters};
+use crate::net::xdp::PORT_FRAMES;
 use crate::net::{AnyPort, Port};
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
@@ -123,8 +124,8 @@ impl Link {
         match &self.port {
             // The kernel charges each with up to a page.
             AnyPort::Udp(port) => (port.receive_buffer_bytes() / 4_096).min(u16::MAX.into()) as u16,
-            // A port sends 512 frames in a cycle, and a leader has two followers.
-            AnyPort::Xdp(_) => 240,
+            // A leader's two followers share the frames of one cycle. Some are left for other datagrams.
+            AnyPort::Xdp(_) => (PORT_FRAMES / 2 - 16) as u16,
             _ => 0,
         }
     }

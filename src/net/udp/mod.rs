@@ -137,7 +137,8 @@ impl UdpPort {
         open::kernel_receive_drops(&self.socket)
     }
 
-    /// Datagrams that wait for a flush, or for room in the kernel; at most [`QUEUED_MAX`].
+    /// Datagrams that wait for a flush, or for room in the kernel: at most [`QUEUED_MAX`], and on a cluster's port one
+    /// bundle more.
     pub fn queued(&self) -> usize {
         self.outgoing.queued() + self.bundles.as_ref().map_or(0, |bundles| bundles.count())
     }

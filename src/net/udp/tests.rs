@@ -234,6 +234,18 @@ fn bundles_arrive_as_the_datagrams_that_were_sent_whether_or_not_the_receiver_ta
 }
 
 #[test]
+fn a_bundle_passes_the_kernel_as_one() {
+    let Some((sender, receiver)) = loopback().zip(loopback()) else { return };
+    let (mut sender, mut receiver) = (sender.bundled(), receiver.bundled());
+    (0..3).for_each(|n| send(&mut sender, receiver.local(), &[n; 100]));
+    sender.flush();
+    assert!(readable(&receiver, 60_000));
+    let (datagrams, _) =
+        receiver.bundles.as_mut().unwrap().receive(receiver.socket.as_fd()).unwrap();
+    assert_eq!(datagrams.count(), 3);
+}
+
+#[test]
 fn a_bundle_that_the_kernel_refuses_leaves_as_datagrams() {
     let Some((sender, mut receiver)) = loopback().zip(loopback()) else { return };
     // A socket without checksums takes no bundle.

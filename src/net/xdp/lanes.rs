@@ -21,7 +21,7 @@ const SHARE_FRAMES: u32 = RECEIVE_FRAMES / 8;
 pub const TRANSMIT_FRAMES: u32 = 4_096;
 /// Frames that one port may have written and not yet sent. A port writes at most this much in one
 /// duty cycle; beyond it counts what it drops, and repair makes up for it.
-pub(super) const PORT_FRAMES: usize = 512;
+pub(crate) const PORT_FRAMES: usize = 512;
 
 /// A frame on its way to a port.
 pub(super) struct Received {

@@ -23,6 +23,7 @@ pub use counters::{CardCounters, LINK_GONE, NicCounters};
 pub use errand::Errand;
 #[cfg(feature = "cli")]
 pub(crate) use lanes::CHUNK_BYTES;
+pub(crate) use lanes::PORT_FRAMES;
 pub use lanes::{RECEIVE_FRAMES, TRANSMIT_FRAMES};
 #[cfg(feature = "cli")]
 pub(crate) use nic::LINK_AWAY;
@@ -37,7 +38,7 @@ use super::udp::UdpPort;
 use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Frame, MacAddress, Umem};
 use beside::{Beside, epoll};
-use lanes::{Lanes, PORT_FRAMES};
+use lanes::Lanes;
 use neighbours::{NeighbourTable, Peers, pack, unpack};
 use nic::NicShared;
 use std::net::{Ipv4Addr, SocketAddrV4};
