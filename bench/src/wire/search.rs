@@ -84,12 +84,12 @@ impl Search {
     }
 }
 
-/// The highest rate of each of `count` servers, to 5%, beginning at `first`; 0 if none down to 1,000 a second holds. The
-/// servers take turns try by try. `holds` gets the index of one, and a rate.
+/// Searches the highest rate of each of `count` servers, to 5%, from `first` on and down to 1,000 a second. The servers
+/// take turns try by try. `holds` gets the index of one, and a rate. The last rate that held is the highest.
 pub fn highest(
     (count, first): (usize, u64),
     mut holds: impl FnMut(usize, u64) -> Result<bool, String>,
-) -> Result<Vec<u64>, String> {
+) -> Result<(), String> {
     let mut searches = Vec::from_iter((0..count).map(|_| Search::new(first, STEP_PERCENT[0])));
     while searches.iter().any(|search| search.next.is_some()) {
         for (index, search) in searches.iter_mut().enumerate() {
@@ -101,7 +101,7 @@ pub fn highest(
             }
         }
     }
-    Ok(searches.iter().map(|search| search.held).collect())
+    Ok(())
 }
 
 /// One server with one packing, over the rounds.
@@ -249,12 +249,21 @@ mod tests {
 
     #[test]
     fn the_highest_rate_is_found_to_5_percent_from_above_and_below() {
-        for limit in [1_500, 30_000, 199_999, 200_000, 215_000, 7_000_000] {
-            let found = highest((2, 200_000), |n, rate| Ok(n == 0 || rate <= limit)).unwrap()[1];
+        let found = |limit| {
+            let mut last = [0; 2];
+            let holds = |server: usize, rate| {
+                let is_held = server == 0 || rate <= limit;
+                last[server] = if is_held { rate } else { last[server] };
+                Ok(is_held)
+            };
+            highest((2, 200_000), holds).unwrap();
+            assert!(last[0] <= RATE_MAX);
+            last[1]
+        };
+        for limit in [0, 1_500, 30_000, 199_999, 200_000, 215_000, 7_000_000] {
+            let found = found(limit);
             assert!((limit * 95 / 100..=limit).contains(&found), "{found} of {limit}");
         }
-        assert_eq!(highest((1, 200_000), |_, _| Ok(false)), Ok(vec![0]));
-        assert!(highest((1, 200_000), |_, _| Ok(true)).unwrap()[0] <= RATE_MAX);
     }
 
     #[test]

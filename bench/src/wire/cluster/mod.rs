@@ -215,13 +215,14 @@ fn tell(args: &ClusterArgs, site: &Site, rows: &[Row]) {
         word(rate >= RATE_AIM)
     );
     if let Some(other) = rows.get(3) {
-        let (times, added) =
-            (rate as f64 / other.rate().unwrap_or(1) as f64, rows[2].added_to(other));
-        println!(
-            "That is {times:.2} times the rate of the other program (aim 2: {}), and {} us more at p50.",
-            word(times >= 2.0),
-            us(added)
-        );
+        let times = match other.rate().map(|other| rate as f64 / other as f64) {
+            Some(times) => format!(
+                "That is {times:.2} times the rate of the other program (aim 2: {})",
+                word(times >= 2.0)
+            ),
+            None => "The other program held no rate".into(),
+        };
+        println!("{times}. This one takes {} us more at p50.", us(rows[2].added_to(other)));
     }
     println!("{}", limits(site, &rows[2]));
 }
