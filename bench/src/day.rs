@@ -156,6 +156,8 @@ fn operate(
         let most = watched.memory.1.max(nodes.memory(&statuses));
         watched.memory = (if sent < messages / 10 { most } else { watched.memory.0 }, most);
         if sent >= kill_at(killed) {
+            // A sender that waits for the packer would see no outage.
+            progress.must_wait.store(false, Relaxed);
             watched.starts_ms.push(nodes.kill_leader()?);
             killed += 1;
         } else if acts < ACTS && sent >= messages * (acts + 1) / (ACTS + 2) {
