@@ -1,6 +1,7 @@
 //! A stock exchange as a kernel-bypass appliance, and the client libraries for it.
 //!
-//! The program `rialto` runs the exchange. This library is for programs that connect to it:
+//! The program `rialto` runs the exchange. A program that only connects to it needs just the crate `rialto-client`, which is
+//! [`client`] here. This library has that crate's modules under the same names:
 //!
 //! | to | use |
 //! |---|---|
@@ -59,13 +60,12 @@
 pub mod layout;
 
 // For clients.
-pub mod broker;
-pub mod subscriber;
-pub mod wire;
-pub mod net;
-pub mod types;
-pub mod clock;
-pub mod agent;
+pub use rialto_client as client;
+use rialto_client::sync;
+#[doc(inline)]
+pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};
+#[doc(hidden)]
+pub use rialto_client::{counters, lane, testing};
 
 // The order path, in the order in which an order passes it.
 #[cfg_attr(not(clippy), doc(hidden))]
@@ -88,12 +88,7 @@ pub mod timer;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod ring;
 #[cfg_attr(not(clippy), doc(hidden))]
-pub mod lane;
-mod sync;
-#[cfg_attr(not(clippy), doc(hidden))]
 pub mod board;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod counters;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod table;
 
@@ -140,11 +135,8 @@ pub mod flow;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod load;
-pub mod random;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod sim;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod planted;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod testing;

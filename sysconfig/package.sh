@@ -37,9 +37,9 @@ sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the 
     rialto.toml >"$made/rialto.toml"
 grep -q '^#   \[admin\]' "$made/rialto.toml"
 grep -q '^data = "/var/lib/rialto"' "$made/rialto.toml"
-cargo deb --no-build --quiet --output "$made/"
+cargo deb --no-build --quiet -p rialto --output "$made/"
 cargo deb --no-build --quiet -p rialto-serve --output "$made/"
-cargo deb --no-build --quiet --variant engines --output "$made/"
+cargo deb --no-build --quiet -p rialto --variant engines --output "$made/"
 # cargo-deb gives a variant the one-line description of its crate.
 engines=$(echo "$made"/rialto-engines_*.deb)
 dpkg-deb --raw-extract "$engines" "$made/engines"

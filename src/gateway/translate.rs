@@ -112,6 +112,7 @@ fn later_body(block: &[u8], offered: bool) -> Option<MessageBody> {
                 zero,
             })
         }
+        _ => return None,
     })
 }
 
@@ -122,6 +123,7 @@ fn flags_of(instructions: Instructions) -> u8 {
         SelfMatch::Oldest => Prevention::Oldest,
         SelfMatch::Both => Prevention::Both,
         SelfMatch::Decrement => Prevention::Decrement,
+        _ => unreachable!("the decoder of this release makes no other mode"),
     });
     let post_only = if instructions.post_only { command::FLAG_POST_ONLY } else { 0 };
     post_only | prevention.map_or(0, Prevention::flags)

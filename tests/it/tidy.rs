@@ -165,7 +165,7 @@ const COLD: &[&str] = &[
     "src/shadow.rs",
     "src/chain",
     "src/timekeeper.rs",
-    "src/testing.rs",
+    "client/src/testing.rs",
     // Agents with threads of their own.
     "src/store/archiver.rs",
     "src/store/preparer.rs",
@@ -452,8 +452,10 @@ fn hot_modules_do_not_log_or_print() {
 #[test]
 fn skipped_tests_say_so_through_the_helper() {
     // The second is a program without that harness.
-    let allowed = ["src/testing.rs", "xdp/tests/veth/main.rs", file!()];
-    for file in ["src", "tests", "serve", "bench", "interop", "xdp"].map(sources_below).concat() {
+    let allowed = ["client/src/testing.rs", "xdp/tests/veth/main.rs", file!()];
+    for file in
+        ["src", "client", "tests", "serve", "bench", "interop", "xdp"].map(sources_below).concat()
+    {
         let says = std::fs::read_to_string(&file).unwrap().contains("\"SKIPPED");
         let allowed = allowed.iter().any(|name| file.ends_with(name));
         assert!(allowed || !says, "{}: call rialto::testing::skipped", file.display());
@@ -511,7 +513,7 @@ fn the_reader_goes_on_behind_code_for_tests() {
 }
 
 pub fn sources() -> Vec<PathBuf> {
-    sources_below("src")
+    ["src", "client/src"].map(sources_below).concat()
 }
 
 fn sources_below(root: &str) -> Vec<PathBuf> {

@@ -27,11 +27,11 @@ def test_adding_the_services_does_not_compile_rialto_again():
 
 
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
-    assert len(cargo("tree --no-default-features -e normal").splitlines()) <= 60
+    assert len(cargo("tree -p rialto --no-default-features -e normal").splitlines()) <= 60
 
 
 def test_the_documentation_has_no_warnings():
-    cargo("doc --no-deps -p rialto -p rialto-serve -p af_xdp", RUSTDOCFLAGS="-D warnings")
+    cargo("doc --no-deps -p rialto -p rialto-client -p rialto-serve -p af_xdp", RUSTDOCFLAGS="-D warnings")
 
 
 def test_the_readme_lists_every_suite():

@@ -1,17 +1,19 @@
 """This version beside the last release, which tests/last_release.sh builds: in one cluster, and as a library."""
 
+import json
 import shutil
 import subprocess
 import time
 
 import pytest
-from harness import REPOSITORY, gateways, program, rialto, run, until
+from harness import REPOSITORY, Venue, config, gateways, program, rialto, run, until
 from harness.gateways import FIX, Fix, order
 from runner.suite import TARGET
 from test_gateways_kill import HOSTS, served, trading
 from test_released import core_version, holdings
 
 RELEASE = TARGET / "suites/release"
+SOURCES = RELEASE / "source", REPOSITORY
 
 
 @pytest.fixture
@@ -111,13 +113,29 @@ def test_new_rules_wait_for_a_majority_and_a_late_voter_follows_after_its_upgrad
     assert rialto("replay", second.days()[1], "--verify") == rialto("replay", first.days()[1], "--verify")
 
 
-def interface(source, crate, file):
-    """Writes rustdoc's description of a library to `file`."""
+def interface(source, package):
+    """rustdoc's description of a library."""
     flags = {"RUSTC_BOOTSTRAP": "1", "RUSTDOCFLAGS": "-Zunstable-options --output-format=json --cap-lints=allow"}
     flags["RUSTDOCFLAGS"] += " --document-private-items --document-hidden-items"
-    (made := RELEASE / f"doc/{crate}.json").unlink(missing_ok=True)
-    run(*f"cargo doc --frozen --no-deps --lib -p {crate} --target-dir".split(), RELEASE, cwd=source, env=flags)
-    return shutil.move(made, file)
+    (made := RELEASE / f"doc/{package.replace('-', '_')}.json").unlink(missing_ok=True)
+    # With `rialto` selected, the client has the features that `rialto` gives it.
+    packages = f"-p {package}" + " -p rialto" * (package == "rialto-client")
+    run(*f"cargo doc --frozen --no-deps --lib {packages} --target-dir".split(), RELEASE, cwd=source, env=flags)
+    return made.read_text()
+
+
+def root(library):
+    return library["index"][str(library["root"])]
+
+
+def part(text, has, file):
+    """Writes a library to `file` as `rialto`, with only those items of its root whose name it `has`."""
+    library = json.loads(text)
+    root(library)["name"] = "rialto"
+    items = root(library)["inner"]["module"]["items"]
+    items[:] = [item for item in items if has(library["index"][str(item)]["name"])]
+    file.write_text(json.dumps(library))
+    return file
 
 
 def breaks(old, new):
@@ -128,12 +146,44 @@ def breaks(old, new):
     return done.stdout + done.stderr if done.returncode else ""
 
 
-@pytest.mark.parametrize("crate", ["rialto", "af_xdp"])
-def test_programs_that_use_the_library_still_compile(crate, tmp_path):
-    old = interface(RELEASE / "source", crate, tmp_path / "old.json")
-    new = interface(REPOSITORY, crate, tmp_path / "new.json")
-    assert not (found := breaks(old, new)), found
-    if crate == "rialto":
-        # The comparison sees the core: it finds a field of Genesis that the release lacks.
-        new.write_text(new.read_text().replace('"name":"openings"', '"name":"planted"'))
-        assert "Genesis.planted" in breaks(old, new)
+def test_programs_that_use_the_library_still_compile(tmp_path):
+    def compare(old, new, has):
+        return breaks(part(old, has, tmp_path / "old.json"), part(new, has, tmp_path / "new.json"))
+
+    assert not (found := compare(*(interface(source, "af_xdp") for source in SOURCES), lambda _: True)), found
+    old, new = (interface(source, "rialto") for source in SOURCES)
+    client = interface(REPOSITORY, "rialto-client")
+    # The tool does not follow a re-export into another crate. So those modules are compared with the client's.
+    library = json.loads(new)
+    items = [library["index"][str(item)] for item in root(library)["inner"]["module"]["items"]]
+    moved = {item["inner"]["use"]["name"] for item in items if "use" in item["inner"] and item["visibility"] == "public"}
+    assert not (found := compare(old, new, lambda name: name not in moved)), found
+    assert not (found := compare(old, client, lambda name: name in moved)), found
+    # The comparison sees both crates: it finds a field that the release lacks.
+    planted = new.replace('"name":"openings"', '"name":"planted"')
+    assert "Genesis.planted" in compare(old, planted, lambda name: name not in moved)
+    planted = client.replace('"name":"repeat_previous"', '"name":"planted"')
+    assert "BrokerConfig.planted" in compare(old, planted, lambda name: name in moved)
+
+
+def test_the_examples_of_every_release_compile_unchanged_and_trade(tmp_path):
+    (tmp_path / "Cargo.toml").write_text(f"""
+        [package]
+        name = "released"
+        edition = "2024"
+        [dependencies]
+        rialto = {{ path = "{REPOSITORY}", default-features = false }}
+        af_xdp = {{ path = "{REPOSITORY}/xdp" }}
+    """)
+    shutil.copy(REPOSITORY / "Cargo.lock", tmp_path)
+    for commit in ("e519da3", "93ff9f6", "4e56e5f5"):
+        shutil.rmtree(tmp_path / "examples", ignore_errors=True)
+        run("sh", "-c", f"git archive {commit} examples | tar -xm -C {tmp_path}", cwd=REPOSITORY)
+        run("cargo", "build", "--offline", "--examples", "--target-dir", RELEASE, cwd=tmp_path)
+        with Venue(config.example()) as venue:
+            (node,) = venue.nodes
+            node.start()
+            maker = venue.spawn("maker", [RELEASE / "debug/examples/market_maker", "--mid", "10.00"])
+            maker.expect("^logged in")
+            run(RELEASE / "debug/examples/slicer", "--buy", 100, "--over", "1s")
+            assert "bought 100 " in node.rialto("order", "list", "--user", "ALFA01"), commit

@@ -112,8 +112,8 @@ impl Rush {
             false => (Side::Buy, 1, CENTRE + 2 * spec.tick),
         };
         let order = NewOrder::limit(side, spec.symbol, Quantity(lots * spec.lot), Price(price));
-        let cross = dice.percent(80).then_some(Cross::Reopen);
-        let how = Instructions { cross, ..Instructions::default() };
+        let mut how = Instructions::default();
+        how.cross = dice.percent(80).then_some(Cross::Reopen);
         Some((NewOrder { cl_ord_id: ClOrdId::new("R")?, ..order }, how))
     }
 

@@ -45,8 +45,11 @@ pub(super) fn fold(sum: u32) -> u16 {
 /// Sum of the pseudo header of UDP: source and destination address, protocol, UDP length.
 #[inline(always)]
 pub(super) fn pseudo_header(addresses: &[u8], udp_bytes: u16) -> u32 {
-    let word = |four: &[u8; 4]| u64::from(u32::from_be_bytes(*four));
-    let long = addresses.as_chunks().0.iter().map(word).sum::<u64>() + 17 + u64::from(udp_bytes);
+    // Not `sum()`: whether that is inlined depends on the calling crate.
+    let mut long = 17 + u64::from(udp_bytes);
+    for word in addresses.as_chunks().0 {
+        long += u64::from(u32::from_be_bytes(*word));
+    }
     (long.wrapping_add(long.rotate_left(32)) >> 32) as u32
 }
 

@@ -1,0 +1,125 @@
+//! Numbers and keys as people and programs write them -> integers and bytes. Whoever reads an amount of money, a price
+//! or a key from a text reads it here, so that all of rialto takes and refuses the same.
+
+use super::Price;
+
+/// A decimal number in units of 10^-`decimals`: with 4 decimals `12.34` is 123,400.
+///
+/// Takes what programs print: zeros beyond `decimals` (`10.100000`), an exponent (`1e6`, `2.5E+03`), underscores between
+/// digits (`1_000_000`). `None` for a sign, a comma, a missing digit on either side of the point, a value that is no
+/// whole number of units, and what is above `u64`. No floating point.
+pub fn parse_decimal(text: &str, decimals: u8) -> Option<u64> {
+    let (number, exponent) = match text.split_once(['e', 'E']) {
+        None => (text, 0),
+        // Three digits: beyond them nothing but 0 is in range.
+        Some((number, exponent)) => {
+            let digits = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
+            let plain = digits.len() <= 3 && digits.bytes().all(|b| b.is_ascii_digit());
+            (number, exponent.parse::<i32>().ok().filter(|_| plain)?)
+        }
+    };
+    let (whole, fraction) = match number.split_once('.') {
+        None => (digits(number)?, String::new()),
+        Some((whole, fraction)) => (digits(whole)?, digits(fraction)?),
+    };
+    let all = whole + &fraction;
+    let significant = all.trim_end_matches('0');
+    if significant.is_empty() {
+        return Some(0);
+    }
+    let zeros = (all.len() - significant.len()) as i32;
+    let shift = exponent + i32::from(decimals) + zeros - fraction.len() as i32;
+    let unit = 10u64.checked_pow(u32::try_from(shift).ok()?)?;
+    significant.parse::<u64>().ok()?.checked_mul(unit)
+}
+
+/// One digit at least, underscores between digits only; without them.
+fn digits(text: &str) -> Option<String> {
+    let good =
+        text.split('_').all(|part| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit()));
+    good.then(|| text.replace('_', ""))
+}
+
+/// An amount of money in 1/10,000 as the configuration and a day's closing write it: `12.3400`.
+#[doc(hidden)]
+pub fn money_text(units: u64) -> String {
+    format!("{}.{:04}", units / 10_000, units % 10_000)
+}
+
+/// A price such as `10.05`, at most [`Price::MAX`]; see [`parse_decimal`].
+pub fn parse_price(text: &str) -> Option<Price> {
+    let units = parse_decimal(text, 4)?;
+    u32::try_from(units).ok().map(Price).filter(|price| *price <= Price::MAX)
+}
+
+/// `N` bytes from exactly 2 N hexadecimal digits.
+pub fn parse_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let text = text.as_bytes();
+    if text.len() != 2 * N {
+        return None;
+    }
+    let digit = |b: u8| char::from(b).to_digit(16).map(|digit| digit as u8);
+    let mut bytes = [0; N];
+    for (byte, pair) in bytes.iter_mut().zip(text.chunks_exact(2)) {
+        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+    }
+    Some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decimals_as_programs_print_them() {
+        for (text, units) in [
+            ("0.01", Some(100)),
+            ("12", Some(120_000)),
+            ("10.100000", Some(101_000)),
+            ("10.10000000000000000000000000", Some(101_000)),
+            ("1_000.5", Some(10_005_000)),
+            ("1e6", Some(10_000_000_000)),
+            ("1E+06", Some(10_000_000_000)),
+            ("2.5e-1", Some(2_500)),
+            ("12500e-2", Some(1_250_000)),
+            ("0.00000", Some(0)),
+            ("0e999", Some(0)),
+            ("1844674407370955.1615", Some(u64::MAX)),
+            ("1844674407370955.1616", None),
+            ("0.00001", None),
+            ("1e-5", None),
+            ("1e1000", None),
+            ("1e999", None),
+            ("1e", None),
+            ("1e+-6", None),
+            ("1.", None),
+            (".5", None),
+            ("", None),
+            ("-1", None),
+            ("+1", None),
+            ("1,000", None),
+            ("1__0", None),
+            ("_1", None),
+            ("1_.5", None),
+            (" 1", None),
+            ("0x10", None),
+            ("nan", None),
+            ("\u{661}", None),
+            ("99999999999999999999", None),
+        ] {
+            assert_eq!(parse_decimal(text, 4), units, "{text}");
+        }
+        assert_eq!(parse_decimal("100.0", 0), Some(100));
+        assert_eq!(parse_decimal("100.5", 0), None);
+        assert_eq!(parse_price("199999.99"), Some(Price::MAX));
+        assert_eq!(parse_price("200000"), None);
+    }
+
+    #[test]
+    fn a_key_is_hexadecimal_digits_and_nothing_else() {
+        assert_eq!(parse_hex("01fF"), Some([0x01, 0xFF]));
+        for bad in ["01f", "01ff0", "+1ff", "0x1f", "01 f", "01fg", "\u{e9}ff"] {
+            assert_eq!(parse_hex::<2>(bad), None, "{bad}");
+        }
+    }
+}
