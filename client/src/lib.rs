@@ -18,3 +18,5 @@ pub mod random;
 pub mod sync;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod testing;
+
+pub use wire::itch::all::FeedMessage;

@@ -3,11 +3,11 @@
 //! Consumes and produces whole UDP payloads. Source: MoldUDP64 Protocol Specification 1.00; the
 //! tables and our rules stand in `mold.md`. Must not know what the blocks say.
 
+use super::layout::Wire;
 use crate::types::SessionName;
-use zerocopy::big_endian::{U16, U64};
 
 /// Bytes of the head of every packet.
-pub const HEADER_BYTES: usize = HeaderBytes::SIZE;
+pub const HEADER_BYTES: usize = Header::SIZE;
 /// Bytes of a block's length field.
 pub const LENGTH_BYTES: usize = 2;
 /// Message count of a heartbeat.
@@ -20,47 +20,30 @@ pub const PAYLOAD_BYTES_MAX: usize = 1400;
 /// Longest block that fits a packet alone.
 pub const BLOCK_BYTES_MAX: usize = PAYLOAD_BYTES_MAX - HEADER_BYTES - LENGTH_BYTES;
 
-wire_bytes! {
-    struct HeaderBytes: 20 {
+message! {
+    /// Head of a packet.
+    pub struct Header: 20 {
+        /// Session of the stream.
         0 session: SessionName,
-        10 sequence: U64,
-        18 count: U16,
+        /// Number of the first block; of the next one when there is none.
+        10 sequence: u64,
+        /// Blocks that follow, or [`HEARTBEAT`], or [`END_OF_SESSION`].
+        18 count: u16,
     }
-}
-
-/// Head of a packet.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Header {
-    /// Session of the stream.
-    pub session: SessionName,
-    /// Number of the first block; of the next one when there is none.
-    pub sequence: u64,
-    /// Blocks that follow, or [`HEARTBEAT`], or [`END_OF_SESSION`].
-    pub count: u16,
 }
 
 impl Header {
     /// Reads the head of a datagram; `None` when it is shorter than [`HEADER_BYTES`].
     #[inline]
     pub fn read(datagram: &[u8]) -> Option<Header> {
-        let (bytes, _) = HeaderBytes::get(datagram)?;
-        Some(Header {
-            session: bytes.session,
-            sequence: bytes.sequence.get(),
-            count: bytes.count.get(),
-        })
+        Some(Header::get(datagram).ok()?.0)
     }
 
     /// Writes the head at the start of `out` and returns [`HEADER_BYTES`], which is also the whole
     /// length of a heartbeat, an end of session and a request. Panics when `out` is shorter.
     #[inline]
     pub fn write(&self, out: &mut [u8]) -> usize {
-        HeaderBytes {
-            session: self.session,
-            sequence: self.sequence.into(),
-            count: self.count.into(),
-        }
-        .put(out)
+        self.put(out)
     }
 }
 

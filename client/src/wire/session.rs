@@ -5,26 +5,25 @@
 //! `ouch::NotApplied`. Tables, HMAC inputs and a worked login stand in `session.md`. All tags are
 //! compared in constant time. Must not know sockets, users' configuration or who is bound.
 
+use super::layout::Wire;
 use crate::types::{Alpha, Nanos, SessionName, SessionSlot, Token, User};
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 use siphasher::sip::SipHasher24;
 use subtle::ConstantTimeEq;
-use zerocopy::IntoBytes;
-use zerocopy::big_endian::{U16, U32, U64};
 
 /// Version of these blocks.
 pub const VERSION: u8 = 1;
 /// Bytes of L.
-pub const LOGIN_BYTES: usize = LoginBytes::SIZE;
+pub const LOGIN_BYTES: usize = Login::SIZE;
 /// Bytes of H.
-pub const CHALLENGE_BYTES: usize = ChallengeBytes::SIZE;
+pub const CHALLENGE_BYTES: usize = Challenge::SIZE;
 /// Bytes of A.
-pub const ACCEPTED_BYTES: usize = AcceptedBytes::SIZE;
+pub const ACCEPTED_BYTES: usize = Accepted::SIZE;
 /// Bytes of J.
-pub const REFUSED_BYTES: usize = RefusedBytes::SIZE;
+pub const REFUSED_BYTES: usize = Refused::SIZE;
 /// Bytes of K.
-pub const APPLIED_BYTES: usize = AppliedBytes::SIZE;
+pub const APPLIED_BYTES: usize = Applied::SIZE;
 /// Longest own block.
 pub const BLOCK_BYTES_MAX: usize = LOGIN_BYTES;
 /// Bytes of L and A that their HMAC covers: all before it.
@@ -45,131 +44,73 @@ pub type Key = [u8; 32];
 /// Nonce of client or gateway.
 pub type Nonce = [u8; 16];
 
-wire_bytes! {
-    struct LoginBytes: 104 {
-        0 letter: u8,
-        1 version: u8,
-        2 flags: u8,
-        3 zero: u8,
+const _: () = assert!(Login::LAYOUT.offset("hmac") == SIGNED_BYTES);
+const _: () = assert!(Accepted::LAYOUT.offset("hmac") == SIGNED_BYTES);
+
+message! {
+    /// Login (L), client to exchange.
+    pub struct Login(b'L'): 104 {
+        /// [`VERSION`]; others are refused.
+        1 version: u8 as Byte,
+        /// [`FLAG_CANCEL_ON_DISCONNECT`] | [`FLAG_PACKET_MAC`] | [`FLAG_GIVE_WAY`]; others are refused.
+        2 flags: u8 as Byte,
+        /// User name.
         4 user: User,
-        10 zero_too: [u8; 2],
+        /// Downstream name wanted; blank = the current one.
         12 wanted: SessionName,
-        22 next_report: U64,
-        30 dead_time_ms: U16,
-        32 time: U64,
-        40 client_nonce: [u8; 16],
-        56 server_nonce: [u8; 16],
+        /// Next report the client wants; informative, 0 = unknown.
+        22 next_report: u64,
+        /// Dead time wanted, ms; 0 = the default.
+        30 dead_time_ms: u16,
+        /// The client's time, ns since 1970 UTC.
+        32 time: Nanos,
+        /// Drawn by the client for this login.
+        40 client_nonce: Nonce,
+        /// As in H; zero in the first L.
+        56 server_nonce: Nonce,
+        /// [`login_hmac`]; zero in the first L.
         72 hmac: [u8; 32],
     }
+    fillers { 3 zero = &[0], 10 zero_too = &[0; 2], }
 }
-const _: () = assert!(core::mem::offset_of!(LoginBytes, hmac) == SIGNED_BYTES);
 
-wire_bytes! {
-    struct ChallengeBytes: 17 {
-        0 letter: u8,
-        1 server_nonce: [u8; 16],
+message! {
+    /// Challenge (H), exchange to client.
+    pub struct Challenge(b'H'): 17 {
+        /// [`challenge_nonce`].
+        1 server_nonce: Nonce,
     }
 }
 
-wire_bytes! {
-    struct AcceptedBytes: 104 {
-        0 letter: u8,
-        1 version: u8,
-        2 flags: u8,
-        3 zero: u8,
+message! {
+    /// Login accepted (A), exchange to client.
+    pub struct Accepted(b'A'): 104 {
+        /// [`VERSION`].
+        1 version: u8 as Byte,
+        /// Flags granted.
+        2 flags: u8 as Byte,
+        /// Session name of everything the client sends from now on.
         4 token: Token,
+        /// Session name of the reports.
         14 downstream: SessionName,
-        24 next_report: U64,
-        32 applied: U64,
-        40 next_urn: U32,
-        44 dead_time_ms: U16,
-        46 zero_too: [u8; 2],
-        48 epoch: U32,
-        52 generation: U32,
-        56 client_nonce: [u8; 16],
+        /// Number of the next report: the first that comes live.
+        24 next_report: u64,
+        /// Client sequence applied through.
+        32 applied: u64,
+        /// Next reference above the last; 0 = used up.
+        40 next_urn: u32,
+        /// Dead time granted, ms.
+        44 dead_time_ms: u16,
+        /// Raft term modulo 2^32; 1 on one node.
+        48 epoch: u32,
+        /// Login generation.
+        52 generation: u32,
+        /// As in L.
+        56 client_nonce: Nonce,
+        /// [`accepted_hmac`].
         72 hmac: [u8; 32],
     }
-}
-const _: () = assert!(core::mem::offset_of!(AcceptedBytes, hmac) == SIGNED_BYTES);
-
-wire_bytes! {
-    struct RefusedBytes: 24 {
-        0 letter: u8,
-        1 code: u8,
-        2 zero: [u8; 2],
-        4 epoch: U32,
-        8 client_nonce: [u8; 16],
-    }
-}
-
-wire_bytes! {
-    struct AppliedBytes: 21 {
-        0 letter: u8,
-        1 applied: U64,
-        9 next_report: U64,
-        17 epoch: U32,
-    }
-}
-
-/// Login (L), client to exchange.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Login {
-    /// [`VERSION`]; others are refused.
-    pub version: u8,
-    /// [`FLAG_CANCEL_ON_DISCONNECT`] | [`FLAG_PACKET_MAC`] | [`FLAG_GIVE_WAY`]; others are refused.
-    pub flags: u8,
-    /// User name.
-    pub user: User,
-    /// Downstream name wanted; blank = the current one.
-    pub wanted: SessionName,
-    /// Next report the client wants; informative, 0 = unknown.
-    pub next_report: u64,
-    /// Dead time wanted, ms; 0 = the default.
-    pub dead_time_ms: u16,
-    /// The client's time, ns since 1970 UTC.
-    pub time: Nanos,
-    /// Drawn by the client for this login.
-    pub client_nonce: Nonce,
-    /// As in H; zero in the first L.
-    pub server_nonce: Nonce,
-    /// [`login_hmac`]; zero in the first L.
-    pub hmac: [u8; 32],
-}
-
-/// Challenge (H), exchange to client.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Challenge {
-    /// [`challenge_nonce`].
-    pub server_nonce: Nonce,
-}
-
-/// Login accepted (A), exchange to client.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Accepted {
-    /// [`VERSION`].
-    pub version: u8,
-    /// Flags granted.
-    pub flags: u8,
-    /// Session name of everything the client sends from now on.
-    pub token: Token,
-    /// Session name of the reports.
-    pub downstream: SessionName,
-    /// Number of the next report: the first that comes live.
-    pub next_report: u64,
-    /// Client sequence applied through.
-    pub applied: u64,
-    /// Next reference above the last; 0 = used up.
-    pub next_urn: u32,
-    /// Dead time granted, ms.
-    pub dead_time_ms: u16,
-    /// Raft term modulo 2^32; 1 on one node.
-    pub epoch: u32,
-    /// Login generation.
-    pub generation: u32,
-    /// As in L.
-    pub client_nonce: Nonce,
-    /// [`accepted_hmac`].
-    pub hmac: [u8; 32],
+    fillers { 3 zero = &[0], 46 zero_too = &[0; 2], }
 }
 
 /// Why a login is refused, or a token is dead.
@@ -202,67 +143,56 @@ impl RefusedCode {
     }
 }
 
-/// Refused (J), exchange to client. Not authenticated: a hint.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Refused {
-    /// Why.
-    pub code: RefusedCode,
-    /// Raft term modulo 2^32; 1 on one node.
-    pub epoch: u32,
-    /// As in L; zero when there was none.
-    pub client_nonce: Nonce,
+message! {
+    /// Refused (J), exchange to client. Not authenticated: a hint.
+    pub struct Refused(b'J'): 24 {
+        /// Why.
+        1 code: RefusedCode,
+        /// Raft term modulo 2^32; 1 on one node.
+        4 epoch: u32,
+        /// As in L; zero when there was none.
+        8 client_nonce: Nonce,
+    }
+    fillers { 2 zero = &[0; 2], }
 }
 
-/// Applied through (K), exchange to client. Committed values only.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Applied {
-    /// Client sequence applied through.
-    pub applied: u64,
-    /// Number of the next report.
-    pub next_report: u64,
-    /// Raft term modulo 2^32; 1 on one node.
-    pub epoch: u32,
+message! {
+    /// Applied through (K), exchange to client. Committed values only.
+    pub struct Applied(b'K'): 21 {
+        /// Client sequence applied through.
+        1 applied: u64,
+        /// Number of the next report.
+        9 next_report: u64,
+        /// Raft term modulo 2^32; 1 on one node.
+        17 epoch: u32,
+    }
 }
+
+integers! {
+    Plain for RefusedCode: 1 Text, |v| (v as u8), |n| RefusedCode::from_letter(n);
+}
+
+macro_rules! own_blocks {
+    ($($name:ident)*) => {$(
+        impl $name {
+            /// Reads a block. `None` unless it has this block's letter, exactly its length, and values that are known.
+            /// Zero fields are not looked at.
+            #[inline]
+            pub fn read(block: &[u8]) -> Option<$name> {
+                $name::get_exact(block).ok().filter(|_| Some(block[0]) == $name::LAYOUT.letter)
+            }
+
+            /// Writes the block at the start of `out`, and returns its length. Panics when `out` is shorter.
+            #[inline]
+            pub fn write(&self, out: &mut [u8]) -> usize {
+                self.put(out)
+            }
+        }
+    )*};
+}
+own_blocks!(Login Challenge Accepted Refused Applied);
 
 impl Login {
-    /// Reads a block; `None` unless it begins with `L` and has exactly [`LOGIN_BYTES`] bytes. The
-    /// zero fields are not looked at (the HMAC covers them as sent).
-    pub fn read(block: &[u8]) -> Option<Login> {
-        let m = LoginBytes::get_exact(block).filter(|m| m.letter == b'L')?;
-        Some(Login {
-            version: m.version,
-            flags: m.flags,
-            user: m.user,
-            wanted: m.wanted,
-            next_report: m.next_report.get(),
-            dead_time_ms: m.dead_time_ms.get(),
-            time: Nanos(m.time.get()),
-            client_nonce: m.client_nonce,
-            server_nonce: m.server_nonce,
-            hmac: m.hmac,
-        })
-    }
-
-    /// Writes the block at the start of `out` (else panics); returns [`LOGIN_BYTES`].
-    pub fn write(&self, out: &mut [u8]) -> usize {
-        LoginBytes {
-            letter: b'L',
-            version: self.version,
-            flags: self.flags,
-            zero: 0,
-            user: self.user,
-            zero_too: [0; 2],
-            wanted: self.wanted,
-            next_report: self.next_report.into(),
-            dead_time_ms: self.dead_time_ms.into(),
-            time: self.time.0.into(),
-            client_nonce: self.client_nonce,
-            server_nonce: self.server_nonce,
-            hmac: self.hmac,
-        }
-        .put(out)
-    }
-
     /// The block's bytes as they are, `hmac` included.
     pub fn bytes(&self) -> [u8; LOGIN_BYTES] {
         let mut block = [0; LOGIN_BYTES];
@@ -279,61 +209,7 @@ impl Login {
     }
 }
 
-impl Challenge {
-    /// Reads a block; `None` unless it begins with `H` and has exactly [`CHALLENGE_BYTES`] bytes.
-    pub fn read(block: &[u8]) -> Option<Challenge> {
-        let m = ChallengeBytes::get_exact(block).filter(|m| m.letter == b'H')?;
-        Some(Challenge { server_nonce: m.server_nonce })
-    }
-
-    /// Writes the block at the start of `out` (else panics); returns [`CHALLENGE_BYTES`].
-    pub fn write(&self, out: &mut [u8]) -> usize {
-        ChallengeBytes { letter: b'H', server_nonce: self.server_nonce }.put(out)
-    }
-}
-
 impl Accepted {
-    /// Reads a block; `None` unless it begins with `A` and has exactly [`ACCEPTED_BYTES`] bytes.
-    pub fn read(block: &[u8]) -> Option<Accepted> {
-        let m = AcceptedBytes::get_exact(block).filter(|m| m.letter == b'A')?;
-        Some(Accepted {
-            version: m.version,
-            flags: m.flags,
-            token: m.token,
-            downstream: m.downstream,
-            next_report: m.next_report.get(),
-            applied: m.applied.get(),
-            next_urn: m.next_urn.get(),
-            dead_time_ms: m.dead_time_ms.get(),
-            epoch: m.epoch.get(),
-            generation: m.generation.get(),
-            client_nonce: m.client_nonce,
-            hmac: m.hmac,
-        })
-    }
-
-    /// Writes the block at the start of `out` (else panics); returns [`ACCEPTED_BYTES`].
-    pub fn write(&self, out: &mut [u8]) -> usize {
-        AcceptedBytes {
-            letter: b'A',
-            version: self.version,
-            flags: self.flags,
-            zero: 0,
-            token: self.token,
-            downstream: self.downstream,
-            next_report: self.next_report.into(),
-            applied: self.applied.into(),
-            next_urn: self.next_urn.into(),
-            dead_time_ms: self.dead_time_ms.into(),
-            zero_too: [0; 2],
-            epoch: self.epoch.into(),
-            generation: self.generation.into(),
-            client_nonce: self.client_nonce,
-            hmac: self.hmac,
-        }
-        .put(out)
-    }
-
     /// The block's bytes with the HMAC.
     pub fn signed(&self, key: &Key) -> [u8; ACCEPTED_BYTES] {
         let mut block = [0; ACCEPTED_BYTES];
@@ -341,54 +217,6 @@ impl Accepted {
         let hmac = accepted_hmac(key, &block);
         block[SIGNED_BYTES..].copy_from_slice(&hmac);
         block
-    }
-}
-
-impl Refused {
-    /// Reads a block; `None` unless it begins with `J`, has exactly [`REFUSED_BYTES`] bytes and a
-    /// code that we know.
-    pub fn read(block: &[u8]) -> Option<Refused> {
-        let m = RefusedBytes::get_exact(block).filter(|m| m.letter == b'J')?;
-        Some(Refused {
-            code: RefusedCode::from_letter(m.code)?,
-            epoch: m.epoch.get(),
-            client_nonce: m.client_nonce,
-        })
-    }
-
-    /// Writes the block at the start of `out` (else panics); returns [`REFUSED_BYTES`].
-    pub fn write(&self, out: &mut [u8]) -> usize {
-        RefusedBytes {
-            letter: b'J',
-            code: self.code as u8,
-            zero: [0; 2],
-            epoch: self.epoch.into(),
-            client_nonce: self.client_nonce,
-        }
-        .put(out)
-    }
-}
-
-impl Applied {
-    /// Reads a block; `None` unless it begins with `K` and has exactly [`APPLIED_BYTES`] bytes.
-    pub fn read(block: &[u8]) -> Option<Applied> {
-        let m = AppliedBytes::get_exact(block).filter(|m| m.letter == b'K')?;
-        Some(Applied {
-            applied: m.applied.get(),
-            next_report: m.next_report.get(),
-            epoch: m.epoch.get(),
-        })
-    }
-
-    /// Writes the block at the start of `out` (else panics); returns [`APPLIED_BYTES`].
-    pub fn write(&self, out: &mut [u8]) -> usize {
-        AppliedBytes {
-            letter: b'K',
-            applied: self.applied.into(),
-            next_report: self.next_report.into(),
-            epoch: self.epoch.into(),
-        }
-        .put(out)
     }
 }
 
@@ -478,7 +306,7 @@ pub fn challenge_nonce(
     user: &User,
     minute: u32,
 ) -> Nonce {
-    let parts: [&[u8]; 4] = [&ip, &port.to_be_bytes(), user.as_bytes(), &minute.to_be_bytes()];
+    let parts: [&[u8]; 4] = [&ip, &port.to_be_bytes(), &user.0, &minute.to_be_bytes()];
     first_16(hmac_sha256(gateway_key, &parts))
 }
 
@@ -597,14 +425,14 @@ pub fn login_token(
     [client, gateway]: [&Nonce; 2],
 ) -> Option<Token> {
     let generation = generation.to_be_bytes();
-    let parts: [&[u8]; 5] = [b"token", user.as_bytes(), &generation, client, gateway];
+    let parts: [&[u8]; 5] = [b"token", &user.0, &generation, client, gateway];
     let [a, b, c, d, e, f, g, h, ..] = hmac_sha256(gateway_key, &parts);
     make_token(slot, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
 }
 
 /// Key of a session with `services = true`: HMAC-SHA256 with `gateway.services_key` over "services session" and the user.
 pub fn services_key(services_key: &Key, user: &User) -> Key {
-    hmac_sha256(services_key, &[b"services session", user.as_bytes()])
+    hmac_sha256(services_key, &[b"services session", &user.0])
 }
 
 /// Mark of what a user is let in with: 4 bytes of HMAC-SHA256 with the gateways' common key over

@@ -3,8 +3,8 @@
 //! Consumes and produces the bytes of a stream; whoever reads it keeps what is not a whole packet yet. Source:
 //! SoupBinTCP 3.00 (Nasdaq); the tables stand in `soup.md`. Must not know sockets, time, or what the messages say.
 
+use super::layout::Wire;
 use crate::types::{Alpha, SessionName, User};
-use zerocopy::big_endian::U16;
 
 /// Bytes in front of a packet's payload: length and letter.
 pub const HEADER_BYTES: usize = HeaderBytes::SIZE;
@@ -15,21 +15,21 @@ pub const NOT_AUTHORIZED: u8 = b'A';
 /// Reason of [`Packet::LoginRejected`]: the session that was asked for is not available.
 pub const SESSION_NOT_AVAILABLE: u8 = b'S';
 
-wire_bytes! {
+message! {
     struct HeaderBytes: 3 {
-        0 length: U16,
+        0 length: u16,
         2 letter: u8,
     }
 }
 
-wire_bytes! {
+message! {
     struct LoginAcceptedBytes: 30 {
         0 session: SessionName,
         10 sequence: Alpha<20>,
     }
 }
 
-wire_bytes! {
+message! {
     struct LoginRequestBytes: 46 {
         0 user: User,
         6 password: Alpha<10>,
@@ -172,7 +172,7 @@ impl<'a> Packet<'a> {
         let size = self.size();
         assert!(size - HEADER_BYTES <= PAYLOAD_BYTES_MAX, "the payload has a length of 16 bits");
         // The letter counts, the length field does not.
-        let length = ((size - HEADER_BYTES + 1) as u16).into();
+        let length = (size - HEADER_BYTES + 1) as u16;
         HeaderBytes { length, letter: self.letter() }.put(out);
         let out = &mut out[HEADER_BYTES..size];
         match self {
@@ -200,11 +200,11 @@ impl<'a> Packet<'a> {
     /// Reads the first packet of `stream` and how many bytes it has; `None` when it is not whole yet.
     #[inline]
     pub fn read(stream: &'a [u8]) -> Result<Option<(Packet<'a>, usize)>, BadPacket> {
-        let Some((header, rest)) = HeaderBytes::get(stream) else {
+        let Ok((header, rest)) = HeaderBytes::get(stream) else {
             // A packet without a letter has two bytes, and no third one may follow.
             return if stream == [0, 0] { Err(BadPacket::Empty) } else { Ok(None) };
         };
-        let Some(length) = usize::from(header.length.get()).checked_sub(1) else {
+        let Some(length) = usize::from(header.length).checked_sub(1) else {
             return Err(BadPacket::Empty);
         };
         let Some(payload) = rest.get(..length) else { return Ok(None) };
@@ -223,7 +223,7 @@ impl<'a> Packet<'a> {
             b'R' => return bare(Packet::ClientHeartbeat),
             b'O' => return bare(Packet::Logout),
             b'A' => {
-                let m = LoginAcceptedBytes::get_exact(payload).ok_or(Length)?;
+                let m = LoginAcceptedBytes::get_exact(payload).or(Err(Length))?;
                 let sequence = get_number(&m.sequence).ok_or(Value)?;
                 Packet::LoginAccepted { session: get_session(m.session), sequence }
             }
@@ -232,7 +232,7 @@ impl<'a> Packet<'a> {
                 _ => return Err(Length),
             },
             b'L' => {
-                let m = LoginRequestBytes::get_exact(payload).ok_or(Length)?;
+                let m = LoginRequestBytes::get_exact(payload).or(Err(Length))?;
                 Packet::LoginRequest(LoginRequest {
                     user: m.user,
                     password: m.password,

@@ -5,50 +5,30 @@
 
 use super::super::itch::{self, Directory, ItchError, Prefix, System};
 use super::{
-    DIRECTORY_BYTES, SYSTEM_BYTES, StampBytes, TradingState, get_stamp, get_without_locate,
-    put_directory, put_stamp, put_system,
+    DIRECTORY_BYTES, SYSTEM_BYTES, Stamp, TradingState, get_without_locate, put_directory,
+    put_system,
 };
 use crate::types::{Alpha, Price, Quantity, Side, Symbol};
-use zerocopy::big_endian::U32;
+use crate::wire::layout::Wire;
 
-wire_bytes! {
-    struct TradingStateBytes: 22 {
-        0 stamp: StampBytes,
-        9 symbol: Symbol,
-        17 state: u8,
-        18 reason: Alpha<4>,
-    }
-}
-
-wire_bytes! {
-    struct LevelBytes: 34 {
-        0 stamp: StampBytes,
-        9 side: u8,
-        10 participant_shares: U32,
-        14 shares: U32,
+message! {
+    /// Shares at one price (U).
+    pub struct PriceLevel(b'U'): 34 {
+        /// Tracking and time; there is no locate.
+        1 prefix: Prefix as Stamp,
+        /// Side.
+        9 side: Side,
+        /// Shares of the participant below; the venue names none, and writes 0.
+        10 participant_shares: Quantity,
+        /// Open shares of all orders at this price now; 0 = the level is gone. `u32::MAX` = that many or more.
+        14 shares: Quantity,
+        /// Symbol.
         18 symbol: Symbol,
-        26 price: U32,
+        /// Price.
+        26 price: Price,
+        /// Market participant; blank at this venue.
         30 participant: Alpha<4>,
     }
-}
-
-/// Shares at one price (U).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct PriceLevel {
-    /// Tracking and time; there is no locate.
-    pub prefix: Prefix,
-    /// Side.
-    pub side: Side,
-    /// Shares of the participant below; the venue names none, and writes 0.
-    pub participant_shares: Quantity,
-    /// Open shares of all orders at this price now; 0 = the level is gone. `u32::MAX` = that many or more.
-    pub shares: Quantity,
-    /// Symbol.
-    pub symbol: Symbol,
-    /// Price.
-    pub price: Price,
-    /// Market participant; blank at this venue.
-    pub participant: Alpha<4>,
 }
 
 /// A message of the feed.
@@ -71,8 +51,8 @@ impl Message {
         match self {
             Message::System(_) => SYSTEM_BYTES,
             Message::Directory(_) => DIRECTORY_BYTES,
-            Message::TradingState(_) => TradingStateBytes::SIZE,
-            Message::PriceLevel(_) => LevelBytes::SIZE,
+            Message::TradingState(_) => TradingState::SIZE,
+            Message::PriceLevel(_) => PriceLevel::SIZE,
         }
     }
 
@@ -81,23 +61,8 @@ impl Message {
         match self {
             Message::System(m) => put_system(m, out),
             Message::Directory(m) => put_directory(m, out),
-            Message::TradingState(m) => TradingStateBytes {
-                stamp: put_stamp(b'H', &m.prefix),
-                symbol: m.symbol,
-                state: m.state,
-                reason: m.reason,
-            }
-            .put(out),
-            Message::PriceLevel(m) => LevelBytes {
-                stamp: put_stamp(b'U', &m.prefix),
-                side: m.side.letter(),
-                participant_shares: m.participant_shares.0.into(),
-                shares: m.shares.0.into(),
-                symbol: m.symbol,
-                price: m.price.0.into(),
-                participant: m.participant,
-            }
-            .put(out),
+            Message::TradingState(m) => m.put(out),
+            Message::PriceLevel(m) => m.put(out),
         }
     }
 
@@ -105,24 +70,8 @@ impl Message {
     pub fn decode(block: &[u8]) -> Result<Message, ItchError> {
         Ok(match block.first() {
             None => return Err(ItchError::Empty),
-            Some(b'H') => {
-                let m = TradingStateBytes::get_exact(block).ok_or(ItchError::Length)?;
-                let prefix = get_stamp(&m.stamp);
-                let (symbol, state, reason) = (m.symbol, m.state, m.reason);
-                Message::TradingState(TradingState { prefix, symbol, state, reason })
-            }
-            Some(b'U') => {
-                let m = LevelBytes::get_exact(block).ok_or(ItchError::Length)?;
-                Message::PriceLevel(PriceLevel {
-                    prefix: get_stamp(&m.stamp),
-                    side: Side::from_letter(m.side).ok_or(ItchError::Value)?,
-                    participant_shares: Quantity(m.participant_shares.get()),
-                    shares: Quantity(m.shares.get()),
-                    symbol: m.symbol,
-                    price: Price(m.price.get()),
-                    participant: m.participant,
-                })
-            }
+            Some(b'H') => Message::TradingState(Wire::get_exact(block).map_err(ItchError::of)?),
+            Some(b'U') => Message::PriceLevel(Wire::get_exact(block).map_err(ItchError::of)?),
             Some(b'S' | b'R') => match get_without_locate(block)? {
                 itch::Message::System(m) => Message::System(m),
                 itch::Message::Directory(m) => Message::Directory(m),

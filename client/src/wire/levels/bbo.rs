@@ -4,49 +4,53 @@
 
 use super::super::itch::{self, Directory, ItchError, Prefix, System};
 use super::{
-    DIRECTORY_BYTES, SYSTEM_BYTES, StampBytes, TradingState, get_stamp, get_without_locate,
-    put_directory, put_stamp, put_system,
+    DIRECTORY_BYTES, SYSTEM_BYTES, Stamp, TradingState, get_without_locate, put_directory,
+    put_system,
 };
 use crate::types::{Alpha, Price, Quantity, Symbol};
-use zerocopy::big_endian::U32;
+use crate::wire::layout::{Form, Plain, Wire};
 
 /// Listing market of a symbol: not available.
-const NO_CLASS: u8 = b' ';
+const NO_CLASS: &[u8] = b" ";
 
-wire_bytes! {
-    struct TradingStateBytes: 23 {
-        0 stamp: StampBytes,
+message! {
+    /// A [`TradingState`] with the listing market.
+    struct ListedState(b'H'): 23 {
+        1 prefix: Prefix as Stamp,
         9 symbol: Symbol,
-        17 class: u8,
         18 state: u8,
         19 reason: Alpha<4>,
     }
+    fillers { 17 class = NO_CLASS, }
 }
 
-wire_bytes! {
-    struct QuotationBytes: 34 {
-        0 stamp: StampBytes,
-        9 symbol: Symbol,
-        17 class: u8,
-        18 bid_price: U32,
-        22 bid_shares: U32,
-        26 offer_price: U32,
-        30 offer_shares: U32,
+message! {
+    struct Best: 8 {
+        0 price: Price,
+        4 shares: Quantity,
     }
 }
 
-/// The best prices of a symbol (Q).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Quotation {
-    /// Tracking and time; there is no locate.
-    pub prefix: Prefix,
-    /// Symbol.
-    pub symbol: Symbol,
-    /// Highest price of a buy order, and the open shares at it; 0 and 0 = there is none. `u32::MAX` shares = that many
-    /// or more.
-    pub bid: (Price, Quantity),
-    /// Lowest price of a sell order, in the same way.
-    pub offer: (Price, Quantity),
+codec! {
+    [] Plain, (Price, Quantity): Best::SIZE, Form::Fields(Best::LAYOUT.fields),
+    |&(price, shares), out| Best { price, shares }.put(out),
+    |bytes| Best::get_exact(bytes).ok().map(|m| (m.price, m.shares))
+}
+
+message! {
+    /// The best prices of a symbol (Q).
+    pub struct Quotation(b'Q'): 34 {
+        /// Tracking and time; there is no locate.
+        1 prefix: Prefix as Stamp,
+        /// Symbol.
+        9 symbol: Symbol,
+        /// Highest price of a buy order, and the open shares at it; 0 and 0 = there is none. `u32::MAX` shares = that many
+        /// or more.
+        18 bid: (Price, Quantity),
+        /// Lowest price of a sell order, in the same way.
+        26 offer: (Price, Quantity),
+    }
+    fillers { 17 class = NO_CLASS, }
 }
 
 /// A message of the feed.
@@ -69,8 +73,8 @@ impl Message {
         match self {
             Message::System(_) => SYSTEM_BYTES,
             Message::Directory(_) => DIRECTORY_BYTES,
-            Message::TradingState(_) => TradingStateBytes::SIZE,
-            Message::Quotation(_) => QuotationBytes::SIZE,
+            Message::TradingState(_) => ListedState::SIZE,
+            Message::Quotation(_) => Quotation::SIZE,
         }
     }
 
@@ -79,24 +83,10 @@ impl Message {
         match self {
             Message::System(m) => put_system(m, out),
             Message::Directory(m) => put_directory(m, out),
-            Message::TradingState(m) => TradingStateBytes {
-                stamp: put_stamp(b'H', &m.prefix),
-                symbol: m.symbol,
-                class: NO_CLASS,
-                state: m.state,
-                reason: m.reason,
+            &Message::TradingState(TradingState { prefix, symbol, state, reason }) => {
+                ListedState { prefix, symbol, state, reason }.put(out)
             }
-            .put(out),
-            Message::Quotation(m) => QuotationBytes {
-                stamp: put_stamp(b'Q', &m.prefix),
-                symbol: m.symbol,
-                class: NO_CLASS,
-                bid_price: m.bid.0.0.into(),
-                bid_shares: m.bid.1.0.into(),
-                offer_price: m.offer.0.0.into(),
-                offer_shares: m.offer.1.0.into(),
-            }
-            .put(out),
+            Message::Quotation(m) => m.put(out),
         }
     }
 
@@ -105,20 +95,11 @@ impl Message {
         Ok(match block.first() {
             None => return Err(ItchError::Empty),
             Some(b'H') => {
-                let m = TradingStateBytes::get_exact(block).ok_or(ItchError::Length)?;
-                let prefix = get_stamp(&m.stamp);
-                let (symbol, state, reason) = (m.symbol, m.state, m.reason);
+                let ListedState { prefix, symbol, state, reason } =
+                    Wire::get_exact(block).map_err(ItchError::of)?;
                 Message::TradingState(TradingState { prefix, symbol, state, reason })
             }
-            Some(b'Q') => {
-                let m = QuotationBytes::get_exact(block).ok_or(ItchError::Length)?;
-                Message::Quotation(Quotation {
-                    prefix: get_stamp(&m.stamp),
-                    symbol: m.symbol,
-                    bid: (Price(m.bid_price.get()), Quantity(m.bid_shares.get())),
-                    offer: (Price(m.offer_price.get()), Quantity(m.offer_shares.get())),
-                })
-            }
+            Some(b'Q') => Message::Quotation(Wire::get_exact(block).map_err(ItchError::of)?),
             Some(b'S' | b'R') => match get_without_locate(block)? {
                 itch::Message::System(m) => Message::System(m),
                 itch::Message::Directory(m) => Message::Directory(m),

@@ -14,17 +14,9 @@ pub mod aggregated;
 pub mod bbo;
 pub mod candle;
 
-use super::itch::{self, Directory, ItchError, System};
+use super::itch::{self, Directory, ItchError, Prefix, System};
+use super::layout::{Form, Wire};
 use crate::types::{Alpha, Locate, Symbol};
-use zerocopy::big_endian::U16;
-
-wire_bytes! {
-    struct StampBytes: 9 {
-        0 letter: u8,
-        1 tracking: U16,
-        3 timestamp: [u8; 6],
-    }
-}
 
 /// Longest message of [`aggregated`] and [`bbo`]: a stock directory.
 pub const MESSAGE_BYTES_MAX: usize = itch::MESSAGE_BYTES_MAX - LOCATE_BYTES;
@@ -34,20 +26,18 @@ const SYSTEM_BYTES: usize = 10;
 const DIRECTORY_BYTES: usize = 37;
 const _: () = assert!(DIRECTORY_BYTES == MESSAGE_BYTES_MAX);
 
-#[inline]
-fn put_stamp(letter: u8, prefix: &itch::Prefix) -> StampBytes {
-    let [_, _, timestamp @ ..] = prefix.timestamp.to_be_bytes();
-    StampBytes { letter, tracking: prefix.tracking.into(), timestamp }
+message! {
+    /// The prefix of ITCH 5.0 without its locate.
+    struct Stamp: 8 {
+        0 tracking: u16,
+        2 timestamp: u64 as Time48,
+    }
 }
 
-#[inline]
-fn get_stamp(bytes: &StampBytes) -> itch::Prefix {
-    let [a, b, c, d, e, f] = bytes.timestamp;
-    itch::Prefix {
-        locate: Locate(0),
-        tracking: bytes.tracking.get(),
-        timestamp: u64::from_be_bytes([0, 0, a, b, c, d, e, f]),
-    }
+codec! {
+    [] Stamp, Prefix: Stamp::SIZE, Form::Fields(Stamp::LAYOUT.fields),
+    |&Prefix { tracking, timestamp, .. }, out| Stamp { tracking, timestamp }.put(out),
+    |bytes| Stamp::get_exact(bytes).ok().map(|m| Prefix { locate: Locate(0), tracking: m.tracking, timestamp: m.timestamp })
 }
 
 /// Writes S or R: the message of ITCH 5.0 without its bytes 1 and 2.
@@ -78,16 +68,17 @@ fn put_directory(message: &Directory, out: &mut [u8]) -> usize {
     put_without_locate(&itch::Message::Directory(*message), out)
 }
 
-/// State of a symbol, as H has it in both standards.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-pub struct TradingState {
-    /// Tracking and time; there is no locate.
-    pub prefix: itch::Prefix,
-    /// Symbol.
-    pub symbol: Symbol,
-    /// `T` trading, `P` paused, `H` halted, `Q` quotes only.
-    pub state: u8,
-    /// Reason, blank when there is none.
-    pub reason: Alpha<4>,
+message! {
+    /// State of a symbol, as H has it in both standards. The offsets are those of [`aggregated`].
+    #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+    pub struct TradingState(b'H'): 22 {
+        /// Tracking and time; there is no locate.
+        1 prefix: Prefix as Stamp,
+        /// Symbol.
+        9 symbol: Symbol,
+        /// `T` trading, `P` paused, `H` halted, `Q` quotes only.
+        17 state: u8,
+        /// Reason, blank when there is none.
+        18 reason: Alpha<4>,
+    }
 }

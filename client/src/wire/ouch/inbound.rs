@@ -3,129 +3,95 @@
 use super::appendage::tag_name;
 use super::{Appendage, Defaults};
 use crate::types::{ClOrdId, Quantity, Symbol, Urn};
-use core::mem::offset_of;
-use zerocopy::big_endian::{U32, U64};
-
-wire_bytes! {
-    struct EnterBytes: 45 {
-        0 letter: u8,
-        1 urn: U32,
-        5 side: u8,
-        6 quantity: U32,
-        10 symbol: Symbol,
-        18 price: U64,
-        26 tif: u8,
-        27 display: u8,
-        28 capacity: u8,
-        29 iso: u8,
-        30 cross: u8,
-        31 cl_ord_id: ClOrdId,
-    }
-}
-
-wire_bytes! {
-    struct ReplaceBytes: 38 {
-        0 letter: u8,
-        1 old_urn: U32,
-        5 urn: U32,
-        9 quantity: U32,
-        13 price: U64,
-        21 tif: u8,
-        22 display: u8,
-        23 iso: u8,
-        24 cl_ord_id: ClOrdId,
-    }
-}
-
-wire_bytes! {
-    struct CancelBytes: 9 {
-        0 letter: u8,
-        1 urn: U32,
-        5 quantity: U32,
-    }
-}
+use crate::wire::layout::Wire;
 
 /// Longest message that [`Inbound::encode`] writes: an Enter with both tags.
-pub const INBOUND_BYTES_MAX: usize = EnterBytes::SIZE + 2 + 12;
+pub const INBOUND_BYTES_MAX: usize = Enter::SIZE + 2 + 12;
 
 /// Bytes of the fixed part of a cancel.
-pub(super) const CANCEL_BYTES: usize = CancelBytes::SIZE;
+pub(super) const CANCEL_BYTES: usize = Cancel::SIZE;
 
 /// Bytes of the fixed part of an order or a replace; `None` for every other type letter.
+#[inline]
 pub(super) fn order_bytes(letter: u8) -> Option<usize> {
     match letter {
-        b'O' => Some(EnterBytes::SIZE),
-        b'U' => Some(ReplaceBytes::SIZE),
+        b'O' => Some(Enter::SIZE),
+        b'U' => Some(Replace::SIZE),
         _ => None,
     }
 }
 
 /// Where time in force, display and cross stand in an order.
 pub(super) const ENTER_LETTERS: [usize; 3] =
-    [offset_of!(EnterBytes, tif), offset_of!(EnterBytes, display), offset_of!(EnterBytes, cross)];
+    [Enter::LAYOUT.offset("tif"), Enter::LAYOUT.offset("display"), Enter::LAYOUT.offset("cross")];
 /// Where the side stands in a new order.
-pub(super) const ENTER_SIDE: usize = offset_of!(EnterBytes, side);
+pub(super) const ENTER_SIDE: usize = Enter::LAYOUT.offset("side");
 /// Where time in force and display stand in a replace.
 pub(super) const REPLACE_LETTERS: [usize; 2] =
-    [offset_of!(ReplaceBytes, tif), offset_of!(ReplaceBytes, display)];
+    [Replace::LAYOUT.offset("tif"), Replace::LAYOUT.offset("display")];
 
-/// New order (O).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Enter {
-    /// Client's reference.
-    pub urn: Urn,
-    /// Side letter, unchecked.
-    pub side: u8,
-    /// Shares, unchecked.
-    pub quantity: Quantity,
-    /// Symbol.
-    pub symbol: Symbol,
-    /// Limit in 1/10,000, or 0x7FFFFFFF for market; unchecked.
-    pub price: u64,
-    /// Time in force letter (`0` day, `3` IOC), unchecked.
-    pub tif: u8,
-    /// Display letter, unchecked.
-    pub display: u8,
-    /// Capacity letter, unchecked.
-    pub capacity: u8,
-    /// Intermarket sweep letter, unchecked.
-    pub iso: u8,
-    /// Cross letter, unchecked.
-    pub cross: u8,
-    /// Client order id, echoed.
-    pub cl_ord_id: ClOrdId,
-    /// Account and minimum quantity.
-    pub appendage: Appendage,
+message! {
+    /// New order (O).
+    pub struct Enter(b'O'): 45 {
+        /// Client's reference.
+        1 urn: Urn,
+        /// Side letter, unchecked.
+        5 side: u8,
+        /// Shares, unchecked.
+        6 quantity: Quantity,
+        /// Symbol.
+        10 symbol: Symbol,
+        /// Limit in 1/10,000, or 0x7FFFFFFF for market; unchecked.
+        18 price: u64 as Wide,
+        /// Time in force letter (`0` day, `3` IOC), unchecked.
+        26 tif: u8,
+        /// Display letter, unchecked.
+        27 display: u8,
+        /// Capacity letter, unchecked.
+        28 capacity: u8,
+        /// Intermarket sweep letter, unchecked.
+        29 iso: u8,
+        /// Cross letter, unchecked.
+        30 cross: u8,
+        /// Client order id, echoed.
+        31 cl_ord_id: ClOrdId,
+    }
+    more {
+        /// Account and minimum quantity.
+        appendage: Appendage,
+    }
 }
 
-/// Replace (U).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Replace {
-    /// Reference of the order to replace.
-    pub old_urn: Urn,
-    /// Reference of the new order.
-    pub urn: Urn,
-    /// Executed in the whole chain plus the open quantity wanted, unchecked.
-    pub quantity: Quantity,
-    /// Limit, unchecked.
-    pub price: u64,
-    /// Time in force letter, unchecked.
-    pub tif: u8,
-    /// Display letter, unchecked.
-    pub display: u8,
-    /// Intermarket sweep letter, unchecked.
-    pub iso: u8,
-    /// Client order id, echoed.
-    pub cl_ord_id: ClOrdId,
+message! {
+    /// Replace (U).
+    pub struct Replace(b'U'): 38 {
+        /// Reference of the order to replace.
+        1 old_urn: Urn,
+        /// Reference of the new order.
+        5 urn: Urn,
+        /// Executed in the whole chain plus the open quantity wanted, unchecked.
+        9 quantity: Quantity,
+        /// Limit, unchecked.
+        13 price: u64 as Wide,
+        /// Time in force letter, unchecked.
+        21 tif: u8,
+        /// Display letter, unchecked.
+        22 display: u8,
+        /// Intermarket sweep letter, unchecked.
+        23 iso: u8,
+        /// Client order id, echoed.
+        24 cl_ord_id: ClOrdId,
+    }
 }
 
-/// Cancel (X).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Cancel {
-    /// Order to cancel.
-    pub urn: Urn,
-    /// Executed in the whole chain plus the open quantity that shall stay; 0 = nothing stays.
-    pub quantity: Quantity,
+message! {
+    /// Cancel (X).
+    pub struct Cancel(b'X'): 9 {
+        /// Order to cancel.
+        1 urn: Urn,
+        /// Executed in the whole chain plus the open quantity that shall stay; 0 = nothing stays.
+        5 quantity: Quantity,
+    }
 }
 
 /// A well-formed message of a client.
@@ -213,43 +179,19 @@ pub fn decode_with<R>(
     match block.first() {
         None => Err(InboundError::Empty),
         Some(b'O') => {
-            let (m, rest) = EnterBytes::get(block).ok_or(InboundError::Length)?;
-            Ok(then(Inbound::Enter(Enter {
-                urn: Urn(m.urn.get()),
-                side: m.side,
-                quantity: Quantity(m.quantity.get()),
-                symbol: m.symbol,
-                price: m.price.get(),
-                tif: m.tif,
-                display: m.display,
-                capacity: m.capacity,
-                iso: m.iso,
-                cross: m.cross,
-                cl_ord_id: m.cl_ord_id,
-                appendage: Appendage::get(rest, true, defaults)?,
-            })))
+            let (m, rest) = Enter::get(block).or(Err(InboundError::Length))?;
+            let appendage = Appendage::get(rest, true, defaults)?;
+            Ok(then(Inbound::Enter(Enter { appendage, ..m })))
         }
         Some(b'U') => {
-            let (m, rest) = ReplaceBytes::get(block).ok_or(InboundError::Length)?;
+            let (m, rest) = Replace::get(block).or(Err(InboundError::Length))?;
             Appendage::get(rest, false, defaults)?;
-            Ok(then(Inbound::Replace(Replace {
-                old_urn: Urn(m.old_urn.get()),
-                urn: Urn(m.urn.get()),
-                quantity: Quantity(m.quantity.get()),
-                price: m.price.get(),
-                tif: m.tif,
-                display: m.display,
-                iso: m.iso,
-                cl_ord_id: m.cl_ord_id,
-            })))
+            Ok(then(Inbound::Replace(m)))
         }
         Some(b'X') => {
-            let (m, rest) = CancelBytes::get(block).ok_or(InboundError::Length)?;
+            let (m, rest) = Cancel::get(block).or(Err(InboundError::Length))?;
             Appendage::get(rest, false, defaults)?;
-            Ok(then(Inbound::Cancel(Cancel {
-                urn: Urn(m.urn.get()),
-                quantity: Quantity(m.quantity.get()),
-            })))
+            Ok(then(Inbound::Cancel(m)))
         }
         Some(b'Q') => {
             Appendage::get(block.get(1..).unwrap_or_default(), false, defaults)?;
@@ -276,8 +218,8 @@ pub struct Malformed {
 pub fn malformed_fields(block: &[u8]) -> Malformed {
     let letter = block.first().copied().unwrap_or(0);
     let (urn_at, id_at) = match letter {
-        b'O' => (offset_of!(EnterBytes, urn), offset_of!(EnterBytes, cl_ord_id)),
-        b'U' => (offset_of!(ReplaceBytes, urn), offset_of!(ReplaceBytes, cl_ord_id)),
+        b'O' => const { (Enter::LAYOUT.offset("urn"), Enter::LAYOUT.offset("cl_ord_id")) },
+        b'U' => const { (Replace::LAYOUT.offset("urn"), Replace::LAYOUT.offset("cl_ord_id")) },
         _ => return Malformed { letter, urn: None, cl_ord_id: ClOrdId::BLANK },
     };
     let urn = block
@@ -296,9 +238,9 @@ impl Inbound {
     #[inline]
     pub fn size(&self) -> usize {
         match self {
-            Inbound::Enter(m) => EnterBytes::SIZE + 2 + m.appendage.tag_bytes(),
-            Inbound::Replace(_) => ReplaceBytes::SIZE + 2,
-            Inbound::Cancel(_) => CancelBytes::SIZE,
+            Inbound::Enter(m) => Enter::SIZE + 2 + m.appendage.tag_bytes(),
+            Inbound::Replace(_) => Replace::SIZE + 2,
+            Inbound::Cancel(_) => Cancel::SIZE,
             Inbound::Query => 1,
         }
     }
@@ -309,42 +251,14 @@ impl Inbound {
     pub fn encode(&self, out: &mut [u8]) -> usize {
         match self {
             Inbound::Enter(m) => {
-                let len = EnterBytes {
-                    letter: b'O',
-                    urn: m.urn.0.into(),
-                    side: m.side,
-                    quantity: m.quantity.0.into(),
-                    symbol: m.symbol,
-                    price: m.price.into(),
-                    tif: m.tif,
-                    display: m.display,
-                    capacity: m.capacity,
-                    iso: m.iso,
-                    cross: m.cross,
-                    cl_ord_id: m.cl_ord_id,
-                }
-                .put(out);
+                let len = m.put(out);
                 len + m.appendage.put(&mut out[len..])
             }
             Inbound::Replace(m) => {
-                let len = ReplaceBytes {
-                    letter: b'U',
-                    old_urn: m.old_urn.0.into(),
-                    urn: m.urn.0.into(),
-                    quantity: m.quantity.0.into(),
-                    price: m.price.into(),
-                    tif: m.tif,
-                    display: m.display,
-                    iso: m.iso,
-                    cl_ord_id: m.cl_ord_id,
-                }
-                .put(out);
+                let len = m.put(out);
                 len + Appendage::default().put(&mut out[len..])
             }
-            Inbound::Cancel(m) => {
-                CancelBytes { letter: b'X', urn: m.urn.0.into(), quantity: m.quantity.0.into() }
-                    .put(out)
-            }
+            Inbound::Cancel(m) => m.put(out),
             Inbound::Query => {
                 out[0] = b'Q';
                 1

@@ -14,8 +14,8 @@ pub const INSTRUCTIONS_BYTES_MAX: usize = 3 + 3 + 6 + 10 + 6;
 const MAX_FLOOR: u8 = 5;
 const EXPIRE_TIME: u8 = 15;
 /// The venue's own, as is the next one.
-const STOP_PRICE: u8 = 202;
-const LAST_DATE: u8 = 203;
+pub(crate) const STOP_PRICE: u8 = 202;
+pub(crate) const LAST_DATE: u8 = 203;
 /// The tags of [`Instructions`].
 const NUMBERS: [u8; 6] = [POST_ONLY, AIQ_STRATEGY, MAX_FLOOR, EXPIRE_TIME, STOP_PRICE, LAST_DATE];
 
@@ -37,6 +37,7 @@ pub enum SelfMatch {
 
 impl SelfMatch {
     /// Its letter on the wire.
+    #[inline]
     pub fn letter(self) -> u8 {
         match self {
             SelfMatch::None => b'N',
@@ -48,6 +49,7 @@ impl SelfMatch {
     }
 
     /// From the wire's letter; `None` also for `*`, the firm's default.
+    #[inline]
     pub fn from_letter(letter: u8) -> Option<SelfMatch> {
         Some(match letter {
             b'N' => SelfMatch::None,
@@ -89,6 +91,7 @@ pub enum GoodTill {
 
 impl GoodTill {
     /// Its time in force.
+    #[inline]
     pub fn letter(self) -> u8 {
         match self {
             GoodTill::Seconds(_) | GoodTill::Time => b'6',
@@ -97,6 +100,7 @@ impl GoodTill {
     }
 
     /// From a time in force and its seconds or date, 0 = not stated; `None` for every other time in force.
+    #[inline]
     pub fn new(letter: u8, value: u32) -> Option<GoodTill> {
         Some(match (letter, value) {
             (b'6', 0) => GoodTill::Time,
@@ -108,6 +112,7 @@ impl GoodTill {
     }
 
     /// Its seconds or date; 0 = not stated.
+    #[inline]
     pub fn value(self) -> u32 {
         match self {
             GoodTill::Seconds(value) | GoodTill::Date(value) => value,
@@ -141,6 +146,7 @@ pub struct Instructions {
 
 impl Instructions {
     /// Post-only and self-match prevention. Set the other fields afterwards.
+    #[inline]
     pub fn new(post_only: bool, self_match: Option<SelfMatch>) -> Instructions {
         Instructions { post_only, self_match, ..Instructions::default() }
     }
@@ -271,6 +277,7 @@ pub fn split_instructions<'a>(block: &[u8], out: &'a mut [u8]) -> Option<(Instru
 
 /// Marks the Enter, Accepted or Replaced of a sell at the start of `out`; any other message stays as it is. `U` is taken for
 /// the report. Panics when `out` is too short.
+#[inline]
 pub fn put_short_mark(out: &mut [u8], mark: ShortMark) {
     let at = match out[0] {
         b'O' => ENTER_SIDE,

@@ -19,11 +19,13 @@ pub fn put_keep(out: &mut [u8], len: usize) -> usize {
 ///
 /// `None` when the block has no such tag, when its value is not valid, and when `out` is too short for the new block.
 /// O(length).
+#[inline]
 pub fn split_keep<'a>(block: &[u8], out: &'a mut [u8]) -> Option<&'a [u8]> {
     let (value, rest) = split_tag(block, fixed_bytes(block)?, KEEP_TAG, out)?;
     (value == b"Y").then_some(rest)
 }
 
+#[inline]
 fn fixed_bytes(block: &[u8]) -> Option<usize> {
     order_bytes(b'U').filter(|_| block.first() == Some(&b'U'))
 }

@@ -7,13 +7,13 @@
 
 mod appendage;
 mod inbound;
-mod instructions;
+pub(super) mod instructions;
 mod keep;
 mod notices;
 mod origin;
 mod outbound;
 mod refused_replace;
-mod requests;
+pub(super) mod requests;
 
 #[doc(hidden)]
 pub use appendage::Defaults;

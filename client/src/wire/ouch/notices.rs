@@ -5,57 +5,42 @@
 use super::appendage::{put_tag, tags};
 use super::{Appendage, OutboundError};
 use crate::types::{ClOrdId, MatchNumber, OrderRef, Quantity, Urn};
-use zerocopy::big_endian::{U32, U64};
-
-wire_bytes! {
-    struct RestatedBytes: 14 {
-        0 letter: u8,
-        1 timestamp: U64,
-        9 urn: U32,
-        13 reason: u8,
-    }
-}
-
-wire_bytes! {
-    struct BrokenBytes: 36 {
-        0 letter: u8,
-        1 timestamp: U64,
-        9 urn: U32,
-        13 match_number: U64,
-        21 reason: u8,
-        22 cl_ord_id: ClOrdId,
-    }
-}
+use crate::wire::layout::Wire;
 
 const SECONDARY_REFERENCE: u8 = 1;
 const DISPLAY_QUANTITY: u8 = 22;
 
-/// An order has a new place in the book (R). Its URN and its open shares stay.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Restated {
-    /// Ns since midnight.
-    pub timestamp: u64,
-    /// Client's reference.
-    pub urn: Urn,
-    /// `R`: an iceberg shows a new peak. `T`, defined by rialto: a stop was triggered, and enters.
-    pub reason: u8,
-    /// Tag 1: the reference that the feed has for it from now on; 0 without the tag.
-    pub shown_ref: OrderRef,
-    /// Tag 22: shares of the new peak, or all shares of the stop; 0 without the tag.
-    pub quantity: Quantity,
+message! {
+    /// An order has a new place in the book (R). Its URN and its open shares stay.
+    pub struct Restated(b'R'): 14 {
+        /// Ns since midnight.
+        1 timestamp: u64,
+        /// Client's reference.
+        9 urn: Urn,
+        /// `R`: an iceberg shows a new peak. `T`, defined by rialto: a stop was triggered, and enters.
+        13 reason: u8,
+    }
+    more {
+        /// Tag 1: the reference that the feed has for it from now on; 0 without the tag.
+        shown_ref: OrderRef,
+        /// Tag 22: shares of the new peak, or all shares of the stop; 0 without the tag.
+        quantity: Quantity,
+    }
 }
 
-/// An execution is undone (B): shares, cash and fee have gone back. The order does not come back.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Broken {
-    /// Ns since midnight.
-    pub timestamp: u64,
-    /// Client's reference, as in Executed.
-    pub urn: Urn,
-    /// As in Executed.
-    pub match_number: MatchNumber,
-    /// `S`: by the venue's operators.
-    pub reason: u8,
+message! {
+    /// An execution is undone (B): shares, cash and fee have gone back. The order does not come back.
+    pub struct Broken(b'B'): 36 {
+        /// Ns since midnight.
+        1 timestamp: u64,
+        /// Client's reference, as in Executed.
+        9 urn: Urn,
+        /// As in Executed.
+        13 match_number: MatchNumber,
+        /// `S`: by the venue's operators.
+        21 reason: u8,
+    }
+    fillers { 22 cl_ord_id = &ClOrdId::BLANK.0, }
 }
 
 /// A report that is neither an [`Outbound`](super::Outbound) nor a [`Response`](super::Response).
@@ -80,21 +65,13 @@ impl Notice {
     /// Writes the report at the start of `out`; returns its length. Panics when `out` is too short:
     /// [`OUTBOUND_BYTES_MAX`](super::OUTBOUND_BYTES_MAX) is always enough.
     pub fn encode(&self, out: &mut [u8]) -> usize {
-        let timestamp = self.timestamp().into();
-        match *self {
-            Notice::Restated(Restated { urn, reason, shown_ref, quantity, .. }) => {
-                let fixed =
-                    RestatedBytes { letter: b'R', timestamp, urn: urn.0.into(), reason }.put(out);
-                let reference = shown_ref.0.to_be_bytes();
+        match self {
+            Notice::Restated(m) => {
+                let (fixed, reference) = (m.put(out), m.shown_ref.0.to_be_bytes());
                 let len = put_tag(out, fixed, fixed + 2, SECONDARY_REFERENCE, &reference);
-                put_tag(out, fixed, len, DISPLAY_QUANTITY, &quantity.0.to_be_bytes())
+                put_tag(out, fixed, len, DISPLAY_QUANTITY, &m.quantity.0.to_be_bytes())
             }
-            Notice::Broken(Broken { urn, match_number, reason, .. }) => {
-                let (urn, match_number) = (urn.0.into(), match_number.0.into());
-                let cl_ord_id = ClOrdId::BLANK;
-                BrokenBytes { letter: b'B', timestamp, urn, match_number, reason, cl_ord_id }
-                    .put(out)
-            }
+            Notice::Broken(m) => m.put(out),
         }
     }
 
@@ -110,7 +87,7 @@ impl Notice {
 }
 
 fn restated(block: &[u8]) -> Option<Restated> {
-    let (m, rest) = RestatedBytes::get(block)?;
+    let (m, rest) = Restated::get(block).ok()?;
     let (mut shown_ref, mut quantity) = (OrderRef(0), Quantity(0));
     for tag in tags(rest).ok()? {
         match tag.ok()? {
@@ -121,13 +98,10 @@ fn restated(block: &[u8]) -> Option<Restated> {
             _ => {}
         }
     }
-    let (timestamp, urn) = (m.timestamp.get(), Urn(m.urn.get()));
-    Some(Restated { timestamp, urn, reason: m.reason, shown_ref, quantity })
+    Some(Restated { shown_ref, quantity, ..m })
 }
 
 fn broken(block: &[u8]) -> Option<Broken> {
-    let (m, rest) = BrokenBytes::get(block)?;
-    Appendage::get_lenient(rest)?;
-    let (urn, match_number) = (Urn(m.urn.get()), MatchNumber(m.match_number.get()));
-    Some(Broken { timestamp: m.timestamp.get(), urn, match_number, reason: m.reason })
+    let (m, rest) = Broken::get(block).ok()?;
+    Appendage::get_lenient(rest).map(|_| m)
 }

@@ -6,63 +6,54 @@
 use super::appendage::{SIDE, put_tag, tag_name, tags};
 use super::{Appendage, InboundError, OutboundError};
 use crate::types::{AccountName, Symbol, Urn};
-use zerocopy::big_endian::{U32, U64};
+use crate::wire::layout::Wire;
 
-wire_bytes! {
+message! {
     struct ResponseHead: 9 {
         0 letter: u8,
-        1 timestamp: U64,
-    }
-}
-
-wire_bytes! {
-    struct MassCancelFields: 16 {
-        0 urn: U32,
-        4 firm: AccountName,
-        8 symbol: Symbol,
-    }
-}
-
-wire_bytes! {
-    struct SwitchFields: 8 {
-        0 urn: U32,
-        4 firm: AccountName,
+        1 timestamp: u64,
     }
 }
 
 /// Bytes of the fixed part of a mass cancel.
-pub(super) const MASS_CANCEL_BYTES: usize = 1 + MassCancelFields::SIZE;
+pub(super) const MASS_CANCEL_BYTES: usize = 1 + MassCancel::SIZE;
 /// Longest message that [`Request::encode`] writes: a mass cancel with a side.
 pub const REQUEST_BYTES_MAX: usize = MASS_CANCEL_BYTES + 2 + 3;
 const _: () = assert!(ResponseHead::SIZE + REQUEST_BYTES_MAX <= super::OUTBOUND_BYTES_MAX);
 
 /// Type letters of mass cancel, disable and enable.
-const REQUESTS: [u8; 3] = *b"CDE";
+pub(crate) const REQUESTS: [u8; 3] = *b"CDE";
 /// Those of their responses.
-const RESPONSES: [u8; 3] = *b"XGK";
+pub(crate) const RESPONSES: [u8; 3] = *b"XGK";
 
-/// Mass cancel (C): the session's orders that rest now.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct MassCancel {
-    /// Client's reference of this request; it is consumed.
-    pub urn: Urn,
-    /// Only those of this account; blank or the firm's name = of all accounts.
-    pub firm: AccountName,
-    /// Only those of this symbol; blank = of all symbols.
-    pub symbol: Symbol,
-    /// Tag 27: only those of this side letter, unchecked.
-    pub side: Option<u8>,
+message! {
+    /// Mass cancel (C): the session's orders that rest now.
+    pub struct MassCancel: 16 {
+        /// Client's reference of this request; it is consumed.
+        0 urn: Urn,
+        /// Only those of this account; blank or the firm's name = of all accounts.
+        4 firm: AccountName,
+        /// Only those of this symbol; blank = of all symbols.
+        8 symbol: Symbol,
+    }
+    more {
+        /// Tag 27: only those of this side letter, unchecked.
+        side: Option<u8>,
+    }
 }
 
-/// Disable (D) or enable (E) order entry.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct SwitchEntry {
-    /// Client's reference of this request; it is consumed.
-    pub urn: Urn,
-    /// An account, for all sessions; blank or the firm's name = this session, for all accounts.
-    pub firm: AccountName,
-    /// False disables.
-    pub enable: bool,
+message! {
+    /// Disable (D) or enable (E) order entry.
+    pub struct SwitchEntry: 8 {
+        /// Client's reference of this request; it is consumed.
+        0 urn: Urn,
+        /// An account, for all sessions; blank or the firm's name = this session, for all accounts.
+        4 firm: AccountName,
+    }
+    more {
+        /// False disables.
+        enable: bool,
+    }
 }
 
 /// A well-formed request of a client.
@@ -124,13 +115,9 @@ impl Request {
 
     /// Writes fields and appendage; returns their length.
     fn put_fields(&self, out: &mut [u8]) -> usize {
-        let (fixed, side) = match *self {
-            Request::MassCancel(MassCancel { urn, firm, symbol, side }) => {
-                (MassCancelFields { urn: urn.0.into(), firm, symbol }.put(out), side)
-            }
-            Request::SwitchEntry(SwitchEntry { urn, firm, .. }) => {
-                (SwitchFields { urn: urn.0.into(), firm }.put(out), None)
-            }
+        let (fixed, side) = match self {
+            Request::MassCancel(m) => (m.put(out), m.side),
+            Request::SwitchEntry(m) => (m.put(out), None),
         };
         let len = fixed + Appendage::default().put(&mut out[fixed..]);
         side.map_or(len, |side| put_tag(out, fixed, len, SIDE, &[side]))
@@ -144,13 +131,11 @@ impl Request {
         other_tag: impl Fn(u8) -> Result<(), InboundError>,
     ) -> Result<Request, InboundError> {
         let (mut request, rest) = if letter == letters[0] {
-            let (m, rest) = MassCancelFields::get(fields).ok_or(InboundError::Length)?;
-            let (urn, firm, symbol) = (Urn(m.urn.get()), m.firm, m.symbol);
-            (Request::MassCancel(MassCancel { urn, firm, symbol, side: None }), rest)
+            let (m, rest) = MassCancel::get(fields).or(Err(InboundError::Length))?;
+            (Request::MassCancel(m), rest)
         } else if letters.contains(&letter) {
-            let (m, rest) = SwitchFields::get(fields).ok_or(InboundError::Length)?;
-            let (urn, firm, enable) = (Urn(m.urn.get()), m.firm, letter == letters[2]);
-            (Request::SwitchEntry(SwitchEntry { urn, firm, enable }), rest)
+            let (m, rest) = SwitchEntry::get(fields).or(Err(InboundError::Length))?;
+            (Request::SwitchEntry(SwitchEntry { enable: letter == letters[2], ..m }), rest)
         } else {
             return Err(InboundError::UnknownType(letter));
         };
@@ -178,7 +163,7 @@ impl Response {
     /// [`OUTBOUND_BYTES_MAX`](super::OUTBOUND_BYTES_MAX) is always enough.
     pub fn encode(&self, out: &mut [u8]) -> usize {
         let letter = self.request.letter(RESPONSES);
-        let len = ResponseHead { letter, timestamp: self.timestamp.into() }.put(out);
+        let len = ResponseHead { letter, timestamp: self.timestamp }.put(out);
         len + self.request.put_fields(&mut out[len..])
     }
 
@@ -188,8 +173,8 @@ impl Response {
         if !RESPONSES.contains(&letter) {
             return Err(OutboundError::UnknownType(letter));
         }
-        let (head, fields) = ResponseHead::get(block).ok_or(OutboundError::Length)?;
+        let (head, fields) = ResponseHead::get(block).map_err(OutboundError::of)?;
         let request = Request::get(RESPONSES, letter, fields, |_| Ok(()));
-        Ok(Response::new(head.timestamp.get(), request.map_err(|_| OutboundError::Length)?))
+        Ok(Response::new(head.timestamp, request.map_err(|_| OutboundError::Length)?))
     }
 }
