@@ -85,7 +85,7 @@ fn main() {
         let work = broker.poll_with_bytes(now, |event, block| {
             tell(&event);
             match event {
-                BrokerEvent::Report { report, .. } => match own.apply(&report) {
+                BrokerEvent::Report { report, .. } => match own.apply_block(block) {
                     Some(Change::Executed { .. }) => {
                         let position = own.position(settings.symbol);
                         say!("{}; position {}", Words(&report), position.net());
@@ -101,6 +101,8 @@ fn main() {
                     }
                     _ => {}
                 },
+                // Such as a bust, which changes the position.
+                BrokerEvent::UnknownReport { .. } => _ = own.apply_block(block),
                 BrokerEvent::Settled(settled) => {
                     for quote in &mut quotes {
                         if quote.pending == Some(settled.sequence) {

@@ -61,6 +61,12 @@ impl SystemClock {
         if is_near { clock } else { SystemClock { wall_at_anchor_ns: time.0, ..clock } }
     }
 
+    /// Moves forward to the wall clock, if that is ahead: after a suspend, or after it was set. For a client whose login
+    /// is refused for its time. Cold.
+    pub fn catch_up(&mut self) {
+        *self = self.ahead_by(self.wall_step_ns().try_into().unwrap_or(0));
+    }
+
     /// How far the wall clock has moved against this one since the anchor, in ns (positive: wall
     /// is ahead). Small values are slewing; beyond 100 ms somebody stepped the clock. Cold.
     pub fn wall_step_ns(&self) -> i64 {

@@ -1,4 +1,52 @@
-//! Order entry and market data for the rialto stock exchange.
+//! Order entry and market data for the rialto stock exchange, over UDP sockets or AF_XDP.
+//!
+//! | to | polling, without a thread | waiting |
+//! |---|---|---|
+//! | send an [`Order`], get each [`Report`] once, know your orders and positions | [`Session`] | [`blocking::Broker`] |
+//! | get each [`FeedMessage`] once, and have the books | [`Feed`] | [`blocking::Market`] |
+//!
+//! ```no_run
+//! use rialto_client::clock::{Clock, SystemClock};
+//! use rialto_client::{Event, Order, Session, settings};
+//!
+//! let mut session = Session::open(settings::session("127.0.0.1:9001", "ALFA01", &"01".repeat(32))?)?;
+//! let mut order = Some(Order::buy("ALPH".parse()?, 100).limit("10.05".parse()?));
+//! let clock = SystemClock::new();
+//! loop {
+//!     session.poll(clock.now(), |event| {
+//!         if let Event::Report(update) = event {
+//!             println!("{}", update.report);
+//!         }
+//!     });
+//!     if let Some(order) = order.take_if(|_| session.ready().is_ok()) {
+//!         session.enter(&order)?;
+//!     }
+//! }
+//! # Ok::<(), rialto_client::Error>(())
+//! ```
+//!
+//! They are built on these modules:
+//!
+//! | module | has |
+//! |---|---|
+//! | [`broker`], [`subscriber`] | the rules of the two protocols: login, repeats, failover, repair, snapshots |
+//! | [`wire`] | the codecs of OUCH 5.0, ITCH 5.0 and MoldUDP64 |
+//! | [`net`] | ports: UDP sockets, a network in memory, and with the feature `af_xdp` kernel bypass |
+//! | [`agent`], [`clock`] | polling on a thread that is pinned to a CPU |
+//! | [`types`] | prices, quantities and names, all without floating point |
+
+pub mod blocking;
+mod error;
+mod feed;
+mod session;
+pub mod settings;
+
+pub use broker::builder::{Lifetime, Order};
+pub use error::Error;
+pub use feed::{Feed, FeedEvent, FeedUpdate};
+pub use session::{Event, Session, Summary, Update};
+pub use wire::itch::all::FeedMessage;
+pub use wire::ouch::report::Report;
 
 pub mod broker;
 pub mod subscriber;
@@ -18,5 +66,3 @@ pub mod random;
 pub mod sync;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod testing;
-
-pub use wire::itch::all::FeedMessage;

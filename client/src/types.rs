@@ -3,6 +3,7 @@
 //! Consumes nothing, names no other module. Everything here is `Copy`, has one unit, and is
 //! what wire, exchange and agents speak between themselves.
 
+pub mod conflicts;
 pub mod gregorian;
 mod origin;
 mod spreadsheet;
@@ -12,7 +13,7 @@ pub use origin::{LongText, Origin};
 pub use spreadsheet::spreadsheet_text;
 #[doc(hidden)]
 pub use text::money_text;
-pub use text::{parse_decimal, parse_hex, parse_price};
+pub use text::{TextError, parse_decimal, parse_hex, parse_price};
 
 #[cfg(feature = "zerocopy")]
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};

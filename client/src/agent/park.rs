@@ -9,12 +9,13 @@ use std::os::fd::RawFd;
 pub const PARK_NS_MAX: u64 = 1_000_000;
 
 /// Descriptors to wait for, in the kernel's shape; built once.
-pub(super) struct Parking {
+pub struct Parking {
     polled: Box<[libc::pollfd]>,
 }
 
 impl Parking {
-    pub(super) fn new(fds: &[RawFd]) -> Parking {
+    /// Allocates. The descriptors must stay open for as long as it is used.
+    pub fn new(fds: &[RawFd]) -> Parking {
         let polled =
             fds.iter().map(|&fd| libc::pollfd { fd, events: libc::POLLIN, revents: 0 }).collect();
         Parking { polled }
@@ -22,7 +23,7 @@ impl Parking {
 
     /// Returns when a descriptor is readable, at the latest after `timeout_ns`, or at once when
     /// the kernel refuses (a closed descriptor counts as readable): the caller then just spins.
-    pub(super) fn wait(&mut self, timeout_ns: u64) {
+    pub fn wait(&mut self, timeout_ns: u64) {
         let timeout = libc::timespec {
             tv_sec: (timeout_ns / 1_000_000_000) as libc::time_t,
             tv_nsec: (timeout_ns % 1_000_000_000) as libc::c_long,

@@ -7,6 +7,7 @@
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
+use super::builder::{Order, encode_with};
 use super::config::{BrokerConfig, ConfigErrors};
 use super::event::BrokerEvent;
 use super::order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
@@ -65,23 +66,27 @@ impl<P: Port> Broker<P> {
         self.port.flush();
     }
 
-    /// Takes a new order; it leaves with the next `flush` or `poll`. O(1).
+    /// Takes a new order of any kind; it leaves with the next `flush` or `poll`. Only the exchange checks it. O(1).
+    #[inline]
+    pub fn send(&mut self, order: &Order) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'O', |urn, out| order.encode(urn, out))
+    }
+
+    /// As [`Broker::send`], for an order without instructions.
     pub fn enter(&mut self, order: &NewOrder) -> Result<Sent, SendError> {
-        self.core.take_with_urn(b'O', |urn, out| order.message(urn).encode(out))
+        self.enter_with(order, Instructions::default(), None)
     }
 
     /// Takes a replace; it leaves with the next `flush` or `poll`. O(1).
     pub fn replace(&mut self, replace: &ReplaceOrder) -> Result<Sent, SendError> {
-        self.core.take_with_urn(b'U', |urn, out| replace.message(urn).encode(out))
+        self.replace_with(replace, Instructions::default(), None)
     }
 
     /// As [`Broker::enter`], for a program that sends orders for others: the exchange's logs and reports keep `origin`
     /// with the order. No report repeats it. A day that began before release 0.3 takes the order and drops its origin;
     /// an exchange before 0.3 rejects the order with 0x000F.
     pub fn enter_from(&mut self, order: &NewOrder, origin: &Origin) -> Result<Sent, SendError> {
-        self.core.take_with_urn(b'O', |urn, out| {
-            ouch::encode_with_origin(&order.message(urn), origin, out)
-        })
+        self.enter_with(order, Instructions::default(), Some(origin))
     }
 
     /// As [`Broker::enter`] or [`Broker::enter_from`], with instructions: post-only, self-match prevention, and the kinds of
@@ -94,10 +99,9 @@ impl<P: Port> Broker<P> {
         origin: Option<&Origin>,
     ) -> Result<Sent, SendError> {
         let waits = instructions.stop.is_some() && order.price == Price::MARKET;
-        let order = NewOrder { tif: if waits { TimeInForce::Day } else { order.tif }, ..*order };
-        self.core.take_with_urn(b'O', |urn, out| {
-            encode_with(&order.message(urn), instructions, origin, out)
-        })
+        let tif = if waits { TimeInForce::Day } else { order.tif };
+        let order = Order::of_parts(NewOrder { tif, ..*order }, instructions);
+        self.send(&origin.map_or(order, |origin| order.origin(*origin)))
     }
 
     /// As [`Broker::replace`] or [`Broker::replace_from`], for an order that was entered with `instructions`
@@ -121,9 +125,7 @@ impl<P: Port> Broker<P> {
         replace: &ReplaceOrder,
         origin: &Origin,
     ) -> Result<Sent, SendError> {
-        self.core.take_with_urn(b'U', |urn, out| {
-            ouch::encode_with_origin(&replace.message(urn), origin, out)
-        })
+        self.replace_with(replace, Instructions::default(), Some(origin))
     }
 
     /// Takes a cancel: afterwards at most `total` shares, all executed ones of the replace chain
@@ -252,6 +254,21 @@ impl<P: Port> Broker<P> {
         (self.core.last_login_time, self.core.counters) = (last_login_time, counters);
     }
 
+    /// Sends nothing more, and takes no messages, until [`Broker::login`].
+    pub(crate) fn stop(&mut self) {
+        self.core.phase = Phase::Stopped;
+    }
+
+    /// True while the order or replace with this reference has no answer. O(unsettled messages).
+    pub(crate) fn is_under_way(&self, urn: Urn) -> bool {
+        self.core.window.find_urn(urn).is_some()
+    }
+
+    /// True while it has a login, also during a logoff.
+    pub(crate) fn has_binding(&self) -> bool {
+        matches!(self.core.phase, Phase::Bound(_))
+    }
+
     /// What the connection is doing.
     pub fn state(&self) -> State {
         match &self.core.phase {
@@ -329,18 +346,6 @@ impl<P: Port> Broker<P> {
     pub fn poll_fd(&self) -> Option<RawFd> {
         self.port.poll_fd()
     }
-}
-
-/// Writes an order or a replace with all that goes with it; returns the length.
-fn encode_with(
-    message: &ouch::Inbound,
-    instructions: Instructions,
-    origin: Option<&Origin>,
-    out: &mut [u8],
-) -> usize {
-    let len = message.encode(out);
-    let len = origin.map_or(len, |origin| ouch::put_origin(out, len, origin));
-    instructions.put(out, len)
 }
 
 #[cfg(test)]

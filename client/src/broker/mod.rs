@@ -4,34 +4,9 @@
 //! exactly once, whatever the network does to datagrams, and tells of each message what became of
 //! it. Polled by its owner; no thread, no clock, no allocation per message. Must not know
 //! anything of the exchange's inside: it sees [`crate::wire`] and [`crate::net`] only. The session
-//! is specified in `docs/connect.md`.
-//!
-//! ```no_run
-//! use rialto_client::broker::*;
-//! use rialto_client::clock::{Clock, SystemClock};
-//! use rialto_client::net::UdpPort;
-//! use rialto_client::types::*;
-//!
-//! let clock = SystemClock::new();
-//! let config = BrokerConfig::new(
-//!     User::new("ALFA01").unwrap(),
-//!     [0x01; 32],
-//!     vec!["127.0.0.1:9001".parse().unwrap()],
-//! );
-//! let port = UdpPort::bind("127.0.0.1:0".parse().unwrap()).unwrap();
-//! let mut broker = Broker::new(config, port).unwrap();
-//! let mut ordered = false;
-//! loop {
-//!     broker.poll(clock.now(), |event| println!("{event:?}"));
-//!     if broker.is_bound() && !ordered {
-//!         let symbol = Symbol::new("ALPH").unwrap();
-//!         let order = NewOrder::limit(Side::Buy, symbol, Quantity(100), Price(10_0000));
-//!         broker.enter(&order).unwrap();
-//!         ordered = true;
-//!     }
-//! }
-//! ```
+//! is specified in `wire/session.md`. [`Session`](crate::Session) adds own orders and positions, and is simpler to use.
 
+pub(crate) mod builder;
 mod client;
 mod config;
 mod event;

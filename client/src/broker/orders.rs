@@ -2,12 +2,11 @@
 //!
 //! Consumes the reports of one session in order (from number 1, else what was before is unknown);
 //! produces the state of each own order and the shares and cash that its executions moved. Must
-//! not know how reports arrive. Allocates one map entry per live order; `apply_block` also one per execution.
+//! not know how reports arrive. Allocates only when one of its lists grows.
 
-use std::collections::BTreeMap;
-
+use crate::Report;
 use crate::types::*;
-use crate::wire::ouch::{GoodTill, Instructions, Notice, Outbound};
+use crate::wire::ouch::{GoodTill, Instructions, Outbound};
 
 /// State of an own order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -96,6 +95,12 @@ pub struct Execution {
     pub quantity: Quantity,
     /// Price.
     pub price: Price,
+    /// The same on both sides and on the feed.
+    pub match_number: MatchNumber,
+    /// Reference of the order that traded.
+    pub urn: Urn,
+    /// Reference of the first order of its replace chain.
+    pub first_urn: Urn,
 }
 
 /// What a report changed.
@@ -144,15 +149,30 @@ pub enum Change {
     Unknown(Urn),
 }
 
-/// Live orders and positions of one session.
+/// An order, with what its Accepted said besides.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    order: OwnOrder,
+    instructions: Instructions,
+    /// Ns since midnight.
+    accepted: u64,
+}
+
+/// Ended orders that stay in the list at least, so that a short list is not compacted at every order.
+const ENDED_MIN: usize = 32;
+/// Symbols for which [`OwnOrders::with_capacity`] reserves memory.
+const SYMBOLS: usize = 1_024;
+
+/// Live orders and positions of one session. References and match numbers rise, so the lists grow at their ends.
 #[derive(Clone, Debug, Default)]
 pub struct OwnOrders {
-    live: BTreeMap<Urn, OwnOrder>,
-    positions: BTreeMap<Symbol, Position>,
-    /// Of the live orders that have any, with the timestamp of their Accepted.
-    instructions: BTreeMap<Urn, (Instructions, u64)>,
-    /// Those that are not broken.
-    executions: BTreeMap<(MatchNumber, Urn), Execution>,
+    /// By reference. Ended orders stay until they outnumber the live ones.
+    orders: Vec<Entry>,
+    live: usize,
+    /// By symbol.
+    positions: Vec<(Symbol, Position)>,
+    /// Those that are not broken, by match number.
+    executions: Vec<Execution>,
 }
 
 impl OwnOrders {
@@ -161,57 +181,68 @@ impl OwnOrders {
         OwnOrders::default()
     }
 
+    /// The same, with memory for so many live orders and executions.
+    pub fn with_capacity(orders: usize, executions: usize) -> OwnOrders {
+        OwnOrders {
+            orders: Vec::with_capacity(2 * orders + ENDED_MIN + 1),
+            live: 0,
+            positions: Vec::with_capacity(SYMBOLS),
+            executions: Vec::with_capacity(executions),
+        }
+    }
+
     /// Forgets everything: at `SessionChanged`, before the reports from 1 follow.
     pub fn clear(&mut self) {
-        *self = OwnOrders::new();
+        self.orders.clear();
+        self.live = 0;
+        self.positions.clear();
+        self.executions.clear();
     }
 
     /// As [`OwnOrders::apply`], for the block of a report of any kind, as `Broker::poll_with_bytes` hands it out. It also
     /// keeps each order's [`instructions`](OwnOrders::instructions), and takes a broken execution out of the position. For
-    /// that it keeps every execution of the day, some 80 bytes each.
+    /// that it keeps every execution of the day, 40 bytes each.
     ///
     /// Restated and broken change no [`OwnOrder`], and give `None`; a broken execution that is not known gives `Unknown`.
     pub fn apply_block(&mut self, block: &[u8]) -> Option<Change> {
-        let Ok(report) = Outbound::decode(block) else {
-            return self.apply_notice(&Notice::decode(block).ok()?);
-        };
-        let change = self.apply(&report)?;
-        match (report, change) {
-            (Outbound::Accepted(m), _) => {
-                let instructions = Instructions::of_accepted(block);
-                if instructions != Instructions::default() {
-                    self.instructions.insert(m.urn, (instructions, m.timestamp));
-                }
-            }
-            (Outbound::Executed(m), Change::Executed { order, quantity, price }) => {
-                let execution =
-                    Execution { symbol: order.symbol, side: order.side, quantity, price };
-                self.executions.insert((m.match_number, m.urn), execution);
-            }
-            _ => {}
-        }
-        Some(change)
+        self.apply_report(&Report::decode(block))
     }
 
-    fn apply_notice(&mut self, notice: &Notice) -> Option<Change> {
-        match notice {
-            Notice::Restated(m) if m.reason == b'T' => {
-                self.instructions.get_mut(&m.urn)?.0.stop = None
+    /// [`OwnOrders::apply_block`] for a block that is decoded.
+    pub(crate) fn apply_report(&mut self, report: &Report) -> Option<Change> {
+        let change = report.outbound().and_then(|report| self.apply(&report));
+        match (*report, change) {
+            (Report::Accepted(m, instructions), _) => {
+                self.entry_mut(m.urn)?.instructions = instructions
             }
-            Notice::Restated(_) => {}
-            Notice::Broken(m) => {
-                let Some(undone) = self.executions.remove(&(m.match_number, m.urn)) else {
+            (Report::Restated(m), _) if m.reason == b'T' => {
+                self.entry_mut(m.urn)?.instructions.stop = None
+            }
+            (Report::Executed(m), Some(Change::Executed { order, quantity, price })) => {
+                let (OwnOrder { symbol, side, urn, first_urn, .. }, match_number) =
+                    (order, m.match_number);
+                let at =
+                    self.executions.partition_point(|known| known.match_number <= match_number);
+                self.executions.insert(
+                    at,
+                    Execution { symbol, side, quantity, price, match_number, urn, first_urn },
+                );
+            }
+            (Report::Broken(m), _) => {
+                let Some(at) = self.find_execution(m.match_number, m.urn) else {
                     return Some(Change::Unknown(m.urn));
                 };
-                let (shares, cash) = self.positions.get_mut(&undone.symbol)?.of(undone.side);
+                let undone = self.executions.remove(at);
+                let (shares, cash) = self.position_mut(undone.symbol).of(undone.side);
                 *shares -= u64::from(undone.quantity.0);
                 *cash -= u128::from(undone.price.times(undone.quantity).0);
             }
+            _ => {}
         }
-        None
+        change
     }
 
-    /// Applies the next report; `None` when it is about no order (S, Q, N). O(log orders).
+    /// Applies the next report; `None` when it is about no order (S, Q, N). Amortised O(log orders).
     pub fn apply(&mut self, report: &Outbound) -> Option<Change> {
         match report {
             Outbound::Accepted(m) => {
@@ -229,11 +260,15 @@ impl OwnOrders {
                     cl_ord_id: m.cl_ord_id,
                     state: OrderState::Live,
                 };
-                self.live.insert(m.urn, order);
+                self.insert(Entry {
+                    order,
+                    instructions: Instructions::default(),
+                    accepted: m.timestamp,
+                });
                 Some(Change::Accepted(order))
             }
             Outbound::Replaced(m) => {
-                let Some(mut old) = self.live.remove(&m.old_urn) else {
+                let Some(entry) = self.entry_mut(m.old_urn) else {
                     return Some(Change::Unknown(m.old_urn));
                 };
                 let new = OwnOrder {
@@ -242,18 +277,16 @@ impl OwnOrders {
                     price: m.price,
                     open: m.quantity,
                     cl_ord_id: m.cl_ord_id,
-                    ..old
+                    ..entry.order
                 };
-                old.open = Quantity(0);
-                old.state = OrderState::Replaced;
-                self.live.insert(m.urn, new);
-                if let Some(kept) = self.instructions.remove(&m.old_urn) {
-                    self.instructions.insert(m.urn, kept);
-                }
+                (entry.order.open, entry.order.state) = (Quantity(0), OrderState::Replaced);
+                let (old, entry) = (entry.order, Entry { order: new, ..*entry });
+                self.live -= 1;
+                self.insert(entry);
                 Some(Change::Replaced { old, new })
             }
             Outbound::Executed(m) => {
-                let Some(order) = self.live.get_mut(&m.urn) else {
+                let Some(Entry { order, .. }) = self.entry_mut(m.urn) else {
                     return Some(Change::Unknown(m.urn));
                 };
                 let cash = m.price.times(m.quantity);
@@ -264,14 +297,14 @@ impl OwnOrders {
                     order.state = OrderState::Filled;
                 }
                 let order = *order;
-                let (shares, sum) = self.positions.entry(order.symbol).or_default().of(order.side);
+                let (shares, sum) = self.position_mut(order.symbol).of(order.side);
                 *shares += u64::from(m.quantity.0);
                 *sum += u128::from(cash.0);
-                self.forget_if_done(&order);
+                self.live -= usize::from(order.state != OrderState::Live);
                 Some(Change::Executed { order, quantity: m.quantity, price: m.price })
             }
             Outbound::Canceled(m) => {
-                let Some(order) = self.live.get_mut(&m.urn) else {
+                let Some(Entry { order, .. }) = self.entry_mut(m.urn) else {
                     return Some(Change::Unknown(m.urn));
                 };
                 order.open.0 = order.open.0.saturating_sub(m.decrement.0);
@@ -279,7 +312,7 @@ impl OwnOrders {
                     order.state = OrderState::Canceled;
                 }
                 let order = *order;
-                self.forget_if_done(&order);
+                self.live -= usize::from(order.state != OrderState::Live);
                 Some(Change::Canceled { order, decrement: m.decrement, reason: m.reason })
             }
             Outbound::Rejected(m) => Some(Change::Rejected { urn: m.urn, reason: m.reason }),
@@ -288,27 +321,69 @@ impl OwnOrders {
         }
     }
 
-    fn forget_if_done(&mut self, order: &OwnOrder) {
-        if order.open.0 == 0 {
-            self.live.remove(&order.urn);
-            self.instructions.remove(&order.urn);
+    fn insert(&mut self, entry: Entry) {
+        if self.orders.len() > 2 * self.live + ENDED_MIN {
+            self.orders.retain(|entry| entry.order.state == OrderState::Live);
         }
+        // A reference comes twice only if the caller has not cleared the orders of another day.
+        self.live += usize::from(self.find(entry.order.urn).is_none());
+        match self.orders.binary_search_by_key(&entry.order.urn, |known| known.order.urn) {
+            Ok(at) => self.orders[at] = entry,
+            Err(at) => self.orders.insert(at, entry),
+        }
+    }
+
+    /// The index of a live order.
+    fn find(&self, urn: Urn) -> Option<usize> {
+        let at = self.orders.binary_search_by_key(&urn, |entry| entry.order.urn).ok();
+        at.filter(|&at| self.orders[at].order.state == OrderState::Live)
+    }
+
+    fn entry_mut(&mut self, urn: Urn) -> Option<&mut Entry> {
+        self.find(urn).map(|at| &mut self.orders[at])
+    }
+
+    fn find_execution(&self, match_number: MatchNumber, urn: Urn) -> Option<usize> {
+        let first = self.executions.partition_point(|known| known.match_number < match_number);
+        let mut sides =
+            self.executions[first..].iter().take_while(|known| known.match_number == match_number);
+        sides.position(|known| known.urn == urn).map(|at| first + at)
+    }
+
+    fn position_mut(&mut self, symbol: Symbol) -> &mut Position {
+        let at =
+            self.positions.binary_search_by_key(&symbol, |known| known.0).unwrap_or_else(|at| {
+                self.positions.insert(at, (symbol, Position::default()));
+                at
+            });
+        &mut self.positions[at].1
     }
 
     /// A live order.
     pub fn get(&self, urn: Urn) -> Option<&OwnOrder> {
-        self.live.get(&urn)
+        self.find(urn).map(|at| &self.orders[at].order)
+    }
+
+    /// `order`, with only those executions in `executed` and `notional` that are not broken. O(executions) if it has any.
+    pub(crate) fn without_busts(&self, order: &OwnOrder) -> OwnOrder {
+        let mut found = OwnOrder { executed: Quantity(0), notional: Notional(0), ..*order };
+        let all = if order.executed.0 == 0 { &[][..] } else { &self.executions };
+        for made in all.iter().filter(|made| made.first_urn == order.first_urn) {
+            found.executed.0 += made.quantity.0;
+            found.notional.0 += made.price.times(made.quantity).0;
+        }
+        found
     }
 
     /// What a live order's Accepted repeated of its instructions; a stop that has entered is none any more. The default if
     /// the order did not come through [`OwnOrders::apply_block`].
     pub fn instructions(&self, urn: Urn) -> Instructions {
-        self.instructions.get(&urn).map(|kept| kept.0).unwrap_or_default()
+        self.find(urn).map(|at| self.orders[at].instructions).unwrap_or_default()
     }
 
     /// When a live order with [`GoodTill::Seconds`] expires, ns since midnight.
     pub fn expires(&self, urn: Urn) -> Option<u64> {
-        let (instructions, accepted) = self.instructions.get(&urn)?;
+        let Entry { instructions, accepted, .. } = self.orders[self.find(urn)?];
         let Some(GoodTill::Seconds(seconds)) = instructions.good_till else { return None };
         Some(accepted.saturating_add(u64::from(seconds) * 1_000_000_000))
     }
@@ -316,21 +391,25 @@ impl OwnOrders {
     /// An execution that came through [`OwnOrders::apply_block`], until it is broken. The report of that has neither shares
     /// nor price: ask before you apply it.
     pub fn execution(&self, match_number: MatchNumber, urn: Urn) -> Option<Execution> {
-        self.executions.get(&(match_number, urn)).copied()
+        self.find_execution(match_number, urn).map(|at| self.executions[at])
     }
 
     /// Live orders, oldest reference first.
     pub fn live(&self) -> impl ExactSizeIterator<Item = &OwnOrder> {
-        self.live.values()
+        let mut orders = self.orders.iter().map(|entry| &entry.order);
+        (0..self.live).map(move |_| {
+            orders.find(|order| order.state == OrderState::Live).expect("live orders are counted")
+        })
     }
 
     /// Executions of a symbol since the first report applied.
     pub fn position(&self, symbol: Symbol) -> Position {
-        self.positions.get(&symbol).copied().unwrap_or_default()
+        let at = self.positions.binary_search_by_key(&symbol, |known| known.0);
+        at.map(|at| self.positions[at].1).unwrap_or_default()
     }
 
     /// All symbols traded, by name.
     pub fn positions(&self) -> impl ExactSizeIterator<Item = (Symbol, Position)> + '_ {
-        self.positions.iter().map(|(symbol, position)| (*symbol, *position))
+        self.positions.iter().copied()
     }
 }

@@ -4,9 +4,10 @@
 
 use std::fmt;
 
-use super::KindWords;
+use super::{KindWords, NoticeWords};
+use crate::Report;
 use crate::types::*;
-use crate::wire::ouch::{Instructions, Outbound, Request, Response, refused_replace};
+use crate::wire::ouch::{Notice, Outbound, Request, Response};
 
 /// Shows a report as one line, such as `accepted: order 7 buys 100 ALPH at 10.05`.
 #[derive(Clone, Copy, Debug)]
@@ -137,11 +138,17 @@ impl fmt::Display for Words<'_> {
 
 impl fmt::Display for FullWords<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.0, refused_replace(self.1)) {
-            (Outbound::Accepted(_), _) => {
-                write!(f, "{}{}", Words(self.0), KindWords(&Instructions::of_accepted(self.1)))
+        Report::of(*self.0, self.1).fmt(f)
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Report::Accepted(m, asked) => {
+                write!(f, "{}{}", Words(&Outbound::Accepted(m)), KindWords(&asked))
             }
-            (Outbound::Canceled(m), Some(reason)) if m.reason != CancelReason::User as u8 => {
+            Report::Canceled(m, Some(reason)) if m.reason != CancelReason::User as u8 => {
                 write!(
                     f,
                     "canceled: order {} loses {} shares: the exchange cannot keep it: {reason:#06X}, {}",
@@ -150,14 +157,24 @@ impl fmt::Display for FullWords<'_> {
                     RejectWords(reason)
                 )
             }
-            (Outbound::Canceled(m), Some(reason)) => write!(
+            Report::Canceled(m, Some(reason)) => write!(
                 f,
                 "canceled: order {} loses {} shares: its replace was refused: {reason:#06X}, {}",
                 m.urn.0,
                 m.decrement.0,
                 RejectWords(reason)
             ),
-            (report, _) => Words(report).fmt(f),
+            Report::Restated(m) => NoticeWords(&Notice::Restated(m)).fmt(f),
+            Report::Broken(m) => NoticeWords(&Notice::Broken(m)).fmt(f),
+            Report::Done(response) => ResponseWords(&response).fmt(f),
+            other => match other.outbound() {
+                Some(report) => Words(&report).fmt(f),
+                None => write!(
+                    f,
+                    "a report of type '{}', which this release does not know",
+                    other.head().0.escape_ascii()
+                ),
+            },
         }
     }
 }

@@ -588,6 +588,11 @@ impl BookMirror {
             .filter_map(|(index, book)| Some((Locate(index as u16), book.as_ref()?.symbol)))
     }
 
+    /// The symbol with this locate. O(1).
+    pub fn symbol(&self, locate: Locate) -> Option<Symbol> {
+        self.book(locate).map(|book| book.symbol.symbol)
+    }
+
     /// Locate of a symbol. Cost: walks the symbols.
     pub fn locate(&self, symbol: Symbol) -> Option<Locate> {
         self.symbols().find(|(_, s)| s.symbol == symbol).map(|(locate, _)| locate)

@@ -1,7 +1,38 @@
 //! Numbers and keys as people and programs write them -> integers and bytes. Whoever reads an amount of money, a price
 //! or a key from a text reads it here, so that all of rialto takes and refuses the same.
 
-use super::Price;
+use super::{Alpha, Price};
+use std::str::FromStr;
+
+/// A text that is no price, or does not fit a name. It repeats the text, and says what is allowed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct TextError(String);
+
+impl FromStr for Price {
+    type Err = TextError;
+
+    /// As [`parse_price`].
+    fn from_str(text: &str) -> Result<Price, TextError> {
+        let wrong = || {
+            TextError(format!(
+                "{text:?} is no price: it must be 0 to 199999.99, with at most four decimals"
+            ))
+        };
+        parse_price(text).ok_or_else(wrong)
+    }
+}
+
+impl<const N: usize> FromStr for Alpha<N> {
+    type Err = TextError;
+
+    /// As [`Alpha::new`].
+    fn from_str(text: &str) -> Result<Alpha<N>, TextError> {
+        Alpha::new(text).ok_or_else(|| {
+            TextError(format!("{text:?} must have at most {N} printable ASCII characters"))
+        })
+    }
+}
 
 /// A decimal number in units of 10^-`decimals`: with 4 decimals `12.34` is 123,400.
 ///

@@ -11,12 +11,12 @@ use rialto::config::{Config, SessionConfig};
 use rialto::exchange::genesis::Genesis;
 use rialto::flow::SymbolFlow;
 use rialto::load::Driver;
-use rialto::net::xdp::{Errand, Nic, NicConfig, PathWish};
-use rialto::net::{AnyPort, UdpPort};
+use rialto::net::facing;
+use rialto::net::xdp::ClientPorts;
 use rialto::store::{DayView, FileStorage, newest_days};
 use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 use rialto::types::*;
-use std::net::{IpAddr, Ipv4Addr, SocketAddrV4, UdpSocket};
+use std::net::SocketAddrV4;
 
 /// Sessions that are chosen at most: as many ports as AF_XDP takes.
 const SESSIONS_MAX: usize = 16;
@@ -110,16 +110,9 @@ impl Target {
         clock: SystemClock,
     ) -> anyhow::Result<(Driver<()>, String)> {
         let interface = a.interface.map_or_else(|| facing(self.gateways[0]), Ok)?;
-        let bind = |_| UdpPort::bind(SocketAddrV4::new(interface, 0));
-        let sockets = || self.sessions.iter().map(bind).collect::<Result<Vec<_>, _>>();
-        let bypassed = (a.path != PathWish::Udp).then(|| bypass(a.path, sockets()?)).transpose();
-        let (ports, errand, path) = match bypassed {
-            Ok(Some((ports, errand, path))) => (ports, Some(errand), path),
-            Err(error) if !a.path.allows_udp() => {
-                return Err(error.context(format!("--path {} cannot be used", a.path)));
-            }
-            _ => (sockets()?.into_iter().map(AnyPort::Udp).collect(), None, "udp".into()),
-        };
+        let ports = ClientPorts::open(a.path, interface, self.sessions.len(), &[]);
+        let ClientPorts { unicast: ports, errand, path, .. } =
+            ports.with_context(|| format!("--path {} cannot be used", a.path))?;
         let config = |&(user, key): &(User, [u8; 32])| BrokerConfig {
             start_at: StartAt::Live,
             ..BrokerConfig::new(user, key, self.gateways.clone())
@@ -136,47 +129,8 @@ impl Target {
             self.repair_rate.into_iter().for_each(|rate| feed.set_repair_rate(rate));
             driver.listen(feed);
         }
-        Ok((driver, path))
+        Ok((driver, path.to_string()))
     }
-}
-
-/// This host's address on the way to `gateway`. Nothing is sent.
-fn facing(gateway: SocketAddrV4) -> anyhow::Result<Ipv4Addr> {
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
-    socket.connect(gateway).with_context(|| format!("this host has no route to {gateway}"))?;
-    match socket.local_addr()?.ip() {
-        IpAddr::V4(ip) => Ok(ip),
-        IpAddr::V6(_) => unreachable!("the socket is one of IPv4"),
-    }
-}
-
-/// Ports over AF_XDP in the place of `sockets`, on the first queue of their interface.
-fn bypass(wish: PathWish, sockets: Vec<UdpPort>) -> anyhow::Result<(Vec<AnyPort>, Errand, String)> {
-    ensure!(sockets.len() <= SESSIONS_MAX, "AF_XDP takes {SESSIONS_MAX} sessions at most");
-    let destinations: Vec<_> =
-        sockets.into_iter().map(|socket| rialto::net::Port::local(&socket)).collect();
-    let interface = af_xdp::Interface::with_address(*destinations[0].ip())?.name;
-    let config = NicConfig {
-        interface,
-        queues: vec![0],
-        modes: wish.modes(),
-        destinations,
-        busy_poll: false,
-    };
-    let mut nic = Nic::open(&config)?;
-    let mut ports = config
-        .destinations
-        .iter()
-        .map(|&address| nic.bind(address))
-        .collect::<Result<Vec<_>, _>>()?;
-    let (path, duties) = (nic.path().to_string(), nic.start()?);
-    // The last port is flushed last, so it transmits for all of them.
-    let last = ports.pop().map(|port| port.alone(duties.receive, duties.transmit));
-    Ok((
-        ports.into_iter().chain(last).map(|port| AnyPort::Xdp(Box::new(port))).collect(),
-        duties.errand,
-        path,
-    ))
 }
 
 /// The sessions of `users`. Without any: the last one of each firm, which leaves the first to `rialto order`, and then

@@ -2,6 +2,7 @@
 
 mod controls;
 mod kinds;
+mod session;
 
 use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
 use rialto::agent::Agent;

@@ -18,6 +18,7 @@ use socket2::Socket;
 use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
 use bundles::Bundles;
 use messages::Messages;
+pub use open::facing;
 pub use transmit::QUEUED_MAX;
 use transmit::TransmitQueue;
 

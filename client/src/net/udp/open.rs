@@ -52,6 +52,15 @@ pub(super) fn join(group: SocketAddrV4, interface: Ipv4Addr) -> Result<Socket> {
     Ok(socket)
 }
 
+/// This host's address on the way to `peer`. Nothing is sent. An error if the host has no route there.
+pub fn facing(peer: SocketAddrV4) -> Result<Ipv4Addr> {
+    let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
+    socket
+        .connect(&peer.into())
+        .map_err(|error| named(error, format_args!("this host has no route to {peer}")))?;
+    Ok(*local_address(&socket)?.ip())
+}
+
 /// The socket's own address; an error when it is not IPv4 cannot happen for sockets of this file.
 pub(super) fn local_address(socket: &Socket) -> Result<SocketAddrV4> {
     socket

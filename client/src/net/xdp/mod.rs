@@ -10,6 +10,7 @@
 
 mod bell;
 mod beside;
+mod client;
 mod counters;
 mod errand;
 mod lanes;
@@ -19,6 +20,7 @@ mod path;
 mod receive;
 mod transmit;
 
+pub use client::ClientPorts;
 pub use counters::{CardCounters, LINK_GONE, NicCounters};
 pub use errand::Errand;
 #[doc(hidden)]

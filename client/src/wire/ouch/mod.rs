@@ -13,6 +13,7 @@ mod notices;
 mod origin;
 mod outbound;
 mod refused_replace;
+pub(crate) mod report;
 pub(super) mod requests;
 
 #[doc(hidden)]

@@ -105,7 +105,7 @@ impl Request {
         })
     }
 
-    fn letter(&self, [mass_cancel, disable, enable]: [u8; 3]) -> u8 {
+    pub(super) fn letter(&self, [mass_cancel, disable, enable]: [u8; 3]) -> u8 {
         match self {
             Request::MassCancel(_) => mass_cancel,
             Request::SwitchEntry(m) if m.enable => enable,

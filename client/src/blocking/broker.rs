@@ -1,0 +1,449 @@
+//! [`Broker`]: a [`Session`] whose methods wait for the exchange's answer.
+
+use super::{Kept, Options, Polled, Unread, lock};
+use crate::broker::*;
+use crate::clock::{Clock, SystemClock};
+use crate::net::UdpPort;
+use crate::types::*;
+use crate::wire::ouch::{GoodTill, Instructions};
+use crate::wire::session::RefusedCode;
+use crate::{Error, Event, Order, Report, Session, Update};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+
+/// How long dropping a [`Broker`] waits for the answer to its logoff.
+const DROP_TIMEOUT: Duration = Duration::from_secs(1);
+const CARRIED: &str =
+    "this order was carried to a new day: find its successor among the open orders";
+
+/// One user's session. Dropping it logs off; [`Broker::close`] also tells whether that worked.
+///
+/// Each method that waits can end with [`Error::Timeout`] or [`Error::Interrupted`]. Its message can then still take
+/// effect. [`Broker::orders`] waits until that is known: ask it before you send the message again.
+pub struct Broker(Kept<Desk>);
+
+/// An accepted order, through all its replaces, until its day ends.
+#[derive(Clone, Debug)]
+pub struct Ticket(Arc<Mutex<OrderStatus>>);
+
+/// An order as it stands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct OrderStatus {
+    /// Its `executed` and `notional` are without busted executions. An order that is good till canceled is `Replaced` when
+    /// the next day begins: [`Broker::orders`] has the new one.
+    pub order: OwnOrder,
+    /// Why it is canceled, for people.
+    pub cancel_reason: Option<&'static str>,
+    refused_replace: Option<u16>,
+    instructions: Instructions,
+}
+
+/// Two tickets are equal if they are of the same order.
+impl PartialEq for Ticket {
+    fn eq(&self, other: &Ticket) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl std::hash::Hash for Ticket {
+    fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
+        Arc::as_ptr(&self.0).hash(state);
+    }
+}
+
+impl Ticket {
+    /// The order after the last report. Does not wait.
+    pub fn status(&self) -> OrderStatus {
+        *lock(&self.0)
+    }
+}
+
+/// What became of a message: how it was settled, and the report that named it.
+type Answer = (SettledBy, Option<Report>, Option<Ticket>);
+
+struct Desk {
+    session: Session<UdpPort>,
+    clock: SystemClock,
+    records: Records,
+}
+
+struct Records {
+    unread: Unread<Update>,
+    /// By the first reference of each order. Those that nobody holds are removed when the map reaches `tickets_max`.
+    tickets: BTreeMap<Urn, Weak<Mutex<OrderStatus>>>,
+    tickets_max: usize,
+    /// By client sequence, for the messages that a caller waits for.
+    answers: BTreeMap<u64, Option<Answer>>,
+    /// Messages whose caller has stopped waiting, until they are settled.
+    in_doubt: BTreeSet<u64>,
+    last: Option<Update>,
+    /// The last request that is done.
+    done: Urn,
+    refusal: Option<RefusedCode>,
+}
+
+impl Polled for Desk {
+    fn poll(&mut self) -> usize {
+        let work = self.session.poll(self.clock.now(), |event| self.records.take(event));
+        if self.records.refusal == Some(RefusedCode::Time) {
+            self.clock.catch_up();
+        }
+        work
+    }
+}
+
+impl Records {
+    fn take(&mut self, event: Event) {
+        match event {
+            Event::Report(update) => {
+                self.follow(&update);
+                self.unread.push(update);
+                self.last = Some(update);
+            }
+            Event::Settled(Settled { sequence, by, .. })
+                if self.answers.get(&sequence).is_some_and(Option::is_none) =>
+            {
+                let named = self.last.filter(|_| by == SettledBy::Report);
+                let ticket = named.and_then(|update| match update.report {
+                    Report::Accepted(_, asked) => Some(self.ticket(update.order?, asked)),
+                    _ => None,
+                });
+                self.answers
+                    .insert(sequence, Some((by, named.map(|update| update.report), ticket)));
+            }
+            Event::Settled(Settled { sequence, .. }) => _ = self.in_doubt.remove(&sequence),
+            Event::NewSession { .. } => {
+                for ticket in std::mem::take(&mut self.tickets).values().filter_map(Weak::upgrade) {
+                    let OrderStatus { order, instructions, .. } = &mut *lock(&ticket);
+                    let is_lasting = matches!(
+                        instructions.good_till,
+                        Some(GoodTill::Canceled | GoodTill::Date(_))
+                    );
+                    if order.state == OrderState::Live {
+                        order.open = Quantity(0);
+                        order.state =
+                            if is_lasting { OrderState::Replaced } else { OrderState::Canceled };
+                    }
+                }
+                self.done = Urn(0);
+            }
+            Event::LoginRefused(why) => self.refusal = Some(why),
+            Event::Ready => self.refusal = None,
+            _ => {}
+        }
+    }
+
+    /// The ticket of an open order; a new one if nobody holds one.
+    fn ticket(&mut self, order: OwnOrder, instructions: Instructions) -> Ticket {
+        if let Some(known) = self.tickets.get(&order.first_urn).and_then(Weak::upgrade) {
+            return Ticket(known);
+        }
+        if self.tickets.len() >= self.tickets_max {
+            self.tickets.retain(|_, ticket| ticket.strong_count() > 0);
+            self.tickets_max = 2 * self.tickets.len() + 64;
+        }
+
+        let status = Arc::new(Mutex::new(OrderStatus {
+            order,
+            cancel_reason: None,
+            refused_replace: None,
+            instructions,
+        }));
+        self.tickets.insert(order.first_urn, Arc::downgrade(&status));
+        Ticket(status)
+    }
+
+    fn follow(&mut self, update: &Update) {
+        if let Report::Done(response) = update.report {
+            self.done = response.request.urn();
+        }
+        let first = update.execution.map(|it| it.first_urn).or(update.order.map(|it| it.first_urn));
+        let Some(ticket) = first.and_then(|first| self.tickets.get(&first)?.upgrade()) else {
+            return;
+        };
+        let status = &mut *lock(&ticket);
+        let OwnOrder { mut executed, mut notional, .. } = status.order;
+        match (update.report, update.execution) {
+            (Report::Executed(_), Some(made)) => {
+                executed.0 += made.quantity.0;
+                notional.0 += made.price.times(made.quantity).0;
+            }
+            (Report::Broken(_), Some(undone)) => {
+                executed.0 -= undone.quantity.0;
+                notional.0 -= undone.price.times(undone.quantity).0;
+            }
+            (Report::Canceled(m, refused), _)
+                if update.order.is_some_and(|order| order.open.0 == 0) =>
+            {
+                let cause = cancel_cause(m.reason, &status.instructions);
+                status.cancel_reason =
+                    Some(if refused.is_some() { "its replace was refused" } else { cause });
+                status.refused_replace = refused;
+            }
+            _ => {}
+        }
+        status.order = OwnOrder { executed, notional, ..update.order.unwrap_or(status.order) };
+    }
+}
+
+impl Broker {
+    /// Logs in with the default settings, and waits until all earlier reports of the day have come. The arguments are
+    /// those of [`settings::session`](crate::settings::session).
+    ///
+    /// # Errors
+    /// [`Error::Invalid`], [`Error::Host`], [`Error::LoginRefused`].
+    pub fn connect(gateways: &str, user: &str, key: &str) -> Result<Broker, Error> {
+        Broker::connect_with(crate::settings::session(gateways, user, key)?, Options::default())
+    }
+
+    /// As [`Broker::connect`]. At night it tries until the timeout has passed. `keep_unsettled` is always off: after a
+    /// lost login nobody waits for an old message any more.
+    pub fn connect_with(config: BrokerConfig, options: Options) -> Result<Broker, Error> {
+        let gateways =
+            config.gateways.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let session = Session::open(BrokerConfig { keep_unsettled: false, ..config })?;
+        let (fds, tickets, answers) =
+            (session.broker().poll_fd().into_iter().collect(), BTreeMap::new(), BTreeMap::new());
+        let records = Records {
+            unread: Unread::new(),
+            tickets,
+            tickets_max: 0,
+            answers,
+            in_doubt: BTreeSet::new(),
+            last: None,
+            done: Urn(0),
+            refusal: None,
+        };
+        let broker =
+            Broker(Kept::new(Desk { session, clock: SystemClock::new(), records }, fds, options)?);
+        let ready = broker.0.wait(options.timeout, |desk| match desk.records.refusal {
+            Some(why @ (RefusedCode::NotAuthorised | RefusedCode::Time)) => {
+                Some(Err(Error::LoginRefused(why)))
+            }
+            _ => desk.session.ready().ok().map(Ok),
+        })?;
+        let (refusal, is_bound) =
+            broker.with(|desk| (desk.records.refusal, desk.session.broker().is_bound()));
+        match (ready, refusal) {
+            (Some(()), _) => Ok(broker),
+            _ if is_bound => {
+                Err(Error::Timeout("the earlier reports of the day have not all come yet".into()))
+            }
+            (_, Some(why)) => Err(Error::LoginRefused(why)),
+            _ => Err(Error::Timeout(format!(
+                "no answer from {gateways}: is the exchange running there?"
+            ))),
+        }
+    }
+
+    fn with<R>(&self, work: impl FnOnce(&mut Desk) -> R) -> R {
+        work(&mut self.0.lock())
+    }
+
+    /// Sends the message that `verb` makes, and waits until it is settled. An `Err` also if it was not applied, or rejected.
+    fn ask(
+        &self,
+        verb: impl FnOnce(&mut Session<UdpPort>) -> Result<Sent, Error>,
+    ) -> Result<(Sent, Answer), Error> {
+        // A login that is lost, and being renewed, is waited for.
+        let is_renewing =
+            |session: &Session<UdpPort>| session.ready().is_ok() && !session.broker().has_binding();
+        self.0
+            .wait(self.0.options.timeout, |desk| (!is_renewing(&desk.session)).then_some(Ok(())))?;
+        let sent = self.with(|desk| {
+            let sent = verb(&mut desk.session)?;
+            desk.session.flush(desk.clock.now());
+            desk.records.answers.insert(sent.sequence, None);
+            Ok::<_, Error>(sent)
+        })?;
+        let answer = self.0.wait(self.0.options.timeout, |desk| {
+            match desk.records.answers.get(&sent.sequence) {
+                Some(Some(answer)) => Some(Ok(answer.clone())),
+                _ => desk.session.ready().err().map(|why| Err(unknown(&why.to_string()))),
+            }
+        });
+        self.with(|Desk { records, .. }| {
+            if let Some(None) = records.answers.remove(&sent.sequence) {
+                records.in_doubt.insert(sent.sequence);
+            }
+        });
+        match answer?.ok_or_else(|| unknown("the exchange has not answered in time"))? {
+            (_, Some(Report::Rejected(m)), _) => Err(Error::Rejected(m.reason)),
+            (SettledBy::NotApplied | SettledBy::Withdrawn, ..) => {
+                Err(Error::NotApplied("the message was lost, or its day has ended"))
+            }
+            (SettledBy::Unknown, ..) => Err(unknown("the session has changed meanwhile")),
+            answer => Ok((sent, answer)),
+        }
+    }
+
+    /// [`Broker::ask`] with the order's present reference; again if another thread's replace has come first. A reference of
+    /// an earlier day can be that of another order today, so only that of an open order is used.
+    fn ask_about(
+        &self,
+        ticket: &Ticket,
+        verb: impl Fn(&mut Session<UdpPort>, Urn) -> Result<Sent, Error>,
+    ) -> Result<SettledBy, Error> {
+        loop {
+            let mut used = Urn(0);
+            let (_, (by, ..)) = self.ask(|session| match ticket.status().order {
+                OwnOrder { state: OrderState::Live, urn, .. } => {
+                    used = urn;
+                    verb(session, urn)
+                }
+                OwnOrder { state: OrderState::Replaced, .. } => Err(Error::Invalid(CARRIED.into())),
+                OwnOrder { urn, .. } => Err(Error::NotOpen(urn)),
+            })?;
+            let order = ticket.status().order;
+            if by == SettledBy::Report || order.urn == used || order.state != OrderState::Live {
+                return Ok(by);
+            }
+        }
+    }
+
+    /// Sends an order, and waits until it is accepted. Executions can follow: see [`Broker::wait`].
+    ///
+    /// # Errors
+    /// Those of [`Session::enter`]; [`Error::Rejected`], [`Error::NotApplied`].
+    pub fn enter(&self, order: &Order) -> Result<Ticket, Error> {
+        let (_, (.., ticket)) = self.ask(|session| session.enter(order))?;
+        ticket.ok_or(Error::NotApplied("the exchange has ignored the order"))
+    }
+
+    /// Waits until the order has no open shares, for `timeout` at most. [`Duration::MAX`] is no limit.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] if it stays open; [`Error::NotReady`] if no more reports can come.
+    pub fn wait(&self, ticket: &Ticket, timeout: Duration) -> Result<OrderStatus, Error> {
+        let ended = self.0.wait(timeout, |desk| match ticket.status() {
+            status if status.order.state != OrderState::Live => Some(Ok(status)),
+            _ => desk.stopped(),
+        })?;
+        let OwnOrder { urn, open, .. } = ticket.status().order;
+        ended.ok_or_else(|| {
+            Error::Timeout(format!("order {} still has {} open shares", urn.0, open.0))
+        })
+    }
+
+    /// As [`Session::replace`], and waits for the answer. The ticket then has the new order.
+    ///
+    /// # Errors
+    /// Those of [`Session::replace`]; [`Error::ReplaceRefused`]; [`Error::Rejected`], after which the old order stays.
+    pub fn replace(&self, ticket: &Ticket, open: u32, price: Price) -> Result<OrderStatus, Error> {
+        let by = self.ask_about(ticket, |session, urn| session.replace(urn, open, price))?;
+        match (by, ticket.status()) {
+            (SettledBy::Report, status) => Ok(status),
+            (_, status) => Err(status
+                .refused_replace
+                .map_or(Error::NotOpen(status.order.urn), Error::ReplaceRefused)),
+        }
+    }
+
+    /// As [`Session::cancel`], and waits for the answer. An order that is filled or canceled already is no error.
+    ///
+    /// # Errors
+    /// Those of [`Session::cancel`]; [`Error::NotApplied`] if the exchange takes no cancels now.
+    pub fn cancel(&self, ticket: &Ticket, keep: u32) -> Result<OrderStatus, Error> {
+        let result = self.ask_about(ticket, |session, urn| session.cancel(urn, keep));
+        let status = ticket.status();
+        match result {
+            Err(Error::NotOpen(_)) => Ok(status),
+            Ok(_) if status.order.open.0 > keep => {
+                Err(Error::NotApplied("the cancel was refused: a halt or an auction is under way"))
+            }
+            result => result.map(|_| status),
+        }
+    }
+
+    /// Cancels the open orders that `filter` admits, and waits until all are canceled.
+    ///
+    /// # Errors
+    /// Those of [`Session::cancel_all`]; [`Error::Rejected`], [`Error::NotApplied`].
+    pub fn cancel_all(&self, filter: &OrderFilter) -> Result<(), Error> {
+        let (sent, _) = self.ask(|session| session.cancel_all(filter))?;
+        let done = self.0.wait(self.0.options.timeout, |desk| {
+            (desk.records.done >= sent.urn).then_some(Ok(()))
+        })?;
+        done.ok_or_else(|| unknown("the mass cancel is not finished"))
+    }
+
+    /// The open orders, oldest first. Also those that an earlier process, or an earlier day, has entered. O(orders), and
+    /// O(executions) for each that has traded and has no ticket yet.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] while an earlier call's message has no answer, or reports are missing; [`Error::NotReady`] if no
+    /// more reports can come.
+    pub fn orders(&self) -> Result<Vec<Ticket>, Error> {
+        let found = self.0.wait(self.0.options.timeout, |desk| {
+            if let Some(stopped) = desk.stopped() {
+                return Some(stopped);
+            }
+            let Desk { session, records, .. } = desk;
+            let (own, broker) = (session.orders(), session.broker());
+            let is_night = !broker.has_binding() && session.ready().is_err();
+            let is_known = records.in_doubt.is_empty() && (broker.is_caught_up() || is_night);
+            let ticket = |order: &OwnOrder| {
+                records.ticket(own.without_busts(order), own.instructions(order.urn))
+            };
+            is_known.then(|| Ok(own.live().map(ticket).collect()))
+        })?;
+        found.ok_or_else(|| {
+            Error::Timeout("the open orders are not known: the exchange has not answered".into())
+        })
+    }
+
+    /// Calls `work` with the session, after one poll: for positions, and for the rarer verbs. `work` must not wait.
+    pub fn session<R>(&self, work: impl FnOnce(&mut Session<UdpPort>) -> R) -> R {
+        self.with(|desk| {
+            desk.poll();
+            work(&mut desk.session)
+        })
+    }
+
+    /// The next report, from the first one of the day on; `None` if none comes within `timeout`.
+    ///
+    /// # Errors
+    /// [`Error::Overrun`], once, if more than 65,536 reports were waiting; [`Error::NotReady`] if no more can come.
+    pub fn next_report(&self, timeout: Duration) -> Result<Option<Update>, Error> {
+        self.0.wait(timeout, |desk| desk.records.unread.pop().or_else(|| desk.stopped()))
+    }
+
+    /// Logs off, and waits for the answer. Open orders stay, unless `cancel_on_disconnect` is on. A second call does no harm.
+    pub fn close(&self) -> Result<(), Error> {
+        self.close_within(self.0.options.timeout)
+    }
+
+    fn close_within(&self, timeout: Duration) -> Result<(), Error> {
+        self.with(|desk| desk.session.logoff());
+        let off = self.0.wait(timeout, |desk| desk.session.is_logged_off().then_some(Ok(())));
+        // Or else the background thread would go on to log in and off.
+        self.with(|desk| desk.session.broker_mut().stop());
+        off?.ok_or_else(|| Error::Timeout("the exchange has not answered the logoff".into()))
+    }
+}
+
+impl Desk {
+    /// An error if the session is closed or displaced.
+    fn stopped<R>(&self) -> Option<Result<R, Error>> {
+        self.session
+            .ready()
+            .err()
+            .filter(|_| self.session.broker().state() == State::Stopped)
+            .map(Err)
+    }
+}
+
+impl Drop for Broker {
+    fn drop(&mut self) {
+        self.0.options.is_interrupted = || false;
+        let _ = self.close_within(DROP_TIMEOUT); // the exchange ends a silent session by itself
+    }
+}
+
+fn unknown(why: &str) -> Error {
+    Error::Timeout(format!(
+        "{why}. The message can still take effect. Do not repeat it before orders() has answered"
+    ))
+}

@@ -1,0 +1,84 @@
+//! [`Market`]: a [`Feed`] whose methods wait.
+
+use super::{Kept, Options, Polled, Unread};
+use crate::clock::{Clock, SystemClock};
+use crate::net::{Port, UdpPort};
+use crate::subscriber::{FeedAddresses, SnapshotServer, Top};
+use crate::types::{Side, Symbol};
+use crate::{Error, Feed, FeedEvent};
+use std::time::Duration;
+
+/// The books of all symbols, and the events of the feed.
+pub struct Market(Kept<Follower>);
+
+struct Follower {
+    feed: Feed<UdpPort>,
+    clock: SystemClock,
+    unread: Unread<FeedEvent>,
+}
+
+impl Polled for Follower {
+    fn poll(&mut self) -> usize {
+        self.feed.poll(self.clock.now(), |event| self.unread.push(event))
+    }
+}
+
+impl Market {
+    /// Joins as [`Feed::join`] does, and waits until the books are current. Late in a busy day that needs `snapshots`, or a
+    /// long timeout.
+    ///
+    /// # Errors
+    /// [`Error::Host`]; [`Error::Timeout`] with what the books lack.
+    pub fn join(
+        addresses: &FeedAddresses,
+        snapshots: Option<SnapshotServer>,
+        options: Options,
+    ) -> Result<Market, Error> {
+        let feed = Feed::join(addresses, snapshots)?;
+        let fds = feed.handler().ports().into_iter().filter_map(Port::poll_fd).collect();
+        let follower = Follower { feed, clock: SystemClock::new(), unread: Unread::new() };
+        let market = Market(Kept::new(follower, fds, options)?);
+        market.read(|follower| {
+            follower
+                .feed
+                .books(follower.clock.now())
+                .map(drop)
+                .map(|()| follower.unread = Unread::new())
+        })?;
+        Ok(market)
+    }
+
+    /// Calls `read` with all that has arrived, until it no longer says [`Error::NotReady`].
+    fn read<R>(&self, mut read: impl FnMut(&mut Follower) -> Result<R, Error>) -> Result<R, Error> {
+        let mut why = "";
+        self.0.lock().poll();
+        let found = self.0.wait(self.0.options.timeout, |follower| match read(follower) {
+            Err(Error::NotReady(reason)) => {
+                why = reason;
+                None
+            }
+            result => Some(result),
+        })?;
+        found.ok_or_else(|| Error::Timeout(why.into()))
+    }
+
+    /// The bids and the offers of a symbol, best first, and at most `depth` levels of each. Waits until the books are current.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the day has no such symbol; [`Error::Timeout`] with what the books lack.
+    pub fn book(&self, symbol: Symbol, depth: usize) -> Result<[Vec<Top>; 2], Error> {
+        self.read(|Follower { feed, clock, .. }| {
+            let side =
+                |side| feed.levels(clock.now(), symbol, side).map(|all| all.take(depth).collect());
+            Ok([side(Side::Buy)?, side(Side::Sell)?])
+        })
+    }
+
+    /// The next event since [`Market::join`] returned; `None` if none comes within `timeout`.
+    ///
+    /// # Errors
+    /// [`Error::Overrun`], once, if more than 65,536 events were waiting.
+    pub fn next_event(&self, timeout: Duration) -> Result<Option<FeedEvent>, Error> {
+        self.0.wait(timeout, |follower| follower.unread.pop())
+    }
+}

@@ -1,0 +1,176 @@
+//! [`Feed`]: market data for a program that polls.
+//!
+//! Consumes the messages of a [`FeedHandler`]; produces [`FeedEvent`]s and the books, day after day. Has no thread and no
+//! clock. Must not know a rule of the protocol.
+
+use crate::net::{Port, UdpPort};
+use crate::subscriber::*;
+use crate::types::*;
+use crate::{Error, FeedMessage};
+
+/// Open orders of the whole market for which memory is reserved.
+const ORDERS: usize = 100_000;
+/// Three heartbeats. After so much silence nobody knows whether the books are current.
+const SILENCE_NS: u64 = 3_000_000_000;
+
+/// What [`Feed::poll`] tells.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum FeedEvent {
+    /// The books begin again, empty: at the start, on a new day, or before a snapshot.
+    NewSession,
+    /// The next message. The books have it already.
+    Message(FeedUpdate),
+    /// Messages will never come, or one contradicts the books. The books are wrong until the next `NewSession`.
+    Damaged,
+    /// The day is over, and all its messages were delivered.
+    EndOfDay,
+}
+
+/// A message of the feed, with what the books know about it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct FeedUpdate {
+    /// The message's number, from 1 each day.
+    pub number: u64,
+    /// What the exchange says.
+    pub message: FeedMessage,
+    /// The symbol that it is about; blank if it is about none.
+    pub symbol: Symbol,
+    /// The shares that it adds to the day's volume, with their price.
+    pub trade: Option<Trade>,
+}
+
+/// The books of all symbols, from both lines, repair and snapshots.
+///
+/// No method blocks. A poll allocates when a book gets more price levels or orders, and while messages are missing. A
+/// message of a later release is not told, and [`BookMirror::unknown`] counts it.
+pub struct Feed<P: Port> {
+    handler: FeedHandler<P>,
+    books: BookMirror,
+    is_damaged: bool,
+}
+
+impl Feed<UdpPort> {
+    /// Joins the feed over sockets. The earlier part of the day comes from `snapshots`, if there is such a server, and
+    /// otherwise by repair.
+    ///
+    /// # Errors
+    /// [`Error::Host`], with the address that failed.
+    pub fn join(
+        addresses: &FeedAddresses,
+        snapshots: Option<SnapshotServer>,
+    ) -> Result<Feed<UdpPort>, Error> {
+        Ok(Feed::new(FeedHandler::join(addresses, FeedOptions::default())?, snapshots))
+    }
+}
+
+impl<P: Port> Feed<P> {
+    /// As [`Feed::join`], with a handler that was not polled yet.
+    pub fn new(mut handler: FeedHandler<P>, snapshots: Option<SnapshotServer>) -> Feed<P> {
+        snapshots.into_iter().for_each(|server| handler.take_snapshot(server));
+        Feed { handler, books: BookMirror::new(ORDERS), is_damaged: false }
+    }
+
+    /// Receives, tells `on_event` what has happened, and asks for missing messages. Call it at least every millisecond.
+    /// Returns the datagrams that were received.
+    pub fn poll(&mut self, now: Nanos, on_event: impl FnMut(FeedEvent)) -> usize {
+        let Feed { handler, books, is_damaged } = self;
+        handler.poll(now, &mut Listener { books, is_damaged, on_event })
+    }
+
+    /// The books, if they are those of the exchange as far as anybody can know at `now`. O(1).
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] with the reason.
+    pub fn books(&self, now: Nanos) -> Result<&BookMirror, Error> {
+        let is_heard = self.handler.last_heard().is_some_and(|heard| now.since(heard) < SILENCE_NS);
+        Err(Error::NotReady(match () {
+            _ if self.is_damaged => "the books are wrong: messages were lost for good",
+            _ if self.handler.finished() => return Ok(&self.books),
+            _ if !is_heard => "the feed is silent: check its groups and the interface",
+            _ if self.handler.snapshot() == Some(&SnapshotState::Waiting) => {
+                "the snapshot has not come yet"
+            }
+            _ if self.handler.behind() > 0 => {
+                "messages of the feed are missing, and repair has not sent them yet"
+            }
+            _ => return Ok(&self.books),
+        }))
+    }
+
+    /// The price levels of one side of a symbol, best first. O(symbols) for the first one.
+    ///
+    /// # Errors
+    /// As [`Feed::books`]; [`Error::Invalid`] if the day has no such symbol.
+    pub fn levels(
+        &self,
+        now: Nanos,
+        symbol: Symbol,
+        side: Side,
+    ) -> Result<impl Iterator<Item = Top> + '_, Error> {
+        let books = self.books(now)?;
+        let locate = books
+            .locate(symbol)
+            .ok_or_else(|| Error::Invalid(format!("the day has no symbol {symbol}")))?;
+        Ok(books.levels(locate, side))
+    }
+
+    /// The receiver, for its counters and its ports.
+    pub fn handler(&self) -> &FeedHandler<P> {
+        &self.handler
+    }
+}
+
+struct Listener<'a, F> {
+    books: &'a mut BookMirror,
+    is_damaged: &'a mut bool,
+    on_event: F,
+}
+
+impl<F: FnMut(FeedEvent)> Listener<'_, F> {
+    fn damage(&mut self) {
+        if !std::mem::replace(self.is_damaged, true) {
+            (self.on_event)(FeedEvent::Damaged);
+        }
+    }
+}
+
+impl MirrorListener for Option<Trade> {
+    fn on_trade(&mut self, trade: &Trade) {
+        *self = Some(*trade);
+    }
+}
+
+impl<F: FnMut(FeedEvent)> FeedListener for Listener<'_, F> {
+    fn on_message(&mut self, number: u64, payload: &[u8], end_of_packet: bool) {
+        let mut trade = None;
+        if self.books.apply(payload, end_of_packet, &mut trade).is_err() {
+            self.damage();
+        }
+        if let Ok(message) = FeedMessage::decode(payload) {
+            let symbol = self.books.symbol(message.prefix().locate).unwrap_or_default();
+            (self.on_event)(FeedEvent::Message(FeedUpdate { number, message, symbol, trade }));
+        }
+    }
+
+    fn on_session(&mut self, _session: SessionName) {
+        self.books.clear();
+        *self.is_damaged = false;
+        (self.on_event)(FeedEvent::NewSession);
+    }
+
+    fn on_lost(&mut self, _from: u64, _count: u64) {
+        self.damage();
+    }
+
+    fn on_end(&mut self, _next: u64) {
+        (self.on_event)(FeedEvent::EndOfDay);
+    }
+
+    fn on_snapshot(&mut self, message: &[u8]) {
+        if self.books.load(message).is_err() {
+            self.damage();
+        }
+    }
+}

@@ -1,0 +1,252 @@
+//! [`Session`]: order entry for a program that polls.
+//!
+//! Consumes the events of a [`Broker`]; produces [`Event`]s, own orders and positions, day after day. Has no thread and no
+//! clock. Must not know a rule of the protocol.
+
+mod event;
+
+use crate::broker::*;
+use crate::net::{Port, UdpPort};
+use crate::types::*;
+use crate::wire::session::RefusedCode;
+use crate::{Error, Order, Report};
+pub use event::{Event, Summary, Update};
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// Open orders for which memory is reserved: 3 MB of addresses, which cost nothing until they are used.
+const ORDERS: usize = 10_000;
+/// The same for the executions of a day: 40 MB.
+const EXECUTIONS: usize = 1_000_000;
+
+/// One user's orders at the exchange, through losses, failovers and nights.
+///
+/// No method blocks. None allocates, except at a new day, for an error's text, and beyond 10,000 open orders or a million
+/// executions a day.
+#[derive(Debug)]
+pub struct Session<P> {
+    broker: Broker<P>,
+    state: Standing,
+}
+
+/// Everything but the broker, so that both can be borrowed at once.
+#[derive(Debug)]
+struct Standing {
+    own: OwnOrders,
+    /// Shares before today's first execution.
+    opening: BTreeMap<Symbol, i64>,
+    /// Why it takes no messages.
+    not_ready: Option<&'static str>,
+    /// [`Event::Ready`] is due when the reports have caught up.
+    owes_ready: bool,
+    has_last_report: bool,
+    logs_in: bool,
+}
+
+impl Session<UdpPort> {
+    /// A session over a UDP socket of its own. The first poll begins the login.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] for wrong settings, [`Error::Host`] without a socket.
+    pub fn open(config: BrokerConfig) -> Result<Session<UdpPort>, Error> {
+        Session::new(config, UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?)
+    }
+}
+
+impl<P: Port> Session<P> {
+    /// As [`Session::open`], over any port. With another `start_at` than the default, orders and positions lack the earlier
+    /// part of the day.
+    pub fn new(config: BrokerConfig, port: P) -> Result<Session<P>, Error> {
+        let mut broker = Broker::new(config, port)?;
+        broker.withdraw_after_refusal();
+        let state = Standing {
+            own: OwnOrders::with_capacity(ORDERS, EXECUTIONS),
+            opening: BTreeMap::new(),
+            not_ready: Some("the session is not logged in yet"),
+            owes_ready: false,
+            has_last_report: false,
+            logs_in: true,
+        };
+        Ok(Session { broker, state })
+    }
+
+    /// Receives, tells `on_event` what has happened, and sends what is due. Call it at least every millisecond, with a
+    /// time as for [`Broker::poll`]. Returns the datagrams that were received and sent.
+    pub fn poll(&mut self, now: Nanos, mut on_event: impl FnMut(Event)) -> usize {
+        let Session { broker, state } = self;
+        let mut has_ended = false;
+        let work = broker.poll_with_bytes(now, |event, block| {
+            has_ended |= matches!(event, BrokerEvent::EndOfDay);
+            state.take(event, block).into_iter().for_each(&mut on_event);
+        });
+        if has_ended && state.logs_in {
+            broker.login();
+        }
+        if state.owes_ready && broker.is_caught_up() && broker.is_bound() {
+            (state.owes_ready, state.not_ready) = (false, None);
+            on_event(Event::Ready);
+        }
+        work
+    }
+
+    /// Sends the messages that were taken since the last poll or flush, in as few datagrams as possible.
+    pub fn flush(&mut self, now: Nanos) {
+        self.broker.flush(now);
+    }
+
+    /// `Ok` if it takes messages. While it logs in again it does, unless `keep_unsettled` is off.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] with the reason.
+    pub fn ready(&self) -> Result<(), Error> {
+        self.state.not_ready.map_or(Ok(()), |why| Err(Error::NotReady(why)))
+    }
+
+    /// Takes a new order. Like every message, it leaves with the next flush or poll. O(1).
+    ///
+    /// # Errors
+    /// Those of [`Order::check`] and [`Session::ready`], and [`Error::WindowFull`].
+    pub fn enter(&mut self, order: &Order) -> Result<Sent, Error> {
+        order.check()?;
+        self.ready()?;
+        Ok(self.broker.send(order)?)
+    }
+
+    /// Replaces an open order by one of the same kind with `open` shares, at the back of the queue. Executions that are not
+    /// reported yet count against `open`. O(log orders).
+    ///
+    /// A replace that is not valid cancels the old order, and no report has the new reference. In a halt it is rejected, and
+    /// the old order stays.
+    ///
+    /// # Errors
+    /// [`Error::NotOpen`], also before the order's Accepted; otherwise as [`Session::enter`].
+    pub fn replace(&mut self, urn: Urn, open: u32, price: Price) -> Result<Sent, Error> {
+        let (total, cl_ord_id) = self.total(urn, open)?;
+        let replace = ReplaceOrder { cl_ord_id, ..ReplaceOrder::new(urn, total, price) };
+        Ok(self.broker.replace_with(&replace, self.state.own.instructions(urn), None)?)
+    }
+
+    /// Cancels an order down to `keep` open shares; those keep their place. With 0, the order need not be accepted yet.
+    /// If a replace of it is under way, cancel the new reference: the old one no longer names it.
+    ///
+    /// # Errors
+    /// As [`Session::replace`].
+    pub fn cancel(&mut self, urn: Urn, keep: u32) -> Result<Sent, Error> {
+        self.ready()?;
+        let is_known = self.state.own.get(urn).is_some() || self.broker.is_under_way(urn);
+        let total = if keep == 0 && is_known { Quantity(0) } else { self.total(urn, keep)?.0 };
+        Ok(self.broker.cancel(urn, total)?)
+    }
+
+    /// Cancels the open orders that `filter` admits. [`Report::Done`] follows the last Canceled. O(1).
+    ///
+    /// # Errors
+    /// Those of [`Session::ready`], and [`Error::WindowFull`].
+    pub fn cancel_all(&mut self, filter: &OrderFilter) -> Result<Sent, Error> {
+        self.ready()?;
+        Ok(self.broker.mass_cancel(filter)?)
+    }
+
+    /// OUCH's quantity for an order that shall have `open` shares, and the order's id.
+    fn total(&self, urn: Urn, open: u32) -> Result<(Quantity, ClOrdId), Error> {
+        self.ready()?;
+        let order = self.state.own.get(urn).ok_or(Error::NotOpen(urn))?;
+        Ok((Quantity(order.executed.0.saturating_add(open)), order.cl_ord_id))
+    }
+
+    /// Logs off when all messages are settled. Poll until [`Session::is_logged_off`]. Open orders stay, unless
+    /// `cancel_on_disconnect` is on.
+    pub fn logoff(&mut self) {
+        (self.state.logs_in, self.state.not_ready) = (false, Some("the session is closed"));
+        self.broker.logoff();
+    }
+
+    /// True when a logoff has nothing more to wait for: it is answered, or there is no login and no unsettled message.
+    pub fn is_logged_off(&self) -> bool {
+        let has_login = self.broker.has_binding() || self.broker.unsettled() > 0;
+        !self.state.logs_in && (!has_login || self.broker.state() == State::Stopped)
+    }
+
+    /// Open orders, and today's executions by symbol. Busts are taken out of the latter.
+    pub fn orders(&self) -> &OwnOrders {
+        &self.state.own
+    }
+
+    /// The position in a symbol: its opening shares, plus what this user has bought today, minus what it has sold.
+    pub fn shares(&self, symbol: Symbol) -> i64 {
+        let opening = self.state.opening.get(&symbol).copied().unwrap_or(0);
+        opening.saturating_add(self.state.own.position(symbol).net())
+    }
+
+    /// Sets the shares before today's first execution. No report has them, so they are 0 in a new process. Each night
+    /// carries [`Session::shares`] over. Set them again after a split or a deposit. Allocates.
+    pub fn set_opening(&mut self, symbol: Symbol, shares: i64) {
+        self.state.opening.insert(symbol, shares);
+    }
+
+    /// The connection, for its counters and its descriptor.
+    pub fn broker(&self) -> &Broker<P> {
+        &self.broker
+    }
+
+    /// The same for its rarer verbs, such as `disable_entry`, `set_key` and `login`. Do not poll it.
+    pub fn broker_mut(&mut self) -> &mut Broker<P> {
+        &mut self.broker
+    }
+}
+
+impl Standing {
+    fn take(&mut self, event: BrokerEvent, block: &[u8]) -> Option<Event> {
+        Some(match event {
+            BrokerEvent::Report { number, report } => {
+                self.update(number, Report::of(report, block))
+            }
+            BrokerEvent::UnknownReport { number, .. } => self.update(number, Report::decode(block)),
+            BrokerEvent::Settled(settled) => Event::Settled(settled),
+            BrokerEvent::LoggedIn(_) => {
+                self.owes_ready = true;
+                return None;
+            }
+            BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => return None,
+            BrokerEvent::Refused { why, .. } => Event::LoginRefused(why),
+            BrokerEvent::Disconnected(gone) => {
+                if gone == Gone::Displaced {
+                    self.not_ready = Some("another program has logged in as this user");
+                }
+                Event::Disconnected(gone)
+            }
+            BrokerEvent::EndOfDay => {
+                self.not_ready = Some("the day is over, and the next one has not begun");
+                Event::EndOfDay
+            }
+            BrokerEvent::SessionChanged { .. } => {
+                for (symbol, today) in self.own.positions() {
+                    let shares = self.opening.entry(symbol).or_default();
+                    *shares = shares.saturating_add(today.net());
+                }
+                self.own.clear();
+                self.not_ready = Some("the reports of the new day are still being read");
+                Event::NewSession { is_complete: std::mem::take(&mut self.has_last_report) }
+            }
+            BrokerEvent::LoggedOff => Event::LoggedOff,
+        })
+    }
+
+    fn update(&mut self, number: u64, report: Report) -> Event {
+        let undone = match report {
+            Report::Broken(m) => self.own.execution(m.match_number, m.urn),
+            _ => None,
+        };
+        let order = match self.own.apply_report(&report) {
+            Some(Change::Accepted(order) | Change::Replaced { new: order, .. }) => Some(order),
+            Some(Change::Executed { order, .. } | Change::Canceled { order, .. }) => Some(order),
+            _ => self.own.get(report.head().2).copied(),
+        };
+        let execution = match report {
+            Report::Executed(m) => self.own.execution(m.match_number, m.urn),
+            _ => undone,
+        };
+        self.has_last_report = matches!(report, Report::System(m) if m.code == b'E');
+        Event::Report(Update { number, report, order, execution })
+    }
+}

@@ -1,0 +1,66 @@
+//! Settings from texts, as people and other languages give them. Each function returns [`Error::Invalid`] with the name of
+//! the wrong setting, and may wait for the name service.
+
+use crate::Error;
+use crate::broker::BrokerConfig;
+use crate::net::facing;
+use crate::subscriber::{FeedAddresses, SnapshotServer};
+use crate::types::parse_hex;
+use std::net::{SocketAddr, SocketAddrV4, ToSocketAddrs};
+
+fn address(name: &str, text: &str) -> Result<SocketAddrV4, Error> {
+    let ipv4 = |address| if let SocketAddr::V4(address) = address { Some(address) } else { None };
+    let found = text.trim().to_socket_addrs().ok().and_then(|mut all| all.find_map(ipv4));
+    found.ok_or_else(|| {
+        Error::Invalid(format!("{name}: {text:?} is no IPv4 host and port, such as 127.0.0.1:9001"))
+    })
+}
+
+fn addresses(name: &str, list: &str) -> Result<Vec<SocketAddrV4>, Error> {
+    list.split(',').map(|text| address(name, text)).collect()
+}
+
+/// The settings of a session. `gateways` is `host:port` of each node, with commas between them. `key` has 64 hexadecimal
+/// digits; blanks and line ends around them do no harm. No error repeats the key.
+pub fn session(gateways: &str, user: &str, key: &str) -> Result<BrokerConfig, Error> {
+    let key = parse_hex(key.trim_start_matches('\u{feff}').trim());
+    let key = key.ok_or_else(|| Error::Invalid("key: must have 64 hexadecimal digits".into()))?;
+    let user =
+        user.parse().map_err(|_| Error::Invalid("user: must have 1 to 6 characters".into()))?;
+    Ok(BrokerConfig::new(user, key, addresses("gateways", gateways)?))
+}
+
+/// Where a feed is. `a` and `b` are `group:port`. `repair` is `host:port` of each node, with commas between them. Without
+/// `interface`, an address of this host, the groups are joined on the one that leads to the first repair server.
+pub fn feed(
+    a: &str,
+    b: &str,
+    repair: &str,
+    interface: Option<&str>,
+) -> Result<FeedAddresses, Error> {
+    let repair = addresses("repair", repair)?;
+    let wrong = |text| Error::Invalid(format!("interface: {text:?} is no IPv4 address"));
+    let interface = match interface {
+        Some(text) => text.parse().map_err(|_| wrong(text))?,
+        None => facing(repair[0])?,
+    };
+    Ok(FeedAddresses {
+        group_a: address("line A", a)?,
+        group_b: address("line B", b)?,
+        interface,
+        repair,
+    })
+}
+
+/// A server of snapshots: `host:port`, or with a login `user:password@host:port`.
+pub fn snapshots(text: &str) -> Result<SnapshotServer, Error> {
+    let (login, at) = text.rsplit_once('@').unwrap_or((":", text));
+    let login = login
+        .split_once(':')
+        .and_then(|(user, password)| user.parse().ok().zip(password.parse().ok()));
+    let wrong = || {
+        Error::Invalid("snapshots: a login is user:password, of at most 6 and 10 characters".into())
+    };
+    let (user, password) = login.ok_or_else(wrong)?;
+    Ok(SnapshotServer::new(address("snapshots", at)?.into()).with_login(user, password))
+}
