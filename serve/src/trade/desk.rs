@@ -7,7 +7,8 @@
 use crate::follow::Live;
 use crate::records::Records;
 use crate::records::accounts::{Order, Terms};
-use rialto::broker::{NewOrder, OrderFilter, ReplaceOrder};
+use rialto::broker::{OrderFilter, ReplaceOrder};
+use rialto::client;
 use rialto::exchange::roster::Access;
 use rialto::types::*;
 use rialto::wire::ouch::Instructions;
@@ -23,8 +24,8 @@ const ASKS_MAX: usize = 1_024;
 /// What the thread is asked to send.
 pub enum Ask {
     /// A new order, with its origin if the day's log can keep one.
-    Enter(NewOrder, Instructions, Option<Origin>),
-    /// A replace, in the same way.
+    Enter(client::Order),
+    /// A replace, with the instructions of its order, and an origin in the same way.
     Replace(ReplaceOrder, Instructions, Option<Origin>),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),
@@ -345,8 +346,8 @@ mod tests {
         desk.state().under_way.insert(id, UnderWay { account, terms, way: Way::Lost });
         assert_eq!(desk.look_up(account, id), Some(Outcome::Never), "none of today");
         let enter = || {
-            let order = NewOrder::limit(Side::Buy, terms.symbol, terms.shares, terms.price);
-            desk.begin(account, id, terms, Ask::Enter(order, Instructions::default(), None))
+            let order = client::Order::buy(terms.symbol, terms.shares.0).limit(terms.price);
+            desk.begin(account, id, terms, Ask::Enter(order))
         };
         let refusal = Refusal::from(enter().unwrap_err()).0;
         assert_eq!((refusal.status, refusal.code), (409, "day_ended"), "no second order");

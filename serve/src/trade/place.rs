@@ -16,6 +16,7 @@ use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::*;
 use rialto::broker::{NewOrder, TimeInForce};
+use rialto::client;
 use rialto::types::*;
 use rialto::wire::ouch::Instructions;
 use std::time::Duration;
@@ -78,9 +79,10 @@ impl Trading {
         let joins = request.may_join_auction().then(|| self.live.read(in_call)?).flatten();
         let sent = Terms { lives: joins.or(terms.lives), ..terms };
         let order = new_order(caller, id, &sent, capacity.unwrap_or(caller.capacity));
-        let instructions = instruct(instructions, &sent, until);
+        let order = client::Order::of_parts(order, instruct(instructions, &sent, until));
         let origin = self.origin(caller, client_id);
-        let known = desk.begin(account, id, terms, Ask::Enter(order, instructions, origin))?;
+        let order = origin.map_or(order, |origin| order.origin(origin));
+        let known = desk.begin(account, id, terms, Ask::Enter(order))?;
         // Also of a known order, which another host may have placed.
         self.note_id(id, client_id, origin);
         if known.is_none() && terms.lives == Some(Lives::TillCanceled) {

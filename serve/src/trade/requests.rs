@@ -7,6 +7,7 @@ use crate::http::Problem;
 use crate::records::accounts::{Kind, Lives, Order, Status, Terms, short_mark};
 use rialto::config::date_days;
 use rialto::exchange::act::Prevention;
+use rialto::types::conflicts::{Asked, Conflict};
 use rialto::types::*;
 use rialto::wire::ouch::{Instructions, SelfMatch};
 use serde::{Deserialize, Deserializer, de};
@@ -122,9 +123,7 @@ impl NewOrderRequest {
     /// Post-only and self-match prevention of an order with these terms.
     pub fn instructions(&self, terms: &Terms) -> Result<Instructions, Problem> {
         let post_only = self.post_only == Some(true);
-        if post_only
-            && !matches!(terms.lives, Some(Lives::Day | Lives::TillTime | Lives::TillCanceled))
-        {
+        if (Asked { post_only, ..asked(terms) }).has(Conflict::PostOnly) {
             return Err(Problem::bad_request(
                 "post_only needs an order that can rest: a limit order for the day",
             ));
@@ -233,14 +232,6 @@ impl NewOrderRequest {
         let lives = match self.time_in_force.as_deref() {
             None if is_market => Lives::Immediate,
             None => Lives::Day,
-            Some("day" | "gtt" | "gtc") if is_market => {
-                let detail =
-                    "a market order trades at once: time_in_force must be \"ioc\" or \"fok\"";
-                return Err(Problem::bad_request(detail));
-            }
-            Some("ioc" | "fok") if is_stop => {
-                return Err(Problem::bad_request("a stop order waits: its time_in_force cannot be ioc or fok"));
-            }
             Some(word) => LIVES.iter().find(|known| known.1 == word).map(|known| known.0).ok_or_else(|| {
                 let detail = "time_in_force must be \"day\", \"ioc\" or \"fok\", or where offered \"gtt\", \"gtc\", \
                               \"on_open\" or \"on_close\"";
@@ -249,7 +240,33 @@ impl NewOrderRequest {
         };
         let (shares, kind) = (Quantity(self.shares), self.conditions(is_stop)?);
         let short = self.short(side)?;
-        Ok(Terms { symbol, side: Some(side), price, shares, lives: Some(lives), kind, short })
+        let terms =
+            Terms { symbol, side: Some(side), price, shares, lives: Some(lives), kind, short };
+        // The other conflicts are the exchange's to reject, so that the order and its reason are on record.
+        Err(Problem::bad_request(match asked(&terms) {
+            asked if asked.has(Conflict::Market) => {
+                "a market order trades at once: time_in_force must be \"ioc\" or \"fok\""
+            }
+            asked if is_stop && asked.has(Conflict::Immediate) => {
+                "a stop order waits: its time_in_force cannot be ioc or fok"
+            }
+            _ => return Ok(terms),
+        }))
+    }
+}
+
+/// What an order with these terms asks for, except post-only.
+fn asked(&Terms { price, lives, kind, .. }: &Terms) -> Asked {
+    Asked {
+        market: price == Price::MARKET,
+        immediate: matches!(lives, Some(Lives::Immediate | Lives::FillOrKill)),
+        fill_or_kill: lives == Some(Lives::FillOrKill),
+        good_till: matches!(lives, Some(Lives::TillTime | Lives::TillCanceled)),
+        auction: matches!(lives, Some(Lives::OnOpen | Lives::OnClose)),
+        post_only: false,
+        hidden: kind.hidden,
+        iceberg: kind.peak.0 != 0,
+        stop: kind.stop.0 != 0,
     }
 }
 

@@ -260,9 +260,7 @@ impl<P: Port> Session<P> {
 
     fn take(&mut self, id: ClOrdId, ask: Ask) {
         let sent = match ask {
-            Ask::Enter(order, instructions, origin) => {
-                self.broker.enter_with(&order, instructions, origin.as_ref())
-            }
+            Ask::Enter(order) => self.broker.send(&order),
             Ask::Replace(replace, instructions, origin) => {
                 self.broker.replace_with(&replace, instructions, origin.as_ref())
             }

@@ -4,10 +4,10 @@ use super::session::Session;
 use super::{Lifetime, OrderArguments, WRONG};
 use crate::cli::text::{parse_time, time_of_day};
 use clap::Args;
-use rialto::broker::NewOrder;
+use rialto::client::{self, Order};
 use rialto::config::date_days;
+use rialto::types::conflicts::{Asked, Conflict};
 use rialto::types::*;
-use rialto::wire::ouch::{Cross, GoodTill, Instructions, SelfMatch};
 use std::process::ExitCode;
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -51,62 +51,74 @@ impl OrderArguments {
     /// Why these options do not go together.
     pub(super) fn contradiction(&self) -> Option<&'static str> {
         let Kind { peak, hidden, stop, good_till, .. } = self.kind;
-        let (is_market, is_stop) = (self.price == Price::MARKET, stop.is_some());
-        let kinds = [peak.is_some(), hidden, is_stop].into_iter().filter(|&is| is).count();
-        let lasts = good_till.is_some() || self.tif == Lifetime::Gtc;
-        Some(match self.tif {
-            Lifetime::Open | Lifetime::Close if kinds > 0 || lasts || self.post_only => {
+        let (market, tif) = (self.price == Price::MARKET, self.tif);
+        let is_plain_market =
+            self.is_plain_market() && peak.is_none() && !hidden && good_till.is_none();
+        let asked = Asked {
+            market,
+            immediate: matches!(tif, Lifetime::Ioc | Lifetime::Fok) || is_plain_market,
+            fill_or_kill: tif == Lifetime::Fok,
+            good_till: good_till.is_some() || tif == Lifetime::Gtc,
+            auction: matches!(tif, Lifetime::Open | Lifetime::Close),
+            post_only: self.post_only,
+            hidden,
+            iceberg: peak.is_some(),
+            stop: stop.is_some(),
+        };
+        if tif == Lifetime::Gtc && matches!(good_till, Some(End::After(_) | End::At(_))) {
+            return Some("with --tif gtc, --good-till takes a last date, such as 2027-01-29");
+        }
+        Some(match asked.conflict()? {
+            Conflict::Auction => {
                 "an order for an auction takes none of --peak, --hidden, --stop, --good-till and --post-only"
             }
-            tif if self.post_only
-                && (is_market || matches!(tif, Lifetime::Ioc | Lifetime::Fok)) =>
-            {
+            Conflict::PostOnly => {
                 "--post-only needs an order that can rest: a limit price, and --tif day or gtc"
             }
-            Lifetime::Ioc | Lifetime::Fok if peak.is_some() || is_stop || lasts => {
+            Conflict::Immediate => {
                 "--peak, --stop and --good-till need an order that can wait: --tif day or gtc"
             }
-            Lifetime::Gtc if matches!(good_till, Some(End::After(_) | End::At(_))) => {
-                "with --tif gtc, --good-till takes a last date, such as 2027-01-29"
-            }
-            _ if kinds > 1 => "an order takes only one of --peak, --hidden and --stop",
-            _ if is_stop && self.post_only => "a stop cannot be --post-only",
-            _ if is_market && !is_stop && (kinds > 0 || lasts) => {
-                "--peak, --hidden, --good-till and --tif gtc need a limit price"
-            }
-            _ => return None,
+            Conflict::TwoKinds => "an order takes only one of --peak, --hidden and --stop",
+            Conflict::PostOnlyStop => "a stop cannot be --post-only",
+            Conflict::Market => "--peak, --hidden, --good-till and --tif gtc need a limit price",
+            _ => "these options do not go together",
         })
+    }
+
+    fn is_plain_market(&self) -> bool {
+        self.tif == Lifetime::Day && self.price == Price::MARKET && self.kind.stop.is_none()
     }
 }
 
 impl Session {
     /// Enters the order, and prints what becomes of it.
     pub(super) fn enter(&mut self, side: Side, a: &OrderArguments) -> anyhow::Result<ExitCode> {
-        let (price, quantity) = (a.price, Quantity(a.quantity));
-        let is_plain_market =
-            a.tif == Lifetime::Day && price == Price::MARKET && a.kind.stop.is_none();
-        let order = match a.tif {
-            Lifetime::Fok => NewOrder::fill_or_kill(side, a.symbol, quantity, price),
-            tif if tif == Lifetime::Ioc || is_plain_market => {
-                NewOrder::immediate(side, a.symbol, quantity, price)
+        let Kind { peak, hidden, stop, good_till, short, exempt } = a.kind;
+        let mut order = Order::new(side, a.symbol, a.quantity)
+            .limit(a.price)
+            .id(a.id)
+            .hidden(hidden)
+            .post_only(a.post_only);
+        order = a.account.map_or(order, |account| order.account(account));
+        order = a.prevention.map_or(order, |mode| order.self_match(mode.into()));
+        order = peak.map_or(order, |peak| order.peak(peak.0));
+        order = stop.map_or(order, |stop| order.stop(stop));
+        if short || exempt {
+            order = order.short(if exempt { ShortMark::Exempt } else { ShortMark::Short });
+        }
+        let lifetime = match (good_till, a.tif) {
+            (None, Lifetime::Day) if a.is_plain_market() => {
+                return self.enter_market(order, a.follow);
             }
-            _ => NewOrder::limit(side, a.symbol, quantity, price),
-        };
-        let order = NewOrder { account: a.account, cl_ord_id: a.id, ..order };
-        let mut asked = Instructions::new(a.post_only, a.prevention.map(SelfMatch::from));
-        (asked.peak, asked.hidden, asked.stop) = (a.kind.peak, a.kind.hidden, a.kind.stop);
-        asked.short =
-            a.kind.exempt.then_some(ShortMark::Exempt).or(a.kind.short.then_some(ShortMark::Short));
-        asked.cross = match a.tif {
-            Lifetime::Open => Some(Cross::Open),
-            Lifetime::Close => Some(Cross::Close),
-            _ => None,
-        };
-        asked.good_till = match a.kind.good_till {
-            None => (a.tif == Lifetime::Gtc).then_some(GoodTill::Canceled),
-            Some(End::After(seconds)) => Some(GoodTill::Seconds(seconds)),
-            Some(End::On(date)) => Some(GoodTill::Date(date)),
-            Some(End::At(time)) => {
+            (None, Lifetime::Day) => client::Lifetime::Day,
+            (None, Lifetime::Ioc) => client::Lifetime::Immediate,
+            (None, Lifetime::Fok) => client::Lifetime::FillOrKill,
+            (None, Lifetime::Gtc) => client::Lifetime::TillCanceled,
+            (None, Lifetime::Open) => client::Lifetime::OnOpen,
+            (None, Lifetime::Close) => client::Lifetime::OnClose,
+            (Some(End::After(seconds)), _) => client::Lifetime::Seconds(seconds),
+            (Some(End::On(date)), _) => client::Lifetime::Date(date),
+            (Some(End::At(time)), _) => {
                 let now = self.venue_time()?;
                 let Some(seconds) = seconds_until(time, now) else {
                     let now = &time_of_day(now)[..8];
@@ -115,35 +127,27 @@ impl Session {
                     );
                     return Ok(WRONG.into());
                 };
-                Some(GoodTill::Seconds(seconds))
+                client::Lifetime::Seconds(seconds)
             }
         };
-        if is_plain_market {
-            return self.enter_market(&order, asked, a.follow);
-        }
-        self.send_order(&order, asked, a.follow)
+        self.send_order(&order.lifetime(lifetime), a.follow)
     }
 
     /// A call takes a market order only for its auction, and no report says which call runs. So the exchange's refusals
     /// show the way; each uses a reference. An order on close would be taken at any time, so it is sent only right after the
     /// exchange has said that there is a call, and before that, that it is not an opening one.
-    fn enter_market(
-        &mut self,
-        order: &NewOrder,
-        mut asked: Instructions,
-        follow: bool,
-    ) -> anyhow::Result<ExitCode> {
-        let in_call = (None, RejectReason::OrderType as u16);
-        for (cross, refusal) in [in_call, (Some(Cross::Open), RejectCode::CROSS.0), in_call] {
-            asked.cross = cross;
+    fn enter_market(&mut self, order: Order, follow: bool) -> anyhow::Result<ExitCode> {
+        let in_call = (client::Lifetime::Immediate, RejectReason::OrderType as u16);
+        for (lifetime, refusal) in
+            [in_call, (client::Lifetime::OnOpen, RejectCode::CROSS.0), in_call]
+        {
             self.unsaid = Some(refusal);
-            let code = self.send_order(order, asked, follow)?;
+            let code = self.send_order(&order.lifetime(lifetime), follow)?;
             if self.unsaid.take().is_some() {
                 return Ok(code);
             }
         }
-        asked.cross = Some(Cross::Close);
-        self.send_order(order, asked, follow)
+        self.send_order(&order.lifetime(client::Lifetime::OnClose), follow)
     }
 }
 

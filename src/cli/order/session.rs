@@ -8,6 +8,7 @@ use super::output::Output;
 use super::requests::Answer;
 use anyhow::bail;
 use rialto::broker::*;
+use rialto::client::Order;
 use rialto::clock::{Clock, SystemClock};
 use rialto::net::UdpPort;
 use rialto::types::*;
@@ -226,14 +227,9 @@ impl Session {
         Ok(self.venue_time.unwrap_or_default())
     }
 
-    pub(super) fn send_order(
-        &mut self,
-        order: &NewOrder,
-        instructions: Instructions,
-        follow: bool,
-    ) -> anyhow::Result<ExitCode> {
-        let sent = self.broker.enter_with(order, instructions, None)?;
-        (self.watched, self.asked) = ([sent.urn; 2], instructions);
+    pub(super) fn send_order(&mut self, order: &Order, follow: bool) -> anyhow::Result<ExitCode> {
+        let sent = self.broker.send(order)?;
+        (self.watched, self.asked) = ([sent.urn; 2], order.instructions());
         self.wait(sent, sent.urn, follow)
     }
 

@@ -4,6 +4,7 @@
 
 use super::super::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use super::*;
+use crate::types::conflicts::{Asked, Conflict};
 
 /// Peaks of an iceberg at most.
 const PEAKS_MAX: u64 = 50;
@@ -58,10 +59,21 @@ pub(super) fn check_combination(
     rules: Rules,
 ) -> Result<(), RejectCode> {
     let is = |kinds: u16| kind & kinds != 0;
-    let (post_only, fill_or_kill) = (is_post_only(m, rules), is_fill_or_kill(m));
-    let excluded = (is(kind::AUCTION) && (kind != kind::AUCTION || fill_or_kill))
-        || (is(kind::ICEBERG | kind::STOP) && (is(kind::HIDDEN) || m.tif == IOC))
-        || (is(kind::STOP) && (is(kind::ICEBERG) || post_only));
+    let asked = Asked {
+        market: false, // the check of the price has its own reason
+        immediate: m.tif == IOC,
+        fill_or_kill: is_fill_or_kill(m),
+        good_till: is(kind::TIMED | kind::LASTING),
+        auction: is(kind::AUCTION),
+        post_only: is_post_only(m, rules),
+        hidden: is(kind::HIDDEN),
+        iceberg: is(kind::ICEBERG),
+        stop: is(kind::STOP),
+    };
+    // An immediate post-only order is accepted, and canceled.
+    let excluded =
+        [Conflict::Auction, Conflict::Immediate, Conflict::TwoKinds, Conflict::PostOnlyStop];
+    let excluded = excluded.into_iter().any(|conflict| asked.has(conflict));
     ensure(!excluded, barred(R::OrderType, Barred::Combination))?;
     let in_call = call.stage != Stage::None;
     let has_call = !is(kind::AUCTION) || m.cross == b'C' || (in_call && call.cross != b'C');

@@ -215,12 +215,8 @@ fn translate(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>) -> Resul
     }
     match (message.kind(), order) {
         ("D", _) => {
-            let (order, instructions) = terms::new_order(message, io)?;
-            let enter = Inbound::Enter(ouch::Enter { urn, cl_ord_id, ..order });
-            Ok(Ouch::new(true, |out| {
-                let length = enter.encode(out);
-                instructions.put(out, length)
-            }))
+            let order = terms::new_order(message, io)?.id(cl_ord_id);
+            Ok(Ouch::new(true, |out| order.encode(urn, out)))
         }
         ("q", _) => {
             let request =

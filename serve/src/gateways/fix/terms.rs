@@ -5,8 +5,10 @@ use super::reports::Cause;
 use super::requests::Refusal;
 use crate::gateways::report::{Order, Terms};
 use crate::gateways::{Io, SECOND};
+use rialto::broker::{NewOrder, TimeInForce};
+use rialto::client;
 use rialto::types::*;
-use rialto::wire::ouch::{self, Appendage, Cross, GoodTill, Instructions, SelfMatch};
+use rialto::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
 
 const MARKET: u32 = Price::MARKET.0;
 const DAY: u8 = b'0';
@@ -176,10 +178,7 @@ fn check_symbol(symbol: Symbol, io: &Io<'_>) -> Result<(), Refusal> {
 }
 
 /// What a D asks for, without its URN and ClOrdID.
-pub fn new_order(
-    message: &Message<'_>,
-    io: &Io<'_>,
-) -> Result<(ouch::Enter, Instructions), Refusal> {
+pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<client::Order, Refusal> {
     let mut order = Order { tif: DAY, ..Order::default() };
     order.terms.capacity = b'P';
     put_names(message, &mut order.terms)?;
@@ -202,24 +201,18 @@ pub fn new_order(
         _ => terms.last_date,
     };
     instructions.good_till = GoodTill::new(tif, until);
-    let enter = ouch::Enter {
-        urn: Urn(0),
-        side: terms.side,
-        quantity: Quantity(quantity),
-        symbol: terms.symbol,
-        price: price.into(),
-        tif,
-        display: display(&terms),
+    (instructions.hidden, instructions.short) =
+        (terms.is_hidden, ShortMark::from_letter(terms.side));
+    let (side, quantity) =
+        (Side::of_order(terms.side).ok_or("Side is missing")?, Quantity(quantity));
+    let order = NewOrder {
+        tif: if tif == IMMEDIATE { TimeInForce::Immediate } else { TimeInForce::Day },
+        account: (!terms.account.is_blank()).then_some(terms.account),
+        min_quantity: terms.is_fill_or_kill.then_some(quantity),
         capacity: terms.capacity,
-        iso: b'N',
-        cross: b'N',
-        cl_ord_id: ClOrdId::BLANK,
-        appendage: Appendage {
-            account: (!terms.account.is_blank()).then_some(terms.account),
-            min_quantity: terms.is_fill_or_kill.then_some(quantity),
-        },
+        ..NewOrder::limit(side, terms.symbol, quantity, Price(price))
     };
-    Ok((enter, instructions))
+    Ok(client::Order::of_parts(order, instructions))
 }
 
 /// `order` as a G wants it.
