@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the Debian packages in target/package: rialto, rialto-serve for the same host, and rialto-engines for brokers'
-# hosts. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
+# Builds the Debian packages in target/package: rialto, rialto-serve for the same host, and for brokers' hosts
+# rialto-engines and librialto-dev. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
 # here: manual pages, completions, the documentation, the configuration with the package's data directory. `--tool` only
 # installs the tool that it is built with. Other arguments go to `cargo build`.
 set -euo pipefail
@@ -46,4 +46,5 @@ dpkg-deb --raw-extract "$engines" "$made/engines"
 sed -i -z 's/\nDescription: .*\n A market maker/\nDescription: Example trading engines for a rialto stock exchange\n A market maker/' \
     "$made/engines/DEBIAN/control"
 dpkg-deb --root-owner-group --build "$made/engines" "$engines" >/dev/null
+client/c/install.sh --deb "$made"
 ls "$made"/*.deb

@@ -27,11 +27,14 @@ shellcheck --external-sources "${shell[@]}"
 ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
-    examples/client.py interop/python/itchfeed_dump.py tests/harness tests/runner tests/sim.py \
+    examples/client.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/harness tests/runner tests/sim.py \
     tests/booted/{image,guest,flow,appliance}.py
 
 cargo fmt --all --check
-# Two packages would change the features of shared crates, which the tests would then compile again. The first one has the
-# library without any feature. The suite `peers` lints the second one.
-cargo clippy --workspace --exclude rialto-interop --exclude rialto-peers --all-targets --features rialto/planted-bugs -- -D warnings
+# Some packages would change the features of shared crates, which the tests would then compile again. `rialto-interop` has
+# the library without any feature. The suite `peers` lints `rialto-peers`.
+cargo clippy --workspace --exclude rialto-interop --exclude rialto-peers --exclude rialto-c --exclude rialto-python \
+    --all-targets --features rialto/planted-bugs -- -D warnings
 cargo clippy -p rialto-interop --all-targets -- -D warnings
+cargo clippy -p rialto-c -p rialto-python --all-targets -- -D warnings
+cargo clippy -p rialto-client -- -D warnings # without AF_XDP

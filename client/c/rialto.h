@@ -1,0 +1,339 @@
+// librialto: order entry and market data for the rialto stock exchange. Generated from the Rust source: do not edit.
+//
+// - A result below 0 is an error code, and rialto_error() has its text.
+// - The library starts no thread. Only one thread may use a client at a time.
+// - Fill a structure with zeros, then set `size` to its sizeof. Later releases add fields only at the end.
+// - Pointers must be valid or NULL, and texts must end with NUL. The library keeps none of them.
+// - Prices and cash are in 1/10,000: 100500 is 10.05.
+
+#ifndef RIALTO_H
+#define RIALTO_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+// Error: a wrong argument or setting. Nothing was sent.
+#define RIALTO_INVALID -1
+
+// Error: the host refused a socket, or AF_XDP.
+#define RIALTO_HOST -2
+
+// Error: the session takes no message now, or the books are not current.
+#define RIALTO_NOT_READY -3
+
+// Error: too many messages wait for an answer. Poll, and try again.
+#define RIALTO_WINDOW_FULL -4
+
+// Error: the session has no open order with this reference.
+#define RIALTO_NOT_OPEN -5
+
+// Error: the exchange has not answered the logoff.
+#define RIALTO_TIMEOUT -6
+
+// Error: a bug in the library. Only `rialto_close` works afterwards.
+#define RIALTO_INTERNAL -7
+
+// Flag of a configuration: the exchange cancels the open orders when the session ends.
+#define RIALTO_CANCEL_ON_DISCONNECT 1
+
+// Flag of a configuration: each datagram is authenticated.
+#define RIALTO_PACKET_MAC 2
+
+// Flag of a configuration: after a lost login, unapplied messages are not sent again.
+#define RIALTO_DROP_UNSETTLED 4
+
+// The price of a market order.
+#define RIALTO_MARKET 2147483647
+
+// Lifetime: until the day ends. A market order that is no stop is immediate.
+#define RIALTO_DAY 0
+
+// Lifetime: what does not trade at once is canceled.
+#define RIALTO_IMMEDIATE 1
+
+// Lifetime: all of it trades at once, or nothing.
+#define RIALTO_FILL_OR_KILL 2
+
+// Lifetime: for `until` seconds.
+#define RIALTO_SECONDS 3
+
+// Lifetime: until the end of the date `until`, such as 20270129. With 0, for as many days as the venue allows.
+#define RIALTO_TILL_CANCELED 4
+
+// Lifetime: only for the auction of the opening or re-opening call that runs now.
+#define RIALTO_ON_OPEN 5
+
+// Lifetime: only for the closing auction.
+#define RIALTO_ON_CLOSE 6
+
+// Flag of an order: no feed shows it.
+#define RIALTO_HIDDEN 1
+
+// Flag of an order: it is canceled if it would trade on entry.
+#define RIALTO_POST_ONLY 2
+
+// Flag of an order: it leaves in one datagram with the next message, or with the next poll.
+#define RIALTO_MORE 4
+
+// Event: the session is logged in, has delivered the earlier reports of the day, and takes orders.
+#define RIALTO_READY 1
+
+// Event: a report, exactly once and in order. `letter` is that of OUCH: `'A'` accepted, `'U'` replaced, `'C'` canceled, `'E'`
+// executed, `'J'` rejected, `'B'` busted, and others.
+#define RIALTO_REPORT 2
+
+// Event: the message `number`, with the reference `urn`, had no effect and never will. You can send it again.
+#define RIALTO_NOT_APPLIED 3
+
+// Event: the same, but it may have had an effect. Look at your orders after `RIALTO_READY`.
+#define RIALTO_IN_DOUBT 4
+
+// Event: a login was refused, and is tried again. `code`: `'A'` user or key, `'S'` no session now, `'T'` this host's clock.
+#define RIALTO_LOGIN_REFUSED 5
+
+// Event: the login is lost, and the session logs in again.
+#define RIALTO_DISCONNECTED 6
+
+// Event: another program has logged in as this user. The session stays down.
+#define RIALTO_DISPLACED 7
+
+// Event: the day is over. The session logs in to the next one when that begins.
+#define RIALTO_END_OF_DAY 8
+
+// Event: another day has begun, and all references are void. `code` is `'?'` if the last reports of the day before were
+// not seen, so that positions can be wrong.
+#define RIALTO_NEW_SESSION 9
+
+// Event: a message of the feed, exactly once and in order. `letter` is that of ITCH.
+#define RIALTO_FEED_MESSAGE 10
+
+// Event: the books begin again, empty.
+#define RIALTO_FEED_NEW_SESSION 11
+
+// Event: messages of the feed are lost for good. The books are wrong until they begin again.
+#define RIALTO_FEED_DAMAGED 12
+
+// Event: the feed's day is over.
+#define RIALTO_FEED_END_OF_DAY 13
+
+// A session, a feed, or both.
+typedef struct rialto_client rialto_client;
+
+// A session if `gateways` is set, and the feed if `feed_a` is.
+typedef struct rialto_config {
+  // `sizeof(rialto_config)`.
+  size_t size;
+  // `host:port` of each node, with commas between them.
+  const char *gateways;
+  // The session's user.
+  const char *user;
+  // 64 hexadecimal digits.
+  const char *key;
+  // `group:port` of line A.
+  const char *feed_a;
+  // `group:port` of line B.
+  const char *feed_b;
+  // `host:port` of each node's repair server, with commas between them.
+  const char *repair;
+  // For a late join: `host:port` or `user:password@host:port`. NULL: the earlier part of the day comes by repair.
+  const char *snapshots;
+  // This host's address on the exchange's network. NULL: the one that leads to the exchange.
+  const char *interface_address;
+  // `af_xdp`, `af_xdp:native:zero-copy`, `auto` and so on. NULL: `udp`.
+  const char *path;
+  // `RIALTO_CANCEL_ON_DISCONNECT`, `RIALTO_PACKET_MAC`, `RIALTO_DROP_UNSETTLED`.
+  uint64_t flags;
+} rialto_config;
+
+// The bytes of a message of the feed.
+typedef struct rialto_itch {
+  // From the letter on.
+  uint8_t bytes[64];
+} rialto_itch;
+
+// What has happened. A field that does not apply is 0. Pass over a `kind` or a `letter` that you do not know.
+typedef struct rialto_event {
+  // `sizeof(rialto_event)`.
+  size_t size;
+  // Of the report or the message, from 1 each day.
+  uint64_t number;
+  // Nanoseconds since the venue's midnight.
+  uint64_t timestamp;
+  // The exchange's reference of the order, as on the feed.
+  uint64_t order_ref;
+  // Of a replace on the feed: the reference that is gone.
+  uint64_t old_order_ref;
+  // Of an execution, a trade or a bust.
+  uint64_t match_number;
+  // The shares that were accepted, added, executed, busted or canceled.
+  uint64_t quantity;
+  // `RIALTO_READY` and so on.
+  uint32_t kind;
+  // Your reference of the order.
+  uint32_t urn;
+  // Of a replace: your reference that is gone.
+  uint32_t old_urn;
+  // Of the execution, if there is one, and otherwise of the order.
+  uint32_t price;
+  // The shares that your order has open afterwards.
+  uint32_t open;
+  // The reject reason of a rejected order, or of a refused replace.
+  uint32_t reason;
+  // The type of the report or the message.
+  char letter;
+  // `'B'` or `'S'`.
+  char side;
+  // The cancel reason, liquidity, trading state or system event, by its letter.
+  char code;
+  // Bytes in `message`.
+  uint8_t length;
+  // Ends with NUL.
+  char symbol[12];
+  // Your own name for the order. Ends with NUL.
+  char id[16];
+  // A message of the feed as ITCH 5.0, for its other fields.
+  struct rialto_itch message;
+} rialto_event;
+
+// A new order. It needs `size`, `side`, `symbol`, `quantity` and `price`.
+typedef struct rialto_order {
+  // `sizeof(rialto_order)`.
+  size_t size;
+  // At most 8 characters.
+  const char *symbol;
+  // NULL: the session's account.
+  const char *account;
+  // Your own name for it, at most 14 characters. Its reports repeat it.
+  const char *id;
+  // Shares.
+  uint32_t quantity;
+  // The limit, or `RIALTO_MARKET`.
+  uint32_t price;
+  // `RIALTO_DAY` and so on.
+  uint32_t lifetime;
+  // Of `RIALTO_SECONDS` and `RIALTO_TILL_CANCELED`.
+  uint32_t until;
+  // Above 0: an iceberg that shows so many shares at a time.
+  uint32_t peak;
+  // Above 0: it waits, unseen, for a match at this price or beyond.
+  uint32_t stop;
+  // `RIALTO_HIDDEN`, `RIALTO_POST_ONLY`, `RIALTO_MORE`.
+  uint32_t flags;
+  // `'B'` buy, `'S'` sell, `'T'` short sale, `'E'` exempt short sale.
+  char side;
+  // What is canceled if it meets its own firm: `'N'` nothing, `'W'` newest, `'O'` oldest, `'B'` both, `'D'` decrement.
+  // 0: the firm's default.
+  char self_match;
+  // `'A'` agent, `'P'` principal, `'R'` riskless, `'O'` other. 0: principal.
+  char capacity;
+  // Must be 0.
+  char reserved;
+} rialto_order;
+
+// An open order of the session.
+typedef struct rialto_open_order {
+  // Your reference.
+  uint32_t urn;
+  // The limit, or `RIALTO_MARKET`.
+  uint32_t price;
+  // Open shares.
+  uint32_t open;
+  // `'B'` or `'S'`.
+  char side;
+  // Ends with NUL.
+  char symbol[11];
+  // Your own name for it. Ends with NUL.
+  char id[16];
+} rialto_open_order;
+
+// What the session's user holds of a symbol. Busted executions are taken out.
+typedef struct rialto_position {
+  // `sizeof(rialto_position)`.
+  size_t size;
+  // The opening shares, plus `bought`, minus `sold`.
+  int64_t shares;
+  // Shares bought today.
+  uint64_t bought;
+  // Shares sold today.
+  uint64_t sold;
+  // Cash received today, minus cash paid; without fees.
+  int64_t cash;
+} rialto_position;
+
+// One price of one side of a book.
+typedef struct rialto_level {
+  // Shown shares of all its orders.
+  uint64_t shares;
+  // In 1/10,000.
+  uint32_t price;
+  // Number of its orders.
+  uint32_t orders;
+} rialto_level;
+
+#ifdef __cplusplus
+extern "C" {
+#endif // __cplusplus
+
+// Why the last call of this thread failed. Valid until its next call that fails.
+const char *rialto_error(void);
+
+// Opens the sockets of a session, of the feed, or of both, and stores the client in `client`. The first poll begins the
+// login. Returns 0.
+int rialto_open(const struct rialto_config *config, struct rialto_client **client);
+
+// Logs off, for a second at most, and frees the client, also if that fails. Open orders stay, unless
+// `RIALTO_CANCEL_ON_DISCONNECT` is set. Returns 0, also for NULL.
+int rialto_close(struct rialto_client *client);
+
+// Receives, sends what is due, and stores the next event. Returns 1, or 0 if none comes within `timeout_us`. With a timeout
+// of 0 it never blocks. Call it at least every millisecond. Orders, positions and books can be ahead of the event.
+int rialto_poll(struct rialto_client *client, struct rialto_event *event, uint32_t timeout_us);
+
+// Writes the last event as a line for people, cut to `capacity` bytes with its NUL. Returns the length of the whole line.
+// Allocates.
+int rialto_event_text(struct rialto_client *client, char *text, size_t capacity);
+
+// Sends a new order, and returns its reference. Its reports follow as events.
+int64_t rialto_enter(struct rialto_client *client, const struct rialto_order *order);
+
+// Replaces an open order by one of the same kind with `open` shares, at the back of the queue, and returns the new
+// reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
+// with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
+int64_t rialto_replace(struct rialto_client *client, uint32_t urn, uint32_t open, uint32_t price);
+
+// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the
+// new reference: the old one no longer names the order.
+int64_t rialto_cancel(struct rialto_client *client, uint32_t urn, uint32_t keep);
+
+// Cancels the session's open orders in `symbol`, or with NULL in all symbols. Returns the request's reference. The report
+// `X` follows the last cancel.
+int64_t rialto_cancel_all(struct rialto_client *client, const char *symbol);
+
+// Stores up to `capacity` open orders, oldest first. `item_size` is `sizeof(rialto_open_order)`. Returns how many are open,
+// which can be more.
+int64_t rialto_get_orders(struct rialto_client *client, struct rialto_open_order *orders, size_t item_size, size_t capacity);
+
+// Stores the position in a symbol. Returns 0.
+int rialto_get_position(struct rialto_client *client, const char *symbol, struct rialto_position *position);
+
+// Sets the shares before today's first execution, which no report has. Each night carries the position over. Returns 0.
+int rialto_set_opening(struct rialto_client *client, const char *symbol, int64_t shares);
+
+// Stores the best `depth` price levels of the side `'B'` or `'S'`, and returns their number. `item_size` is
+// `sizeof(rialto_level)`. Fails with `RIALTO_NOT_READY` while the books are not current.
+int64_t rialto_get_book(struct rialto_client *client,
+                        const char *symbol,
+                        char side,
+                        struct rialto_level *levels,
+                        size_t item_size,
+                        size_t depth);
+
+// Stores up to `capacity` descriptors, for your own `epoll`, and returns how many there are: 4 at most. Poll until no event
+// is left before you wait on them.
+int rialto_get_fds(struct rialto_client *client, int *fds, size_t capacity);
+
+#ifdef __cplusplus
+}  // extern "C"
+#endif  // __cplusplus
+
+#endif  /* RIALTO_H */

@@ -1,0 +1,170 @@
+//! What crosses from C and back: pointers, texts, structures of any release's size, errors and panics.
+
+use crate::*;
+use std::cell::RefCell;
+use std::ffi::{CStr, CString};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// A `size` above this is garbage: the caller has not set it.
+const SIZE_MAX: usize = 4_096;
+
+thread_local! {
+    static LAST_ERROR: RefCell<CString> = RefCell::default();
+}
+
+pub(crate) fn last_error() -> *const c_char {
+    LAST_ERROR.try_with(|text| text.borrow().as_ptr()).unwrap_or(c"".as_ptr())
+}
+
+fn fail(code: c_int, text: &str) -> i64 {
+    // It fails only while the thread ends, such as in a destructor of C++. The code alone is left then.
+    let _ = LAST_ERROR.try_with(|last| last.replace(CString::new(text).unwrap_or_default()));
+    code.into()
+}
+
+/// Runs the work of one function. An error or a panic becomes a code with a text.
+#[inline]
+pub(crate) fn guard(work: impl FnOnce() -> Result<i64, Error>) -> i64 {
+    match catch_unwind(AssertUnwindSafe(work)) {
+        Ok(Ok(value)) => value,
+        Ok(Err(error)) => {
+            let code = match error {
+                Error::Host(_) => RIALTO_HOST,
+                Error::NotReady(_) => RIALTO_NOT_READY,
+                Error::WindowFull => RIALTO_WINDOW_FULL,
+                Error::NotOpen(_) => RIALTO_NOT_OPEN,
+                Error::Timeout(_) => RIALTO_TIMEOUT,
+                _ => RIALTO_INVALID,
+            };
+            fail(code, &error.to_string())
+        }
+        Err(_) => fail(RIALTO_INTERNAL, "a bug in librialto: standard error has its place"),
+    }
+}
+
+/// [`guard`] for work on a client. After a panic its state is not trusted any more.
+#[inline]
+pub(crate) unsafe fn with(
+    client: *mut rialto_client,
+    work: impl FnOnce(&mut rialto_client) -> Result<i64, Error>,
+) -> i64 {
+    // SAFETY: it is NULL or from `rialto_open`, and no other thread uses it.
+    let Some(client) = (unsafe { client.as_mut() }) else { return guard(|| Err(null("client"))) };
+    if client.has_panicked {
+        return fail(
+            RIALTO_INTERNAL,
+            "an earlier call has met a bug in librialto: close this client",
+        );
+    }
+    let result = guard(|| work(client));
+    client.has_panicked = result == i64::from(RIALTO_INTERNAL);
+    result
+}
+
+pub(crate) unsafe fn optional<'a>(
+    text: *const c_char,
+    what: &str,
+) -> Result<Option<&'a str>, Error> {
+    // SAFETY: it ends with NUL, and lives through the call.
+    let found = (!text.is_null()).then(|| unsafe { CStr::from_ptr(text) }.to_str());
+    found.transpose().map_err(|_| invalid(format!("{what}: must be UTF-8")))
+}
+
+pub(crate) unsafe fn text<'a>(text: *const c_char, what: &str) -> Result<&'a str, Error> {
+    // SAFETY: the caller's.
+    unsafe { optional(text, what) }?.ok_or_else(|| null(what))
+}
+
+/// A symbol, an account or an id. A blank one would mean "all" or "none" on the wire.
+pub(crate) unsafe fn name<const N: usize>(
+    name: *const c_char,
+    what: &str,
+) -> Result<Alpha<N>, Error> {
+    // SAFETY: the caller's.
+    let found = Alpha::new(unsafe { text(name, what) }?).filter(|name| !name.is_blank());
+    found.ok_or_else(|| invalid(format!("{what}: must have 1 to {N} printable ASCII characters")))
+}
+
+/// A structure of this release is the first that any program has, so no size is below it. When one grows, keep its first
+/// size as the least.
+fn check_size<T>(size: usize, what: &str) -> Result<usize, Error> {
+    let is_valid = (size_of::<T>()..=SIZE_MAX).contains(&size);
+    if is_valid {
+        Ok(size)
+    } else {
+        Err(invalid(format!("{what}: its size is {size}; set it with sizeof")))
+    }
+}
+
+/// The size that the caller's structure states in its first field.
+pub(crate) unsafe fn size_field<T>(given: *const T, what: &str) -> Result<usize, Error> {
+    // SAFETY: each such structure begins with its size.
+    check_size::<T>(*unsafe { given.cast::<usize>().as_ref() }.ok_or_else(|| null(what))?, what)
+}
+
+/// Copies the caller's structure. Fields of a later release must be 0, because they could not be obeyed.
+pub(crate) unsafe fn read<T: Copy>(given: *const T, what: &str) -> Result<T, Error> {
+    // SAFETY: the structure has as many bytes as it states, which is at least a `T`. Any bytes are a valid `T`.
+    unsafe {
+        let bytes = std::slice::from_raw_parts(given.cast::<u8>(), size_field(given, what)?);
+        match bytes[size_of::<T>()..].iter().all(|&byte| byte == 0) {
+            true => Ok(given.read()),
+            false => Err(invalid(format!(
+                "{what}: a field is set that this release of librialto does not know"
+            ))),
+        }
+    }
+}
+
+/// Fills the caller's structure of `size` bytes, which was checked. Fields of a later release become 0.
+#[inline]
+pub(crate) unsafe fn write<T: Copy>(to: *mut T, size: usize, value: T) {
+    // SAFETY: `to` has `size` bytes, at least a `T`.
+    unsafe {
+        to.write_unaligned(value);
+        to.add(1).cast::<u8>().write_bytes(0, size - size_of::<T>());
+    }
+}
+
+/// Fills the caller's array with at most `capacity` items, and returns their number.
+pub(crate) unsafe fn write_all<T: Copy>(
+    to: *mut T,
+    size: usize,
+    capacity: usize,
+    items: impl Iterator<Item = T>,
+) -> Result<i64, Error> {
+    check_size::<T>(size, "an item")?;
+    if to.is_null() && capacity > 0 {
+        return Err(null("the array"));
+    }
+    // SAFETY: the array has `capacity` items of `size` bytes.
+    Ok(items
+        .take(capacity)
+        .enumerate()
+        .map(|(at, item)| unsafe { write(to.byte_add(at * size), size, item) })
+        .count() as i64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_becomes_a_code() {
+        assert_eq!(guard(|| panic!("planted")), i64::from(RIALTO_INTERNAL));
+    }
+
+    #[test]
+    fn a_later_structure_works_unless_it_sets_a_new_field() {
+        let (mut later, mut unset) = ([24usize, 7, 0], [0usize; 2]);
+        let old = |words: &mut [usize]| words.as_mut_ptr().cast::<[usize; 2]>();
+        // SAFETY: each array has as many bytes as its first word states.
+        unsafe {
+            assert_eq!(read(old(&mut later), "it").unwrap(), [24, 7]);
+            later[2] = 1;
+            assert!(read(old(&mut later), "it").is_err() && read(old(&mut unset), "it").is_err());
+            write(old(&mut later), 24, [24, 8]);
+        }
+        assert_eq!(later, [24, 8, 0]);
+    }
+}

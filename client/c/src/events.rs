@@ -1,0 +1,150 @@
+//! Events of the session and of the feed as C's one structure, and in words.
+
+use crate::*;
+use ::rialto_client::broker::{Gone, OwnOrder, SettledBy};
+use ::rialto_client::{Event, FeedEvent, FeedMessage, FeedUpdate, Update};
+use std::fmt;
+
+/// An event that waits for the caller.
+#[derive(Clone, Copy)]
+pub(crate) enum Item {
+    Session(Event),
+    Feed(FeedEvent),
+}
+
+impl Item {
+    /// `None` for a message that has simply worked: its reports say so.
+    pub(crate) fn of(event: Event) -> Option<Item> {
+        match event {
+            Event::Settled(it) if matches!(it.by, SettledBy::Report | SettledBy::Applied) => None,
+            event => Some(Item::Session(event)),
+        }
+    }
+
+    pub(crate) fn event(&self) -> rialto_event {
+        let bare =
+            |kind, code: u8| rialto_event { kind, code: code as c_char, ..Default::default() };
+        match self {
+            Item::Session(Event::Report(update)) => report(update),
+            Item::Session(Event::Ready) => bare(RIALTO_READY, 0),
+            Item::Session(Event::Settled(it)) => {
+                let kind =
+                    if it.by == SettledBy::Unknown { RIALTO_IN_DOUBT } else { RIALTO_NOT_APPLIED };
+                rialto_event {
+                    number: it.sequence,
+                    urn: it.urn.0,
+                    letter: it.kind as c_char,
+                    ..bare(kind, 0)
+                }
+            }
+            Item::Session(Event::LoginRefused(why)) => bare(RIALTO_LOGIN_REFUSED, *why as u8),
+            Item::Session(Event::Disconnected(Gone::Displaced)) => bare(RIALTO_DISPLACED, 0),
+            Item::Session(Event::Disconnected(_)) => bare(RIALTO_DISCONNECTED, 0),
+            Item::Session(Event::EndOfDay) => bare(RIALTO_END_OF_DAY, 0),
+            Item::Session(Event::NewSession { is_complete }) => {
+                bare(RIALTO_NEW_SESSION, if *is_complete { 0 } else { b'?' })
+            }
+            Item::Feed(FeedEvent::Message(update)) => message(update),
+            Item::Feed(FeedEvent::NewSession) => bare(RIALTO_FEED_NEW_SESSION, 0),
+            Item::Feed(FeedEvent::Damaged) => bare(RIALTO_FEED_DAMAGED, 0),
+            Item::Feed(FeedEvent::EndOfDay) => bare(RIALTO_FEED_END_OF_DAY, 0),
+            _ => bare(0, 0),
+        }
+    }
+}
+
+impl fmt::Display for Item {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Item::Session(event) => event.fmt(f),
+            Item::Feed(FeedEvent::Message(update)) => write!(f, "{:?}", update.message),
+            Item::Feed(event) => write!(f, "feed: {event:?}"),
+        }
+    }
+}
+
+/// The text without its blanks, and with NUL behind it. `M` is above `N`.
+fn c_text<const N: usize, const M: usize>(text: Alpha<N>) -> [c_char; M] {
+    let bytes = text.0.trim_ascii_end();
+    std::array::from_fn(|at| bytes.get(at).map_or(0, |&byte| byte as c_char))
+}
+
+pub(crate) fn open_order(order: &OwnOrder) -> rialto_open_order {
+    let (side, symbol, id) =
+        (order.side.letter() as c_char, c_text(order.symbol), c_text(order.cl_ord_id));
+    rialto_open_order {
+        urn: order.urn.0,
+        price: order.price.0,
+        open: order.open.0,
+        side,
+        symbol,
+        id,
+    }
+}
+
+fn report(update: &Update) -> rialto_event {
+    let it = update.summary();
+    rialto_event {
+        kind: RIALTO_REPORT,
+        number: update.number,
+        timestamp: it.timestamp,
+        order_ref: it.order_ref.0,
+        match_number: it.match_number.0,
+        quantity: it.quantity.0.into(),
+        urn: it.urn.0,
+        old_urn: it.old_urn.0,
+        price: it.price.0,
+        open: update.order.map_or(0, |order| order.open.0),
+        reason: it.reject_reason.into(),
+        letter: it.letter as c_char,
+        side: it.side.map_or(0, Side::letter) as c_char,
+        code: it.code as c_char,
+        symbol: c_text(it.symbol),
+        id: c_text(it.id),
+        ..Default::default()
+    }
+}
+
+fn message(update: &FeedUpdate) -> rialto_event {
+    let (timestamp, symbol) = (update.message.prefix().timestamp, c_text(update.symbol));
+    let mut it = rialto_event {
+        kind: RIALTO_FEED_MESSAGE,
+        number: update.number,
+        timestamp,
+        symbol,
+        ..Default::default()
+    };
+    it.length = update.message.encode(&mut it.message.bytes) as u8;
+    it.letter = it.message.bytes[0] as c_char;
+    match update.message {
+        FeedMessage::System(m) => it.code = m.code as c_char,
+        FeedMessage::TradingAction(m) => it.code = m.state as c_char,
+        FeedMessage::Add(m) => {
+            (it.order_ref, it.quantity, it.price, it.side) =
+                (m.order_ref.0, m.quantity.0.into(), m.price.0, m.side.letter() as c_char)
+        }
+        FeedMessage::Executed(m) => {
+            (it.order_ref, it.quantity, it.match_number) =
+                (m.order_ref.0, m.quantity.0.into(), m.match_number.0)
+        }
+        FeedMessage::ExecutedAt(m) => {
+            (it.order_ref, it.quantity, it.price, it.match_number) =
+                (m.order_ref.0, m.quantity.0.into(), m.price.0, m.match_number.0)
+        }
+        FeedMessage::Canceled(m) => {
+            (it.order_ref, it.quantity) = (m.order_ref.0, m.quantity.0.into())
+        }
+        FeedMessage::Deleted(m) => it.order_ref = m.order_ref.0,
+        FeedMessage::Replaced(m) => {
+            (it.order_ref, it.quantity, it.price, it.old_order_ref) =
+                (m.order_ref.0, m.quantity.0.into(), m.price.0, m.old_ref.0)
+        }
+        FeedMessage::BrokenTrade(m) => it.match_number = m.match_number.0,
+        _ => {}
+    }
+    if let Some(trade) = update.trade {
+        (it.quantity, it.price, it.match_number) =
+            (trade.shares, trade.price.0, trade.match_number.0);
+    }
+    it
+}

@@ -1,0 +1,290 @@
+//! librialto: `rialto_client` for C. This file has the functions; `rialto.h` is made from it and from `types`.
+//!
+//! Translates values and errors, and stops every panic. Must not know a rule of the protocol.
+
+// One contract covers all functions: the head of rialto.h states it.
+#![allow(non_camel_case_types, clippy::missing_safety_doc)]
+
+mod boundary;
+mod client;
+mod events;
+mod types;
+
+pub use client::rialto_client;
+pub use types::*;
+
+use ::rialto_client::Error;
+use ::rialto_client::broker::OrderFilter;
+use ::rialto_client::clock::Clock;
+use ::rialto_client::types::*;
+use boundary::*;
+use std::ffi::{c_char, c_int};
+
+/// Why the last call of this thread failed. Valid until its next call that fails.
+#[unsafe(no_mangle)]
+pub extern "C" fn rialto_error() -> *const c_char {
+    last_error()
+}
+
+/// Opens the sockets of a session, of the feed, or of both, and stores the client in `client`. The first poll begins the
+/// login. Returns 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_open(
+    config: *const rialto_config,
+    client: *mut *mut rialto_client,
+) -> c_int {
+    // SAFETY: the caller's contract, here and in the functions below.
+    guard(|| unsafe {
+        let place = client.as_mut().ok_or_else(|| null("client"))?;
+        *place = std::ptr::null_mut();
+        *place = Box::into_raw(Box::new(rialto_client::open(&read(config, "config")?)?));
+        Ok(0)
+    }) as c_int
+}
+
+/// Logs off, for a second at most, and frees the client, also if that fails. Open orders stay, unless
+/// `RIALTO_CANCEL_ON_DISCONNECT` is set. Returns 0, also for NULL.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_close(client: *mut rialto_client) -> c_int {
+    // SAFETY: `rialto_open` has made the box.
+    let client = (!client.is_null()).then(|| unsafe { Box::from_raw(client) });
+    guard(|| client.map_or(Ok(()), |client| client.close()).map(|()| 0)) as c_int
+}
+
+/// Receives, sends what is due, and stores the next event. Returns 1, or 0 if none comes within `timeout_us`. With a timeout
+/// of 0 it never blocks. Call it at least every millisecond. Orders, positions and books can be ahead of the event.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_poll(
+    client: *mut rialto_client,
+    event: *mut rialto_event,
+    timeout_us: u32,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let size = size_field(event, "event")?;
+            let Some(item) = client.next(u64::from(timeout_us) * 1_000) else { return Ok(0) };
+            write(event, size, rialto_event { size, ..item.event() });
+            Ok(1)
+        }) as c_int
+    }
+}
+
+/// Writes the last event as a line for people, cut to `capacity` bytes with its NUL. Returns the length of the whole line.
+/// Allocates.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_event_text(
+    client: *mut rialto_client,
+    text: *mut c_char,
+    capacity: usize,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let line = client.last.map(|item| item.to_string()).unwrap_or_default();
+            let cut = line.bytes().take(capacity.saturating_sub(1)).chain([0]);
+            write_all(text.cast::<u8>(), 1, capacity, cut).map(|_| line.len() as i64)
+        }) as c_int
+    }
+}
+
+/// Sends a new order, and returns its reference. Its reports follow as events.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_enter(
+    client: *mut rialto_client,
+    order: *const rialto_order,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let given = read(order, "order")?;
+            let order = given.order()?;
+            Ok(client
+                .send(given.flags & RIALTO_MORE == 0, |session| session.enter(&order))?
+                .urn
+                .0
+                .into())
+        })
+    }
+}
+
+/// Replaces an open order by one of the same kind with `open` shares, at the back of the queue, and returns the new
+/// reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
+/// with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_replace(
+    client: *mut rialto_client,
+    urn: u32,
+    open: u32,
+    price: u32,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            Ok(client.send(true, |it| it.replace(Urn(urn), open, Price(price)))?.urn.0.into())
+        })
+    }
+}
+
+/// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the
+/// new reference: the old one no longer names the order.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_cancel(client: *mut rialto_client, urn: u32, keep: u32) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(
+            client,
+            |client| Ok(client.send(true, |it| it.cancel(Urn(urn), keep))?.sequence as i64),
+        )
+    }
+}
+
+/// Cancels the session's open orders in `symbol`, or with NULL in all symbols. Returns the request's reference. The report
+/// `X` follows the last cancel.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_cancel_all(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let symbol = if symbol.is_null() { None } else { Some(name(symbol, "symbol")?) };
+            let filter = OrderFilter { symbol, ..OrderFilter::default() };
+            Ok(client.send(true, |session| session.cancel_all(&filter))?.urn.0.into())
+        })
+    }
+}
+
+/// Stores up to `capacity` open orders, oldest first. `item_size` is `sizeof(rialto_open_order)`. Returns how many are open,
+/// which can be more.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_orders(
+    client: *mut rialto_client,
+    orders: *mut rialto_open_order,
+    item_size: usize,
+    capacity: usize,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let live = client.session()?.orders().live();
+            let count = live.len() as i64;
+            write_all(orders, item_size, capacity, live.map(events::open_order)).map(|_| count)
+        })
+    }
+}
+
+/// Stores the position in a symbol. Returns 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_position(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+    position: *mut rialto_position,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let (symbol, size, session) =
+                (name(symbol, "symbol")?, size_field(position, "position")?, client.session()?);
+            let (shares, today) = (session.shares(symbol), session.orders().position(symbol));
+            let cash = today.cash().clamp(i64::MIN.into(), i64::MAX.into()) as i64;
+            write(
+                position,
+                size,
+                rialto_position { size, shares, bought: today.bought, sold: today.sold, cash },
+            );
+            Ok(0)
+        }) as c_int
+    }
+}
+
+/// Sets the shares before today's first execution, which no report has. Each night carries the position over. Returns 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_set_opening(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+    shares: i64,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            client.session()?.set_opening(name(symbol, "symbol")?, shares);
+            Ok(0)
+        }) as c_int
+    }
+}
+
+/// Stores the best `depth` price levels of the side `'B'` or `'S'`, and returns their number. `item_size` is
+/// `sizeof(rialto_level)`. Fails with `RIALTO_NOT_READY` while the books are not current.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_book(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+    side: c_char,
+    levels: *mut rialto_level,
+    item_size: usize,
+    depth: usize,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let side =
+                Side::from_letter(side as u8).ok_or_else(|| invalid("side: must be 'B' or 'S'"))?;
+            let feed = client.feed.as_ref().ok_or_else(|| invalid("this client has no feed"))?;
+            let found = feed.levels(client.clock.now(), name(symbol, "symbol")?, side)?;
+            let found = found.map(|top| rialto_level {
+                shares: top.quantity,
+                price: top.price.0,
+                orders: top.orders,
+            });
+            write_all(levels, item_size, depth, found)
+        })
+    }
+}
+
+/// Stores up to `capacity` descriptors, for your own `epoll`, and returns how many there are: 4 at most. Poll until no event
+/// is left before you wait on them.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_fds(
+    client: *mut rialto_client,
+    fds: *mut c_int,
+    capacity: usize,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            write_all(fds, size_of::<c_int>(), capacity, client.fds.iter().copied())
+                .map(|_| client.fds.len() as i64)
+        }) as c_int
+    }
+}
+
+fn invalid(why: impl Into<String>) -> Error {
+    Error::Invalid(why.into())
+}
+
+fn null(what: &str) -> Error {
+    invalid(format!("{what}: must not be NULL"))
+}
+
+/// `UPDATE_DOCS=1 cargo test -p rialto-c` writes the header.
+#[test]
+fn the_header_is_that_of_the_source() {
+    let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+    let config = cbindgen::Config::from_file(here.join("cbindgen.toml")).unwrap();
+    let mut made = Vec::new();
+    cbindgen::Builder::new()
+        .with_config(config)
+        .with_src(here.join("src/lib.rs"))
+        .generate()
+        .unwrap()
+        .write(&mut made);
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        std::fs::write(here.join("rialto.h"), &made).unwrap();
+    }
+    assert!(
+        std::fs::read(here.join("rialto.h")).unwrap() == made,
+        "UPDATE_DOCS=1 cargo test -p rialto-c"
+    );
+}

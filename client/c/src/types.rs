@@ -1,0 +1,250 @@
+//! The constants and structures of `rialto.h`. No structure has padding, so that a later field can be told from garbage.
+
+use std::ffi::{c_char, c_int};
+
+/// Error: a wrong argument or setting. Nothing was sent.
+pub const RIALTO_INVALID: c_int = -1;
+/// Error: the host refused a socket, or AF_XDP.
+pub const RIALTO_HOST: c_int = -2;
+/// Error: the session takes no message now, or the books are not current.
+pub const RIALTO_NOT_READY: c_int = -3;
+/// Error: too many messages wait for an answer. Poll, and try again.
+pub const RIALTO_WINDOW_FULL: c_int = -4;
+/// Error: the session has no open order with this reference.
+pub const RIALTO_NOT_OPEN: c_int = -5;
+/// Error: the exchange has not answered the logoff.
+pub const RIALTO_TIMEOUT: c_int = -6;
+/// Error: a bug in the library. Only `rialto_close` works afterwards.
+pub const RIALTO_INTERNAL: c_int = -7;
+
+/// Flag of a configuration: the exchange cancels the open orders when the session ends.
+pub const RIALTO_CANCEL_ON_DISCONNECT: u64 = 1;
+/// Flag of a configuration: each datagram is authenticated.
+pub const RIALTO_PACKET_MAC: u64 = 2;
+/// Flag of a configuration: after a lost login, unapplied messages are not sent again.
+pub const RIALTO_DROP_UNSETTLED: u64 = 4;
+
+/// A session if `gateways` is set, and the feed if `feed_a` is.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_config {
+    /// `sizeof(rialto_config)`.
+    pub size: usize,
+    /// `host:port` of each node, with commas between them.
+    pub gateways: *const c_char,
+    /// The session's user.
+    pub user: *const c_char,
+    /// 64 hexadecimal digits.
+    pub key: *const c_char,
+    /// `group:port` of line A.
+    pub feed_a: *const c_char,
+    /// `group:port` of line B.
+    pub feed_b: *const c_char,
+    /// `host:port` of each node's repair server, with commas between them.
+    pub repair: *const c_char,
+    /// For a late join: `host:port` or `user:password@host:port`. NULL: the earlier part of the day comes by repair.
+    pub snapshots: *const c_char,
+    /// This host's address on the exchange's network. NULL: the one that leads to the exchange.
+    pub interface_address: *const c_char,
+    /// `af_xdp`, `af_xdp:native:zero-copy`, `auto` and so on. NULL: `udp`.
+    pub path: *const c_char,
+    /// `RIALTO_CANCEL_ON_DISCONNECT`, `RIALTO_PACKET_MAC`, `RIALTO_DROP_UNSETTLED`.
+    pub flags: u64,
+}
+
+/// The price of a market order.
+pub const RIALTO_MARKET: u32 = 0x7FFF_FFFF;
+
+/// Lifetime: until the day ends. A market order that is no stop is immediate.
+pub const RIALTO_DAY: u32 = 0;
+/// Lifetime: what does not trade at once is canceled.
+pub const RIALTO_IMMEDIATE: u32 = 1;
+/// Lifetime: all of it trades at once, or nothing.
+pub const RIALTO_FILL_OR_KILL: u32 = 2;
+/// Lifetime: for `until` seconds.
+pub const RIALTO_SECONDS: u32 = 3;
+/// Lifetime: until the end of the date `until`, such as 20270129. With 0, for as many days as the venue allows.
+pub const RIALTO_TILL_CANCELED: u32 = 4;
+/// Lifetime: only for the auction of the opening or re-opening call that runs now.
+pub const RIALTO_ON_OPEN: u32 = 5;
+/// Lifetime: only for the closing auction.
+pub const RIALTO_ON_CLOSE: u32 = 6;
+
+/// Flag of an order: no feed shows it.
+pub const RIALTO_HIDDEN: u32 = 1;
+/// Flag of an order: it is canceled if it would trade on entry.
+pub const RIALTO_POST_ONLY: u32 = 2;
+/// Flag of an order: it leaves in one datagram with the next message, or with the next poll.
+pub const RIALTO_MORE: u32 = 4;
+
+/// A new order. It needs `size`, `side`, `symbol`, `quantity` and `price`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_order {
+    /// `sizeof(rialto_order)`.
+    pub size: usize,
+    /// At most 8 characters.
+    pub symbol: *const c_char,
+    /// NULL: the session's account.
+    pub account: *const c_char,
+    /// Your own name for it, at most 14 characters. Its reports repeat it.
+    pub id: *const c_char,
+    /// Shares.
+    pub quantity: u32,
+    /// The limit, or `RIALTO_MARKET`.
+    pub price: u32,
+    /// `RIALTO_DAY` and so on.
+    pub lifetime: u32,
+    /// Of `RIALTO_SECONDS` and `RIALTO_TILL_CANCELED`.
+    pub until: u32,
+    /// Above 0: an iceberg that shows so many shares at a time.
+    pub peak: u32,
+    /// Above 0: it waits, unseen, for a match at this price or beyond.
+    pub stop: u32,
+    /// `RIALTO_HIDDEN`, `RIALTO_POST_ONLY`, `RIALTO_MORE`.
+    pub flags: u32,
+    /// `'B'` buy, `'S'` sell, `'T'` short sale, `'E'` exempt short sale.
+    pub side: c_char,
+    /// What is canceled if it meets its own firm: `'N'` nothing, `'W'` newest, `'O'` oldest, `'B'` both, `'D'` decrement.
+    /// 0: the firm's default.
+    pub self_match: c_char,
+    /// `'A'` agent, `'P'` principal, `'R'` riskless, `'O'` other. 0: principal.
+    pub capacity: c_char,
+    /// Must be 0.
+    pub reserved: c_char,
+}
+
+/// Event: the session is logged in, has delivered the earlier reports of the day, and takes orders.
+pub const RIALTO_READY: u32 = 1;
+/// Event: a report, exactly once and in order. `letter` is that of OUCH: `'A'` accepted, `'U'` replaced, `'C'` canceled, `'E'`
+/// executed, `'J'` rejected, `'B'` busted, and others.
+pub const RIALTO_REPORT: u32 = 2;
+/// Event: the message `number`, with the reference `urn`, had no effect and never will. You can send it again.
+pub const RIALTO_NOT_APPLIED: u32 = 3;
+/// Event: the same, but it may have had an effect. Look at your orders after `RIALTO_READY`.
+pub const RIALTO_IN_DOUBT: u32 = 4;
+/// Event: a login was refused, and is tried again. `code`: `'A'` user or key, `'S'` no session now, `'T'` this host's clock.
+pub const RIALTO_LOGIN_REFUSED: u32 = 5;
+/// Event: the login is lost, and the session logs in again.
+pub const RIALTO_DISCONNECTED: u32 = 6;
+/// Event: another program has logged in as this user. The session stays down.
+pub const RIALTO_DISPLACED: u32 = 7;
+/// Event: the day is over. The session logs in to the next one when that begins.
+pub const RIALTO_END_OF_DAY: u32 = 8;
+/// Event: another day has begun, and all references are void. `code` is `'?'` if the last reports of the day before were
+/// not seen, so that positions can be wrong.
+pub const RIALTO_NEW_SESSION: u32 = 9;
+/// Event: a message of the feed, exactly once and in order. `letter` is that of ITCH.
+pub const RIALTO_FEED_MESSAGE: u32 = 10;
+/// Event: the books begin again, empty.
+pub const RIALTO_FEED_NEW_SESSION: u32 = 11;
+/// Event: messages of the feed are lost for good. The books are wrong until they begin again.
+pub const RIALTO_FEED_DAMAGED: u32 = 12;
+/// Event: the feed's day is over.
+pub const RIALTO_FEED_END_OF_DAY: u32 = 13;
+
+/// What has happened. A field that does not apply is 0. Pass over a `kind` or a `letter` that you do not know.
+#[repr(C)]
+#[derive(Clone, Copy, Default)]
+pub struct rialto_event {
+    /// `sizeof(rialto_event)`.
+    pub size: usize,
+    /// Of the report or the message, from 1 each day.
+    pub number: u64,
+    /// Nanoseconds since the venue's midnight.
+    pub timestamp: u64,
+    /// The exchange's reference of the order, as on the feed.
+    pub order_ref: u64,
+    /// Of a replace on the feed: the reference that is gone.
+    pub old_order_ref: u64,
+    /// Of an execution, a trade or a bust.
+    pub match_number: u64,
+    /// The shares that were accepted, added, executed, busted or canceled.
+    pub quantity: u64,
+    /// `RIALTO_READY` and so on.
+    pub kind: u32,
+    /// Your reference of the order.
+    pub urn: u32,
+    /// Of a replace: your reference that is gone.
+    pub old_urn: u32,
+    /// Of the execution, if there is one, and otherwise of the order.
+    pub price: u32,
+    /// The shares that your order has open afterwards.
+    pub open: u32,
+    /// The reject reason of a rejected order, or of a refused replace.
+    pub reason: u32,
+    /// The type of the report or the message.
+    pub letter: c_char,
+    /// `'B'` or `'S'`.
+    pub side: c_char,
+    /// The cancel reason, liquidity, trading state or system event, by its letter.
+    pub code: c_char,
+    /// Bytes in `message`.
+    pub length: u8,
+    /// Ends with NUL.
+    pub symbol: [c_char; 12],
+    /// Your own name for the order. Ends with NUL.
+    pub id: [c_char; 16],
+    /// A message of the feed as ITCH 5.0, for its other fields.
+    pub message: rialto_itch,
+}
+
+/// The bytes of a message of the feed.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_itch {
+    /// From the letter on.
+    pub bytes: [u8; 64],
+}
+
+impl Default for rialto_itch {
+    fn default() -> rialto_itch {
+        rialto_itch { bytes: [0; 64] }
+    }
+}
+
+/// An open order of the session.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_open_order {
+    /// Your reference.
+    pub urn: u32,
+    /// The limit, or `RIALTO_MARKET`.
+    pub price: u32,
+    /// Open shares.
+    pub open: u32,
+    /// `'B'` or `'S'`.
+    pub side: c_char,
+    /// Ends with NUL.
+    pub symbol: [c_char; 11],
+    /// Your own name for it. Ends with NUL.
+    pub id: [c_char; 16],
+}
+
+/// What the session's user holds of a symbol. Busted executions are taken out.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_position {
+    /// `sizeof(rialto_position)`.
+    pub size: usize,
+    /// The opening shares, plus `bought`, minus `sold`.
+    pub shares: i64,
+    /// Shares bought today.
+    pub bought: u64,
+    /// Shares sold today.
+    pub sold: u64,
+    /// Cash received today, minus cash paid; without fees.
+    pub cash: i64,
+}
+
+/// One price of one side of a book.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_level {
+    /// Shown shares of all its orders.
+    pub shares: u64,
+    /// In 1/10,000.
+    pub price: u32,
+    /// Number of its orders.
+    pub orders: u32,
+}

@@ -1,0 +1,139 @@
+"""Order entry and market data for the rialto stock exchange.
+
+A wrong argument raises ValueError or TypeError, and nothing is sent. A wait that ends raises TimeoutError: a message that
+was sent can then still take effect.
+"""
+
+from collections.abc import Iterator, Sequence
+from datetime import date
+from decimal import Decimal
+from typing import Any, Literal, TypeAlias, TypedDict, final
+
+from typing_extensions import Self, Unpack  # noqa: UP035 (Python 3.10)
+
+_Price: TypeAlias = Decimal | str | int | float
+_Side: TypeAlias = Literal["buy", "sell"]
+
+class Error(Exception): ...
+class LoginRefused(Error): ...
+class NotReady(Error): ...
+class Overrun(Error): ...
+
+class Rejected(Error):
+    reason: int
+
+class _Options(TypedDict, total=False):
+    tif: Literal["day", "ioc", "fok", "gtc", "open", "close"] | None
+    good_till: int | date | None
+    peak: int | None
+    stop: _Price | None
+    hidden: bool
+    post_only: bool
+    self_match: Literal["none", "newest", "oldest", "both", "decrement"] | None
+    short: Literal["short", "exempt"] | None
+    account: str | None
+    id: str | None
+    capacity: Literal["agency", "principal", "riskless"] | None
+
+@final
+class Broker:
+    def __new__(
+        cls,
+        gateways: str | Sequence[str],
+        user: str,
+        key: str,
+        *,
+        timeout: float | None = 10.0,
+        cancel_on_disconnect: bool = False,
+        packet_mac: bool = False,
+    ) -> Self: ...
+    def buy(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...
+    def sell(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...
+    def cancel_all(
+        self, symbol: str | None = None, *, side: _Side | None = None, account: str | None = None
+    ) -> None: ...
+    def orders(self) -> list[Order]: ...
+    def position(self, symbol: str) -> Position: ...
+    def set_opening(self, symbol: str, shares: int) -> None: ...
+    def reports(self, timeout: float | None = None) -> Iterator[Report]: ...
+    def close(self) -> None: ...
+    def __enter__(self) -> Self: ...
+    def __exit__(self, kind: object, *_others: object) -> None: ...
+
+@final
+class Order:
+    urn: int
+    side: _Side
+    symbol: str
+    price: Decimal | None
+    open: int
+    executed: int
+    cash: Decimal
+    state: Literal["open", "filled", "canceled", "carried"]
+    id: str
+    cancel_reason: str | None
+    def wait(self, timeout: float | None = None) -> Self: ...
+    def cancel(self, keep: int = 0) -> Self: ...
+    def replace(self, quantity: int, price: _Price | None = None) -> Self: ...
+
+@final
+class Position:
+    shares: int
+    bought: int
+    sold: int
+    cash: Decimal
+
+@final
+class Report:
+    kind: str
+    number: int
+    timestamp: int
+    urn: int
+    old_urn: int
+    side: _Side | None
+    symbol: str
+    quantity: int
+    price: Decimal | None
+    id: str
+    order_ref: int
+    match_number: int
+    code: str | None
+    reason: int
+
+@final
+class Feed:
+    def __new__(
+        cls,
+        a: str,
+        b: str,
+        repair: str | Sequence[str],
+        *,
+        snapshots: str | None = None,
+        interface: str | None = None,
+        timeout: float | None = 10.0,
+    ) -> Self: ...
+    def book(self, symbol: str, depth: int | None = None) -> Book: ...
+    def messages(self, timeout: float | None = None) -> Iterator[Message]: ...
+    def close(self) -> None: ...
+    def __enter__(self) -> Self: ...
+    def __exit__(self, *_exception: object) -> None: ...
+
+@final
+class Book:
+    bids: list[Level]
+    asks: list[Level]
+
+@final
+class Level:
+    price: Decimal
+    shares: int
+    orders: int
+
+@final
+class Message:
+    kind: str
+    number: int
+    timestamp: int
+    symbol: str
+    traded: int
+    def __getattr__(self, name: str) -> Any: ...  # noqa: ANN401 (each kind has its own fields)

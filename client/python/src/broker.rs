@@ -1,0 +1,275 @@
+//! `Broker`, its orders and its reports.
+
+use crate::values::{self, decimal, limit, name, side_word};
+use crate::{duration, exception, waiting};
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyTuple};
+use rialto_client::blocking::{self, Ticket};
+use rialto_client::broker::{OrderFilter, OrderState};
+use rialto_client::types::Side;
+use rialto_client::{Report as Kind, Summary, Update, settings};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
+use std::time::Duration;
+
+type Value<'py> = Bound<'py, PyAny>;
+
+/// A session at the exchange. It logs in at once, stays logged in between calls, and logs off at the end of `with`.
+#[pyclass(frozen, module = "rialto")]
+pub struct Broker(Arc<blocking::Broker>);
+
+impl Broker {
+    fn enter(
+        &self,
+        side: Side,
+        symbol: &str,
+        shares: &Value<'_>,
+        price: Option<&Value<'_>>,
+        options: Option<&Bound<'_, PyDict>>,
+    ) -> PyResult<Order> {
+        let order =
+            rialto_client::Order::new(side, name("symbol", symbol)?, values::shares(shares)?);
+        let order = price.map(values::price).transpose()?.map_or(order, |price| order.limit(price));
+        let order = options.map_or(Ok(order), |options| values::with_options(order, options))?;
+        Ok(Order(waiting(shares.py(), || self.0.enter(&order))?, self.0.clone()))
+    }
+}
+
+#[pymethods]
+impl Broker {
+    #[new]
+    #[pyo3(signature = (gateways, user, key, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false))]
+    fn new(
+        gateways: &Value<'_>,
+        user: &str,
+        key: &str,
+        timeout: Option<f64>,
+        cancel_on_disconnect: bool,
+        packet_mac: bool,
+    ) -> PyResult<Broker> {
+        let (list, options) = (values::addresses(gateways)?, crate::options(timeout)?);
+        waiting(gateways.py(), || {
+            let mut config = settings::session(&list, user, key)?;
+            (config.cancel_on_disconnect, config.packet_mac) = (cancel_on_disconnect, packet_mac);
+            Ok(Broker(Arc::new(blocking::Broker::connect_with(config, options)?)))
+        })
+    }
+
+    /// Sends a buy, and waits until it is accepted. Without a price it is a market order.
+    ///
+    /// Options: tif, good_till, peak, stop, hidden, post_only, self_match, account, id, capacity.
+    #[pyo3(signature = (symbol, quantity, price=None, **options))]
+    fn buy(
+        &self,
+        symbol: &str,
+        quantity: &Value<'_>,
+        price: Option<&Value<'_>>,
+        options: Option<&Bound<'_, PyDict>>,
+    ) -> PyResult<Order> {
+        self.enter(Side::Buy, symbol, quantity, price, options)
+    }
+
+    /// As `buy`, with the further option `short`.
+    #[pyo3(signature = (symbol, quantity, price=None, **options))]
+    fn sell(
+        &self,
+        symbol: &str,
+        quantity: &Value<'_>,
+        price: Option<&Value<'_>>,
+        options: Option<&Bound<'_, PyDict>>,
+    ) -> PyResult<Order> {
+        self.enter(Side::Sell, symbol, quantity, price, options)
+    }
+
+    /// Cancels the open orders, or those of a symbol, a side or an account, and waits until all are canceled.
+    #[pyo3(signature = (symbol=None, *, side=None, account=None))]
+    fn cancel_all(
+        &self,
+        py: Python<'_>,
+        symbol: Option<&str>,
+        side: Option<&str>,
+        account: Option<&str>,
+    ) -> PyResult<()> {
+        let filter = OrderFilter {
+            symbol: symbol.map(|text| name("symbol", text)).transpose()?,
+            side: side.map(|text| values::word("side", text, &values::SIDES)).transpose()?,
+            account: account.map(|text| name("account", text)).transpose()?,
+        };
+        waiting(py, || self.0.cancel_all(&filter))
+    }
+
+    /// The open orders, oldest first; also those of an earlier process or day.
+    fn orders(&self, py: Python<'_>) -> PyResult<Vec<Order>> {
+        Ok(waiting(py, || self.0.orders())?
+            .into_iter()
+            .map(|ticket| Order(ticket, self.0.clone()))
+            .collect())
+    }
+
+    /// What this user holds of a symbol. Busted executions are taken out.
+    fn position(&self, py: Python<'_>, symbol: &str) -> PyResult<Position> {
+        let symbol = name("symbol", symbol)?;
+        Ok(py.detach(|| {
+            self.0.session(|it| Position(it.shares(symbol), it.orders().position(symbol)))
+        }))
+    }
+
+    /// Sets the shares before today's first execution, which no report has. Each night carries the position over.
+    fn set_opening(&self, symbol: &str, shares: i64) -> PyResult<()> {
+        name("symbol", symbol).map(|symbol| self.0.session(|it| it.set_opening(symbol, shares)))
+    }
+
+    /// Iterates over the day's reports that were not read yet. It ends when none comes for `timeout` seconds.
+    #[pyo3(signature = (timeout=None))]
+    fn reports(&self, timeout: Option<f64>) -> PyResult<Reports> {
+        Ok(Reports(self.0.clone(), duration(timeout)?))
+    }
+
+    /// Logs off. Open orders stay, unless `cancel_on_disconnect` is on.
+    fn close(&self, py: Python<'_>) -> PyResult<()> {
+        waiting(py, || self.0.close())
+    }
+
+    fn __enter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    /// A logoff without an answer does not hide the exception that ends the block.
+    #[pyo3(signature = (kind, *_others))]
+    fn __exit__(&self, kind: &Value<'_>, _others: &Bound<'_, PyTuple>) -> PyResult<()> {
+        match kind.py().detach(|| self.0.close()) {
+            Err(rialto_client::Error::Timeout(_)) if !kind.is_none() => Ok(()),
+            result => result.map_err(|error| exception(kind.py(), error)),
+        }
+    }
+}
+
+/// An accepted order, through all its replaces. Its attributes follow the reports.
+#[pyclass(frozen, module = "rialto")]
+pub struct Order(Ticket, Arc<blocking::Broker>);
+
+attributes! {
+    Order |it, py| {
+        urn: u32 = it.0.status().order.urn.0,
+        side: &'static str = side_word(it.0.status().order.side),
+        symbol: String = it.0.status().order.symbol.text(),
+        price: Option<Py<PyAny>> = limit(py, it.0.status().order.price)?,
+        open: u32 = it.0.status().order.open.0,
+        executed: u32 = it.0.status().order.executed.0,
+        cash: Py<PyAny> = decimal(py, it.0.status().order.notional.0)?,
+        state: &'static str = state_word(it.0.status().order.state),
+        id: String = it.0.status().order.cl_ord_id.text(),
+        cancel_reason: Option<&'static str> = it.0.status().cancel_reason,
+    }
+
+    /// Waits until no shares are open, and returns this order. `TimeoutError` after `timeout` seconds; the order then stays.
+    #[pyo3(signature = (timeout=None))]
+    fn wait<'py>(this: Bound<'py, Self>, timeout: Option<f64>) -> PyResult<Bound<'py, Self>> {
+        let (Order(ticket, broker), timeout) = (this.get(), duration(timeout)?);
+        waiting(this.py(), || broker.wait(ticket, timeout)).map(|_| this.clone())
+    }
+
+    /// Cancels it down to `keep` open shares, waits for the answer, and returns this order.
+    #[pyo3(signature = (keep=0))]
+    fn cancel<'py>(this: Bound<'py, Self>, keep: u32) -> PyResult<Bound<'py, Self>> {
+        let Order(ticket, broker) = this.get();
+        waiting(this.py(), || broker.cancel(ticket, keep)).map(|_| this.clone())
+    }
+
+    /// Gives it `quantity` open shares, at a new `price` or its own, at the back of the queue. Returns this order.
+    #[pyo3(signature = (quantity, price=None))]
+    fn replace<'py>(this: Bound<'py, Self>, quantity: &Value<'_>, price: Option<&Value<'_>>) -> PyResult<Bound<'py, Self>> {
+        let (Order(ticket, broker), open) = (this.get(), values::shares(quantity)?);
+        let price = price.map_or(Ok(ticket.status().order.price), values::price)?;
+        waiting(this.py(), || broker.replace(ticket, open, price)).map(|_| this.clone())
+    }
+
+    fn __eq__(&self, other: &Order) -> bool {
+        self.0 == other.0
+    }
+
+    fn __hash__(&self) -> u64 {
+        BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.0)
+    }
+}
+
+fn state_word(state: OrderState) -> &'static str {
+    match state {
+        OrderState::Live => "open",
+        OrderState::Filled => "filled",
+        OrderState::Canceled => "canceled",
+        OrderState::Replaced => "carried",
+    }
+}
+
+/// What a user holds of a symbol.
+#[pyclass(frozen, module = "rialto")]
+pub struct Position(i64, rialto_client::broker::Position);
+
+attributes! {
+    Position |it, py| {
+        shares: i64 = it.0,
+        bought: u64 = it.1.bought,
+        sold: u64 = it.1.sold,
+        cash: Py<PyAny> = decimal(py, it.1.cash())?,
+    }
+}
+
+/// A report of the exchange. `str` gives it in words.
+#[pyclass(frozen, module = "rialto")]
+pub struct Report(Update, Summary);
+
+attributes! {
+    Report |it, py| {
+        kind: &'static str = kind_word(&it.0.report),
+        number: u64 = it.0.number,
+        timestamp: u64 = it.1.timestamp,
+        urn: u32 = it.1.urn.0,
+        old_urn: u32 = it.1.old_urn.0,
+        side: Option<&'static str> = it.1.side.map(side_word),
+        symbol: String = it.1.symbol.text(),
+        quantity: u32 = it.1.quantity.0,
+        price: Option<Py<PyAny>> = limit(py, it.1.price)?,
+        id: String = it.1.id.text(),
+        order_ref: u64 = it.1.order_ref.0,
+        match_number: u64 = it.1.match_number.0,
+        code: Option<char> = (it.1.code != 0).then_some(it.1.code.into()),
+        reason: u16 = it.1.reject_reason,
+    }
+
+    fn __str__(&self) -> String {
+        self.0.report.to_string()
+    }
+}
+
+fn kind_word(report: &Kind) -> &'static str {
+    match report {
+        Kind::System(_) => "system",
+        Kind::Accepted(..) => "accepted",
+        Kind::Replaced(_) => "replaced",
+        Kind::Canceled(..) => "canceled",
+        Kind::Executed(_) => "executed",
+        Kind::Rejected(_) => "rejected",
+        Kind::CancelRefused(_) => "cancel_refused",
+        Kind::Restated(_) => "restated",
+        Kind::Broken(_) => "broken",
+        Kind::Done(_) => "done",
+        Kind::NotApplied(_) => "not_applied",
+        _ => "other",
+    }
+}
+
+#[pyclass(frozen, module = "rialto")]
+struct Reports(Arc<blocking::Broker>, Duration);
+
+#[pymethods]
+impl Reports {
+    fn __iter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    fn __next__(&self, py: Python<'_>) -> PyResult<Option<Report>> {
+        Ok(waiting(py, || self.0.next_report(self.1))?
+            .map(|update| Report(update, update.summary())))
+    }
+}

@@ -1,0 +1,177 @@
+//! `Feed`, its books and its messages.
+
+use crate::values::{self, decimal, name};
+use crate::{Error, NotReady, duration, waiting};
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyTuple};
+use rialto_client::blocking::Market;
+use rialto_client::subscriber::Top;
+use rialto_client::wire::itch::ANY_BYTES_MAX;
+use rialto_client::wire::layout::{Field, Form};
+use rialto_client::{FeedEvent, FeedUpdate, settings};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+/// The market data of every order. It joins at once, and keeps the books current between calls.
+#[pyclass(frozen, module = "rialto")]
+pub struct Feed(Mutex<Option<Arc<Market>>>);
+
+impl Feed {
+    fn market(&self) -> PyResult<Arc<Market>> {
+        self.0
+            .lock()
+            .ok()
+            .and_then(|market| market.clone())
+            .ok_or_else(|| NotReady::new_err("the feed is closed"))
+    }
+}
+
+#[pymethods]
+impl Feed {
+    #[new]
+    #[pyo3(signature = (a, b, repair, *, snapshots=None, interface=None, timeout=10.0))]
+    fn new(
+        a: &str,
+        b: &str,
+        repair: &Bound<'_, PyAny>,
+        snapshots: Option<&str>,
+        interface: Option<&str>,
+        timeout: Option<f64>,
+    ) -> PyResult<Feed> {
+        let (list, options) = (values::addresses(repair)?, crate::options(timeout)?);
+        waiting(repair.py(), || {
+            let snapshots = snapshots.map(settings::snapshots).transpose()?;
+            let market =
+                Market::join(&settings::feed(a, b, &list, interface)?, snapshots, options)?;
+            Ok(Feed(Mutex::new(Some(Arc::new(market)))))
+        })
+    }
+
+    /// The price levels of a symbol, best first: all, or the best `depth` of each side. Waits until the books are current.
+    #[pyo3(signature = (symbol, depth=None))]
+    fn book(&self, py: Python<'_>, symbol: &str, depth: Option<usize>) -> PyResult<Book> {
+        let (market, symbol) = (self.market()?, name("symbol", symbol)?);
+        let [bids, asks] = waiting(py, || market.book(symbol, depth.unwrap_or(usize::MAX)))?;
+        let levels = |side: Vec<Top>| side.into_iter().map(Level).collect();
+        Ok(Book { bids: levels(bids), asks: levels(asks) })
+    }
+
+    /// Iterates over the messages since the join that were not read yet. It ends when none comes for `timeout` seconds.
+    #[pyo3(signature = (timeout=None))]
+    fn messages(this: Py<Self>, timeout: Option<f64>) -> PyResult<Messages> {
+        Ok(Messages(this, duration(timeout)?))
+    }
+
+    /// Leaves the multicast groups.
+    fn close(&self) {
+        drop(self.0.lock().map(|mut market| market.take()));
+    }
+
+    fn __enter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    #[pyo3(signature = (*_exception))]
+    fn __exit__(&self, _exception: &Bound<'_, PyTuple>) {
+        self.close();
+    }
+}
+
+/// One price of one side.
+#[pyclass(frozen, eq, module = "rialto")]
+#[derive(Clone, PartialEq)]
+pub struct Level(Top);
+
+attributes! {
+    Level |it, py| {
+        price: Py<PyAny> = decimal(py, it.0.price.0)?,
+        shares: u64 = it.0.quantity,
+        orders: u32 = it.0.orders,
+    }
+}
+
+/// The book of a symbol at one moment.
+#[pyclass(frozen, eq, module = "rialto")]
+#[derive(PartialEq)]
+pub struct Book {
+    bids: Vec<Level>,
+    asks: Vec<Level>,
+}
+
+attributes! {
+    Book |it, py| {
+        bids: Vec<Level> = it.bids.clone(),
+        asks: Vec<Level> = it.asks.clone(),
+    }
+}
+
+/// A message of the feed, with the fields of ITCH 5.0 as attributes.
+#[pyclass(frozen, dict, module = "rialto")]
+pub struct Message;
+
+#[pymethods]
+impl Message {
+    fn __repr__(this: &Bound<'_, Self>) -> PyResult<String> {
+        values::repr(
+            this,
+            "Message",
+            this.getattr("__dict__")?.cast::<PyDict>()?.keys().extract::<Vec<String>>()?,
+        )
+    }
+}
+
+/// Sets an attribute for each of these fields of a message's `bytes`.
+fn set_fields(to: &Bound<'_, PyAny>, fields: &[Field], bytes: &[u8]) -> PyResult<()> {
+    fields.iter().try_for_each(|field| {
+        let bytes = &bytes[field.offset..][..field.bytes];
+        let number = || bytes.iter().fold(0u64, |number, &byte| number << 8 | u64::from(byte));
+        match field.form {
+            Form::Fields(inner) => set_fields(to, inner, bytes),
+            Form::Number => to.setattr(field.name, number()),
+            Form::Price => to.setattr(field.name, decimal(to.py(), number())?),
+            Form::Text if field.name == "side" => {
+                to.setattr("side", if bytes == b"B" { "buy" } else { "sell" })
+            }
+            Form::Text => to.setattr(field.name, String::from_utf8_lossy(bytes.trim_ascii_end())),
+            _ => Ok(()),
+        }
+    })
+}
+
+fn message<'py>(py: Python<'py>, update: &FeedUpdate) -> PyResult<Bound<'py, Message>> {
+    let (it, layout, mut bytes) =
+        (Bound::new(py, Message)?, update.message.layout(), [0; ANY_BYTES_MAX]);
+    it.setattr("kind", layout.name)?;
+    it.setattr("number", update.number)?;
+    it.setattr("symbol", update.symbol.text())?;
+    it.setattr("traded", update.trade.map_or(0, |trade| trade.shares))?;
+    if let Some(trade) = update.trade {
+        it.setattr("price", decimal(py, trade.price.0)?)?;
+    }
+    update.message.encode(&mut bytes);
+    set_fields(&it, layout.fields, &bytes).map(|()| it)
+}
+
+#[pyclass(frozen, module = "rialto")]
+struct Messages(Py<Feed>, Duration);
+
+#[pymethods]
+impl Messages {
+    fn __iter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    fn __next__<'py>(&self, py: Python<'py>) -> PyResult<Option<Bound<'py, Message>>> {
+        let market = self.0.get().market()?;
+        loop {
+            match waiting(py, || market.next_event(self.1))? {
+                None => return Ok(None),
+                Some(FeedEvent::Message(update)) => return message(py, &update).map(Some),
+                Some(FeedEvent::Damaged) => {
+                    return Err(Error::new_err("messages of the feed are lost for good"));
+                }
+                Some(_) => {} // the System messages tell of a day's begin and end
+            }
+        }
+    }
+}

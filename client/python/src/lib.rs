@@ -1,0 +1,96 @@
+//! The Python package `rialto`: the blocking clients of `rialto_client`. `rialto.pyi` has its types and its documentation.
+//!
+//! Every wait releases the interpreter's lock. Must not know a rule of the protocol.
+
+#[macro_use]
+mod values;
+mod broker;
+mod feed;
+
+use pyo3::exceptions::{PyException, PyTimeoutError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::{create_exception, marker::Ungil};
+use rialto_client::Error as ClientError;
+use rialto_client::blocking::Options;
+use std::time::Duration;
+
+create_exception!(rialto, Error, PyException, "What the exchange or the session refuses.");
+create_exception!(rialto, LoginRefused, Error, "The exchange refused the login.");
+create_exception!(
+    rialto,
+    Rejected,
+    Error,
+    "The exchange rejected the order. `reason` is OUCH's number."
+);
+create_exception!(
+    rialto,
+    NotReady,
+    Error,
+    "The session is closed or displaced, or it is night. Nothing was sent."
+);
+create_exception!(
+    rialto,
+    Overrun,
+    Error,
+    "Reports or messages were dropped, because they were not read in time."
+);
+
+fn exception(py: Python<'_>, error: impl Into<ClientError>) -> PyErr {
+    let error = error.into();
+    let text = error.to_string();
+    match error {
+        ClientError::Invalid(_) | ClientError::Conflict(_) => PyValueError::new_err(text),
+        ClientError::Host(error) => error.into(),
+        ClientError::Timeout(_) => PyTimeoutError::new_err(text),
+        ClientError::Interrupted => PyErr::fetch(py),
+        ClientError::LoginRefused(_) => LoginRefused::new_err(text),
+        ClientError::NotReady(_) => NotReady::new_err(text),
+        ClientError::Overrun(_) => Overrun::new_err(text),
+        ClientError::Rejected(reason) | ClientError::ReplaceRefused(reason) => {
+            let rejected = Rejected::new_err(text);
+            rejected.value(py).setattr("reason", reason).err().unwrap_or(rejected)
+        }
+        _ => Error::new_err(text),
+    }
+}
+
+/// Runs `work` while other threads of Python run.
+fn waiting<T: Send>(
+    py: Python<'_>,
+    work: impl Ungil + FnOnce() -> Result<T, ClientError>,
+) -> PyResult<T> {
+    py.detach(work).map_err(|error| exception(py, error))
+}
+
+/// Seconds; `None` and infinity are no limit.
+fn duration(seconds: Option<f64>) -> PyResult<Duration> {
+    match seconds {
+        None => Ok(Duration::MAX),
+        Some(seconds) if seconds >= 0.0 => {
+            Ok(Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX))
+        }
+        Some(_) => Err(PyValueError::new_err("timeout: must be 0 or more seconds, or None")),
+    }
+}
+
+/// A wait runs Python's signal handlers. The exception of one, such as that of Ctrl-C, ends it.
+fn options(timeout: Option<f64>) -> PyResult<Options> {
+    let mut options = Options::default();
+    options.timeout = duration(timeout)?;
+    options.is_interrupted = || {
+        Python::try_attach(|py| py.check_signals().map_err(|error| error.restore(py)).is_err())
+            .unwrap_or(false)
+    };
+    Ok(options)
+}
+
+/// Order entry and market data for the rialto stock exchange: see `Broker` and `Feed`.
+#[pymodule]
+mod rialto {
+    #[pymodule_export]
+    use super::{
+        Error, LoginRefused, NotReady, Overrun, Rejected,
+        broker::{Broker, Order, Position, Report},
+        feed::{Book, Feed, Level, Message},
+    };
+}

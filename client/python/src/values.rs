@@ -1,0 +1,179 @@
+//! Python's prices, names and options of an order as the client's types, and back.
+
+use pyo3::exceptions::{PyTypeError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use pyo3::types::{PyDict, PyType};
+use rialto_client::broker::Decimal;
+use rialto_client::types::*;
+use rialto_client::wire::ouch::SelfMatch;
+use rialto_client::{Lifetime, Order};
+
+/// Defines the methods of a class, with a read-only attribute for each `name: type = value`, and a `repr` that shows them.
+macro_rules! attributes {
+    ($class:ident |$this:ident, $py:ident| { $($name:ident: $type:ty = $value:expr,)* } $($methods:tt)*) => {
+        #[pymethods]
+        #[allow(unused_variables)]
+        impl $class {
+            $(
+                #[getter]
+                fn $name(&self, $py: Python<'_>) -> PyResult<$type> {
+                    let $this = self;
+                    Ok($value)
+                }
+            )*
+
+            fn __repr__(this: &Bound<'_, Self>) -> PyResult<String> {
+                crate::values::repr(this, stringify!($class), [$(stringify!($name)),*])
+            }
+
+            $($methods)*
+        }
+    };
+}
+
+/// `Class(name=value, ...)`.
+pub fn repr(
+    object: &Bound<'_, PyAny>,
+    class: &str,
+    names: impl IntoIterator<Item: AsRef<str>>,
+) -> PyResult<String> {
+    let field = |name: &str| Ok(format!("{name}={}", object.getattr(name)?.repr()?));
+    let fields =
+        names.into_iter().map(|name| field(name.as_ref())).collect::<PyResult<Vec<_>>>()?;
+    Ok(format!("{class}({})", fields.join(", ")))
+}
+
+/// `date(1970, 1, 1).toordinal()`.
+const ORDINAL_OF_1970: i64 = 719_163;
+
+const LIFETIMES: [(&str, Lifetime); 6] = [
+    ("day", Lifetime::Day),
+    ("ioc", Lifetime::Immediate),
+    ("fok", Lifetime::FillOrKill),
+    ("gtc", Lifetime::TillCanceled),
+    ("open", Lifetime::OnOpen),
+    ("close", Lifetime::OnClose),
+];
+const SELF_MATCHES: [(&str, SelfMatch); 5] = [
+    ("none", SelfMatch::None),
+    ("newest", SelfMatch::Newest),
+    ("oldest", SelfMatch::Oldest),
+    ("both", SelfMatch::Both),
+    ("decrement", SelfMatch::Decrement),
+];
+const CAPACITIES: [(&str, u8); 3] = [("agency", b'A'), ("principal", b'P'), ("riskless", b'R')];
+const SHORTS: [(&str, ShortMark); 2] = [("short", ShortMark::Short), ("exempt", ShortMark::Exempt)];
+pub const SIDES: [(&str, Side); 2] = [("buy", Side::Buy), ("sell", Side::Sell)];
+
+pub fn side_word(side: Side) -> &'static str {
+    SIDES[side.index()].0
+}
+
+pub fn word<T: Copy>(what: &str, text: &str, words: &[(&str, T)]) -> PyResult<T> {
+    let all = || words.iter().map(|(word, _)| format!("'{word}'")).collect::<Vec<_>>().join(", ");
+    let found = words.iter().find(|(word, _)| *word == text);
+    found
+        .map(|found| found.1)
+        .ok_or_else(|| PyValueError::new_err(format!("{what}: must be one of {}", all())))
+}
+
+/// A symbol, an account or an id. A blank one would mean "all" or "none" on the wire.
+pub fn name<const N: usize>(what: &str, text: &str) -> PyResult<Alpha<N>> {
+    let found = Alpha::new(text).filter(|name| !name.is_blank());
+    found.ok_or_else(|| {
+        PyValueError::new_err(format!(
+            "{what}: {text:?} must have 1 to {N} printable ASCII characters"
+        ))
+    })
+}
+
+/// One text with commas, from that or from a list.
+pub fn addresses(value: &Bound<'_, PyAny>) -> PyResult<String> {
+    value.extract().or_else(|_| value.extract::<Vec<String>>().map(|all| all.join(",")))
+}
+
+/// By its text. That of a float is the shortest one that gives the same float, so it has at most four decimals exactly if
+/// the float is the nearest one to a valid price.
+pub fn price(value: &Bound<'_, PyAny>) -> PyResult<Price> {
+    value
+        .str()?
+        .to_str()?
+        .parse()
+        .map_err(|error: TextError| PyValueError::new_err(error.to_string()))
+}
+
+pub fn shares(value: &Bound<'_, PyAny>) -> PyResult<u32> {
+    let found = value.extract::<i64>()?.try_into();
+    found.map_err(|_| PyValueError::new_err(format!("{value} is no number of shares")))
+}
+
+/// A `Decimal` from 1/10,000.
+pub fn decimal(py: Python<'_>, units: impl Into<i128>) -> PyResult<Py<PyAny>> {
+    static DECIMAL: PyOnceLock<Py<PyType>> = PyOnceLock::new();
+    let units = units.into();
+    let text = format!(
+        "{}{}",
+        if units < 0 { "-" } else { "" },
+        Decimal(units.unsigned_abs().try_into()?)
+    );
+    Ok(DECIMAL.import(py, "decimal", "Decimal")?.call1((text,))?.unbind())
+}
+
+/// `None` for a market order, and where there is no price.
+pub fn limit(py: Python<'_>, price: Price) -> PyResult<Option<Py<PyAny>>> {
+    (price != Price::MARKET && price.0 != 0).then(|| decimal(py, price.0)).transpose()
+}
+
+fn good_till(value: &Bound<'_, PyAny>) -> PyResult<Lifetime> {
+    let wrong =
+        || PyValueError::new_err("good_till: must be 1 to 86399 seconds, or a date without a time");
+    if !value.hasattr("toordinal")? {
+        return value
+            .extract()
+            .ok()
+            .filter(|seconds| (1..86_400).contains(seconds))
+            .map(Lifetime::Seconds)
+            .ok_or_else(wrong);
+    }
+    let days = value.call_method0("toordinal")?.extract::<i64>()? - ORDINAL_OF_1970;
+    let has_time = value.hasattr("hour")?;
+    days.try_into().ok().filter(|_| !has_time).map(Lifetime::Date).ok_or_else(wrong)
+}
+
+/// `order` with the keyword arguments of `buy` and `sell`.
+pub fn with_options(mut order: Order, options: &Bound<'_, PyDict>) -> PyResult<Order> {
+    let (mut tif, mut end) = (None, None);
+    for (key, value) in options {
+        let key = key.extract::<&str>()?;
+        let wrong = |kind| PyTypeError::new_err(format!("{key}: must be {kind}"));
+        let text = || value.extract::<&str>().map_err(|_| wrong("a str"));
+        let flag = || value.extract::<bool>().map_err(|_| wrong("True or False"));
+        match (key, value.is_none()) {
+            (
+                "tif" | "good_till" | "peak" | "stop" | "self_match" | "short" | "account" | "id"
+                | "capacity",
+                true,
+            ) => {}
+            ("tif", _) => tif = Some(word(key, text()?, &LIFETIMES)?),
+            ("good_till", _) => end = Some(good_till(&value)?),
+            ("peak", _) => order = order.peak(shares(&value)?),
+            ("stop", _) => order = order.stop(price(&value)?),
+            ("hidden", _) => order = order.hidden(flag()?),
+            ("post_only", _) => order = order.post_only(flag()?),
+            ("self_match", _) => order = order.self_match(word(key, text()?, &SELF_MATCHES)?),
+            ("short", _) => order = order.short(word(key, text()?, &SHORTS)?),
+            ("account", _) => order = order.account(name(key, text()?)?),
+            ("id", _) => order = order.id(name(key, text()?)?),
+            ("capacity", _) => order = order.capacity(word(key, text()?, &CAPACITIES)?),
+            _ => return Err(PyTypeError::new_err(format!("an order has no option '{key}'"))),
+        }
+    }
+    match (tif, end) {
+        (None, None) => Ok(order),
+        (Some(it), None)
+        | (None, Some(it))
+        | (Some(Lifetime::TillCanceled), Some(it @ Lifetime::Date(_))) => Ok(order.lifetime(it)),
+        _ => Err(PyValueError::new_err("good_till: leave out tif")),
+    }
+}

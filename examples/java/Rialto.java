@@ -1,0 +1,148 @@
+import com.sun.jna.*;
+import com.sun.jna.Structure.FieldOrder;
+import com.sun.jna.ptr.PointerByReference;
+import java.util.*;
+
+/** librialto through JNA, on 64-bit Linux. rialto.h explains each field and function. One thread may use it at a time. */
+public final class Rialto implements AutoCloseable {
+    public static final int READY = 1, REPORT = 2, NOT_APPLIED = 3, IN_DOUBT = 4, LOGIN_REFUSED = 5, DISCONNECTED = 6,
+        DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_DAMAGED = 12;
+    public static final int MARKET = 0x7FFFFFFF, IMMEDIATE = 1, NOT_READY = -3;
+
+    @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags"})
+    public static class Config extends Structure {
+        public long size, flags;
+        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path;
+    }
+
+    @FieldOrder({"size", "symbol", "account", "id", "quantity", "price", "lifetime", "until", "peak", "stop", "flags", "side",
+        "selfMatch", "capacity", "reserved"})
+    public static class Order extends Structure {
+        public long size;
+        public String symbol, account, id;
+        public int quantity, price, lifetime, until, peak, stop, flags;
+        public byte side, selfMatch, capacity, reserved;
+
+        public Order(char side, String symbol, int quantity, int price) {
+            this.side = (byte) side;
+            this.symbol = symbol;
+            this.quantity = quantity;
+            this.price = price;
+        }
+    }
+
+    @FieldOrder({"size", "number", "timestamp", "orderRef", "oldOrderRef", "matchNumber", "quantity", "kind", "urn", "oldUrn",
+        "price", "open", "reason", "letter", "side", "code", "length", "symbol", "id", "message"})
+    public static class Event extends Structure {
+        public long size, number, timestamp, orderRef, oldOrderRef, matchNumber, quantity;
+        public int kind, urn, oldUrn, price, open, reason;
+        public byte letter, side, code, length;
+        public byte[] symbol = new byte[12], id = new byte[16], message = new byte[64];
+    }
+
+    public record Level(int price, long shares, int orders) {}
+
+    public record OpenOrder(int urn, char side, String symbol, int open, int price) {}
+
+    /** A call that failed, with its code. */
+    public static class Failure extends RuntimeException {
+        private static final long serialVersionUID = 1;
+        public final long code;
+
+        Failure(long code) {
+            super(rialto_error());
+            this.code = code;
+        }
+    }
+
+    static { Native.register("rialto"); }
+    private static native String rialto_error();
+    private static native int rialto_open(Config config, PointerByReference client);
+    private static native int rialto_close(Pointer client);
+    private static native int rialto_poll(Pointer client, Event event, int timeoutUs);
+    private static native int rialto_event_text(Pointer client, byte[] text, long capacity);
+    private static native long rialto_enter(Pointer client, Order order);
+    private static native long rialto_replace(Pointer client, int urn, int open, int price);
+    private static native long rialto_cancel(Pointer client, int urn, int keep);
+    private static native long rialto_cancel_all(Pointer client, String symbol);
+    private static native long rialto_get_orders(Pointer client, Pointer orders, long itemSize, long capacity);
+    private static native int rialto_get_position(Pointer client, String symbol, long[] position);
+    private static native int rialto_set_opening(Pointer client, String symbol, long shares);
+    private static native long rialto_get_book(Pointer client, String symbol, byte side, Pointer levels, long itemSize, long depth);
+
+    /** The event that {@link #poll} has stored. */
+    public final Event event = new Event();
+    private Pointer client;
+
+    public Rialto(Config config) {
+        var opened = new PointerByReference();
+        config.size = config.size();
+        event.size = event.size();
+        check(rialto_open(config, opened));
+        client = opened.getValue();
+    }
+
+    private static long check(long result) {
+        if (result < 0) throw new Failure(result);
+        return result;
+    }
+
+    /** False if no event comes within the timeout. Call it at least every millisecond. */
+    public boolean poll(int timeoutUs) { return check(rialto_poll(client, event, timeoutUs)) > 0; }
+
+    public String eventText() {
+        var text = new byte[500];
+        check(rialto_event_text(client, text, text.length));
+        return Native.toString(text);
+    }
+
+    /** Returns the order's reference. */
+    public int enter(Order order) {
+        order.size = order.size();
+        return (int) check(rialto_enter(client, order));
+    }
+
+    public int replace(int urn, int open, int price) { return (int) check(rialto_replace(client, urn, open, price)); }
+
+    public void cancel(int urn) { check(rialto_cancel(client, urn, 0)); }
+
+    /** Of one symbol, or with null of all. */
+    public void cancelAll(String symbol) { check(rialto_cancel_all(client, symbol)); }
+
+    public void setOpening(String symbol, long shares) { check(rialto_set_opening(client, symbol, shares)); }
+
+    public long shares(String symbol) {
+        long[] position = {5 * Long.BYTES, 0, 0, 0, 0};
+        check(rialto_get_position(client, symbol, position));
+        return position[1];
+    }
+
+    public List<OpenOrder> orders() {
+        long size = 40, count = check(rialto_get_orders(client, null, size, 0));
+        var all = new ArrayList<OpenOrder>();
+        try (var it = new Memory(size * count + 1)) {
+            check(rialto_get_orders(client, it, size, count));
+            for (long at = 0; at < size * count; at += size)
+                all.add(new OpenOrder(it.getInt(at), (char) it.getByte(at + 12), it.getString(at + 13), it.getInt(at + 8), it.getInt(at + 4)));
+        }
+        return all;
+    }
+
+    /** The best levels of side B or S. Fails with NOT_READY while the books are not current. */
+    public List<Level> book(String symbol, char side, int depth) {
+        long size = 16;
+        var all = new ArrayList<Level>();
+        try (var it = new Memory(size * depth + 1)) {
+            long count = check(rialto_get_book(client, symbol, (byte) side, it, size, depth));
+            for (long at = 0; at < size * count; at += size) all.add(new Level(it.getInt(at + 8), it.getLong(at), it.getInt(at + 12)));
+        }
+        return all;
+    }
+
+    @Override
+    public void close() {
+        var closed = client;
+        client = null;
+        check(rialto_close(closed));
+    }
+}
