@@ -156,7 +156,9 @@ def test_programs_that_use_the_library_still_compile(tmp_path):
     # The tool does not follow a re-export into another crate. So those modules are compared with the client's.
     library = json.loads(new)
     items = [library["index"][str(item)] for item in root(library)["inner"]["module"]["items"]]
-    moved = {item["inner"]["use"]["name"] for item in items if "use" in item["inner"] and item["visibility"] == "public"}
+    moved = {
+        item["inner"]["use"]["name"] for item in items if "use" in item["inner"] and item["visibility"] == "public"
+    }
     assert not (found := compare(old, new, lambda name: name not in moved)), found
     assert not (found := compare(old, client, lambda name: name in moved)), found
     # The comparison sees both crates: it finds a field that the release lacks.

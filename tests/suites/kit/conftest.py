@@ -1,0 +1,37 @@
+"""The programs of the suite `kit`, built against what prepare.sh has installed."""
+
+import os
+import sys
+from pathlib import Path
+
+import pytest
+from harness import REPOSITORY, Venue, config, program, run
+from runner.suite import TARGET
+
+HERE, KIT = Path(__file__).parent, TARGET / "suites/kit"
+os.environ["PKG_CONFIG_PATH"] = str(KIT / "lib/pkgconfig")
+
+
+@pytest.fixture(scope="session")
+def programs(tmp_path_factory):
+    """The command of each language's driver, and of its first order."""
+    made, jna = tmp_path_factory.mktemp("kit"), "/usr/share/java/jna.jar"
+    cc = "cc -O2 -Wall -Wextra -Werror".split()
+    run(*cc, "-o", made / "driver", HERE / "driver.c", *run("pkg-config", "--cflags", "--libs", "rialto").split())
+    run(*cc, "-o", made / "first", REPOSITORY / "examples/first_order.c", f"-I{KIT}/include", KIT / "lib/librialto.a")
+    run("javac", "-Xlint", "-Werror", "-cp", jna, "-d", made, HERE / "Driver.java", *REPOSITORY.glob("examples/java/*"))
+    java = "java", "-XX:TieredStopAtLevel=1", f"-Djna.library.path={KIT}/lib", "-cp", f"{jna}:{made}"
+    return {
+        "RUST": ([program("examples/kit")], [program("examples/first_order")]),
+        "C": ([made / "driver"], [made / "first"]),
+        "PYTHON": ([sys.executable, HERE / "driver.py"], [sys.executable, REPOSITORY / "examples/first_order.py"]),
+        "JAVA": ([*java, "Driver"], [*java, "FirstOrder"]),
+    }
+
+
+@pytest.fixture
+def node():
+    """The venue of rialto.toml, running."""
+    with Venue(config.example()) as venue:
+        venue.nodes[0].start()
+        yield venue.nodes[0]

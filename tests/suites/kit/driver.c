@@ -1,0 +1,75 @@
+// The client in C that test_kit.py commands.
+#include <inttypes.h>
+#include <poll.h>
+#include <rialto.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+static rialto_client *client;
+static rialto_event event = {.size = sizeof event};
+
+static int64_t check(int64_t result) {
+    if (result < 0) fprintf(stderr, "%s\n", rialto_error()), exit(1);
+    return result;
+}
+
+static void await(int64_t urn, const char *letters, uint32_t wait_us) {
+    check(urn);
+    while (!check(rialto_poll(client, &event, wait_us)) || event.kind != RIALTO_REPORT || event.urn != urn || !strchr(letters, event.letter)) {}
+}
+
+static int64_t now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec * 1000000000LL + time.tv_nsec;
+}
+
+static void state(const char *symbol) {
+    rialto_position position = {.size = sizeof position};
+    rialto_open_order orders[99];
+    rialto_level levels[99];
+    check(rialto_get_position(client, symbol, &position));
+    printf("%" PRId64, position.shares);
+    for (int64_t at = 0, count = check(rialto_get_orders(client, orders, sizeof *orders, 99)); at < count; at++)
+        printf(" %c:%u:%u#%u", orders[at].side, orders[at].open, orders[at].price, orders[at].urn);
+    for (const char *side = "BS"; *side; side++)
+        for (int64_t at = 0, count = rialto_get_book(client, symbol, *side, levels, sizeof *levels, 99); at < count; at++)
+            printf(" book%c:%" PRIu64 ":%u", *side, levels[at].shares, levels[at].price);
+}
+
+int main(int count, char **argument) {
+    rialto_config config = {sizeof config, argument[1], argument[2], argument[3], .path = getenv("KIT_PATH")};
+    if (count > 4) config.feed_a = argument[4], config.feed_b = argument[5], config.repair = argument[6], config.flags = RIALTO_PACKET_MAC;
+    config.snapshots = getenv("KIT_SNAPSHOTS");
+    check(rialto_open(&config, &client));
+    while (!check(rialto_poll(client, &event, 1000)) || event.kind != RIALTO_READY) {}
+    char line[200], symbol[9];
+    for (puts("ready"); fflush(stdout) == 0; puts("")) {
+        while (poll(&(struct pollfd){.fd = 0, .events = POLLIN}, 1, 0) == 0) check(rialto_poll(client, &event, 5000));
+        if (!fgets(line, sizeof line, stdin)) break;
+        rialto_order o = {.size = sizeof o, .symbol = symbol, .side = 'B', .quantity = 1, .price = 100, .lifetime = RIALTO_IMMEDIATE};
+        uint32_t a, b, c;
+        if (sscanf(line, "order %8s %c %u %u %u %u %u %u %u %hhd", symbol, &o.side, &o.quantity, &o.price, &o.lifetime, &o.until, &o.peak, &o.stop, &o.flags, &o.self_match) == 10) {
+            await(rialto_enter(client, &o), "AJ", 1000);
+            printf("%u", event.letter == 'A' ? event.urn : 0);
+        } else if (sscanf(line, "replace %u %u %u", &a, &b, &c) == 3) {
+            await(rialto_replace(client, a, b, c), "U", 1000);
+        } else if (sscanf(line, "cancel %u", &a) == 1) {
+            check(rialto_cancel(client, a, 0));
+            await(a, "C", 1000);
+        } else if (sscanf(line, "opening %8s %u", symbol, &a) == 2) {
+            check(rialto_set_opening(client, symbol, a));
+        } else if (sscanf(line, "state %8s", symbol) == 1) {
+            state(symbol);
+        } else if (sscanf(line, "bench %8s %u %u", symbol, &a, &b) == 3) {
+            for (int64_t due = now() + b; a-- > 0; due += b) {
+                while (now() < due) check(rialto_poll(client, &event, 0));
+                await(rialto_enter(client, &o), "A", 0);
+                printf("%" PRId64 " ", now() - due);
+            }
+        }
+    }
+    return (int)check(rialto_close(client));
+}

@@ -1,0 +1,109 @@
+"""What only the Python package has: its prices, its exceptions, its iterators, and a session that outlasts a pause."""
+
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+
+import pytest
+import rialto
+from harness import REPOSITORY, run
+
+GATEWAY, FEED = "127.0.0.1:9001", ("239.192.0.1:9101", "239.192.0.2:9102", "127.0.0.1:9103")
+
+
+@pytest.fixture
+def alfa(node):
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32, cancel_on_disconnect=True) as broker:
+        yield broker
+
+
+def test_a_price_is_exact_or_refused(alfa):
+    for price in ("10.05", Decimal("10.0500"), 10.05, Decimal("1.005E+1")):
+        assert alfa.buy("ALPH", 1, price).price == Decimal("10.05")
+    for price in (0.1 + 0.2, 10.00001, float("nan"), -1, "10,05", True, 1e9):
+        with pytest.raises(ValueError, match="is no price"):
+            alfa.buy("ALPH", 1, price)
+    assert len(alfa.orders()) == 4
+
+
+def test_each_failure_has_its_exception(alfa):
+    for error, text, call in [
+        (TypeError, "no option 'postonly'", lambda: alfa.buy("ALPH", 1, 10, postonly=True)),
+        (ValueError, "only one of iceberg, hidden", lambda: alfa.buy("ALPH", 9, 10, peak=1, hidden=True)),
+        (ValueError, "only a sell", lambda: alfa.buy("ALPH", 1, 10, short="short")),
+        (ValueError, "symbol", lambda: alfa.cancel_all("")),
+        (rialto.Rejected, "unknown symbol", lambda: alfa.buy("NONE", 1, 10)),
+        (rialto.Rejected, "old order is canceled", lambda: alfa.buy("ALPH", 1, 10).replace(1, "10.001")),
+        (TimeoutError, "still has 1 open", lambda: alfa.buy("ALPH", 1, 10).wait(0.01)),
+        (rialto.LoginRefused, "not authorised", lambda: rialto.Broker(GATEWAY, "ALFA02", "ff" * 32)),
+        (
+            TimeoutError,
+            "no answer from 127.0.0.1:9",
+            lambda: rialto.Broker("127.0.0.1:9", "ALFA02", "02" * 32, timeout=0.1),
+        ),
+    ]:
+        with pytest.raises(error, match=text):
+            call()
+    order = alfa.buy("ALPH", 1, 10)
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32), pytest.raises(rialto.NotReady, match="another program"):
+        order.wait(60)
+
+
+def test_orders_reports_and_messages_follow_a_trade_and_its_bust(alfa, node):
+    with rialto.Feed(*FEED) as feed:
+        order = alfa.buy("ALPH", 100, "10.00", id="mine")
+        node.rialto("order", "sell", "ALPH", 30, "10.00", "--user", "BRVO01")
+        # Longer than the session timeout. Cancel on disconnect would end the order.
+        time.sleep(6)
+        assert (order.state, order.open, order.executed, order.cash) == ("open", 70, 30, 300)
+        order.replace(50, "9.99")
+        node.rialto("admin", "bust", 1, "--why", "test")
+        broken = next(report for report in alfa.reports(60) if report.kind == "broken")
+        assert (broken.symbol, broken.side, broken.quantity, broken.price) == ("ALPH", "buy", 30, 10)
+        assert (order.executed, order.cancel(keep=20).open, alfa.position("ALPH").shares) == (0, 20, 0)
+        alfa.cancel_all(side="buy")
+        assert (order.state, order.id, alfa.orders()) == ("canceled", "mine", [])
+        messages = feed.messages(60)
+        seen = [next(messages) for _ in range(6)]
+        assert [it.kind for it in seen] == ["Add", "Executed", "Replaced", "BrokenTrade", "Canceled", "Deleted"]
+        assert (seen[0].side, seen[1].symbol, seen[1].price, seen[1].traded) == ("buy", "ALPH", 10, 30)
+
+
+def test_a_cancel_finds_the_order_that_another_thread_replaces(alfa):
+    with ThreadPoolExecutor(1) as thread:
+        for _ in range(100):
+            order = alfa.buy("ALPH", 10, 1)
+            replace = thread.submit(order.replace, 5)
+            time.sleep(0)
+            assert order.cancel().state == "canceled"
+            assert replace.exception() is None or "is not open" in str(replace.exception())
+
+
+def test_after_a_timeout_the_open_orders_are_not_told_until_its_answer_has_come(node):
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32, timeout=2) as broker:
+        stop = broker.sell("ALPH", 9, stop=5).replace(8)
+        node.freeze()
+        for call in (lambda: broker.buy("ALPH", 7, 1), broker.orders):
+            with pytest.raises(TimeoutError):
+                call()
+        node.thaw()
+        # On a slow host the session may have ended meanwhile. The order is then withdrawn.
+        first, *others = broker.orders()
+        assert first == stop and [order.open for order in others] in ([7], [])
+        assert node.rialto("order", "list", "--user", "ALFA01").count("buys 7") == len(others)
+
+
+def test_the_stubs_fit_the_package(tmp_path):
+    run(sys.executable, "-m", "mypy", "--strict", REPOSITORY / "examples/first_order.py", cwd=tmp_path)
+    (tmp_path / "allowed").write_text("rialto.rialto\nrialto.__all__\nrialto.Message.__getattr__\n")
+    run(
+        sys.executable,
+        "-m",
+        "mypy.stubtest",
+        "rialto",
+        "--allowlist",
+        "allowed",
+        "--ignore-unused-allowlist",
+        cwd=tmp_path,
+    )
