@@ -4,6 +4,7 @@ Output that a page shows must come as shown. Arguments: the pages.
 """
 
 import atexit
+import glob
 import os
 import re
 import shutil
@@ -148,10 +149,10 @@ class Page:
         self.running.remove(process)
 
     def program(self, text):
-        """A program must be a file of examples/, so that it is built, and started by a command of the page."""
-        for name in os.listdir(os.path.join(REPOSITORY, "examples")):
+        """A program must be a file of examples/, so that it is built and started: here, or by the suite `kit`."""
+        for name in glob.glob("**", root_dir=os.path.join(REPOSITORY, "examples"), recursive=True):
             path = os.path.join(REPOSITORY, "examples", name)
-            if name.endswith(".rs") and open(path).read().endswith("\n" + text):
+            if os.path.isfile(path) and open(path).read().endswith("\n" + text):
                 print(f"   the same  examples/{name}")
                 return
         fails(f"{self.name}: no file of examples/ ends with the program that begins\n{text[:300]}")
@@ -187,7 +188,7 @@ for name in PAGES:
     print(name)
     page = Page(name)
     for language, text in blocks(name):
-        if language == "rust":
+        if language in ("rust", "python", "c", "java"):
             page.program(text)
         elif language == "toml" and "[dependencies]" in text:
             page.manifest(text)
