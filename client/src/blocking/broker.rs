@@ -8,8 +8,8 @@ use crate::types::*;
 use crate::wire::ouch::{GoodTill, Instructions};
 use crate::wire::session::RefusedCode;
 use crate::{Error, Event, Order, Report, Session, Update};
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, Weak};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 /// How long dropping a [`Broker`] waits for the answer to its logoff.
@@ -74,10 +74,8 @@ struct Records {
     /// By the first reference of each order. Those that nobody holds are removed when the map reaches `tickets_max`.
     tickets: BTreeMap<Urn, Weak<Mutex<OrderStatus>>>,
     tickets_max: usize,
-    /// By client sequence, for the messages that a caller waits for.
-    answers: BTreeMap<u64, Option<Answer>>,
-    /// Messages whose caller has stopped waiting, until they are settled.
-    in_doubt: BTreeSet<u64>,
+    /// Of the unsettled messages, by client sequence. A caller that stops waiting drops its clone.
+    answers: BTreeMap<u64, Arc<OnceLock<Answer>>>,
     last: Option<Update>,
     /// The last request that is done.
     done: Urn,
@@ -102,18 +100,15 @@ impl Records {
                 self.unread.push(update);
                 self.last = Some(update);
             }
-            Event::Settled(Settled { sequence, by, .. })
-                if self.answers.get(&sequence).is_some_and(Option::is_none) =>
-            {
+            Event::Settled(Settled { sequence, by, .. }) => {
+                let Some(answer) = self.answers.remove(&sequence) else { return };
                 let named = self.last.filter(|_| by == SettledBy::Report);
                 let ticket = named.and_then(|update| match update.report {
                     Report::Accepted(_, asked) => Some(self.ticket(update.order?, asked)),
                     _ => None,
                 });
-                self.answers
-                    .insert(sequence, Some((by, named.map(|update| update.report), ticket)));
+                answer.get_or_init(|| (by, named.map(|update| update.report), ticket));
             }
-            Event::Settled(Settled { sequence, .. }) => _ = self.in_doubt.remove(&sequence),
             Event::NewSession { .. } => {
                 for ticket in std::mem::take(&mut self.tickets).values().filter_map(Weak::upgrade) {
                     let OrderStatus { order, instructions, .. } = &mut *lock(&ticket);
@@ -211,7 +206,6 @@ impl Broker {
             tickets,
             tickets_max: 0,
             answers,
-            in_doubt: BTreeSet::new(),
             last: None,
             done: Urn(0),
             refusal: None,
@@ -252,22 +246,16 @@ impl Broker {
             |session: &Session<UdpPort>| session.ready().is_ok() && !session.broker().has_binding();
         self.0
             .wait(self.0.options.timeout, |desk| (!is_renewing(&desk.session)).then_some(Ok(())))?;
+        let place = Arc::new(OnceLock::new());
         let sent = self.with(|desk| {
             let sent = verb(&mut desk.session)?;
             desk.session.flush(desk.clock.now());
-            desk.records.answers.insert(sent.sequence, None);
+            desk.records.answers.insert(sent.sequence, place.clone());
             Ok::<_, Error>(sent)
         })?;
-        let answer = self.0.wait(self.0.options.timeout, |desk| {
-            match desk.records.answers.get(&sent.sequence) {
-                Some(Some(answer)) => Some(Ok(answer.clone())),
-                _ => desk.session.ready().err().map(|why| Err(unknown(&why.to_string()))),
-            }
-        });
-        self.with(|Desk { records, .. }| {
-            if let Some(None) = records.answers.remove(&sent.sequence) {
-                records.in_doubt.insert(sent.sequence);
-            }
+        let answer = self.0.wait(self.0.options.timeout, |desk| match place.get() {
+            Some(answer) => Some(Ok(answer.clone())),
+            None => desk.session.ready().err().map(|why| Err(unknown(&why.to_string()))),
         });
         match answer?.ok_or_else(|| unknown("the exchange has not answered in time"))? {
             (_, Some(Report::Rejected(m)), _) => Err(Error::Rejected(m.reason)),
@@ -383,7 +371,8 @@ impl Broker {
             let Desk { session, records, .. } = desk;
             let (own, broker) = (session.orders(), session.broker());
             let is_night = !broker.has_binding() && session.ready().is_err();
-            let is_known = records.in_doubt.is_empty() && (broker.is_caught_up() || is_night);
+            let is_in_doubt = records.answers.values().any(|place| Arc::strong_count(place) == 1);
+            let is_known = !is_in_doubt && (broker.is_caught_up() || is_night);
             let ticket = |order: &OwnOrder| {
                 records.ticket(own.without_busts(order), own.instructions(order.urn))
             };
