@@ -27,7 +27,8 @@ def test_adding_the_services_does_not_compile_rialto_again():
 
 
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
-    assert len(cargo("tree -p rialto --no-default-features -e normal").splitlines()) <= 60
+    tree = cargo("tree -p rialto --no-default-features -e normal --prefix none --no-dedupe")
+    assert len(set(tree.splitlines())) <= 41
 
 
 def test_the_documentation_has_no_warnings():
