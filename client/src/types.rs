@@ -318,6 +318,10 @@ impl RejectCode {
     pub const MIN_QUANTITY: RejectCode = RejectCode(0x000D);
     /// Order for a cross: not offered.
     pub const CROSS: RejectCode = RejectCode(0x0014);
+    /// The new price of a post-only order would trade. The standard's name: crossed market.
+    pub const WOULD_TRADE: RejectCode = RejectCode(0x0012);
+    /// The price test forbids the new price of a short sale. The standard's name: short sell restricted.
+    pub const SHORT_TEST: RejectCode = RejectCode(0x0023);
 }
 
 impl From<RejectReason> for RejectCode {

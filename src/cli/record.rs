@@ -33,7 +33,8 @@ pub fn plain(Fields { name, values }: Fields) -> String {
         _ => true,
     };
     let mark = values.iter().find_map(|(field, value)| match (name, *field, value) {
-        ("Accepted" | "Executed", "zero", Value::Number(n)) => ShortMark::from_number(*n as u8),
+        ("Accepted", "zero", Value::Number(n)) => ShortMark::from_number(*n as u8 & 0x7F),
+        ("Executed", "zero", Value::Number(n)) => ShortMark::from_number(*n as u8),
         ("Replaced", "zero", Value::Bytes(bytes)) => ShortMark::from_number(*bytes.first()?),
         _ => None,
     });

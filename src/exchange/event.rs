@@ -63,7 +63,7 @@ layout! {
         0 command: Seq,
         /// Session addressed, or [`NO_SESSION`].
         8 session: SessionSlot,
-        /// Zero.
+        /// Zero; of an Accepted see [`Event::echoed`].
         10 zero: [u8; 2],
         /// Index of the event within its command, from 0.
         12 index: u32,

@@ -20,7 +20,7 @@ pub(super) use resting::enter_stop;
 use super::arena::{Order, kind, order_ref};
 use super::aside::Extra;
 use super::command::{
-    Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAGS_OPTIONS, KEEP_OLD, Mode, Replace,
+    Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAG_POST_ONLY, FLAGS_OPTIONS, KEEP_OLD, Mode, Replace,
 };
 use super::event::*;
 use super::market::Stage;
@@ -185,8 +185,7 @@ fn enter_order<S: EventSink>(
     };
     match checked {
         Ok((terms, shape)) => {
-            let echo = conditions.and_then(|conditions| conditions.echo());
-            let incoming = accept(state, out, session, m, (terms, &shape), echo, OrderRef(0));
+            let incoming = accept(state, out, session, m, (terms, &shape), conditions, OrderRef(0));
             work(state, out, &incoming, &shape, true)
         }
         Err(reason) => {
@@ -247,7 +246,7 @@ fn reduced(state: &State, options: u8, account: AccountSlot, open: u32) -> u8 {
     if is_small && state.rules.reduction_ends_rebate() { options & !OPTION_LARGE } else { options }
 }
 
-/// Accepts a new order that has passed every check. `echo`: [`Conditions::echo`]. `earlier`: its reference on the day before.
+/// Accepts a new order that has passed every check. `earlier`: its reference on the day before.
 #[inline(always)]
 fn accept<S: EventSink>(
     state: &mut State,
@@ -255,7 +254,7 @@ fn accept<S: EventSink>(
     session: SessionSlot,
     m: &Enter,
     (terms, shape): (Terms, &Shape),
-    echo: Option<(u8, Quantity)>,
+    conditions: Option<&Conditions>,
     earlier: OrderRef,
 ) -> Incoming {
     let options = options(m.flags, &terms);
@@ -263,7 +262,8 @@ fn accept<S: EventSink>(
     let reference = state.books.next_reference();
     let on_book = is_on_book(&terms, shape);
     say_conditions(out, (session, m.urn, order_ref(reference, slot)), (&terms, shape, earlier));
-    let (echo, min_quantity) = echo.unwrap_or((0, m.min_quantity));
+    let (echo, min_quantity) = conditions.and_then(Conditions::echo).unwrap_or((0, m.min_quantity));
+    let (until, until_high) = conditions.map_or(([0; 2], 0), |of| of.second_echo(out.rules));
     let accepted = Accepted {
         order_ref: order_ref(reference, slot),
         urn: m.urn,
@@ -282,12 +282,12 @@ fn accept<S: EventSink>(
         state: b'L',
         on_book: on_book as u8,
         flags: m.flags | echo,
-        zero: terms.mark,
+        zero: terms.mark | until_high,
         account_name: m.account,
         min_quantity,
         received: out.received,
     };
-    out.report(session, on_book, accepted);
+    out.report_with(session, on_book, until, accepted);
     Incoming {
         slot,
         reference,
@@ -433,6 +433,12 @@ fn replace_order<S: EventSink>(
     let (extra, row) = (state.aside.extra(slot, old), out.sessions.row(old.session));
     let arrival = Arrival::Replace(old, &extra);
     match risk::check_order(state, row, old.locate, new, conditions, arrival, out.rules) {
+        Ok((terms, _)) if m.zero == KEEP_OLD && is_futile(old, &terms, out.rules) => {
+            let reason =
+                if terms.crosses { RejectCode::WOULD_TRADE } else { RejectCode::SHORT_TEST };
+            keep_old(state, out, old.session, m, reason);
+            None
+        }
         Ok((terms, shape)) => {
             let shown = resting::release(state, out.sessions, slot, old, old.shares());
             resting::withdraw(out, slot, old, shown);
@@ -446,6 +452,13 @@ fn replace_order<S: EventSink>(
             None
         }
     }
+}
+
+/// True when the order that replaces `old` on these terms would be canceled at once, as post-only or by the price test.
+#[inline(always)]
+fn is_futile(old: &Order, terms: &Terms, rules: Rules) -> bool {
+    let would_trade = terms.crosses && old.options & FLAG_POST_ONLY != 0;
+    (would_trade || terms.is_forbidden) && rules.refuses_futile_replaces()
 }
 
 /// Refuses a replace that asks to keep the old order: its reference is consumed, if it is new, and it is rejected. For any

@@ -78,30 +78,42 @@ impl<S: EventSink> Output<'_, S> {
         on_feed: bool,
         body: impl Into<EventBody>,
     ) {
+        self.report_with(session, on_feed, [0; 2], body);
+    }
+
+    /// The same with these bytes as the `zero` of its head.
+    #[inline(always)]
+    pub(super) fn report_with(
+        &mut self,
+        session: SessionSlot,
+        on_feed: bool,
+        zero: [u8; 2],
+        body: impl Into<EventBody>,
+    ) {
         let row = self.sessions.row_mut(session);
         let report = row.next_report;
         row.next_report = report.wrapping_add(1);
         let applied = row.applied();
-        self.emit(session, report, applied, on_feed, body.into());
+        self.emit((session, zero), report, applied, on_feed, body.into());
     }
 
     /// Addressed to `session`, without a report number.
     #[inline(always)]
     pub(super) fn notice(&mut self, session: SessionSlot, body: impl Into<EventBody>) {
         let applied = self.sessions.row(session).applied();
-        self.emit(session, 0, applied, false, body.into());
+        self.emit((session, [0; 2]), 0, applied, false, body.into());
     }
 
     /// Addressed to nobody, on the feed.
     #[inline(always)]
     pub(super) fn public(&mut self, body: impl Into<EventBody>) {
-        self.emit(NO_SESSION, 0, 0, true, body.into());
+        self.emit((NO_SESSION, [0; 2]), 0, 0, true, body.into());
     }
 
     /// Addressed to nobody and not on the feed: for readers of the log.
     #[inline(always)]
     pub(super) fn note(&mut self, body: impl Into<EventBody>) {
-        self.emit(NO_SESSION, 0, 0, false, body.into());
+        self.emit((NO_SESSION, [0; 2]), 0, 0, false, body.into());
     }
 
     /// The next match number.
@@ -115,7 +127,7 @@ impl<S: EventSink> Output<'_, S> {
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn emit(
         &mut self,
-        session: SessionSlot,
+        (session, zero): (SessionSlot, [u8; 2]),
         report: u64,
         applied: u64,
         on_feed: bool,
@@ -129,8 +141,7 @@ impl<S: EventSink> Output<'_, S> {
         };
         let Numbers { command, time, index, .. } = *self.numbers;
         self.numbers.index = index.wrapping_add(1);
-        let head =
-            EventHead { command, session, zero: [0; 2], index, report, feed, applied, previous: 0 };
+        let head = EventHead { command, session, zero, index, report, feed, applied, previous: 0 };
         let event = Event { head, body };
         self.numbers.chain = state_hash::chain_event(self.rules, self.numbers.chain, &event);
         self.sink.emit(time, &event);

@@ -329,7 +329,7 @@ pub(super) fn check_order(
         Limit::Price(_, level) if day && !shape.is(kind::UNSHOWN) => book.has_room(level),
         _ => true,
     };
-    let has_reference = state.books.references() != u32::MAX;
+    let has_reference = rules.has_reference(state.books.references());
     ensure(!(old.is_none() && full) && has_page && has_reference, R::ProcessingError)?;
     if let Some(level) = limit.level()
         && !(shape.is(kind::STOP | kind::AUCTION) || in_call)

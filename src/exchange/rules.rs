@@ -164,6 +164,29 @@ impl Rules {
         self.at_least(4)
     }
 
+    /// Accepted repeats the end of an iceberg or a stop too. Before, it repeated only the peak or the stop price.
+    pub(crate) fn echoes_all(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// A replace that asks to keep the old order is refused if post-only or the price test would cancel the new one.
+    pub(crate) fn refuses_futile_replaces(self) -> bool {
+        self.at_least(4)
+    }
+
+    /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
+    /// the 63 bits that databases have for it.
+    #[inline(always)]
+    pub(crate) fn has_reference(self, issued: u32) -> bool {
+        issued < u32::MAX >> 1 || self.has_late_reference(issued)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn has_late_reference(self, issued: u32) -> bool {
+        issued < u32::MAX && !self.at_least(4)
+    }
+
     /// The state hash's chain takes the words of an event one pair after the other, all with one key. Before, each
     /// word had a key of its own, and the products were combined in further steps.
     #[inline(always)]
@@ -175,6 +198,13 @@ impl Rules {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_reference_fits_63_bits() {
+        let last = i32::MAX as u32;
+        assert!(Rules::NEWEST.has_reference(last - 1) && !Rules::NEWEST.has_reference(last));
+        assert!(Rules(3).has_reference(u32::MAX - 1) && !Rules(3).has_reference(u32::MAX));
+    }
 
     #[test]
     fn each_version_has_its_release_and_others_are_unknown() {

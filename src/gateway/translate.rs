@@ -134,7 +134,8 @@ fn flags_of(instructions: Instructions) -> u8 {
 #[cold]
 #[inline(never)]
 fn put_instructions(
-    [flags, tif, mark]: [u8; 3],
+    [flags, tif]: [u8; 2],
+    mark: Option<ShortMark>,
     echoed: Conditions,
     out: &mut [u8],
     len: usize,
@@ -150,7 +151,7 @@ fn put_instructions(
     instructions.peak = (echoed.peak.0 != 0).then_some(echoed.peak);
     instructions.stop = (echoed.stop.0 != 0).then_some(echoed.stop);
     instructions.good_till = GoodTill::new(tif, echoed.until);
-    instructions.short = ShortMark::from_number(mark);
+    instructions.short = mark;
     instructions.put(out, len)
 }
 
@@ -312,7 +313,7 @@ pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize 
     match &event.body {
         EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
         EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.zero != 0 => {
-            put_instructions([m.flags, m.tif, m.zero], m.echoed(), out, len)
+            put_instructions([m.flags, m.tif], m.short_mark(), event.echoed(), out, len)
         }
         EventBody::Replaced(m) if m.zero[0] != 0 => {
             let mark = ShortMark::from_number(m.zero[0]);

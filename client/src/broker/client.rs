@@ -119,6 +119,20 @@ impl<P: Port> Broker<P> {
         })
     }
 
+    /// As [`Broker::replace_with`], but a replace that is refused leaves the old order as it is, and the answer is Rejected.
+    /// A day that began before release 0.3 rejects every such replace.
+    pub fn replace_or_keep(
+        &mut self,
+        replace: &ReplaceOrder,
+        instructions: Instructions,
+        origin: Option<&Origin>,
+    ) -> Result<Sent, SendError> {
+        self.core.take_with_urn(b'U', |urn, out| {
+            let len = encode_with(&replace.message(urn), instructions, origin, out);
+            ouch::put_keep(out, len)
+        })
+    }
+
     /// As [`Broker::replace`], with an origin as for [`Broker::enter_from`].
     pub fn replace_from(
         &mut self,

@@ -2,8 +2,9 @@
 //!
 //! `trading.md` says when each is made.
 
-use super::{Accepted, Executed, Replaced};
+use super::{Accepted, Event, EventBody, Executed, Replaced};
 use crate::exchange::command::Conditions;
+use crate::exchange::rules::Rules;
 use crate::types::*;
 
 layout! {
@@ -104,6 +105,14 @@ impl Conditions {
         let values = [self.peak.0, self.stop.0, self.until];
         (1..).zip(values).find(|&(_, value)| value != 0).map(|(n, value)| (n << 6, Quantity(value)))
     }
+
+    /// The `until` of an iceberg or a stop, for which [`Accepted`] has no field: its low 16 bits for the `zero` of the
+    /// event's head, and its 17th bit for the highest one of [`Accepted::zero`].
+    pub(in crate::exchange) fn second_echo(&self, rules: Rules) -> ([u8; 2], u8) {
+        let is_second = rules.echoes_all() && (self.peak.0 != 0 || self.stop.0 != 0);
+        let [low, middle, high, _] = if is_second { self.until.to_le_bytes() } else { [0; 4] };
+        ([low, middle], high << 7)
+    }
 }
 
 impl Executed {
@@ -121,9 +130,10 @@ impl Replaced {
 }
 
 impl Accepted {
-    /// The mark of a short sale. Its number stands in `zero`.
+    /// The mark of a short sale. Its number stands in the two lowest bits of `zero`.
+    #[inline(always)]
     pub fn short_mark(&self) -> Option<ShortMark> {
-        ShortMark::from_number(self.zero)
+        ShortMark::from_number(self.zero & 3)
     }
 
     /// The side letter as it was sent: `B`, `S`, or that of its mark.
@@ -132,8 +142,22 @@ impl Accepted {
     }
 
     /// The condition that it repeats: the order's peak, or else its stop price, or else its `until` as it was sent.
+    /// [`Event::echoed`] has all of them.
+    #[inline(always)]
     pub fn echoed(&self) -> Conditions {
         let of = |number| if self.flags >> 6 == number { self.min_quantity.0 } else { 0 };
         Conditions { peak: Quantity(of(1)), stop: Price(of(2)), until: of(3) }
+    }
+}
+
+impl Event {
+    /// The conditions of an accepted order as they were sent; none for any other event. On a day of core version 3 an
+    /// iceberg or a stop lacks its `until`.
+    #[inline(always)]
+    pub fn echoed(&self) -> Conditions {
+        let EventBody::Accepted(m) = &self.body else { return Conditions::NONE };
+        let (first, [low, middle]) = (m.echoed(), self.head.zero);
+        let second = u32::from_le_bytes([low, middle, m.zero >> 7, 0]);
+        Conditions { until: first.until | second, ..first }
     }
 }

@@ -162,7 +162,7 @@ impl Naive {
 
     /// Shows the next peak of an iceberg.
     pub(super) fn next_peak(&mut self, order_ref: OrderRef) {
-        if self.refs_issued == u32::MAX {
+        if !self.rules.has_reference(self.refs_issued) {
             return self.cancel_resting(order_ref, NO_CAPACITY);
         }
         let shown = self.orders[&order_ref].peak.min(self.orders[&order_ref].open);
@@ -188,7 +188,9 @@ impl Naive {
             price = Price(pricing.map_or(0, Pricing::limit));
             market = !self.has_page(locate, price.0);
         }
-        if self.refs_issued == u32::MAX || (!market && !self.has_page(locate, price.0)) {
+        if !self.rules.has_reference(self.refs_issued)
+            || (!market && !self.has_page(locate, price.0))
+        {
             return self.cancel_resting(order_ref, NO_CAPACITY);
         }
         if price != stop.price {

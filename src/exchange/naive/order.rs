@@ -69,6 +69,7 @@ impl Naive {
         on_book: bool,
     ) {
         let (echo, min_quantity) = with.echo().unwrap_or((0, m.min_quantity));
+        let (until, until_high) = with.second_echo(self.rules);
         self.report(
             order.session,
             Accepted {
@@ -89,12 +90,13 @@ impl Naive {
                 state: b'L',
                 on_book: on_book as u8,
                 flags: m.flags | echo,
-                zero: order.mark_number(),
+                zero: order.mark_number() | until_high,
                 account_name: m.account,
                 min_quantity,
                 received: self.received,
             },
         );
+        self.out.last_mut().expect("the report").head.zero = until;
     }
 
     /// True when the phase lets a symbol take orders.
@@ -320,7 +322,7 @@ impl Naive {
         self.check_limits(&order, without)?;
         let needs_page = order.rests() && order.is_in_book() && !order.hidden;
         if (needs_page && !self.has_page(order.locate, order.price.0))
-            || self.refs_issued == u32::MAX
+            || !self.rules.has_reference(self.refs_issued)
         {
             return Err(RejectReason::ProcessingError.into());
         }
@@ -478,6 +480,14 @@ impl Naive {
             Err(no) if self.keeps_old(m) => return self.reject_replace(slot, m, &old, no),
             Err(no) => return self.cancel_resting(old_ref, by_client(no.reason)),
         };
+        let would_trade = self.would_trade(&order) && order.flags & FLAG_POST_ONLY != 0;
+        if (would_trade || order.forbidden)
+            && self.keeps_old(m)
+            && self.rules.refuses_futile_replaces()
+        {
+            let reason = if would_trade { 0x0012 } else { 0x0023 };
+            return self.reject_replace(slot, m, &old, No { reason, barred: None });
+        }
         self.consume(slot, m.urn);
         self.remove(old_ref);
         self.say_withdrawn(&old, 0);

@@ -56,7 +56,7 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
     let row = out.sessions.row_mut(session);
     row.last_urn.0 += 1;
     let m = Enter { urn: row.last_urn, ..order };
-    let (locate, echo) = (state.market.locate(m.symbol), conditions.echo());
+    let locate = state.market.locate(m.symbol);
     let checked = locate.ok_or(RejectReason::Symbol.into()).and_then(|locate| {
         risk::check_order(state, row, locate, &m, Some(&conditions), Arrival::Carried, out.rules)
     });
@@ -71,7 +71,8 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
                 calls::set(state, out, terms.locate, Call::open(b'O'));
             }
             let terms = Terms { crosses: false, ..terms };
-            let incoming = accept(state, out, session, &m, (terms, &shape), echo, earlier);
+            let incoming =
+                accept(state, out, session, &m, (terms, &shape), Some(&conditions), earlier);
             work(state, out, &incoming, &shape, true);
             return;
         }
@@ -98,7 +99,7 @@ pub(in crate::exchange) fn enter_carried<S: EventSink>(
     let Conditions { peak, stop, until: last_date } = conditions;
     let shape =
         Shape { kind: kind::LASTING, extra: Extra { peak, stop, last_date, ..Extra::NONE } };
-    let incoming = accept(state, out, session, &m, (terms, &shape), echo, earlier);
+    let incoming = accept(state, out, session, &m, (terms, &shape), Some(&conditions), earlier);
     state.wallet.accept(account, locate, quantity);
     let cause = Cause { refused, ..Cause::new(CancelReason::System, CanceledBy::Carry) };
     discard(state, out, &incoming, quantity, cause);

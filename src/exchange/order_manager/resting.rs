@@ -151,7 +151,7 @@ pub(super) fn shrink_peak(state: &mut State, slot: u32, by: Quantity) {
 /// Gives an iceberg's new peak its rank, and says it.
 pub(super) fn renew<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) {
     let order = *state.books.arena.order(slot);
-    if state.books.references() == u32::MAX {
+    if !out.rules.has_reference(state.books.references()) {
         release(state, out.sessions, slot, &order, order.shares());
         let canceled = canceled(&order, slot, order.shares(), Quantity(0), NO_ROOM, out.received);
         return out.report(order.session, false, Canceled { was_resting: 0, ..canceled });
@@ -227,7 +227,7 @@ pub(in crate::exchange) fn enter_stop<S: EventSink>(
             book.nearest(limit.and_then(Limit::level).expect("a collar refuses no market order"));
     }
     let (price, has_page) = (book.price(level), book.has_room(level));
-    if state.books.references() == u32::MAX || !(is_market || has_page) {
+    if !out.rules.has_reference(state.books.references()) || !(is_market || has_page) {
         return cancel_all(state, out, slot, NO_ROOM);
     }
     let day = !is_market || (protects && has_page);

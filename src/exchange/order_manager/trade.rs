@@ -6,7 +6,6 @@
 
 use super::super::aside::Queue;
 use super::super::calls;
-use super::super::command::FLAG_POST_ONLY;
 use super::super::deeds::Prevention;
 use super::super::risk::{accepts, first_resting};
 use super::*;

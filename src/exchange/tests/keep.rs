@@ -59,3 +59,21 @@ fn a_good_replace_and_an_older_day_do_not_look_at_the_mark() {
         assert_eq!(with, resting(core_version).run(line));
     }
 }
+
+#[test]
+fn a_post_only_order_stays_if_its_new_price_would_trade() {
+    let answer = |core_version, keep| {
+        let mut case = Case::open(&Genesis { core_version, ..fixture::genesis() });
+        case.run("2 O 1 S 5 AAPL 20000");
+        case.run("0 O 1 B 5 AAPL 10000 post=1");
+        let events = send(&mut case, &format!("0 U 1 2 5 20000{keep}"), Verdict::Ok);
+        (events, case.exchange.orders(Locate(1), Side::Buy).count())
+    };
+    let (events, left) = answer(4, " keep=1");
+    assert!(matches!(events[..], [EventBody::Rejected(m)] if m.reason == 0x12) && left == 1);
+    for (events, left) in [answer(4, ""), answer(3, " keep=1")] {
+        assert!(
+            matches!(events[..], [EventBody::Replaced(_), EventBody::Canceled(_)]) && left == 0
+        );
+    }
+}

@@ -65,7 +65,8 @@ impl Case {
         self.exchange.check();
         for (index, event) in (0u32..).zip(&events) {
             assert_eq!((event.head.command, event.head.index), (Seq(self.seq), index));
-            assert_eq!((event.head.previous, event.head.zero), (0, [0; 2]));
+            assert_eq!(event.head.previous, 0);
+            assert!(event.head.zero == [0; 2] || event.echoed().until != 0);
         }
         events
     }

@@ -102,19 +102,24 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             if let Some(at) = usize::from(m.flags >> 3 & 7).checked_sub(1) {
                 tags = tags.u8(2).u8(29).u8(PREVENTIONS[at]);
             }
-            tags = match (echo, m.tif) {
-                (1, _) => tags.u8(5).u8(5).u32(value),
-                (2, _) => tags.u8(9).u8(202).u64(value.into()),
-                (3, b'6') => tags.u8(5).u8(15).u32(value),
-                (3, _) => {
-                    let (year, month, day) = gregorian::date_of(value.into());
+            tags = match echo {
+                1 => tags.u8(5).u8(5).u32(value),
+                2 => tags.u8(9).u8(202).u64(value.into()),
+                _ => tags,
+            };
+            let second =
+                u32::from(u16::from_le_bytes(event.head.zero)) + u32::from(m.zero / 128) * 65_536;
+            tags = match (if echo == 3 { value } else { second }, m.tif) {
+                (0, _) => tags,
+                (seconds, b'6') => tags.u8(5).u8(15).u32(seconds),
+                (days, _) => {
+                    let (year, month, day) = gregorian::date_of(days.into());
                     tags.u8(5).u8(203).u32((year * 10_000 + month * 100 + day) as u32)
                 }
-                _ => tags,
             };
             let mut out = start(b'A')
                 .u32(m.urn.0)
-                .u8([m.side as u8, b'T', b'E'][usize::from(m.zero)])
+                .u8([m.side as u8, b'T', b'E'][usize::from(m.zero % 128)])
                 .u32(m.quantity.0)
                 .text(m.symbol)
                 .u64(m.price.0 as u64)

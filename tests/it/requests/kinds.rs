@@ -27,7 +27,7 @@ fn order(urn: u32, tif: u8, tags: &[&[u8]]) -> Vec<u8> {
 }
 
 #[test]
-fn accepted_repeats_one_condition() {
+fn accepted_repeats_all_conditions() {
     let (mut venue, mut client) = logged_in(with_kinds);
     let (firm, no_minimum, oldest) =
         (&b"\x05\x02A00 "[..], &b"\x05\x03\0\0\0\0"[..], &b"\x02\x1DO"[..]);
@@ -36,10 +36,10 @@ fn accepted_repeats_one_condition() {
         (order(2, b'6', &[SECONDS]), SECONDS.to_vec()),
         (order(3, b'1', &[DATE]), DATE.to_vec()),
         (order(4, b'1', &[]), Vec::new()),
-        (order(5, b'6', &[SECONDS, PEAK]), PEAK.to_vec()),
+        (order(5, b'6', &[SECONDS, PEAK]), [PEAK, SECONDS].concat()),
         (
             order(6, b'1', &[DATE, STOP, b"\x04\xC9\x01ck", no_minimum, oldest, firm]),
-            [firm, oldest, STOP].concat(),
+            [firm, oldest, STOP, DATE].concat(),
         ),
     ];
     for (message, tags) in cases {

@@ -468,8 +468,9 @@ def test_post_only(venue, alfa):
     alfa.enter("11=Y 38=10 44=10.00 18=6")
     alfa.expect(f"8 11=Y {CANCELED} 14=0 58=*")
     alfa.send("G 11=Z 41=X 38=10 44=10.00")
-    alfa.expect(f"8 11=Z {REPLACED}")
-    alfa.expect(f"8 11=Z {CANCELED} 14=0 58=*")
+    alfa.expect("9 11=Z 41=X 39=0 434=2 102=2 58=*")
+    alfa.send("F 11=W 41=X")
+    alfa.expect(f"8 11=W {CANCELED} 14=0")
 
 
 def test_good_till_a_time(alfa):

@@ -192,7 +192,7 @@ impl Instructions {
         len
     }
 
-    /// What an Accepted repeats. Of peak, stop price, and seconds or date that is only the first that the order has.
+    /// What an Accepted repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date.
     /// `block` is a report as it came; the default for every other report. O(tags).
     pub fn of_accepted(block: &[u8]) -> Instructions {
         if block.first() != Some(&b'A') {

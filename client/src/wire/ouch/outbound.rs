@@ -17,8 +17,8 @@ pub(super) const ACCEPTED_LETTERS: [usize; 3] = [
 ];
 /// Longest report that [`Outbound::encode`] writes: an Accepted with both tags. (Replaced carries none.)
 pub const OUTBOUND_BYTES_MAX: usize = Accepted::SIZE + 2 + 12;
-/// Longest report that the exchange sends: an Accepted with tags 2, 12, 29 and 202.
-pub const REPORT_BYTES_MAX: usize = Accepted::SIZE + 2 + 6 + 3 + 3 + 10;
+/// Longest report that the exchange sends: an Accepted with tags 2, 12, 29, 202 and 203.
+pub const REPORT_BYTES_MAX: usize = Accepted::SIZE + 2 + 6 + 3 + 3 + 10 + 6;
 const _: () = assert!(Replaced::SIZE + 2 <= OUTBOUND_BYTES_MAX);
 
 message! {
