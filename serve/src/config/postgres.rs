@@ -65,7 +65,7 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
         return Err(URL.into());
     }
     let (base, query) = url.split_once('?').unwrap_or((url, ""));
-    let (mut known, mut mode) = (format!("{base}?"), None);
+    let (mut known, mut mode, mut given_ports) = (format!("{base}?"), None, 0);
     let [mut authorities, mut certificate, mut key] = [None, None, None];
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let file = |text| decoded(text).and_then(|text| serve::path(path, &text)).ok_or(URL);
@@ -78,12 +78,35 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
             ("sslrootcert", text) => authorities = Some(file(text)?),
             ("sslcert", text) => certificate = Some(file(text)?),
             ("sslkey", text) => key = Some(file(text)?),
-            ("host" | "port" | "user" | "password" | "dbname" | "options", _)
-            | ("target_session_attrs", "read-write") => known += &format!("{pair}&"),
-            _ => {
-                return Err("may only have the parameters sslmode, sslrootcert, sslcert, sslkey, host, port, user, \
-                            dbname, options and target_session_attrs=read-write"
-                    .into());
+            ("ssl", "true") => mode = mode.or(Some("require")),
+            ("host", hosts) => known.extend(hosts.split(',').map(|host| format!("host={host}&"))),
+            ("port", ports) => {
+                given_ports = ports.split(',').count();
+                known += &format!("{pair}&");
+            }
+            // The parser takes all before an `@` for the user.
+            (
+                "user" | "password" | "dbname" | "options" | "application_name" | "connect_timeout"
+                | "channel_binding",
+                _,
+            )
+            | ("target_session_attrs", "read-write") => {
+                known += &format!("{}&", pair.replace('@', "%40"))
+            }
+            // Each wait has its own limit, so a server that has gone is noticed without them.
+            ("keepalives" | "keepalives_idle" | "keepalives_interval" | "keepalives_count", _) => {}
+            (name, _) => {
+                // What follows a `?` in a password is not shown.
+                let name = if query.contains('@') && !base.contains('@') {
+                    "one of its parameters"
+                } else {
+                    name
+                };
+                return Err(format!(
+                    "cannot be used with {name}: it may only have host, port, user, dbname, options, application_name, \
+                     connect_timeout, keepalives*, channel_binding, ssl=true, sslmode, sslrootcert, sslcert, sslkey and \
+                     target_session_attrs=read-write"
+                ));
             }
         }
     }
@@ -115,6 +138,10 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
     }
     // The parameter `port` follows the default that the parser gave to a host without one.
     let (hosts, ports) = (login.get_hosts(), login.get_ports());
+    if given_ports > 1 && given_ports != hosts.len() {
+        return Err("needs one port, or one for each host".into());
+    }
+    let ports = if given_ports > 1 { &ports[ports.len() - given_ports..] } else { ports };
     let port = |at| ports.get(at).filter(|_| ports.len() == hosts.len()).or(ports.last()).copied();
     let hosts = hosts.iter().enumerate().map(|(at, host)| (host.clone(), port(at).unwrap_or(5432)));
     let hosts: Vec<_> = hosts.collect();
@@ -166,6 +193,16 @@ mod tests {
         let socket = of("postgresql:///d?host=/run/pg&port=7").unwrap();
         assert_eq!(socket.hosts, [(Host::Unix("/run/pg".into()), 7)]);
         assert_eq!(of("postgresql://a/d?port=7").unwrap().hosts[0].1, 7);
+        let pasted = of(
+            "postgresql:///d?user=me@srv&host=a,b&port=1,2&ssl=true&keepalives=1&connect_timeout=3",
+        )
+        .unwrap();
+        assert_eq!(pasted.hosts, [(Host::Tcp("a".into()), 1), (Host::Tcp("b".into()), 2)]);
+        assert_eq!(
+            (pasted.login.get_user(), pasted.login.get_ssl_mode()),
+            (Some("me@srv"), SslMode::Require)
+        );
+        assert_eq!(of("postgresql://a,b/d?port=1,2").unwrap().hosts, pasted.hosts);
         assert!(of("postgresql://a/d?sslrootcert=system").unwrap().checks_name);
     }
 
@@ -175,6 +212,8 @@ mod tests {
             ("postgresql://u:hunter2@a/d", "password_file"),
             ("postgresql://u@a/d?password=hunter2", "password_file"),
             ("postgresql://u:x?hunter2=@a/d", "may only have"),
+            ("postgresql://u@a/d?gssencmode=hunter2", "with gssencmode"),
+            ("postgresql://a/d?port=1,2", "one port"),
             ("host=a password=hunter2", "must be a URL"),
             ("postgresql://a:hunter2/d", "must be a URL"),
             ("postgresql:///d", "must name a host"),
