@@ -107,6 +107,9 @@ pub mod guard;
 #[cfg(feature = "cli")]
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod chain;
+#[cfg(feature = "cli")]
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod tracker;
 
 // Operation.
 pub mod config;

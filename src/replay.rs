@@ -7,7 +7,7 @@
 use crate::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis};
 use crate::exchange::Exchange;
 use crate::exchange::event::{Event, EventHead, EventSink};
-use crate::exchange::genesis::Genesis;
+use crate::exchange::genesis::{Genesis, StoredGenesis};
 use crate::exchange::rules::Rules;
 use crate::guard::Voids;
 use crate::store::{DayView, LogIndex, ReadError, Reader, Record, StoreError};
@@ -79,7 +79,12 @@ pub struct Replayed {
 
 /// The day's Genesis.
 pub fn genesis(view: &DayView) -> Result<Genesis, ReplayError> {
-    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0.genesis().clone())
+    Ok(stored_genesis(view)?.genesis().clone())
+}
+
+/// The same with its bytes, its link, and the identities of its carried orders.
+pub fn stored_genesis(view: &DayView) -> Result<StoredGenesis, ReplayError> {
+    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0)
 }
 
 /// The day's void commands: whoever applies its commands applies these as void.

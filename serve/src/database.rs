@@ -114,7 +114,16 @@ pub struct Writer {
 impl Writer {
     /// Opens the database `path`, and makes it where there is none. `steps` make its tables: a database has gone through
     /// the first ones and gets the others, so a release only ever adds some at the end.
-    pub fn open(path: &Path, steps: &[&str]) -> Result<Writer, DatabaseError> {
+    pub fn open(path: &Path, steps: &[impl AsRef<str>]) -> Result<Writer, DatabaseError> {
+        Writer::with_pages(path, steps, 4 << 10)
+    }
+
+    /// The same. A new database gets pages of so many bytes, a power of two.
+    pub fn with_pages(
+        path: &Path,
+        steps: &[impl AsRef<str>],
+        page_bytes: u32,
+    ) -> Result<Writer, DatabaseError> {
         let lock_path = beside(path, ".lock");
         // Whoever may read this file can lock it, and `public` is open to everybody.
         let lock = File::options().create(true).append(true).mode(0o600).open(&lock_path);
@@ -125,6 +134,7 @@ impl Writer {
         let sqlite = |error| DatabaseError::sqlite(path, error);
         let mut connection = Connection::open(path).map_err(sqlite)?;
         connection.busy_timeout(LOCKED_MAX).map_err(sqlite)?;
+        connection.pragma_update(None, "page_size", page_bytes).map_err(sqlite)?;
         set_up(&connection).map_err(sqlite)?;
         let done = connection.pragma_query_value(None, "user_version", |row| row.get::<_, i64>(0));
         // Below 0: no database of ours.
@@ -135,7 +145,7 @@ impl Writer {
         for (step, sql) in steps.iter().enumerate().skip(done) {
             let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate);
             let transaction = transaction.map_err(sqlite)?;
-            transaction.execute_batch(sql).map_err(sqlite)?;
+            transaction.execute_batch(sql.as_ref()).map_err(sqlite)?;
             transaction.pragma_update(None, "user_version", step as i64 + 1).map_err(sqlite)?;
             transaction.commit().map_err(sqlite)?;
         }

@@ -11,8 +11,8 @@ use crate::events::{self, Entry, Item};
 use crate::saved::{Found, Saver};
 use pause::Pause;
 use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::genesis::Genesis;
-use rialto::replay::{ReplayError, genesis};
+use rialto::exchange::genesis::StoredGenesis;
+use rialto::replay::{ReplayError, stored_genesis};
 use rialto::store::{Bookmark, Follower, Start, UpTo, files, newest_days};
 use rialto::types::{Nanos, Seq};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -49,7 +49,12 @@ pub trait Service {
 
     /// A day begins at `place`: at its start, or after the `saved` state. False when that state does not fit; the day is
     /// then read from its start.
-    fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool;
+    fn begin_day(
+        &mut self,
+        place: &Bookmark,
+        genesis: &StoredGenesis,
+        saved: Option<&[u8]>,
+    ) -> bool;
 
     /// All events of the next command; at least one.
     fn command(&mut self, events: &[Entry]);
@@ -315,11 +320,11 @@ impl<S: Service> Driver<S> {
         let (Some(view), Some(place)) = (self.follower.day(), self.follower.bookmark()) else {
             unreachable!("a follower is in the day that it has just begun");
         };
-        let genesis = genesis(view).inspect_err(|_| self.follow_newest())?;
+        let genesis = stored_genesis(view).inspect_err(|_| self.follow_newest())?;
         let found = self.found.take().filter(|found| next > Seq(1) && found.mark == place);
         let saved = found.as_ref().map(|found| &found.state[..]);
         let name = self.name;
-        if (next == Seq(1) || saved.is_some()) && self.service.begin_day(&place, genesis, saved) {
+        if (next == Seq(1) || saved.is_some()) && self.service.begin_day(&place, &genesis, saved) {
             tracing::info!("{name}: following day {day} from event {} on", next.0);
             self.saver.begin(place.seq.0);
             self.place = Some(place);

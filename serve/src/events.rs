@@ -1,12 +1,11 @@
 //! The exchange's event log as owned values, for every service that reads it.
 //!
 //! Consumes a [`Follower`]; produces decoded events, and notices about days and lost events. This is the only module that
-//! matches on what a follower returns, so a new kind of notice is translated here. Must not know what an event means,
-//! except for those that say more about the order that follows ([`Origins`]).
+//! matches on what a follower returns, so a new kind of notice is translated here. Must not know what an event means.
 
-use rialto::exchange::event::{Conditioned, Event, EventBody};
+use rialto::exchange::event::Event;
 use rialto::store::{Followed, Follower, LogIndex, ReadError, Start, UpTo, files};
-use rialto::types::{Nanos, OrderRef, Origin, Seq};
+use rialto::types::{Nanos, Seq};
 use std::path::Path;
 
 /// One record of the event log.
@@ -57,43 +56,4 @@ pub fn next(follower: &mut Follower) -> Result<Option<Item>, ReadError> {
         Followed::Ends { .. } => Item::Ends,
         Followed::Gone { day } => Item::Gone(day.into()),
     }))
-}
-
-/// Joins the events that say where an order comes from, and what its conditions are, with the later events of their command.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Origins {
-    /// Of the last event.
-    command: Seq,
-    origin: Origin,
-    conditioned: Option<Conditioned>,
-    is_waiting: bool,
-}
-
-impl Origins {
-    /// Takes each event of a day, in order. Returns the origin of its command: for Accepted, Replaced and Rejected that
-    /// of their order. Both texts are empty if it has none. O(1).
-    pub fn follow(&mut self, event: &Event) -> Origin {
-        if event.head.command != self.command {
-            *self = Origins { command: event.head.command, ..Origins::default() };
-        }
-        match &event.body {
-            EventBody::ClientId(id) => (self.origin.client_id, self.is_waiting) = (id.text, true),
-            EventBody::KeyName(key) => (self.origin.key, self.is_waiting) = (key.text, true),
-            EventBody::Conditioned(m) => (self.conditioned, self.is_waiting) = (Some(*m), true),
-            // The answer to this message may still follow. NotApplied may be about earlier ones.
-            EventBody::NotApplied(_) | EventBody::Withdrawn(_) | EventBody::TradingAction(_) => {}
-            _ => self.is_waiting = false,
-        }
-        self.origin
-    }
-
-    /// Of the order that the last event has accepted or replaced; `None` = it is an ordinary one.
-    pub fn conditioned(&self, order_ref: OrderRef) -> Option<&Conditioned> {
-        self.conditioned.as_ref().filter(|m| m.order_ref == order_ref)
-    }
-
-    /// True between an origin or conditions and the answer to their message: a reader that continues here would miss them.
-    pub fn is_waiting(&self) -> bool {
-        self.is_waiting
-    }
 }

@@ -19,7 +19,7 @@ use crate::records::Records;
 use live::apply;
 use rewatch::Watched;
 use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::StoredGenesis;
 use rialto::store::Bookmark;
 use rialto::types::*;
 use std::path::{Path, PathBuf};
@@ -109,13 +109,21 @@ impl Following {
 }
 
 impl Service for Following {
-    fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
+    fn begin_day(
+        &mut self,
+        place: &Bookmark,
+        stored: &StoredGenesis,
+        saved: Option<&[u8]>,
+    ) -> bool {
+        let genesis = stored.genesis().clone();
         let closes = match saved {
             Some(_) => closes::Closes::new(),
             None => closes::before(&self.data, &self.own, &place.day, &genesis),
         };
         let watch = self.live.watch();
-        let new = Records::new(&place.day, genesis, &closes).watching(&watch);
+        let new = Records::new(&place.day, genesis, &closes)
+            .continuing(stored.identities())
+            .watching(&watch);
         self.unseen = match saved {
             // The delay may have been shorter when they were saved.
             Some(state) => new.restored(state).filter(|records| self.is_due(records.time())),

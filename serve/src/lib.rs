@@ -11,6 +11,8 @@
 //! [`services`] all of it.
 
 pub mod values;
+pub mod columns;
+pub mod digests;
 mod pace;
 mod gate;
 pub mod config;

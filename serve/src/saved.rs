@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "7";
+const VERSION: &str = "8";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -184,7 +184,7 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known =
-            [("7", "records", 0x21fa71b5), ("7", "books", 0x4228ff76), ("7", "feeds", 0x23df7d2a)];
+            [("8", "records", 0x1c82daa7), ("8", "books", 0x37096d7b), ("8", "feeds", 0xd8a40fff)];
         let sum = crc32c::crc32c(state);
         assert!(
             known.contains(&(VERSION, service, sum)),

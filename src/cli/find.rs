@@ -11,10 +11,12 @@ use super::practice;
 use super::text::{counted, grouped, say, time_of_day};
 use anyhow::{Context, ensure};
 use clap::Args;
-use ids::Wanted;
+use ids::{ApiId, Wanted};
 use rialto::exchange::command::Command;
 use rialto::exchange::event::Event;
-use rialto::replay::genesis;
+use rialto::exchange::genesis::Genesis;
+use rialto::exchange::identity::Identities;
+use rialto::replay::stored_genesis;
 use rialto::store::{DayView, LogIndex, files, newest_days};
 use rialto::types::*;
 use serde::Serialize;
@@ -97,12 +99,13 @@ fn find(data: &Path, a: &Arguments) -> anyhow::Result<Findings> {
             newest.with_context(|| format!("{} has no day", data.display()))?.dir
         }
     };
-    // A number may be the trade of an earlier day as well as an order of the newest one.
+    // A number may be the trade of an earlier day as well as an order of the newest one, and an order may have been carried.
     let mut days = vec![other];
     if let (Some(named), None) = (named, &a.day)
         && !days.contains(&named)
     {
-        days.truncate(wanted.number.is_some().into());
+        let is_order = matches!(wanted.of_day, Some(ApiId::Order(_)));
+        days.truncate((wanted.number.is_some() || is_order).into());
         days.push(named);
     }
     let mut all = Findings::default();
@@ -115,7 +118,18 @@ fn find(data: &Path, a: &Arguments) -> anyhow::Result<Findings> {
         })?;
         let dir = dir.canonicalize()?;
         let name = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let day = Day { genesis: genesis(&view)?, view, name };
+        let stored = stored_genesis(&view)?;
+        let (genesis, identities) = (stored.genesis().clone(), stored.identities().clone());
+        let day = Day { genesis, identities, view, name };
+        // The newest day is read for the id of an earlier one only if it has that order.
+        if let Some(ApiId::Order(id)) = wanted.of_day
+            && wanted.day.as_ref() != Some(&day.name)
+            && a.day.is_none()
+            && !day.identities.names(id)
+            && data.join(id.day.name()).is_dir()
+        {
+            continue;
+        }
         let hits = search::search(&day, &wanted)?;
         all.found.extend(way::follow(&day, &hits.orders)?);
         all.found.extend(hits.acts);
@@ -143,7 +157,8 @@ fn print(Found { day, kind, name, found_by, steps }: &Found) {
 struct Day {
     name: String,
     view: DayView,
-    genesis: rialto::exchange::genesis::Genesis,
+    genesis: Genesis,
+    identities: Identities,
 }
 
 /// A record of either log, with its number and time.

@@ -43,6 +43,8 @@ pub mod fees;
 pub(crate) mod fixture;
 mod forest;
 pub mod genesis;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod identity;
 mod market;
 pub mod mass;
 pub mod matching;

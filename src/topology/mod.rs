@@ -37,6 +37,7 @@ pub use day::carry::CarryError;
 pub use day::close::{close_day, close_sealed_day, finish_sealed};
 pub use day::ending::Ending;
 pub use day::genesis::{act_notes, rehearse};
+pub use day::identities::{IDENTITIES_FILE, identities_bytes};
 pub use day::ignored::ignored_values;
 pub use day::loss::Loss;
 pub use error::StartError;
@@ -306,6 +307,12 @@ impl Venue {
         let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
         if let Some(sealer) = &sealer {
             let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        if assembly.genesis.trading.lasting.orders_max > 0 {
+            let carrier = day::identities::Carrier::new(&assembly.day, give_way);
+            let handle = spawn("rialto-carrier", vec![Box::new(carrier)], plain())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }

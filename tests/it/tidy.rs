@@ -106,6 +106,7 @@ const TABLE: &[(&str, &[&str])] = &[
         &["types", "agent", "counters", "store", "guard", "exchange", "applier", "snapshot"],
     ),
     ("chain", &["types", "agent", "store", "guard", "exchange::data"]),
+    ("tracker", &["types", "exchange::data"]),
     ("status", &[]),
     ("timekeeper", &["types", "clock", "store"]),
     // Its member takes the place of the inbound sequencer. The feed's released number travels between the nodes.
@@ -156,8 +157,9 @@ const TABLE: &[(&str, &[&str])] = &[
 ];
 
 /// Modules of the exchange whose values stand in a day's files.
-const DATA: &[&str] =
-    &["command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees"];
+const DATA: &[&str] = &[
+    "command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees", "identity",
+];
 
 /// Modules and files that are not on the order path and may log. All others may not: a log line allocates and waits.
 const COLD: &[&str] = &[
@@ -263,6 +265,7 @@ const SERVICES: &[&str] = &[
     "config",
     "store",
     "replay",
+    "tracker",
     "client",
     "broker",
     "subscriber",
@@ -307,6 +310,8 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
 /// first part and do not name each other, except where a comment gives the reason.
 const SERVE: &[(&str, &[&str])] = &[
     ("values", &[]),
+    ("columns", &[]),
+    ("digests", &[]),
     ("pace", &[]),
     ("gate", &[]),
     ("config", &["remote::SYSTEM_AUTHORITIES"]),
@@ -325,7 +330,7 @@ const SERVE: &[(&str, &[&str])] = &[
     ("follow", &["driver", "events", "history", "node", "records", "saved"]),
     ("http", &["config", "values"]),
     ("remote", &["http"]),
-    ("history", &["config", "http", "records", "values"]),
+    ("history", &["config", "digests", "http", "records", "values"]),
     ("entitlements", &["config", "follow", "http", "usage"]),
     ("app", &["http", "page"]),
     // The services.
@@ -338,8 +343,10 @@ const SERVE: &[(&str, &[&str])] = &[
     (
         "report",
         &[
+            "columns",
             "config",
             "database",
+            "digests",
             "events",
             "finished",
             "http::tls",
@@ -352,8 +359,10 @@ const SERVE: &[(&str, &[&str])] = &[
     (
         "store",
         &[
+            "columns",
             "config",
             "database",
+            "digests",
             "entitlements",
             "events",
             "finished",

@@ -161,6 +161,18 @@ def test_a_changed_command_with_a_correct_checksum(stored, copy):
     assert "wrong commands" in script(data, stored / "audit.pub", *names[:3]).stderr
 
 
+def test_what_was_not_checked_is_not_good(copy):
+    data, names = copy
+    (data / names[1] / "closing").unlink()
+    assert failures(data) == {names[1]: "the file `closing` is missing"}
+    for segment in (data / names[3]).glob("*.seg"):
+        segment.unlink()
+    assert list(failures(data)) == [names[1], names[3]]
+    (data / "empty").mkdir()
+    code, output, _ = days(data / "empty", "verify")
+    assert code == 1 and "no day of" in output
+
+
 def test_a_command_that_was_made_void_afterwards(copy):
     data, names = copy
     (log,) = struct.unpack_from("<Q", (data / names[2] / "command-0000000000.seg").read_bytes(), 16)
@@ -309,7 +321,7 @@ def test_an_export_has_one_firm_and_nothing_of_another(copy):
     assert rows[5]["details"].startswith("Deposit 111.00 to account A001")
 
     text, rows = export(data, "brvo")
-    assert not re.search("ALFA|A001|CHLI|first", text), text
+    assert not re.search("ALFA|A001|CHLI|id first", text), text
     executions = [(row["day"], row["side"], bool(row["received"])) for row in rows if row["kind"] == "execution"]
     assert executions == [(names[0], "S", True), (names[1], "S", True)]
     assert [row["details"] for row in export(data, "CHLI")[1]] == ["Add firm CHLI, by OP-1: done"]

@@ -114,6 +114,17 @@ def test_it_catches_up_and_the_queries_of_the_docs_run(world):
     assert [row[0] for row in resting] == sorted(log[0])
 
 
+def test_the_limit_for_dropping_tables_keeps_no_day_back(world):
+    server, one, _, log = world
+    forget(server)
+    server.run("SET max_table_size_to_drop = 9000, max_partition_size_to_drop = 9000")
+    one.start().expect(LOADED)
+    one.process.stop()
+    server.run("SET max_table_size_to_drop = 0, max_partition_size_to_drop = 0")
+    assert any("max_table_size_to_drop" in sql for sql in server.statements)
+    check(server, log)
+
+
 @pytest.mark.parametrize(
     ("statement", "fault", "said"),
     [

@@ -299,11 +299,39 @@ def test_the_tables_of_release_0_3_are_migrated(server, small):
         reporter = serve(host, "postgres")
         arrives(server, "older")
         reporter.stop()
-        undo = "ALTER TABLE orders DROP short; ALTER TABLE executions DROP short; UPDATE schema_version SET version = 1"
+        undo = """ALTER TABLE orders DROP short, DROP first_order_id, DROP earlier_order_id, DROP executed_before;
+            ALTER TABLE executions DROP short, DROP first_order_id; UPDATE schema_version SET version = 1"""
         server.sql(undo, "older")
+        # The rows that are there get no values.
+        server.sql("DELETE FROM days", "older")
         serve(host, "postgres")
         until("the migration", lambda: server.sql("SELECT version FROM schema_version", "older") == "2")
+        until("the day again", lambda: server.sql("SELECT report_ns > 0 FROM days", "older") == "t", LONGEST)
         same_rows(server, "older", small)
+
+
+def test_a_database_as_administrators_run_it(server, small):
+    """With a publication, without the right to end sessions, and with columns and checks of their own."""
+    server.sql("CREATE DATABASE managed OWNER rialto", database="postgres")
+
+    def sql(text):
+        return server.sql(text, "own", "managed")
+
+    sql("SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES")
+    sql("REVOKE EXECUTE ON FUNCTION pg_terminate_backend FROM PUBLIC")
+    with Venue() as venue:
+        url = f"localhost:{server.port}/managed?channel_binding=require&application_name=clerk&connect_timeout=30"
+        reporter = serve(beside(venue, small, server.settings("own", url)), "postgres")
+        reporter.expect("is in the database")
+        assert sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'rialto-serve own clerk'") == "1"
+        sql("""ALTER TABLE executions ADD dollars numeric GENERATED ALWAYS AS (price * 0.0001) STORED,
+            ADD source text DEFAULT 'rialto', ADD CHECK (quantity > 0); DELETE FROM days""")
+        until("the day again", lambda: sql("SELECT report_ns > 0 FROM days") == "t", LONGEST)
+        assert sql("SELECT bool_and(dollars * 10000 = price), count(source) = count(*) FROM executions") == "t|t"
+        # As release 0.3.0 has left it.
+        sql(f"ALTER TABLE cash_{report(small).name.replace('-', '_')} REPLICA IDENTITY DEFAULT")
+        sql("UPDATE days SET report_ns = 0")
+        until("the files again", lambda: sql("SELECT report_ns > 0 FROM days") == "t")
 
 
 def test_another_log_and_a_newer_schema_are_refused(server, small):

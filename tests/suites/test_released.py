@@ -215,6 +215,18 @@ def stored_rows(directory, name):
         return [dict(row) for row in database.execute(f"SELECT * FROM {table}")]
 
 
+CORRECTED = {
+    "9962349.5720": "9962349.5753",
+    "79989.7480": "79989.7447",
+    "9976774.9270": "9976774.9267",
+    "49975.3530": "49975.3533",
+    "9957704.4830": "9957704.4790",
+    "79956.1970": "79956.2010",
+}
+"""Cost and profit of a position that has traded between a match and its bust. Release 0.3.0 left a part of the busted
+purchase in the average."""
+
+
 def check_answers(node, api, then):
     for request, answer in then["answers"].items():
         key, route = request.split()
@@ -230,7 +242,10 @@ def check_answers(node, api, then):
 @each([release for release in RELEASES if (release / "answers.json").exists()])
 @pytest.mark.parametrize("data", ["open-day", "two-days"])
 def test_the_services_answer_as_they_did(release, data):
-    then = json.loads((release / "answers.json").read_text())[data]
+    text = (release / "answers.json").read_text()
+    for wrong, right in CORRECTED.items():
+        text = text.replace(f'"{wrong}"', f'"{right}"')
+    then = json.loads(text)[data]
     with stored(release, data) as node:
         assert node.days()[-1].name == then["day"]
         offset = set_clock(node, node.days()[-1], 21)

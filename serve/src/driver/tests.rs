@@ -24,7 +24,7 @@ struct Probe {
 }
 
 impl Service for Probe {
-    fn begin_day(&mut self, place: &Bookmark, _: Genesis, saved: Option<&[u8]>) -> bool {
+    fn begin_day(&mut self, place: &Bookmark, _: &StoredGenesis, saved: Option<&[u8]>) -> bool {
         if let Some(listener) = &self.listener {
             listener.send(place.seq).unwrap();
             assert!(saved.is_none(), "a fault in the saved state");

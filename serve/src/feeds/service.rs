@@ -19,7 +19,7 @@ use crate::node::Node;
 use crate::snapshots::LevelDesk;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::{FeedLevel, LevelConfig};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::{Genesis, StoredGenesis};
 use rialto::net::Port;
 use rialto::store::Bookmark;
 use rialto::types::{Nanos, Seq, SessionName};
@@ -166,16 +166,21 @@ impl<P: Port> Service for Feeds<P> {
     /// In a busy market a message may come this much later than on the exchange's own feed.
     const IDLE: Duration = Duration::from_micros(250);
 
-    fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
+    fn begin_day(
+        &mut self,
+        place: &Bookmark,
+        stored: &StoredGenesis,
+        saved: Option<&[u8]>,
+    ) -> bool {
         self.save_usage();
         self.usage = Some(Usage::open(&self.own, &place.day));
         self.resumed = place.seq;
         let is_over = self.is_over(&place.day);
         let Some(state) = saved else {
-            self.begin_sessions(&genesis, is_over);
+            self.begin_sessions(stored.genesis(), is_over);
             return true;
         };
-        self.restore(state, &genesis, is_over).is_some()
+        self.restore(state, stored.genesis(), is_over).is_some()
     }
 
     fn command(&mut self, events: &[Entry]) {

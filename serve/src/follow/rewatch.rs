@@ -80,13 +80,14 @@ impl Following {
     }
 
     fn begin_second(&self, watch: Arc<Watch>) -> Option<(Arc<Watch>, Follower, Records)> {
-        let (day, genesis, closes) = self.read(|records| {
+        let (day, records) = self.read(|records| {
             let symbols = records.market.symbols().iter();
             let closes = symbols
                 .filter_map(|symbol| Some((symbol.spec.symbol, symbol.statistics.previous_close?)));
-            (records.day().to_string(), records.genesis().clone(), closes.collect())
+            let new = Records::new(records.day(), (**records.genesis()).clone(), &closes.collect());
+            (records.day().to_string(), new.continuing(records.accounts.identities()))
         })?;
-        let records = Records::new(&day, (*genesis).clone(), &closes).watching(&watch);
+        let records = records.watching(&watch);
         Some((watch, events::follower(&self.data, UpTo::Committed, Start::Day(day)), records))
     }
 }

@@ -5,8 +5,6 @@
 
 mod follow;
 
-pub use follow::Command;
-
 use super::report::{Kind, Order, Report, alias};
 use super::spool::{self, Spool};
 use crate::saved::{decode, encode};
@@ -49,8 +47,10 @@ pub struct Files {
 pub struct Orders {
     is_drop_copy: bool,
     reports: Spool,
-    /// Each state of the orders that may last several days. The next day finds there what the exchange does not carry.
+    /// Each state of the orders that may last several days, if `notes_lasting`. The next day finds them there.
     lasting: Spool,
+    /// It has an order that began before release 0.4, and so may lack an identity in the next day's log.
+    notes_lasting: bool,
     /// Such orders of the day before, by their reference; read when the first of them comes.
     carried: Option<BTreeMap<OrderRef, Order>>,
     before: Option<PathBuf>,
@@ -133,7 +133,17 @@ impl Orders {
             }
         }
         let (before, mass_cancels) = (files.before, saved.mass_cancels);
-        Some(Orders { is_drop_copy, reports, lasting, carried: None, before, index, mass_cancels })
+        let notes_lasting = saved.lasting > 0;
+        Some(Orders {
+            is_drop_copy,
+            reports,
+            lasting,
+            notes_lasting,
+            carried: None,
+            before,
+            index,
+            mass_cancels,
+        })
     }
 
     /// What [`Orders::open`] needs, once the spools are flushed. O(open orders) for a drop copy.
@@ -218,7 +228,7 @@ impl Orders {
             self.reports.push(&encode(&report));
             number = Some(self.reports.last() as u32);
         }
-        if report.order.tif == b'1' {
+        if report.order.tif == b'1' && self.notes_lasting {
             self.lasting.push(&encode(&(old, &report.order)));
         }
         self.index.take(report, number, self.is_drop_copy);

@@ -1,6 +1,6 @@
 //! The reports of one login for one day, in the form that its protocol needs.
 
-use super::orders::{Command, Files, Orders, Saved};
+use super::orders::{Files, Orders, Saved};
 use super::soup;
 use super::spool::Spool;
 use super::venue::Venue;
@@ -52,13 +52,7 @@ impl Reports {
     }
 
     /// Takes the next event of one of its sessions. After an error a report is missing.
-    pub fn take(
-        &mut self,
-        entry: &Entry,
-        event: &Event,
-        command: &Command,
-        venue: &Venue,
-    ) -> io::Result<()> {
+    pub fn take(&mut self, entry: &Entry, event: &Event, venue: &Venue) -> io::Result<()> {
         match self {
             Reports::Ouch(_) if event.head.report == 0 => Ok(()),
             Reports::Ouch(spool) => {
@@ -68,7 +62,7 @@ impl Reports {
                 spool.push(&bytes[..length]);
                 Ok(())
             }
-            Reports::Orders(orders) => orders.take(entry, event, command, venue),
+            Reports::Orders(orders) => orders.take(entry, event, venue),
         }
     }
 }

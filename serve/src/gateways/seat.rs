@@ -3,7 +3,7 @@
 //! Decides when a client is let in, and what follows when it goes. Must not know what a message says.
 
 use super::connection::Connection;
-use super::orders::{Command, Files, Saved};
+use super::orders::{Files, Saved};
 use super::reports::Reports;
 use super::uplink::{Uplink, Window};
 use super::venue::Venue;
@@ -115,15 +115,9 @@ impl Seat {
     }
 
     /// Takes the next event of one of its sessions. After an error a report is missing.
-    pub fn take(
-        &mut self,
-        entry: &Entry,
-        event: &Event,
-        command: &Command,
-        venue: &Venue,
-    ) -> io::Result<()> {
+    pub fn take(&mut self, entry: &Entry, event: &Event, venue: &Venue) -> io::Result<()> {
         self.uplink.iter_mut().for_each(|uplink| uplink.take(event));
-        self.reports.take(entry, event, command, venue)
+        self.reports.take(entry, event, venue)
     }
 
     /// Takes a client whose password is right. Gives it back if another one waits already.

@@ -6,7 +6,7 @@
 mod bytes;
 mod mutants;
 
-use super::orders::{Command, Files, Orders, Saved};
+use super::orders::{Files, Orders, Saved};
 use super::report::{Kind, Report};
 use super::uplink::Uplink;
 use super::venue::{Changes, Venue};
@@ -14,6 +14,7 @@ use crate::events::Entry;
 use crate::records::tests::Day;
 use crate::saved::{decode, encode};
 use rialto::exchange::command::{Command as ExchangeCommand, Phase};
+use rialto::exchange::event::Event;
 use rialto::exchange::event::{ClientId, EventBody};
 use rialto::types::*;
 use std::path::Path;
@@ -25,9 +26,9 @@ fn random_day(seed: u64, steps: usize) -> (Day, Venue) {
     let mut day = Day::new(seed);
     day.apply(&ExchangeCommand::Phase(Phase::Open));
     (0..steps).for_each(|_| day.step());
-    let genesis = day.exchange.stored_genesis().genesis().clone();
-    let mut venue = Venue::new("2026-03-06", genesis, Changes::default()).unwrap();
-    day.log.iter().for_each(|(_, time, event)| venue.take(*time, &event.body));
+    let mut venue =
+        Venue::new("2026-03-06", day.exchange.stored_genesis(), Changes::default()).unwrap();
+    day.log.iter().for_each(|(_, time, event)| venue.take(*time, event));
     (day, venue)
 }
 
@@ -36,7 +37,9 @@ fn open(dir: &Path, is_drop_copy: bool, saved: Saved) -> Option<Orders> {
 }
 
 /// Gives `orders` these events of the first session. Its order with URN 7 gets the id `o7`.
-fn follow(orders: &mut Orders, day: &Day, venue: &Venue, events: std::ops::Range<usize>) {
+fn follow(orders: &mut Orders, day: &Day, events: std::ops::Range<usize>) {
+    let mut venue =
+        Venue::new("2026-03-06", day.exchange.stored_genesis(), Changes::default()).unwrap();
     for &(seq, time, event) in day.log[events].iter().filter(|(.., e)| e.head.session == SESSION) {
         let named = |urn: Urn| ClientId {
             urn,
@@ -45,12 +48,11 @@ fn follow(orders: &mut Orders, day: &Day, venue: &Venue, events: std::ops::Range
             text: LongText::new(&format!("o{}", urn.0)).unwrap(),
             ..ClientId::get(&[0; ClientId::SIZE]).unwrap()
         };
-        let request = match event.body {
-            EventBody::Accepted(m) => Some(named(m.urn)),
-            _ => None,
-        };
-        let entry = Entry { seq, time, event: Some(event) };
-        orders.take(&entry, &event, &Command { request, conditioned: None }, venue).unwrap();
+        if let EventBody::Accepted(m) = event.body {
+            venue.take(time, &Event { body: named(m.urn).into(), ..event });
+        }
+        venue.take(time, &event);
+        orders.take(&Entry { seq, time, event: Some(event) }, &event, &venue).unwrap();
     }
 }
 
@@ -60,9 +62,9 @@ fn all(orders: &mut Orders) -> Vec<Report> {
 
 #[test]
 fn orders_have_the_shares_that_the_exchange_has() {
-    let ((day, venue), dir) = (random_day(1, 4_000), tempfile::tempdir().unwrap());
+    let ((day, _), dir) = (random_day(1, 4_000), tempfile::tempdir().unwrap());
     let mut orders = open(dir.path(), false, Saved::default()).unwrap();
-    follow(&mut orders, &day, &venue, 0..day.log.len());
+    follow(&mut orders, &day, 0..day.log.len());
     let reports = all(&mut orders);
     let mut found: Vec<_> = reports
         .iter()
@@ -88,21 +90,21 @@ fn orders_have_the_shares_that_the_exchange_has() {
 
 #[test]
 fn a_restart_changes_no_report() {
-    let (day, venue) = random_day(2, 3_000);
+    let (day, _) = random_day(2, 3_000);
     for is_drop_copy in [false, true] {
         let [straight, restarted] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let mut whole = open(straight.path(), is_drop_copy, Saved::default()).unwrap();
-        follow(&mut whole, &day, &venue, 0..day.log.len());
+        follow(&mut whole, &day, 0..day.log.len());
         let mut orders = open(restarted.path(), is_drop_copy, Saved::default()).unwrap();
         for start in (0..day.log.len()).step_by(500) {
             let events = start..day.log.len().min(start + 500);
             orders.flush().unwrap();
             let saved = encode(&orders.saved());
             // A killed process has written more than its saved state says.
-            follow(&mut orders, &day, &venue, events.clone());
+            follow(&mut orders, &day, events.clone());
             orders.flush().unwrap();
             orders = open(restarted.path(), is_drop_copy, decode(&saved).unwrap()).unwrap();
-            follow(&mut orders, &day, &venue, events);
+            follow(&mut orders, &day, events);
         }
         assert!(whole.last() > 20, "{}", whole.last());
         assert_eq!(all(&mut orders), all(&mut whole));

@@ -1,9 +1,11 @@
 //! What all logins share of a day: its names, and the state of the market and of each symbol. Made from events alone.
 
 use rialto::exchange::act::Packed;
-use rialto::exchange::event::EventBody;
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::genesis::{Genesis, StoredGenesis};
+use rialto::exchange::identity::DayCode;
 use rialto::exchange::roster::Roster;
+use rialto::tracker::Steps;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +32,8 @@ pub struct Venue {
     pub genesis: Genesis,
     /// Symbols, firms, accounts and sessions.
     pub roster: Roster,
+    /// Has noted the last event. A state is saved between two commands, where this keeps nothing.
+    pub steps: Steps,
     /// What a saved state keeps.
     pub changes: Changes,
     /// No further report will come.
@@ -38,19 +42,22 @@ pub struct Venue {
 
 impl Venue {
     /// The day of this name after `changes`; `None` if these are damaged.
-    pub fn new(day: &str, genesis: Genesis, changes: Changes) -> Option<Venue> {
+    pub fn new(day: &str, stored: &StoredGenesis, changes: Changes) -> Option<Venue> {
+        let genesis = stored.genesis().clone();
+        let steps = Steps::new(DayCode::new(day, genesis.incarnation), stored.identities().clone());
         let mut roster = Roster::of(&genesis);
         for deed in changes.deeds.as_chunks().0 {
             roster.apply(&Packed(*deed).deed()?);
         }
         let is_over = changes.phase == b'C';
-        Some(Venue { day: day.replace('-', ""), genesis, roster, changes, is_over })
+        Some(Venue { day: day.replace('-', ""), genesis, roster, steps, changes, is_over })
     }
 
     /// Takes the next event, of any kind.
-    pub fn take(&mut self, time: Nanos, event: &EventBody) {
+    pub fn take(&mut self, time: Nanos, event: &Event) {
+        self.steps.note(event);
         let changes = &mut self.changes;
-        match event {
+        match &event.body {
             EventBody::Enacted(m) => {
                 let Some(deed) = m.deed.deed() else { return };
                 self.roster.apply(&deed);

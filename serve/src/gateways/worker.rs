@@ -4,7 +4,7 @@
 //! the exchange sends a report, and never waits for one peer.
 
 use super::connection::Connection;
-use super::orders::{Command, Files, Saved};
+use super::orders::{Files, Saved};
 use super::reports::Reports;
 use super::seat::{Context, NEVER, Seat};
 use super::venue::{Changes, Venue};
@@ -17,7 +17,7 @@ use crate::saved::{decode, encode};
 use mio::{Events, Poll, Token, Waker};
 use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::event::EventBody;
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::StoredGenesis;
 use rialto::store::Bookmark;
 use rialto::types::*;
 use std::collections::BTreeMap;
@@ -265,7 +265,7 @@ impl Worker {
         written.is_ok()
     }
 
-    fn open(&self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> Option<Day> {
+    fn open(&self, place: &Bookmark, genesis: &StoredGenesis, saved: Option<&[u8]>) -> Option<Day> {
         let (changes, mut states) = saved.map_or(Some(State::<Changes>::default()), decode)?;
         let own = &self.shared.own_data;
         let home = private_directory(own).unwrap_or(own.join("private")).join("gateways");
@@ -304,22 +304,25 @@ fn keep_day_before(home: &Path, today: &str) -> Option<PathBuf> {
 }
 
 impl Service for Worker {
-    fn begin_day(&mut self, place: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
+    fn begin_day(
+        &mut self,
+        place: &Bookmark,
+        genesis: &StoredGenesis,
+        saved: Option<&[u8]>,
+    ) -> bool {
         (self.day, self.is_caught_up) = (self.open(place, genesis, saved), false);
         self.day.is_some()
     }
 
     fn command(&mut self, events: &[Entry]) {
         let Some(day) = self.day.as_mut().filter(|_| self.fault.is_none()) else { return };
-        let mut command = Command::default();
         for (entry, event) in events.iter().filter_map(|entry| Some((entry, entry.event.as_ref()?)))
         {
-            let mut session = event.head.session;
-            match &event.body {
-                EventBody::ClientId(m) => (command.request, session) = (Some(*m), m.session),
-                EventBody::Conditioned(m) => command.conditioned = Some(*m),
-                body => day.venue.take(entry.time, body),
-            }
+            day.venue.take(entry.time, event);
+            let session = match &event.body {
+                EventBody::ClientId(m) => m.session,
+                _ => event.head.session,
+            };
             day.route_new_sessions();
             for &index in day.routes.get(usize::from(session.0)).into_iter().flatten() {
                 let seat = &mut day.seats[index];
@@ -327,10 +330,7 @@ impl Service for Worker {
                 match (&event.body, &mut seat.reports) {
                     (EventBody::ClientId(m), Reports::Orders(orders)) => orders.take_request(m),
                     _ => {
-                        self.fault = self
-                            .fault
-                            .take()
-                            .or(seat.take(entry, event, &command, &day.venue).err())
+                        self.fault = self.fault.take().or(seat.take(entry, event, &day.venue).err())
                     }
                 }
             }

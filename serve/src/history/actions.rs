@@ -10,7 +10,7 @@ use std::io::Write;
 use std::path::Path;
 
 /// Name of the file, among a day's private ones.
-const FILE: &str = "actions.json";
+pub const FILE: &str = "actions.json";
 
 #[derive(Serialize, Deserialize)]
 struct Written {

@@ -6,7 +6,7 @@
 
 use super::{actions, unreadable};
 use crate::http::Problem;
-use crate::records::accounts::{Average, Basis};
+use crate::records::accounts::{Average, Basis, Holding, Move};
 use crate::values::Day;
 use anyhow::Context;
 use rialto::exchange::act::Deed;
@@ -16,7 +16,7 @@ use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -35,19 +35,15 @@ struct Written {
     accounts: BTreeMap<String, BTreeMap<String, Basis>>,
 }
 
-/// Busts in a row of a symbol's first matches after which a later one still gives its price.
-const FIRST_MAX: usize = 64;
-
 /// Makes the file of one day from its events.
 pub struct CostsOfDay {
     genesis: Genesis,
+    /// After the last event.
+    pub roster: Roster,
     prices: BTreeMap<Locate, Price>,
-    /// The prices of each symbol's first [`FIRST_MAX`] matches, without the busted ones.
-    first: BTreeMap<Locate, BTreeMap<MatchNumber, Price>>,
     /// Of the newest trade.
     last: BTreeMap<Locate, Price>,
-    /// With the shares that are held.
-    traded: BTreeMap<(AccountSlot, Locate), (u64, Basis)>,
+    traded: BTreeMap<(AccountSlot, Locate), Holding>,
 }
 
 impl CostsOfDay {
@@ -56,87 +52,73 @@ impl CostsOfDay {
         let prices = genesis.references.iter().map(|known| (known.locate, known.price)).collect();
         CostsOfDay {
             genesis: genesis.clone(),
+            roster: Roster::of(genesis),
             prices,
-            first: BTreeMap::new(),
             last: BTreeMap::new(),
             traded: BTreeMap::new(),
         }
     }
 
-    /// Takes the next event; `roster` is that before it. O(log positions).
-    pub fn take(&mut self, event: &Event, roster: &Roster) {
+    /// Takes the next event. `busted`: the matches that are busted on this day, also later.
+    /// O(log positions).
+    pub fn take(&mut self, event: &Event, busted: &BTreeSet<u64>) {
         match &event.body {
             EventBody::Executed(e) => {
-                let first = self.first.entry(e.locate).or_default();
-                first.extend((first.len() < FIRST_MAX).then_some((e.match_number, e.price)));
                 self.last.insert(e.locate, e.price);
-                let (held, basis) = self.position(e.account, e.locate);
-                match e.side {
-                    Side::Buy => {
-                        basis.buy(*held, e.price, e.quantity);
-                        *held += u64::from(e.quantity.0);
-                    }
-                    Side::Sell => *held = held.saturating_sub(e.quantity.0.into()),
+                if !busted.contains(&e.match_number.0) {
+                    self.prices.entry(e.locate).or_insert(e.price);
+                    self.position(e.account, e.locate).apply(Move::of(e.side, e.price, e.quantity));
                 }
             }
-            EventBody::Broken(e) => {
-                self.first.entry(e.locate).or_default().remove(&e.match_number);
-                let (held, basis) = self.position(e.account, e.locate);
-                match e.side {
-                    Side::Buy => {
-                        basis.take_back(*held, e.price, e.quantity);
-                        *held = held.saturating_sub(e.quantity.0.into());
-                    }
-                    Side::Sell => *held += u64::from(e.quantity.0),
+            EventBody::Enacted(e) => {
+                if let Some(deed) = e.deed.deed() {
+                    self.enact(deed);
+                    self.roster.apply(&deed);
                 }
             }
-            EventBody::Enacted(e) => _ = e.deed.deed().and_then(|deed| self.enact(deed, roster)),
             _ => {}
         }
     }
 
-    fn enact(&mut self, deed: Deed, roster: &Roster) -> Option<()> {
+    fn enact(&mut self, deed: Deed) -> Option<()> {
+        let roster = &self.roster;
         match deed {
             Deed::AddSymbol { reference, .. } if reference.0 > 0 => {
                 self.prices.insert(Locate(roster.symbols.len() as u16 + 1), reference);
             }
             Deed::Deposit { account, symbol, amount, .. } => {
                 let locate = roster.locate(symbol)?;
-                let last = self.last.get(&locate).copied();
-                let (held, basis) = self.position(roster.account(account)?, locate);
-                basis.deposit(*held, last, amount);
-                *held += amount;
+                let (shares, price) = (amount.cast_signed(), self.last.get(&locate).copied());
+                self.position(roster.account(account)?, locate).apply(Move { shares, price });
             }
             Deed::Withdraw { account, symbol, amount, .. } => {
-                let (held, _) = self.position(roster.account(account)?, roster.locate(symbol)?);
-                *held = held.saturating_sub(amount);
+                let leaving = Move { shares: amount.cast_signed().wrapping_neg(), price: None };
+                self.position(roster.account(account)?, roster.locate(symbol)?).apply(leaving);
             }
             _ => {}
         }
         Some(())
     }
 
-    fn position(&mut self, account: AccountSlot, locate: Locate) -> &mut (u64, Basis) {
+    fn position(&mut self, account: AccountSlot, locate: Locate) -> &mut Holding {
         self.traded.entry((account, locate)).or_insert_with(|| {
             let account = self.genesis.accounts.get(usize::from(account.0));
             let mut morning = account.into_iter().flat_map(|account| &account.positions);
             let morning = morning.find(|(of, _)| *of == locate);
-            (morning.map_or(0, |(_, shares)| *shares), Basis::default())
+            Holding::of(morning.map_or(0, |(_, shares)| *shares))
         })
     }
 
-    /// Writes the file into `dir`, and returns when the disk has it. `roster`: as the day has ended.
-    pub fn write(self, dir: &Path, roster: &Roster) -> anyhow::Result<()> {
+    /// Writes the file into `dir`, and returns when the disk has it.
+    pub fn write(self, dir: &Path) -> anyhow::Result<()> {
+        let roster = &self.roster;
         let name = |locate: Locate| {
             Some(roster.symbols.get(usize::from(locate.0).checked_sub(1)?)?.spec.symbol.text())
         };
-        let first = self.first.iter().filter_map(|(at, first)| Some((at, first.values().next()?)));
-        // A reference price comes later, and so replaces the other one.
-        let prices =
-            first.chain(&self.prices).filter_map(|(at, price)| Some((name(*at)?, price.0)));
+        let prices = self.prices.iter().filter_map(|(at, price)| Some((name(*at)?, price.0)));
         let accounts = (0..).map(AccountSlot).zip(&roster.accounts).map(|(slot, spec)| {
             let own = self.traded.range((slot, Locate(0))..=(slot, Locate(u16::MAX)));
-            let own = own.filter_map(|((_, locate), (_, basis))| Some((name(*locate)?, *basis)));
+            let own = own.filter_map(|((_, locate), of)| Some((name(*locate)?, of.basis)));
             (spec.name.text(), own.collect())
         });
         let written = Written { prices: prices.collect(), accounts: accounts.collect() };
@@ -233,7 +215,7 @@ impl Costs {
 
 /// `None` = there is no such file.
 pub(super) fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
-    let read = || match std::fs::read(path) {
+    let read = || match crate::digests::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => anyhow::Ok(None),
         bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
     };

@@ -7,6 +7,7 @@
 //! turnover, the bits of its row groups, and the two ends of the day's times. Rows are sorted by symbol.
 
 use super::{Parquet, Summary, candle_of};
+use crate::digests::{self, Checked};
 use crate::records::market::Candle;
 use anyhow::Context;
 use rialto::types::*;
@@ -14,7 +15,6 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 /// Name of the file with the figures of each symbol that traded.
@@ -35,8 +35,7 @@ pub fn write(dir: &Path) -> anyhow::Result<()> {
     for group in 0..file.groups() {
         let times = file.range(group, "time").context("trades.parquet has no statistics")?;
         (first, end) = (first.min(times.start().saturating_sub(HOUR)), end.max(times.end() + 1));
-        let rows: Vec<usize> = (0..file.rows(group)).collect();
-        let names = file.texts(group, "symbol", &rows)?;
+        let names = file.texts(group, "symbol", &file.rows(group)?)?;
         for symbol in names.iter().filter_map(|name| Symbol::new(name.as_ref()?.as_utf8().ok()?)) {
             *groups.entry(symbol).or_default() |= 1 << (group % 64);
         }
@@ -88,15 +87,14 @@ fn near(dir: &Path, symbol: Symbol) -> Option<Vec<(Symbol, Summary)>> {
 }
 
 /// With its number of rows.
-fn open(dir: &Path) -> Option<(File, usize)> {
-    let file = File::open(dir.join(INDEX)).ok()?;
-    let bytes = usize::try_from(file.metadata().ok()?.len()).ok()?;
+fn open(dir: &Path) -> Option<(Checked, usize)> {
+    let file = Checked::open(&dir.join(INDEX)).ok()?;
+    let bytes = usize::try_from(file.about().len()).ok()?;
     (bytes > 0 && bytes.is_multiple_of(ROW)).then_some((file, bytes / ROW))
 }
 
-fn read(file: &File, first: usize, count: usize) -> Option<Vec<(Symbol, Summary)>> {
-    let mut bytes = vec![0; count * ROW];
-    file.read_exact_at(&mut bytes, (first * ROW) as u64).ok()?;
+fn read(file: &Checked, first: usize, count: usize) -> Option<Vec<(Symbol, Summary)>> {
+    let bytes = file.bytes((first * ROW) as u64..((first + count) * ROW) as u64).ok()?;
     let row = |bytes: &[u8]| {
         let words: [[u8; 8]; ROW / 8] = bytes.as_chunks().0.try_into().ok()?;
         let [_, open, high, low, close, shares, trades, turnover, groups, first, end] =
@@ -129,7 +127,7 @@ fn figures(dir: &Path) -> anyhow::Result<Vec<(Symbol, Candle)>> {
         Symbol::new(&of.symbol).zip(candle)
     };
     let read = || {
-        let bytes = std::fs::read(&path)?;
+        let bytes = digests::read(&path)?;
         let all: Vec<Figures<'_>> = serde_json::from_slice(&bytes)?;
         all.into_iter().map(row).collect::<Option<_>>().context("a figure is damaged")
     };

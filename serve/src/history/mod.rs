@@ -11,6 +11,7 @@ mod candles;
 pub mod costs;
 mod database;
 mod files;
+mod footer;
 pub mod index;
 mod parquet;
 mod span;
@@ -283,10 +284,14 @@ pub fn not_ready(day: Day) -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, NOT_READY, detail)
 }
 
-/// 500 for an error in reading `day`. The error names paths, so only the log gets it.
+/// 500 for an error in reading `day`, 503 for a damaged file. The error names paths, so only the log gets it.
 pub fn unreadable(day: Day) -> impl Fn(anyhow::Error) -> Problem {
     move |error| {
         tracing::warn!("day {day} cannot be read: {error:#}");
+        if error.chain().any(|cause| cause.to_string().contains(crate::digests::MADE_AGAIN)) {
+            let detail = format!("a file of day {day} is damaged. {}", crate::digests::MADE_AGAIN);
+            return Problem::new(StatusCode::SERVICE_UNAVAILABLE, "day_damaged", detail);
+        }
         fault(&format!("day {day} cannot be read; the log of this program has more"))
     }
 }

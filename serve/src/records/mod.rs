@@ -20,6 +20,7 @@ use market::{Listing, Market};
 use rialto::exchange::act::open::Journal;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::identity::Identities;
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
@@ -87,10 +88,17 @@ impl Records {
         }
     }
 
+    /// The same with the identities of the day's carried orders. Before the first event.
+    pub fn continuing(mut self, identities: &Identities) -> Records {
+        self.accounts.steps.identities = identities.clone();
+        self
+    }
+
     /// The same with records of accounts. Before the first event.
     pub fn watching(mut self, watch: &Watch) -> Records {
-        self.accounts = Accounts::new(&self.genesis, &self.day, watch);
-        self
+        let before =
+            std::mem::replace(&mut self.accounts, Accounts::new(&self.genesis, &self.day, watch));
+        self.continuing(before.identities())
     }
 
     /// What events have changed, as bytes. Not between two events of an act. O(size of the records).

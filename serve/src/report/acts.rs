@@ -3,7 +3,8 @@
 
 use super::balances::{Balances, decimal};
 use super::form::Draft;
-use super::rows::{Batch, Kind, Name, Row, Value, columns, some};
+use super::rows::Batch;
+use crate::columns::{Name, columns, some};
 use rialto::exchange::act::open::{Deed, Outcome, Record, Recorder, Target};
 use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::event::EventBody;
@@ -64,21 +65,23 @@ impl Act {
     }
 }
 
-columns!(Act, "acts", |it|
-    number: Number = it.record.acted.number.0,
-    time_ns: Time = it.record.acted.time.0,
-    who: Text = Value::Text(&it.persons()[0]),
-    second_person: Text = it.persons()[1].as_str(),
-    member: Text = name(&it.record.acted.member).as_str(),
-    request: Number = some(it.record.acted.request.0),
-    kind: Text = it.record.deed.subject().0,
-    target: Text = it.target().as_deref(),
-    deed: Text = Value::Text(&it.record.deed.to_string()),
-    why: Text = it.record.why.to_string().as_str(),
-    outcome: Text = it.outcome().0,
-    refusal: Text = it.outcome().1,
-    canceled: Number = it.canceled,
-    packed: Bytes = Value::Bytes(&it.record.deed.pack().0),
+columns!(Act, "acts" by "number", |it|
+    since 3 {
+        number: Number required = it.record.acted.number.0,
+        time_ns: Time required = it.record.acted.time.0,
+        who: Word required = Value::Text(&it.persons()[0]),
+        second_person: Word = &it.persons()[1],
+        member: Word = &name(&it.record.acted.member),
+        request: Number = some(it.record.acted.request.0),
+        kind: Word required = it.record.deed.subject().0,
+        target: Text = it.target().as_ref(),
+        deed: Text required = Value::Text(&it.record.deed.to_string()),
+        why: Text = &it.record.why.to_string(),
+        outcome: Word required = it.outcome().0,
+        refusal: Word = it.outcome().1,
+        canceled: Number = it.canceled,
+        packed: Bytes required = Value::Bytes(&it.record.deed.pack().0),
+    }
 );
 
 /// A row of `transfers`: a deposit or a withdrawal that took effect.
@@ -102,16 +105,18 @@ pub struct Transfer {
     pub id: String,
 }
 
-columns!(Transfer, "transfers", |it|
-    number: Number = it.number.0,
-    time_ns: Time = it.time.0,
-    firm: Text = &it.firm,
-    account: Text = &it.account,
-    kind: Text = if it.deposits { "deposit" } else { "withdraw" },
-    symbol: Text = it.symbol.as_ref(),
-    shares: Number = it.symbol.map(|_| it.amount),
-    cash: Money = it.symbol.is_none().then_some(it.amount),
-    transfer_id: Text = Value::Text(&it.id),
+columns!(Transfer, "transfers" by "number", |it|
+    since 3 {
+        number: Number required = it.number.0,
+        time_ns: Time required = it.time.0,
+        firm: Word required = &it.firm,
+        account: Word required = &it.account,
+        kind: Word required = if it.deposits { "deposit" } else { "withdraw" },
+        symbol: Word = it.symbol.as_ref(),
+        shares: Number = it.symbol.map(|_| it.amount),
+        cash: Money = it.symbol.is_none().then_some(it.amount),
+        transfer_id: Text required = Value::Text(&it.id),
+    }
 );
 
 /// Makes the rows of one day.

@@ -5,11 +5,12 @@
 
 use super::acts::{Transfer, firm_of};
 use super::form::Decimal;
-use super::rows::{Batch, Bust, Execution, Name};
-use crate::records::accounts::liquidity_text;
+use super::rows::{Batch, Bust, Execution};
+use crate::columns::Name;
 use rialto::exchange::closing::Closing;
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
+use rialto::tracker::liquidity_text;
 use rialto::types::{AccountSlot, Price, Quantity, Side};
 use std::collections::BTreeMap;
 
@@ -114,9 +115,9 @@ impl Totals {
             let traded = Traded { account, symbol, buys: side == Side::Buy, liquidity };
             self.traded.entry(traded).or_default().add(&sums);
         };
-        for Execution { sender, symbol, event: m, .. } in &batch.executions {
+        for Execution { order, event: m, .. } in &batch.executions {
             let sums = Sums::of(1, m.quantity, m.price, m.fee);
-            add(sender.account, *symbol, m.side, liquidity_text(m.liquidity), sums);
+            add(order.account, order.symbol, m.side, liquidity_text(m.liquidity), sums);
         }
         for Bust { account, symbol, event: m, .. } in &batch.busts {
             add(*account, *symbol, m.side, "busted", Sums::of(-1, m.quantity, m.price, m.fee));

@@ -1,42 +1,28 @@
-//! Reads the databases of reports that an earlier run has completed: a disk may have damaged them since.
+//! Reads the reports that an earlier run has completed: a disk may have damaged them since.
 //!
-//! Consumes the days that [`Standing`] has marked; a report whose database is damaged goes back to those that are to be
+//! Consumes the days that [`Standing`] has marked; a damaged report goes back to those that are to be
 //! made. A year of busy days takes hours to read, so this has a thread of its own, which gives way to every report that
-//! is made, and leaves the disk to others half of the time. A file beside each database says when it was found good, so
+//! is made, and leaves the disk to others half of the time. A file in each report says when it was found good, so
 //! the next start goes on with the others. Until then `rialto days remove` keeps the day: its report may need the log
 //! again.
 
-use super::files::SUMMARY;
+use super::files::{self, SUMMARY};
+use super::schema;
 use super::sqlite::{DATABASE, is_sound};
 use super::{AFTER_FAULT, Standing, rest};
 use crate::database::open_reader;
+use crate::digests;
 use rialto::clock::{Clock, SystemClock};
-use rialto::types::Nanos;
 use rusqlite::ErrorCode;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 /// Steps of SQLite, a page or some rows each, between two looks whether to give way: some ms.
 const STEPS: i32 = 1_000;
 /// Longest pause after them, however long the host was stopped.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// The file beside a database that was read completely and found good; its time says when.
-pub const CHECKED: &str = "checked";
-/// After this time the next start has the database read again.
-const HOLDS: Duration = Duration::from_secs(30 * 86_400);
-
-/// Whether the database in `dir` needs no check at `now`, a time of the wall clock.
-pub fn is_checked(dir: &Path, now: Nanos) -> bool {
-    let changed = |name| dir.join(name).metadata().and_then(|of| of.modified()).ok();
-    let (Some(checked), Some(written)) = (changed(CHECKED), changed(DATABASE)) else {
-        return false;
-    };
-    let age = (UNIX_EPOCH + Duration::from_nanos(now.0)).duration_since(checked);
-    // Below 0 a clock was wrong.
-    written <= checked && age.is_ok_and(|age| age < HOLDS)
-}
 
 /// What the thread works on.
 pub struct Checker {
@@ -48,7 +34,7 @@ pub struct Checker {
     pub stop: Arc<AtomicBool>,
 }
 
-/// What a look into a database has shown.
+/// What a look into a report has shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Found {
     Sound,
@@ -66,12 +52,9 @@ impl Checker {
             return false;
         }
         let dir = self.own.join("private/reports").join(&day);
-        match self.read(&dir.join(DATABASE)) {
+        match self.read(&dir) {
             Found::Interrupted => return false,
-            Found::Sound => {
-                // Without it, the next start reads the database again.
-                let _ = std::fs::write(dir.join(CHECKED), "report.db was read and is good\n");
-            }
+            Found::Sound => digests::note_checked(&dir),
             Found::Damaged if !self.give_back(&day, &dir) => {
                 // The day stays unread, and so the exchange's log of it stays.
                 rest(AFTER_FAULT, &self.stop);
@@ -83,24 +66,38 @@ impl Checker {
         true
     }
 
-    /// Cost: reads the whole database.
-    fn read(&self, path: &Path) -> Found {
+    /// Cost: reads all of the report.
+    fn read(&self, dir: &Path) -> Found {
         let (standing, stop) = (self.standing.clone(), self.stop.clone());
         let gives_way =
             move || stop.load(Ordering::Acquire) || standing.makes.load(Ordering::Acquire);
         if gives_way() {
             return Found::Interrupted;
         }
-        let Ok(db) = open_reader(path) else { return Found::Damaged };
         let clock = SystemClock::new();
         let mut begun = clock.now();
-        let rests = move || {
+        let mut rests = move || {
             // The exchange's archive may lie on this disk, and orders may wait for its syncs.
             let pause = Duration::from_nanos(clock.now().since(begun));
             std::thread::sleep(pause.min(PAUSE_MAX));
             begun = clock.now();
             gives_way()
         };
+        let read = match dir.join(digests::LIST).exists() {
+            true => digests::check(dir, || !rests()),
+            // It is of a release that wrote none.
+            false => digests::write(dir, &files::names(schema::STEPS)).map(|()| true),
+        };
+        match read {
+            Ok(true) => {}
+            Ok(false) => return Found::Interrupted,
+            Err(error) if digests::is_damage(&error) => return Found::Damaged,
+            Err(error) => tracing::warn!("{}: {error}: its files are not checked", dir.display()),
+        }
+        if !dir.join(DATABASE).exists() {
+            return Found::Sound;
+        }
+        let Ok(db) = open_reader(&dir.join(DATABASE)) else { return Found::Damaged };
         let read = db.progress_handler(STEPS, Some(rests)).and_then(|()| is_sound(&db));
         match read {
             Ok(true) => Found::Sound,
@@ -120,7 +117,7 @@ impl Checker {
     /// Has the report of a day made again; false when that cannot be. Without its summary nobody takes it for complete.
     fn give_back(&self, day: &str, dir: &Path) -> bool {
         let path = dir.join(SUMMARY);
-        tracing::warn!("the database of the report of day {day} is damaged: it is made again");
+        tracing::warn!("the report of day {day} is damaged: it is made again");
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                 tracing::error!("{}: {error}: the report stays damaged", path.display());

@@ -5,16 +5,15 @@
 //! twice or missing; the files begin again. A database that is damaged, or that belongs to another log, is made again: the
 //! log has everything.
 
-use super::check::CHECKED;
-use super::files::{Files, Outcome, SUMMARY};
+use super::files::{self, Files, Outcome, SUMMARY};
 use super::reading::{Reading, ReadingError};
 use super::rows::Batch;
-use super::schema::{STEPS, WITH_ACTS, WITH_FEES, WITH_SETTLEMENT};
-use super::settlement::{self, Terms};
+use super::schema::STEPS;
+use super::settlement::Terms;
 use super::sqlite::{self, DATABASE, Tables};
-use super::{acts, trading};
 use crate::config::Config;
 use crate::database::{DatabaseError, Health, check_room};
+use crate::digests;
 use rialto::exchange::closing::Closing;
 use rialto::store::{DayView, LogIndex, StoreError};
 use rialto::types::Seq;
@@ -109,27 +108,18 @@ impl DayReport<'_> {
         self.sqlite || self.dir.join(DATABASE).exists()
     }
 
-    /// The result of a report that is complete; `None` = there is something to do. Damage in the middle of the database
+    /// The result of a report that is complete; `None` = there is something to do. Damage in the middle of a file
     /// is not seen here. Cost: opens some files.
     pub fn finished(&self) -> Option<Outcome> {
         let (log_id, outcome, steps) = match self.has_database() {
             true => sqlite::result(&self.dir)?,
-            false => (self.noted_log_id()?, Outcome::in_summary(&self.dir)?, STEPS.len() as i64),
+            false => (self.noted_log_id()?, Outcome::in_summary(&self.dir)?, STEPS),
         };
         // The balances may have come meanwhile.
         let compared = !matches!(outcome, Outcome::NotCompared | Outcome::NoBalances)
             || self.closing().is_none();
-        let complete = ["executions.csv", "positions.csv", "cash.csv", SUMMARY];
-        let newer = acts::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_ACTS);
-        let newest = trading::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_FEES);
-        let netted =
-            settlement::FILES.iter().map(|(name, _)| name).filter(|_| steps >= WITH_SETTLEMENT);
-        let complete = complete
-            .iter()
-            .chain(newer)
-            .chain(newest)
-            .chain(netted)
-            .all(|name| self.dir.join(name).is_file());
+        let complete =
+            digests::is_whole(&self.dir, &files::names(steps)) && !files::has_lost_list(&self.dir);
         (log_id == self.log_id().ok()? && compared && complete).then_some(outcome)
     }
 
@@ -199,7 +189,7 @@ impl DayReport<'_> {
         }
         // Until this is done, nobody may take the files for complete.
         remove(&self.dir.join(SUMMARY))?;
-        remove(&self.dir.join(CHECKED))?;
+        digests::forget(&self.dir).map_err(|error| self.fault(error))?;
         check_room(&self.dir)?;
         let stored = match &mut tables {
             Some(tables) => tables.resume()?,

@@ -7,9 +7,12 @@ use super::acts::{self, Act};
 use super::balances::{Balance, Balances, Sums, Totals, decimal};
 use super::form::{Decimal, Draft, column_of, export};
 use super::reading::Reading;
-use super::rows::{Batch, Bust, Execution, Order, Row, State};
-use super::settlement::Netting;
+use super::rows::{Batch, Bust, Execution, Order};
+use super::schema::{STEPS, WITH_ACTS, WITH_FEES, WITH_SETTLEMENT};
+use super::settlement::{self, Netting};
 use super::trading;
+use crate::columns::Row;
+use crate::digests::{self, Checked};
 use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::genesis::Genesis;
 use std::collections::BTreeSet;
@@ -21,7 +24,7 @@ pub const SUMMARY: &str = "summary.csv";
 
 const EXECUTIONS: &str = "day,seq,match,other_seq,other_firm,received,time,firm,account,session,symbol,side,quantity,\
                           price,amount,fee,capacity,liquidity,reference,urn,client_order,client_order_id,\
-                          order_id,api_key,busted,short";
+                          order_id,api_key,busted,short,first_order_id";
 const POSITIONS: &str =
     "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference,deposited,withdrawn";
 const CASH: &str =
@@ -30,6 +33,25 @@ const SUMMARY_HEAD: &str = "day,result,close,matches,shares,amount,differences";
 
 /// Days of this core version and later ones leave closing balances.
 const LEAVES_BALANCES: u16 = 2;
+
+/// The files of a report whose schema has so many steps.
+pub fn names(steps: u8) -> Vec<&'static str> {
+    let later = [
+        (WITH_ACTS, &acts::FILES[..]),
+        (WITH_FEES, &trading::FILES),
+        (WITH_SETTLEMENT, &settlement::FILES),
+    ];
+    let later = later.into_iter().filter(|(since, _)| steps >= *since).flat_map(|(_, files)| files);
+    let first = ["executions.csv", "positions.csv", "cash.csv"];
+    first.into_iter().chain(later.map(|(name, _)| *name)).chain([SUMMARY]).collect()
+}
+
+/// True when the report in `dir` is of a release that writes a list of digests, and has none.
+pub fn has_lost_list(dir: &Path) -> bool {
+    let head = || csv::Reader::from_path(dir.join("executions.csv")).ok()?.headers().ok().cloned();
+    !dir.join(digests::LIST).exists()
+        && head().is_some_and(|head| head.iter().any(|name| name == "first_order_id"))
+}
 
 /// How the sums came out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,7 +87,10 @@ impl Outcome {
 
     /// What the summary in `dir` says; `None` if it is missing or damaged.
     pub fn in_summary(dir: &Path) -> Option<Outcome> {
-        let line = csv::Reader::from_path(dir.join(SUMMARY)).ok()?.records().next()?.ok()?;
+        // The list of digests has it a moment earlier.
+        let summary =
+            Checked::open(&Some(dir.join(SUMMARY)).filter(|path| path.exists())?).ok()?.reader(0);
+        let line = csv::Reader::from_reader(summary).records().next()?.ok()?;
         Some(Outcome::of(line.get(1)?, line.get(6)?.parse().ok()?))
     }
 
@@ -120,7 +145,7 @@ impl Files {
             execution.values(&self.day, |values| {
                 for field in &self.fields {
                     match *field {
-                        (_, Some(at)) => out.value(Execution::COLUMNS[at].1, values[at]),
+                        (_, Some(at)) => out.value(Execution::TABLE.columns[at].kind, values[at]),
                         ("amount", None) => out.field(Decimal(amount)),
                         // Whether it is busted is known at the day's end.
                         _ => out.field(""),
@@ -133,7 +158,7 @@ impl Files {
         self.netting.take(batch);
         self.acts.extend_from_slice(&batch.acts);
         self.busts.extend_from_slice(&batch.busts);
-        let lasts = |of: &&Order| of.state == State::Open && of.conditions().last_date.is_some();
+        let lasts = |row: &&Order| row.of.is_open() && row.of.last_date.is_some();
         self.carried.extend(batch.orders.iter().filter(lasts).cloned());
         Ok(())
     }
@@ -169,7 +194,7 @@ fn mark_busted(executions: &mut Draft, busts: &[Bust]) -> io::Result<()> {
     })
 }
 
-/// Writes the files that have sums, and the summary last.
+/// Writes the files that have sums, the list of digests, and the summary last.
 fn write_sums(
     dir: &Path,
     day: &str,
@@ -222,6 +247,10 @@ fn write_sums(
         decimal(amount / 2),
         outcome.differences().to_string(),
     ])?;
+    out.flush()?;
+    let (mut names, draft) = (names(STEPS), format!("{SUMMARY}.tmp"));
+    names.pop();
+    digests::write(dir, &[&names[..], &[&draft]].concat())?;
     out.finish()?;
     Ok(outcome)
 }

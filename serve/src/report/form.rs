@@ -2,8 +2,8 @@
 //!
 //! Each file is written under another name, synced and renamed.
 
-use super::rows::{Kind, Row, Value};
 use super::step;
+use crate::columns::{Kind, Row, Value};
 use crate::database::check_room;
 use crate::values::Time;
 use csv::ByteRecord;
@@ -97,6 +97,11 @@ impl Draft {
         Ok(())
     }
 
+    /// Hands all lines to the system.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+
     /// Gives it its name, and returns when the disk has both.
     pub fn finish(mut self) -> io::Result<()> {
         self.out.flush()?;
@@ -139,7 +144,7 @@ impl Display for Decimal {
 /// `match_number`.
 pub fn column_of<R: Row>(field: &str) -> Option<usize> {
     let shown = |name: &str| matches!(name.strip_prefix(field), Some("" | "_ns" | "_number"));
-    R::COLUMNS.iter().position(|(name, _)| shown(name))
+    R::TABLE.columns.iter().position(|column| shown(column.name))
 }
 
 /// Writes the file `name` into `dir`, with the columns `head` of `rows`.
@@ -153,7 +158,7 @@ pub fn export<R: Row>(
     let (columns, mut out) = (Vec::from_iter(columns), Draft::new(dir, name, head)?);
     for row in rows {
         row.values(day, |values| {
-            columns.iter().for_each(|at| out.value(R::COLUMNS[*at].1, values[*at]));
+            columns.iter().for_each(|at| out.value(R::TABLE.columns[*at].kind, values[*at]));
         });
         out.end_line()?;
     }

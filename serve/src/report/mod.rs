@@ -2,7 +2,7 @@
 //!
 //! Consumes the exchange's data directory; produces a directory for each day in the services' private data, with a
 //! database and CSV files. Works on a thread of its own, one day after the other, the newest first; also days that ended
-//! while it was down. An error or a panic of one day keeps none of the others. A second thread reads the databases of
+//! while it was down. An error or a panic of one day keeps none of the others. A second thread reads
 //! older reports again (`check`). `reading` makes the rows of a day for any database. Must not know the other services.
 
 mod acts;
@@ -28,8 +28,8 @@ pub use postgres::Backlog;
 
 use crate::config::{Config, Reports};
 use crate::database::{Health, keep_running, private_directory};
-use crate::finished;
-use check::{Checker, is_checked};
+use crate::{digests, finished};
+use check::Checker;
 use day::{DayReport, Making, ReportError};
 use files::Outcome;
 use rialto::clock::{Clock, SystemClock};
@@ -58,7 +58,7 @@ pub struct Standing {
     /// The report of a day that has ended is being made.
     makes: AtomicBool,
     outcomes: Mutex<BTreeMap<String, Outcome>>,
-    /// Days whose report an earlier run has completed, and whose database has to be read again.
+    /// Days whose report an earlier run has completed, and which has to be read again.
     unread: Mutex<BTreeSet<String>>,
 }
 
@@ -221,10 +221,13 @@ impl<'a> Reporter<'a> {
         }
     }
 
-    /// Nobody has to reconcile a day that was removed.
+    /// Nobody has to reconcile a day that was removed. A report in which a reader has found damage is made again.
     fn forget_removed(&mut self, days: &[FoundDay]) {
         let is_there = |name: &String| days.binary_search_by(|day| day.date.cmp(name)).is_ok();
-        self.standing.outcomes().retain(|name, _| is_there(name));
+        let reports = statement::reports(self.own);
+        self.standing
+            .outcomes()
+            .retain(|name, _| is_there(name) && !digests::is_marked(&reports.join(name)));
         self.standing.unread().retain(is_there);
         self.faults.retain(|name, _| is_there(name));
         self.begun.retain(|name, _| is_there(name));
@@ -276,7 +279,7 @@ impl<'a> Reporter<'a> {
         let sqlite = self.config.postgres.as_ref().is_none_or(|postgres| postgres.sqlite);
         let report = DayReport { data: self.data, day, dir, sqlite, config: self.config };
         if let Some(outcome) = report.finished() {
-            if report.has_database() && !is_checked(&report.dir, self.clock.wall()) {
+            if !digests::is_checked(&report.dir, sqlite::DATABASE, self.clock.wall()) {
                 self.standing.unread().insert(day.into());
             }
             return Ok(Some(outcome));

@@ -3,17 +3,18 @@
 //! A reading always begins with the day's first event, because it has to know the open orders. It saves nothing: a writer
 //! stores [`Batch::through`] together with the rows, and leaves out what it has after a restart. Must not know any database.
 
-use super::maker::{Maker, NotOpen};
+use super::maker::Maker;
 use super::rows::Batch;
 use crate::events::{self, Entry, Item};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
-use rialto::replay::{ReplayError, genesis};
+use rialto::replay::{ReplayError, stored_genesis};
 use rialto::store::{Follower, ReadError, Start, UpTo};
+use rialto::tracker::NotOpen;
 use rialto::types::{Nanos, Seq};
 use std::path::Path;
 
-/// Events of a batch at most: some 5 MB of rows.
+/// Events of a batch at most: some 10 MB of rows.
 const EVENTS: u64 = if cfg!(test) { 100 } else { 1 << 15 };
 
 /// Why a day cannot be read.
@@ -58,8 +59,9 @@ impl Reading {
             Some(Item::Begins { day: begun, .. }) if begun == day => {}
             _ => return Err(ReadingError::Gone),
         }
-        let genesis = genesis(follower.day().ok_or(ReadingError::Gone)?)?;
-        let (maker, through, time) = (Maker::new(day, &genesis), Seq(0), Nanos(0));
+        let first = stored_genesis(follower.day().ok_or(ReadingError::Gone)?)?;
+        let genesis = first.genesis().clone();
+        let (maker, through, time) = (Maker::new(day, &first), Seq(0), Nanos(0));
         let (waits, has_ended) = (false, false);
         Ok(Reading { follower, genesis, maker, stored, through, time, waits, has_ended })
     }
@@ -123,7 +125,7 @@ impl Reading {
             }
         }
         let mut batch = std::mem::take(&mut self.maker.finished);
-        batch.orders.sort_by_cached_key(|order| order.seq);
+        batch.orders.sort_by_cached_key(|order| order.of.created_seq);
         Ok(Some(Batch {
             through: self.through,
             time: self.time,

@@ -4,7 +4,8 @@
 //! that traded each symbol, not with the matches.
 
 use super::form::export;
-use super::rows::{Batch, Bust, Kind, Name, Row, Value, columns};
+use super::rows::{Batch, Bust};
+use crate::columns::{Name, columns};
 use crate::config::Config;
 use rialto::config::{HOURS_FILE, date_days, date_text};
 use rialto::types::{Price, Quantity, Side};
@@ -53,18 +54,20 @@ pub struct Obligation<'a> {
 }
 
 // A sum beyond 63 bits stays empty, so that nobody settles a wrong one.
-columns!(Obligation<'_>, "obligations", |it|
-    trade_date: Text = it.terms.trade_date,
-    settlement_date: Text = it.terms.settlement_date.as_deref(),
-    currency: Text = it.terms.config.back_office.currency.as_str(),
-    firm: Text = &it.names[0],
-    other_firm: Text = &it.names[1],
-    symbol: Text = &it.names[2],
-    isin: Text = it.isin(),
-    bought: Number = i64::try_from(it.net[0]).ok(),
-    sold: Number = i64::try_from(it.net[1]).ok(),
-    shares: Number = i64::try_from(it.net[0] - it.net[1]).ok(),
-    cash: Money = i64::try_from(it.net[2]).ok(),
+columns!(Obligation<'_>, "obligations" by "firm, other_firm, symbol", |it|
+    since 5 {
+        trade_date: Word required = it.terms.trade_date,
+        settlement_date: Word = it.terms.settlement_date.as_ref(),
+        currency: Word required = it.terms.config.back_office.currency.as_str(),
+        firm: Word required = &it.names[0],
+        other_firm: Word required = &it.names[1],
+        symbol: Word required = &it.names[2],
+        isin: Word = it.isin(),
+        bought: Number = i64::try_from(it.net[0]).ok(),
+        sold: Number = i64::try_from(it.net[1]).ok(),
+        shares: Number = i64::try_from(it.net[0] - it.net[1]).ok(),
+        cash: Money = i64::try_from(it.net[2]).ok(),
+    }
 );
 
 impl Obligation<'_> {
@@ -107,7 +110,7 @@ impl Netting {
     pub fn take(&mut self, batch: &Batch) {
         for buy in batch.executions.iter().filter(|side| side.event.side == Side::Buy) {
             self.add(
-                [buy.sender.firm, buy.other_firm, buy.symbol],
+                [buy.order.firm, buy.other_firm, buy.order.symbol],
                 buy.event.quantity,
                 buy.event.price,
                 1,

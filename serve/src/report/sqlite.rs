@@ -1,10 +1,11 @@
 //! Writes the rows of a day into its SQLite database, in transactions that also store their place in the log.
 
 use super::files::Outcome;
-use super::rows::{Batch, Row, Value, number};
-use super::schema::{INDEX, STEPS};
+use super::rows::Batch;
+use super::schema::{INDEX, steps};
 use super::settlement::Obligation;
 use super::step;
+use crate::columns::{Row, Value, number};
 use crate::database::{DatabaseError, Health, Writer, check_room, open_reader};
 use rialto::store::Bookmark;
 use rialto::types::Seq;
@@ -19,8 +20,10 @@ use std::sync::mpsc::sync_channel;
 pub const DATABASE: &str = "report.db";
 /// Events in a transaction, unless the log has no more. Orders end out of turn, so each transaction writes many older pages
 /// again: few large ones write much less.
-const TRANSACTION: u64 = if cfg!(test) { 200 } else { 1 << 19 };
-/// Memory for pages in KiB: as much as such a transaction changes.
+const TRANSACTION: u64 = if cfg!(test) { 200 } else { 1 << 22 };
+/// Larger pages than SQLite's default make a flatter tree and fewer system calls.
+const PAGE_BYTES: u32 = if cfg!(test) { 4 << 10 } else { 16 << 10 };
+/// Memory for pages in KiB: those among which most orders that end have their place.
 const CACHE_KIB: i64 = 96 << 10;
 /// Instructions of SQLite's machine between two looks at a long statement: some ms.
 const LOOK_EVERY: i32 = 100_000;
@@ -43,7 +46,7 @@ pub struct Tables {
 impl Tables {
     /// Opens or makes the database in `dir`, for the rows of the log `log_id`.
     pub fn open(dir: &Path, day: &str, log_id: u64) -> Result<Tables, DatabaseError> {
-        let db = Writer::open(&dir.join(DATABASE), STEPS)?;
+        let db = Writer::with_pages(&dir.join(DATABASE), &steps(), PAGE_BYTES)?;
         let found = db.query_row("SELECT bookmark FROM progress", [], |row| row.get(0));
         let found: Option<String> = found.optional().map_err(|error| db.fault(error))?;
         let found = found.map(|text| text.parse().map_err(|_| db.damaged())).transpose()?;
@@ -57,16 +60,10 @@ impl Tables {
         self.found.as_ref().map(|found| found.log_id)
     }
 
-    /// Through which event it has its rows. Those of release 0.2.0 lack columns: they are removed, to be written again.
+    /// Through which event it has its rows.
     pub fn resume(&mut self) -> Result<Seq, DatabaseError> {
         self.db.check()?;
-        let sql = "SELECT order_id IS NULL FROM orders ORDER BY day, seq LIMIT 1";
-        let is_old = self.db.query_row(sql, [], |row| row.get(0)).optional();
-        if is_old.map_err(|error| self.db.fault(error))? == Some(true) {
-            let sql = "BEGIN IMMEDIATE; DELETE FROM orders; DELETE FROM executions";
-            self.db.execute_batch(sql).map_err(|error| self.db.fault(error))?;
-            self.commit()?;
-        } else if let Some(found) = &self.found {
+        if let Some(found) = &self.found {
             (self.mark.seq, self.committed) = (found.seq, found.seq);
         }
         Ok(self.mark.seq)
@@ -203,22 +200,29 @@ impl Tables {
 }
 
 fn insert<R: Row>(db: &Connection, day: &str, rows: &[R]) -> rusqlite::Result<()> {
-    let names = Vec::from_iter(R::COLUMNS.iter().map(|(name, _)| *name)).join(",");
-    let places = vec!["?"; R::COLUMNS.len()].join(",");
-    let sql = format!("INSERT OR REPLACE INTO {} ({names}) VALUES ({places})", R::TABLE);
+    let (table, names, columns) = (R::TABLE.name, R::TABLE.names(), R::TABLE.columns.len());
+    let sql = format!(
+        "INSERT OR REPLACE INTO {table} ({names}) VALUES ({})",
+        vec!["?"; columns].join(",")
+    );
     let mut insert = db.prepare_cached(&sql)?;
     // A value stays bound for the next row, and many columns are nearly always null.
-    let mut is_null = vec![false; R::COLUMNS.len()];
+    let mut is_null = vec![false; columns];
     for row in rows {
-        row.values(day, |values| {
-            for ((at, value), is_null) in (1_usize..).zip(values).zip(&mut is_null) {
-                let was_null = std::mem::replace(is_null, matches!(value, Value::Null));
-                if !(was_null && *is_null) {
-                    insert.raw_bind_parameter(at, value)?;
+        let mut done = Ok(());
+        row.each(
+            day,
+            #[inline(always)]
+            |at, value| {
+                let was_null = std::mem::replace(&mut is_null[at], matches!(value, Value::Null));
+                if !(was_null && is_null[at])
+                    && let Err(error) = insert.raw_bind_parameter(at + 1, value)
+                {
+                    done = Err(error);
                 }
-            }
-            Ok::<_, rusqlite::Error>(())
-        })?;
+            },
+        );
+        done?;
         insert.raw_execute()?;
     }
     Ok(())
@@ -242,7 +246,7 @@ impl ToSql for Value<'_> {
 }
 
 /// Of a database in `dir` whose report is complete: the id of its log, its outcome, and the steps of its schema.
-pub fn result(dir: &Path) -> Option<(u64, Outcome, i64)> {
+pub fn result(dir: &Path) -> Option<(u64, Outcome, u8)> {
     let db = open_reader(&dir.join(DATABASE)).ok()?;
     let sql = "SELECT bookmark, result, differences FROM progress";
     let row = db.query_row(sql, [], |row| row.try_into());

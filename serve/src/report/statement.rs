@@ -6,9 +6,9 @@
 use super::files::SUMMARY;
 use super::form::{plain, writer};
 use super::{acts, settlement, trading};
+use crate::digests::Checked;
 use csv::ByteRecord;
 use rialto::store::is_day;
-use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
@@ -62,7 +62,7 @@ fn head_if_newer(dir: &Path, file: &str) -> io::Result<Option<&'static str>> {
         [(acts::FILES, "cash.csv", "deposited"), (trading::FILES, "executions.csv", "busted")];
     for (files, older, column) in groups {
         if let Some((_, head)) = files.into_iter().find(|(name, _)| *name == file) {
-            let mut older = csv::Reader::from_path(dir.join(older))?;
+            let mut older = csv::Reader::from_reader(Checked::open(&dir.join(older))?.reader(0));
             let is_known = older.byte_headers()?.iter().any(|name| name == column.as_bytes());
             return Ok((!is_known).then_some(head));
         }
@@ -86,16 +86,23 @@ impl Statement {
     /// Opens `file` of `day` for `firm`. `None`: the day has no complete report, the file is none of [`FILES`], or
     /// it is the settlement of a report of release 0.2.0.
     pub fn open(own: &Path, day: &str, file: &str, firm: &str) -> io::Result<Option<Statement>> {
-        if !FILES.contains(&file) || !is_complete(own, day)? {
+        if !FILES.contains(&file) || !is_day(day) {
             return Ok(None);
         }
         let dir = reports(own).join(day);
+        if dir.join(format!("{SUMMARY}.tmp")).exists() {
+            return Ok(None);
+        }
+        match Checked::open(&dir.join(SUMMARY)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            summary => summary?,
+        };
         if file == settlement::FILES[1].0 && head_if_newer(&dir, "busts.csv")?.is_some() {
             return Ok(None);
         }
         let bytes: Box<dyn Read + Send> = match head_if_newer(&dir, file)? {
             Some(head) => Box::new(head.as_bytes()),
-            None => Box::new(File::open(dir.join(file))?),
+            None => Box::new(Checked::open(&dir.join(file))?.reader(0)),
         };
         let mut file = csv::Reader::from_reader(bytes);
         let head = file.byte_headers()?.clone();
@@ -185,9 +192,12 @@ mod tests {
 
         std::fs::remove_file(dir.join(FILES[3])).unwrap();
         assert!(read(own, FILES[3], &firms[0]).is_err(), "the file is lost");
-        std::fs::write(dir.join(FILES[2]), "day,firm,account\r\n2026-03-06,AL").unwrap();
+        std::fs::write(dir.join(FILES[2]), "day,firm,account\r\n").unwrap();
+        assert!(read(own, FILES[2], &firms[0]).is_err(), "it is cut behind a whole line");
+        crate::digests::forget(&dir).unwrap();
         let of_old_report = read(own, FILES[3], &firms[0]).unwrap();
         assert_eq!(of_old_report, format!("{}\r\n", acts::FILES[1].1));
+        std::fs::write(dir.join(FILES[2]), "day,firm,account\r\n2026-03-06,ALFA,A").unwrap();
         assert!(read(own, FILES[2], &firms[0]).is_err(), "a row is cut");
         std::fs::remove_file(dir.join("fees.csv")).unwrap();
         assert!(read(own, "fees.csv", &firms[0]).is_err(), "the file is lost");

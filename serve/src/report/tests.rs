@@ -6,16 +6,15 @@ mod settlement;
 mod surveillance;
 mod trading;
 
-use super::acts::{Act, Transfer};
-use super::check::{CHECKED, Checker};
+use super::check::Checker;
 use super::day::{DayReport, ReportError};
 use super::files::Outcome;
 use super::reading::{Reading, ReadingError};
-use super::rows::{Bust, Execution, Order, Row};
 use super::sqlite::DATABASE;
 use super::{Reporter, Standing};
 use crate::config::Config;
 use crate::database::{DatabaseError, Health, open_reader};
+use crate::digests::CHECKED;
 use crate::records::tests::Day as RandomDay;
 use rialto::exchange::closing::Closing;
 use rialto::exchange::command::{Command, Phase, kind};
@@ -275,16 +274,27 @@ fn without_a_database_the_files_are_the_same() {
 }
 
 #[test]
-fn rows_have_the_columns_of_their_tables() {
-    fn check<R: Row>(db: &rusqlite::Connection) {
-        let select = db.prepare(&format!("SELECT * FROM {}", R::TABLE)).unwrap();
-        assert_eq!(select.column_names(), Vec::from_iter(R::COLUMNS.iter().map(|of| of.0)));
+fn a_file_that_is_cut_or_changed_is_made_again() {
+    let home = tempfile::tempdir().unwrap();
+    store(home.path(), 8, 1_500);
+    let (data, own) = (home.path().join("data"), home.path().join("serve"));
+    fs::create_dir(&own).unwrap();
+    let (standing, never) = (Standing::new(), AtomicBool::new(false));
+    let mut reporter = Reporter::new(&CONFIG, &data, &own, &standing);
+    reporter.round(&never);
+    let path = own.join("private/reports").join(DAY).join("executions.csv");
+    let good = fs::read(&path).unwrap();
+    let mut changed = good.clone();
+    changed[good.len() - 20] ^= 1;
+    let lines = good.split_inclusive(|byte| *byte == b'\n');
+    for bytes in [lines.take(3).collect::<Vec<_>>().concat(), changed] {
+        fs::write(&path, bytes).unwrap();
+        assert!(crate::digests::read(&path).is_err());
+        reporter.round(&never);
+        assert!(crate::digests::read(&path).unwrap() == good);
     }
-    let db = rusqlite::Connection::open_in_memory().unwrap();
-    super::schema::STEPS.iter().for_each(|step| db.execute_batch(step).unwrap());
-    [check::<Order>, check::<Execution>, check::<Bust>, check::<Act>, check::<Transfer>]
-        .iter()
-        .for_each(|check| check(&db));
+    fs::remove_file(path.with_file_name(crate::digests::LIST)).unwrap();
+    assert_eq!(report(&data, &own.join("private/reports")).finished(), None);
 }
 
 #[test]

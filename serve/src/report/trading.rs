@@ -16,7 +16,7 @@ pub const FILES: [(&str, &str); 3] = [
     (
         "carried.csv",
         "day,firm,account,session,symbol,side,leaves,price,stop_price,peak,hidden,last_date,reference,urn,\
-         client_order,client_order_id,order_id,short",
+         client_order,client_order_id,order_id,short,first_order_id",
     ),
 ];
 

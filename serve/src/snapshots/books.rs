@@ -1,12 +1,11 @@
 //! The open orders of a day, as its feed tells them.
 //!
-//! Consumes events in order; produces the messages that a subscriber needs to have the same books. An order is found by
-//! its arena slot, the low half of its reference: the exchange reuses slots, so the table is as long as its own. Must
-//! not know who asks.
+//! Consumes events in order; produces the messages that a subscriber needs to have the same books. Must not know who asks.
 
 use rialto::exchange::event::Event;
 use rialto::exchange::genesis::Genesis;
 use rialto::publisher::feed;
+use rialto::tracker::Slots;
 use rialto::types::*;
 use rialto::wire::itch::{AnyMessage, Directory, Message, Notice, Prefix, System, TradingAction};
 use serde::{Deserialize, Serialize};
@@ -15,31 +14,20 @@ use std::collections::BTreeMap;
 /// More than an order has.
 const ALL: Quantity = Quantity(u32::MAX);
 
-/// One open order. 32 bytes.
+/// One open order.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Row {
-    pub order_ref: OrderRef,
     /// Time and tracking number of the message that put it on the book.
     timestamp: [u8; 6],
     tracking: u16,
     pub price: Price,
-    /// Open shares; 0 = the place is free.
+    /// Open shares; 0 = it has left.
     pub open: Quantity,
     pub locate: Locate,
     pub side: Side,
 }
 
-const FREE: Row = Row {
-    order_ref: OrderRef(0),
-    timestamp: [0; 6],
-    tracking: 0,
-    price: Price(0),
-    open: Quantity(0),
-    locate: Locate(0),
-    side: Side::Buy,
-};
-
-const _: () = assert!(size_of::<Row>() == 32, "a million orders take 32 MB");
+const _: () = assert!(size_of::<Option<(OrderRef, Row)>>() == 32, "a million orders take 32 MB");
 
 impl Row {
     pub fn prefix(&self) -> Prefix {
@@ -65,16 +53,11 @@ pub struct Books {
     pub system: Option<System>,
     /// By locate, from 1.
     pub symbols: Vec<Option<Stated>>,
-    pub rows: Vec<Row>,
-    rows_max: usize,
+    pub rows: Slots<Row>,
     /// Number of the feed's next message.
     pub next: u64,
     /// The last V and W, the last Y of each symbol, and the last I and J of each call, by locate and letter.
     pub notices: BTreeMap<(Locate, u8), Vec<u8>>,
-}
-
-fn slot(order_ref: OrderRef) -> usize {
-    (order_ref.0 & 0xFFFF_FFFF) as usize
 }
 
 impl Books {
@@ -85,9 +68,7 @@ impl Books {
             midnight: genesis.midnight,
             system: None,
             symbols: vec![None; genesis.symbols.len()],
-            rows: Vec::new(),
-            // The exchange's arena has one slot more than orders.
-            rows_max: genesis.capacities.orders_max as usize + 1,
+            rows: Slots::new(genesis.capacities.orders_max),
             next: 1,
             notices: BTreeMap::new(),
         }
@@ -166,22 +147,14 @@ impl Books {
         price: Price,
         open: Quantity,
     ) {
-        let slot = slot(order_ref);
-        if slot >= self.rows.len() {
-            // A damaged record must not take all memory.
-            if slot >= self.rows_max {
-                return;
-            }
-            self.rows.resize((slot + 1).next_power_of_two().min(self.rows_max), FREE);
-        }
         let [_, _, timestamp @ ..] = prefix.timestamp.to_be_bytes();
         let (tracking, locate) = (prefix.tracking, prefix.locate);
-        self.rows[slot] = Row { order_ref, timestamp, tracking, price, open, locate, side };
+        self.rows.put(order_ref, Row { timestamp, tracking, price, open, locate, side });
     }
 
     /// Takes shares off an order; without any left it is gone. Returns its side, if it is known.
     fn reduce(&mut self, order_ref: OrderRef, by: Quantity) -> Option<Side> {
-        let row = self.rows.get_mut(slot(order_ref)).filter(|row| row.order_ref == order_ref)?;
+        let row = self.rows.get_mut(order_ref)?;
         row.open.0 = row.open.0.saturating_sub(by.0);
         Some(row.side)
     }

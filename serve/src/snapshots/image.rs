@@ -22,8 +22,8 @@ pub struct Image {
 impl Image {
     /// O(orders x log orders): some 150 ms for a million. 55 bytes for each order, 16 of them only until it is made.
     pub fn new(books: &Books) -> Image {
-        let mut orders: Vec<(u64, OrderRef, u32)> = Vec::new();
-        for (slot, row) in books.rows.iter().enumerate().filter(|(_, row)| row.open.0 > 0) {
+        let mut orders: Vec<(u64, OrderRef)> = Vec::new();
+        for (order_ref, row) in books.rows.iter().filter(|(_, row)| row.open.0 > 0) {
             // The best price first.
             let price = match row.side {
                 Side::Buy => !row.price.0,
@@ -32,7 +32,7 @@ impl Image {
             let side = row.side.index() as u64;
             let level = u64::from(row.locate.0) << 33 | side << 32 | u64::from(price);
             // References count up in the order in which orders enter the queues.
-            orders.push((level, row.order_ref, slot as u32));
+            orders.push((level, *order_ref));
         }
         orders.sort_unstable();
         let others = 2 * books.symbols.len() + books.notices.len() + 2;
@@ -47,8 +47,8 @@ impl Image {
         for action in books.symbols.iter().flatten().filter_map(|stated| stated.action) {
             packets.push(&Message::TradingAction(action));
         }
-        for (_, order_ref, slot) in orders {
-            let row = &books.rows[slot as usize];
+        for (_, order_ref) in orders {
+            let Some(row) = books.rows.get(order_ref) else { continue };
             // An order of a symbol without a name is none.
             let Some(Some(stated)) = books.symbols.get(usize::from(row.locate.0).wrapping_sub(1))
             else {

@@ -8,7 +8,7 @@ use super::image::Image;
 use crate::driver::{self, Leave, Service};
 use crate::events::Entry;
 use crate::saved::{decode, encode};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::StoredGenesis;
 use rialto::store::Bookmark;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -40,8 +40,8 @@ impl Maker {
 }
 
 impl Service for Maker {
-    fn begin_day(&mut self, _: &Bookmark, genesis: Genesis, saved: Option<&[u8]>) -> bool {
-        self.books = saved.map_or_else(|| Some(Books::new(&genesis)), decode);
+    fn begin_day(&mut self, _: &Bookmark, stored: &StoredGenesis, saved: Option<&[u8]>) -> bool {
+        self.books = saved.map_or_else(|| Some(Books::new(stored.genesis())), decode);
         self.books.is_some()
     }
 

@@ -4,21 +4,21 @@
 //! down. Its files are written into a directory of another name, synced, and appear at once as a whole.
 
 use super::batch::bust_of;
-use super::dbn::Mbo;
+use super::dbn::{MBO, Mbo};
 use super::orders::{self, Orders};
-use super::routes;
 use super::summary;
 use super::tape::Tape;
 use crate::database::{Health, check_room, private_directory, public_directory};
 use crate::events::{self, Entry, Item};
-use crate::finished;
-use crate::history::index;
-use crate::history::{actions, costs};
+use crate::history::costs::{self, CostsOfDay};
+use crate::history::{Parquet, actions, index};
 use crate::progress::Work;
 use crate::records::market::Trade;
-use anyhow::{Context, bail};
+use crate::{digests, finished};
+use anyhow::{Context, bail, ensure};
+use rialto::clock::{Clock, SystemClock};
 use rialto::exchange::event::{Event, EventBody};
-use rialto::replay::genesis;
+use rialto::replay::stored_genesis;
 use rialto::store::{
     Bookmark, DayView, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
 };
@@ -40,6 +40,11 @@ const LOOKS_AFTER_ERROR: u32 = 60;
 const UNFINISHED: &str = ".tmp";
 /// The file with the id of the event log that a day's files were made from.
 pub(super) const LOG: &str = "log";
+/// Each part of the services' directory, with the files that a day has there, and the one that it may lack.
+const PARTS: [(&str, &[&str], &str); 2] = [
+    ("public", &["trades.parquet", "candles.parquet", MBO, index::SUMMARY], index::INDEX),
+    ("private", &[orders::FILE, costs::FILE], actions::FILE),
+];
 
 /// What the thread works on.
 pub struct Days {
@@ -86,7 +91,7 @@ impl Days {
         }
     }
 
-    /// Makes the index of each day that has files and no index, the newest first. The day's log is not needed.
+    /// Gives each day that has files its index and its lists of digests, the newest first. The day's log is not needed.
     fn index_all(&self, stop: &AtomicBool) {
         let days = self.data.join("public/days");
         for day in day_names(&*files(), &days).unwrap_or_default().iter().rev() {
@@ -99,6 +104,15 @@ impl Days {
                     "store: day {day} gets no index, so it is read more slowly: {error:#}"
                 );
             }
+            for (dir, needed, further) in self.parts(day) {
+                if !stop.load(Ordering::Acquire)
+                    && dir.is_dir()
+                    && !dir.join(digests::LIST).exists()
+                    && let Err(error) = list(&dir, needed, further)
+                {
+                    tracing::warn!("store: {} gets no list of digests: {error}", dir.display());
+                }
+            }
         }
     }
 
@@ -108,7 +122,9 @@ impl Days {
         let mut all = day_names(&*files(), &self.exchange)?;
         all.retain(|day| *day < newest.date || *day == newest.date && newest.ended.is_some());
         // Another day may get the name of one that is gone.
-        done.days.retain(|day| all.contains(day));
+        done.days.retain(|day| {
+            all.contains(day) && !self.parts(day).iter().any(|(dir, ..)| digests::is_marked(dir))
+        });
         // A day of which a file was lost must stay until the file is there again.
         self.note(done, &all)?;
         let mut fault = Ok(());
@@ -119,7 +135,8 @@ impl Days {
             if done.days.contains(day) {
                 continue;
             }
-            if !self.is_made(day) {
+            if !self.is_made(day, stop) {
+                ensure!(!stop.load(Ordering::Acquire), "the program ends");
                 match self.make(day, stop).with_context(|| format!("files of day {day}")) {
                     Ok(true) => tracing::info!("store: the files of day {day} are complete"),
                     Ok(false) => {}
@@ -135,16 +152,35 @@ impl Days {
         fault
     }
 
-    /// Whether all files of this very day are there: another one may have had its name, and one may have been lost.
-    fn is_made(&self, day: &str) -> bool {
-        let public = self.data.join("public/days").join(day);
-        let private = self.data.join("private/days").join(day);
-        let Ok(noted) = std::fs::read_to_string(public.join(LOG)) else { return false };
+    /// [`PARTS`] with the day's directories.
+    fn parts(&self, day: &str) -> [(PathBuf, &'static [&'static str], &'static str); 2] {
+        PARTS.map(|(part, needed, further)| {
+            (self.data.join(part).join("days").join(day), needed, further)
+        })
+    }
+
+    /// Whether all files of this very day are there and whole: another one may have had its name, and a disk may have damaged
+    /// one. Cost: reads them, if that was not done for some weeks.
+    fn is_made(&self, day: &str, stop: &AtomicBool) -> bool {
+        let parts = self.parts(day);
+        let Ok(noted) = std::fs::read_to_string(parts[0].0.join(LOG)) else { return false };
         // Files of a day that cannot be opened stay.
         let Ok(view) = DayView::open(&self.exchange.join(day)) else { return true };
+        let is_good = |dir: &Path| {
+            if !dir.join(digests::LIST).exists() {
+                // Only files of older releases have none.
+                let orders = Parquet::open(&parts[1].0.join(orders::FILE));
+                return orders
+                    .is_ok_and(|file| file.columns().all(|name| name != "first_order_id"));
+            }
+            if digests::is_checked(dir, LOG, SystemClock::new().wall()) {
+                return true;
+            }
+            let read = digests::check(dir, || !stop.load(Ordering::Acquire));
+            matches!(read, Ok(true)).then(|| digests::note_checked(dir)).is_some()
+        };
         noted == log_line(view.log(LogIndex::Event).options().log_id)
-            && routes::FILES.iter().all(|(name, _)| public.join(name).is_file())
-            && [orders::FILE, costs::FILE].iter().all(|name| private.join(name).is_file())
+            && parts.iter().all(|(dir, needed, _)| digests::is_whole(dir, needed) && is_good(dir))
     }
 
     /// Notes the last of the days from the first one on that all have their files.
@@ -165,38 +201,45 @@ impl Days {
         let private = Draft::new(&private_directory(&self.data)?, day)?;
         check_room(&public.path)?;
         let mut follower = self.begin(day)?;
-        let genesis = genesis(follower.day().context("the day is gone")?)?;
+        let stored = stored_genesis(follower.day().context("the day is gone")?)?;
+        let genesis = stored.genesis();
         let log_id = follower.bookmark().context("the day is gone")?.log_id;
-        let mut tape = Tape::create(&public.path, day, &genesis)?;
-        let mut mbo = Mbo::create(&public.path, &genesis, times)?;
-        let mut orders = Orders::create(&private.path, day, &genesis)?;
-        let mut busted = BTreeSet::new();
+        let mut tape = Tape::create(&public.path, day, genesis)?;
+        let mut mbo = Mbo::create(&public.path, genesis, times)?;
+        let mut orders = Orders::create(&private.path, day, &stored)?;
+        let (mut costs, mut busted) = (CostsOfDay::new(genesis), BTreeSet::new());
         let work = self.health.begin(format!("day {day}"), follower.lag()?.records);
         read(&mut follower, &public.path, work, stop, |seq, time, event| {
             busted.extend(bust_of(event).map(|(_, number)| number.0));
             put_on_tape(&mut tape, &busted, seq, time, event)?;
             mbo.take(seq, time, event)?;
-            orders.take(seq, time, event)
+            costs.take(event, &busted);
+            orders.take(seq, time, event, &costs.roster)
         })?;
         // A bust comes after its trade was written.
         if !busted.is_empty() {
             drop(tape);
-            tape = Tape::create(&public.path, day, &genesis)?;
+            (tape, costs) = (Tape::create(&public.path, day, genesis)?, CostsOfDay::new(genesis));
             let mut follower = self.begin(day)?;
             let work = self.health.begin(format!("busts of day {day}"), follower.lag()?.records);
             read(&mut follower, &public.path, work, stop, |seq, time, event| {
+                costs.take(event, &busted);
                 put_on_tape(&mut tape, &busted, seq, time, event)
             })?;
         }
         let figures = tape.finish()?;
         mbo.finish()?;
         orders.finish()?;
+        costs.write(&private.path)?;
         if let Some(closing) = actions::closing(&self.exchange.join(day)) {
             actions::write(&private.path, &closing.actions)?;
         }
         summary::write(&public.path, &figures)?;
         index::write(&public.path)?;
         std::fs::write(public.path.join(LOG), log_line(log_id))?;
+        for (draft, (_, needed, further)) in [&public, &private].into_iter().zip(PARTS) {
+            list(&draft.path, needed, further)?;
+        }
         // The public ones last: they say that a day is done.
         private.publish()?;
         public.publish()?;
@@ -211,6 +254,11 @@ impl Days {
             _ => bail!("the day is gone"),
         }
     }
+}
+
+/// Writes the list of digests of those of these files that `dir` has.
+fn list(dir: &Path, needed: &[&str], further: &str) -> std::io::Result<()> {
+    digests::write(dir, &[needed, &[further]].concat()).map(|()| digests::note_checked(dir))
 }
 
 /// Gives `each` the events up to the day's end. `dir`: where it writes.
@@ -334,7 +382,7 @@ impl Drop for Draft {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Parquet, costs::Costs};
+    use crate::history::costs::Costs;
     use crate::records::market::{Candle, Resolution};
     use crate::records::tests::Day as RandomDay;
     use crate::report::tests::{DAY, store, store_acts, store_day};
@@ -460,7 +508,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_file_is_made_again() {
+    fn a_lost_or_damaged_file_is_made_again() {
         let home = tempfile::tempdir().unwrap();
         store(home.path(), 11, 400);
         let data = home.path().join("serve");
@@ -469,18 +517,31 @@ mod tests {
         let days = Days { exchange: home.path().join("data"), data: data.clone(), health };
         let start = || days.make_all(&mut Done::default(), &AtomicBool::new(false)).unwrap();
         start();
-        let public = routes::FILES.map(|(name, _)| data.join("public/days").join(DAY).join(name));
+        let public = crate::store::routes::FILES
+            .map(|(name, _)| data.join("public/days").join(DAY).join(name));
         let private = data.join("private/days").join(DAY).join(orders::FILE);
         for path in public.iter().chain([&private]) {
             let before = std::fs::read(path).unwrap();
             std::fs::remove_file(path).unwrap();
             start();
             assert!(std::fs::read(path).unwrap() == before, "{}", path.display());
+            let mut changed = before.clone();
+            changed[before.len() - 9] ^= 1;
+            std::fs::write(path, changed).unwrap();
+            let checked = File::options().write(true).open(path.with_file_name(digests::CHECKED));
+            checked.unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+            start();
+            assert!(std::fs::read(path).unwrap() == before, "{}", path.display());
         }
+        let list = private.with_file_name(digests::LIST);
+        std::fs::remove_file(&list).unwrap();
+        start();
+        assert!(list.exists(), "nobody can say that the files are whole");
         // Without the day's log, what is left stays.
         std::fs::remove_file(&private).unwrap();
         std::fs::remove_dir_all(home.path().join("data").join(DAY)).unwrap();
         start();
         assert!(public.iter().all(|path| path.is_file()) && !private.exists());
+        assert!(digests::is_damage(&digests::read(&private).unwrap_err()));
     }
 }

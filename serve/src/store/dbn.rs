@@ -3,12 +3,12 @@
 //! A file of research tools: whoever replays its records `A` and `C` has the books. The numbers of orders are those of the
 //! feed; no account is named, and nothing that the feed hides. Source: `databento-dbn` 0.70, `rust/dbn/src/encode/dbn` and `record.rs`.
 
-use super::slots::Slots;
 use crate::records::market::Trade;
 use anyhow::Context;
 use rialto::config::date_text;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
+use rialto::tracker::Slots;
 use rialto::types::*;
 use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
@@ -80,7 +80,7 @@ impl Mbo {
     ) -> anyhow::Result<Mbo> {
         let path = dir.join(MBO);
         let file = File::create(&path).with_context(|| path.display().to_string())?;
-        let mut out = BufWriter::with_capacity(1 << 16, zstd::Encoder::new(file, LEVEL)?);
+        let mut out = BufWriter::with_capacity(1 << 16, encoder(file)?);
         let symbols: Vec<Symbol> = genesis.symbols.iter().map(|spec| spec.symbol).collect();
         let times = (first, last);
         let header = header(&symbols, times);
@@ -145,7 +145,7 @@ impl Mbo {
                 self.reduce(seq, time, e.locate, (e.order_ref, e.side, e.decrement))
             }
             EventBody::Replaced(e) => {
-                let old = self.resting.get(e.old_ref).unwrap_or_default();
+                let old = self.resting.get(e.old_ref).copied().unwrap_or_default();
                 self.reduce(seq, time, e.locate, (e.old_ref, e.side, old.open))?;
                 if e.on_book == 1 {
                     let order = Resting { price: e.price, open: e.quantity };
@@ -190,12 +190,12 @@ impl Mbo {
         locate: Locate,
         (order_ref, side, by): (OrderRef, Side, Quantity),
     ) -> anyhow::Result<()> {
-        let Some(mut order) = self.resting.get(order_ref).filter(|_| by.0 > 0) else {
+        let Some(order) = self.resting.get_mut(order_ref).filter(|_| by.0 > 0) else {
             return Ok(());
         };
         order.open.0 = order.open.0.saturating_sub(by.0);
-        self.resting.put(order_ref, order);
-        self.put(seq, time, locate, &told(b'C', side, order_ref, order.price, by))
+        let told = told(b'C', side, order_ref, order.price, by);
+        self.put(seq, time, locate, &told)
     }
 
     fn put(&mut self, seq: Seq, time: Nanos, locate: Locate, told: &Told) -> anyhow::Result<()> {
@@ -253,12 +253,18 @@ impl Mbo {
     }
 }
 
+/// With a checksum, which also guards a copy of the file.
+fn encoder(file: File) -> io::Result<zstd::Encoder<'static, File>> {
+    let mut encoder = zstd::Encoder::new(file, LEVEL)?;
+    encoder.include_checksum(true).map(|()| encoder)
+}
+
 /// The header lists all symbols, and those that acts have added are known only at the end. Copies the file once.
 fn replace_header(path: &Path, old_bytes: usize, header: &[u8]) -> io::Result<File> {
     let mut old = zstd::Decoder::new(File::open(path)?)?;
     old.read_exact(&mut vec![0; old_bytes])?;
     std::fs::remove_file(path)?;
-    let mut new = zstd::Encoder::new(File::create(path)?, LEVEL)?;
+    let mut new = encoder(File::create(path)?)?;
     new.write_all(header)?;
     io::copy(&mut old, &mut new)?;
     new.finish()

@@ -1,17 +1,16 @@
 //! A file as an answer, in pieces: memory does not grow with its length.
 
+use crate::digests::Checked;
 use crate::http::{Problem, has_tag};
-use axum::body::{Body, Bytes};
+use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream;
 use rialto::types::Nanos;
-use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::Arc;
 
 /// Bytes read at once.
 const PIECE: u64 = 256 << 10;
@@ -19,7 +18,7 @@ const PIECE: u64 = 256 << 10;
 /// An open file.
 #[derive(Debug)]
 pub struct Download {
-    file: File,
+    file: Checked,
     bytes: u64,
     made: Nanos,
     /// Changes when the file is made again.
@@ -29,8 +28,8 @@ pub struct Download {
 impl Download {
     /// Opens it. Blocks.
     pub fn open(path: &Path) -> io::Result<Download> {
-        let file = File::open(path)?;
-        let meta = file.metadata()?;
+        let file = Checked::open(path)?;
+        let meta = file.about().clone();
         let seconds = u64::try_from(meta.mtime()).unwrap_or_default();
         let etag = format!("\"{seconds:x}.{:x}-{:x}\"", meta.mtime_nsec(), meta.len());
         let etag = HeaderValue::try_from(etag).map_err(io::Error::other)?;
@@ -78,18 +77,15 @@ pub fn answer(download: Download, kind: &'static str, headers: &HeaderMap) -> Re
     (status, headers, cache, range, body(file, part)).into_response()
 }
 
-fn body(file: File, part: Range<u64>) -> Body {
-    let file = Arc::new(file);
+/// It breaks off before a damaged block.
+fn body(file: Checked, part: Range<u64>) -> Body {
     Body::from_stream(stream::try_unfold((file, part), |(file, part)| async move {
         if part.is_empty() {
             return Ok(None);
         }
         let end = part.end.min(part.start + PIECE);
         let (reader, from) = (file.clone(), part.start);
-        let piece = tokio::task::spawn_blocking(move || {
-            let mut piece = vec![0; (end - from) as usize];
-            reader.read_exact_at(&mut piece, from).map(|()| Bytes::from(piece))
-        });
+        let piece = tokio::task::spawn_blocking(move || reader.bytes(from..end));
         let piece = piece.await.map_err(io::Error::other)??;
         Ok::<_, io::Error>(Some((piece, (file, end..part.end))))
     }))

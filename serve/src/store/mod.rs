@@ -8,15 +8,14 @@
 
 pub mod batch;
 pub mod clickhouse;
-pub mod columns;
 pub mod days;
 pub mod dbn;
 pub mod download;
 pub mod live;
 pub mod orders;
 pub mod routes;
-pub mod slots;
 pub mod summary;
+pub mod table;
 pub mod tables;
 pub mod tape;
 #[cfg(test)]

@@ -6,10 +6,10 @@ use super::summary::{Year, add};
 use crate::config::{Config, DataLevel};
 use crate::entitlements::{Door, Viewer, admit};
 use crate::follow::Live;
-use crate::history::History;
 use crate::history::index::SUMMARY;
+use crate::history::{History, unreadable};
 use crate::http::{NoParams, Problem, Strict};
-use crate::values::Money;
+use crate::values::{Day, Money};
 use axum::Json;
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -167,7 +167,10 @@ pub async fn file(
     }
     let path = past.days.join(&day).join(name);
     let opened = aside(move || Download::open(&path)).await?;
-    let download = opened.map_err(|_| unknown())?;
+    let download = opened.map_err(|error| match Day::of(&day) {
+        Some(day) if crate::digests::is_damage(&error) => unreadable(day)(error.into()),
+        _ => unknown(),
+    })?;
     let level = if *name == MBO { DataLevel::Orders } else { DataLevel::Best };
     viewer.take_file(level, download.made())?;
     Ok(download::answer(download, kind, &headers))

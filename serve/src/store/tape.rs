@@ -1,38 +1,46 @@
 //! Trades and candles of a past day as Parquet, and its figures by symbol.
 
-use super::columns::{Cell, Table};
+use super::table::Table;
+use crate::columns::{Name, Row, columns};
 use crate::records::market::{Candle, Cross, Resolution, Statistics, Trade};
-use parquet::data_type::ByteArray;
 use rialto::exchange::genesis::Genesis;
 use rialto::types::*;
 use std::path::Path;
 
-const TRADES: &str = "message trades {
-    REQUIRED BYTE_ARRAY day (STRING);
-    REQUIRED INT64 seq;
-    REQUIRED INT64 time (TIMESTAMP(NANOS,true));
-    REQUIRED BYTE_ARRAY symbol (STRING);
-    REQUIRED INT64 price (DECIMAL(18,4));
-    REQUIRED INT64 shares;
-    REQUIRED BYTE_ARRAY aggressor (STRING);
-    REQUIRED INT64 match_number;
-    OPTIONAL BYTE_ARRAY auction (STRING);
-    OPTIONAL INT64 busted;
-}";
+/// A row of `trades.parquet`.
+pub struct TradeRow<'a>(&'a Name, &'a Trade);
 
-const CANDLES: &str = "message candles {
-    REQUIRED BYTE_ARRAY day (STRING);
-    REQUIRED INT64 seconds;
-    REQUIRED BYTE_ARRAY symbol (STRING);
-    REQUIRED INT64 start (TIMESTAMP(NANOS,true));
-    REQUIRED INT64 open (DECIMAL(18,4));
-    REQUIRED INT64 high (DECIMAL(18,4));
-    REQUIRED INT64 low (DECIMAL(18,4));
-    REQUIRED INT64 close (DECIMAL(18,4));
-    REQUIRED INT64 shares;
-    REQUIRED INT64 trades;
-    REQUIRED INT64 turnover (DECIMAL(18,4));
-}";
+columns!(TradeRow<'_>, "trades" by "symbol, seq", |it|
+    since 1 {
+        seq: Number required = it.1.seq.0,
+        time: Time required = it.1.time,
+        symbol: Word required = it.0,
+        price: Money required = it.1.price,
+        shares: Number required = it.1.quantity,
+        aggressor: Word required = it.1.aggressor_text(),
+        match_number: Number required = it.1.match_number.0,
+        auction: Word = it.1.auction.map(Cross::text),
+        busted: Number = it.1.busted,
+    }
+);
+
+/// A row of `candles.parquet`.
+pub struct CandleRow(pub(super) Name, pub(super) Resolution, pub(super) Candle);
+
+columns!(CandleRow, "candles" by "seconds, symbol, start", |it|
+    since 1 {
+        seconds: Number required = it.1.seconds(),
+        symbol: Word required = &it.0,
+        start: Time required = it.2.start,
+        open: Money required = it.2.open,
+        high: Money required = it.2.high,
+        low: Money required = it.2.low,
+        close: Money required = it.2.close,
+        shares: Number required = it.2.volume,
+        trades: Number required = it.2.trades,
+        turnover: Money required = it.2.turnover.0,
+    }
+);
 
 /// Candles of so many seconds or more are written last, sorted by symbol, in small row groups: a chart of many days then
 /// reads little of each. Until then they take at most 7 KB for each symbol.
@@ -41,7 +49,7 @@ const LONG_GROUP_ROWS: usize = 8_192;
 
 /// One symbol.
 struct Traded {
-    name: ByteArray,
+    name: Name,
     /// The candles that are not over.
     candles: Vec<Option<Candle>>,
     /// Long candles that are over.
@@ -52,7 +60,7 @@ struct Traded {
 impl Traded {
     fn new(symbol: Symbol) -> Traded {
         Traded {
-            name: symbol.text().as_str().into(),
+            name: symbol.into(),
             candles: Resolution::all().map(|_| None).collect(),
             long: Vec::new(),
             statistics: Statistics::new(None),
@@ -64,7 +72,6 @@ impl Traded {
 pub struct Tape {
     trades: Table,
     candles: Table,
-    day: ByteArray,
     midnight: Nanos,
     symbols: Vec<Traded>,
 }
@@ -73,9 +80,8 @@ impl Tape {
     /// Makes the files in `dir`.
     pub fn create(dir: &Path, day: &str, genesis: &Genesis) -> anyhow::Result<Tape> {
         Ok(Tape {
-            trades: Table::create(&dir.join("trades.parquet"), TRADES)?,
-            candles: Table::create(&dir.join("candles.parquet"), CANDLES)?,
-            day: day.into(),
+            trades: Table::create(dir, day, &TradeRow::TABLE)?,
+            candles: Table::create(dir, day, &CandleRow::TABLE)?,
             midnight: genesis.midnight,
             symbols: genesis.symbols.iter().map(|spec| Traded::new(spec.symbol)).collect(),
         })
@@ -94,18 +100,7 @@ impl Tape {
         let Some(symbol) = index.and_then(|index| self.symbols.get_mut(index)) else {
             anyhow::bail!("event {} has the unknown symbol number {}", trade.seq.0, locate.0);
         };
-        self.trades.push([
-            (&self.day).into(),
-            trade.seq.0.into(),
-            trade.time.into(),
-            (&symbol.name).into(),
-            trade.price.into(),
-            trade.quantity.into(),
-            trade.aggressor_text().into(),
-            trade.match_number.0.into(),
-            trade.auction.map(Cross::text).into(),
-            trade.busted.then_some(1_u64).into(),
-        ])?;
+        self.trades.push(&TradeRow(&symbol.name, trade))?;
         if trade.busted {
             return Ok(());
         }
@@ -118,9 +113,7 @@ impl Tape {
                     Some(over) if resolution.seconds() >= LONG_SECONDS => {
                         symbol.long.push((resolution, over))
                     }
-                    Some(over) => {
-                        self.candles.push(row(&self.day, &symbol.name, resolution, &over))?
-                    }
+                    Some(over) => self.candles.push(&CandleRow(symbol.name, resolution, over))?,
                     None => {}
                 },
             }
@@ -136,38 +129,19 @@ impl Tape {
             let last = last.filter_map(|(resolution, candle)| Some((resolution, (*candle)?)));
             for (resolution, candle) in symbol.long.iter().copied().chain(last) {
                 match resolution.seconds() {
-                    LONG_SECONDS.. => long.push((&symbol.name, resolution, candle)),
-                    _ => self.candles.push(row(&self.day, &symbol.name, resolution, &candle))?,
+                    LONG_SECONDS.. => long.push(CandleRow(symbol.name, resolution, candle)),
+                    _ => self.candles.push(&CandleRow(symbol.name, resolution, candle))?,
                 }
             }
         }
-        long.sort_by_key(|(name, resolution, _)| (name.data(), *resolution));
+        long.sort_by_key(|CandleRow(name, resolution, _)| (*name, *resolution));
         for group in long.chunks(LONG_GROUP_ROWS) {
             self.candles.end_group()?;
-            for (name, resolution, candle) in group {
-                self.candles.push(row(&self.day, name, *resolution, candle))?;
-            }
+            group.iter().try_for_each(|row| self.candles.push(row))?;
         }
         self.trades.finish()?;
         self.candles.finish()?;
         let traded = self.symbols.into_iter().filter(|symbol| symbol.statistics.trades > 0);
-        let name = |name: &ByteArray| String::from_utf8_lossy(name.data()).into_owned();
-        Ok(traded.map(|symbol| (name(&symbol.name), symbol.statistics)).collect())
+        Ok(traded.map(|symbol| (symbol.name.as_str().into(), symbol.statistics)).collect())
     }
-}
-
-fn row(day: &ByteArray, symbol: &ByteArray, resolution: Resolution, candle: &Candle) -> [Cell; 11] {
-    [
-        day.into(),
-        resolution.seconds().into(),
-        symbol.into(),
-        candle.start.into(),
-        candle.open.into(),
-        candle.high.into(),
-        candle.low.into(),
-        candle.close.into(),
-        candle.volume.into(),
-        candle.trades.into(),
-        candle.turnover.0.into(),
-    ]
 }

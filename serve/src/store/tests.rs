@@ -3,9 +3,9 @@
 mod history;
 
 use super::batch::{Batch, DayNames};
-use super::columns::Table;
 use super::dbn::{MBO, Mbo};
 use super::orders::Orders;
+use super::table::Table;
 use super::tape::Tape;
 use super::{live, summary, tables};
 use crate::database::Writer;
@@ -201,12 +201,12 @@ fn files_have_what_the_events_add_up_to() {
     let (dir, day) = (tempfile::tempdir().unwrap(), day());
     let genesis = day.exchange.genesis();
     let mut tape = Tape::create(dir.path(), NAME, genesis).unwrap();
-    let mut orders = Orders::create(dir.path(), NAME, genesis).unwrap();
+    let mut orders = Orders::create(dir.path(), NAME, day.exchange.stored_genesis()).unwrap();
     for (seq, time, event) in &day.log {
         if let Some((locate, trade)) = Trade::of(*seq, *time, event) {
             tape.take(locate, &trade).unwrap();
         }
-        orders.take(*seq, *time, event).unwrap();
+        orders.take(*seq, *time, event, day.exchange.roster()).unwrap();
     }
     summary::write(dir.path(), &tape.finish().unwrap()).unwrap();
     orders.finish().unwrap();
@@ -343,11 +343,17 @@ fn what_happened_at_once_has_a_last_record_for_each_symbol() {
 fn a_row_group_begins_when_one_is_full() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("a.parquet");
-    let mut table = Table::create(&path, "message a { OPTIONAL INT64 seq; }").unwrap();
-    for seq in 0..300_000u64 {
-        table.push([Some(seq).filter(|seq| seq % 3 > 0).into()]).unwrap();
-    }
+    struct Numbered(u64);
+    crate::columns::columns!(Numbered, "a" by "seq", |it| since 1 { seq: Number = Some(it.0).filter(|seq| seq % 3 > 0), });
+    let mut table =
+        Table::create(dir.path(), NAME, &<Numbered as crate::columns::Row>::TABLE).unwrap();
+    (0..300_000).for_each(|seq| table.push(&Numbered(seq)).unwrap());
     table.finish().unwrap();
+    let own = crate::history::Parquet::open(&path).unwrap();
+    assert_eq!(
+        (own.groups(), own.all_rows(), own.range(1, "seq")),
+        (5, 300_000, Some(65_536..=131_071))
+    );
     let reader = SerializedFileReader::new(File::open(&path).unwrap()).unwrap();
     assert_eq!(
         (reader.num_row_groups(), reader.metadata().file_metadata().num_rows()),

@@ -31,6 +31,8 @@ pub struct Names<'a> {
     /// The same day.
     pub today: Day,
     code: DayCode,
+    /// The next day's log will have the identities of this day's orders.
+    has_identities: bool,
     /// `None` for a past day.
     roster: Option<Arc<Roster>>,
 }
@@ -50,6 +52,7 @@ impl<'a> Names<'a> {
             day,
             today: records.today(),
             code: records.accounts.day(),
+            has_identities: records.genesis().core_version >= 4,
             roster,
         }
     }
@@ -85,11 +88,13 @@ impl<'a> Names<'a> {
         format!("{date:08}-{incarnation:04x}-8003-8000-{:012x}", execution.seq.0)
     }
 
-    /// What the client calls an order. If it lasts several days, its id and this text are noted for the next ones.
+    /// What the client calls an order. If it lasts several days, [`Lasting`] may note its id and this text for the next ones.
     pub fn client_text(&self, order: &Order) -> Option<String> {
         let text = || self.text_of(order.key, order.cl_ord_id, &order.client_id);
         if order.last_date.is_some() && self.is_service(order.key.session) {
-            self.lasting.note(self.code, order, text().as_deref().unwrap_or_default());
+            let is_logged =
+                self.has_identities && order.first.is_some() && !order.client_id.is_empty();
+            self.lasting.note(self.code, order, text().as_deref().unwrap_or_default(), is_logged);
         }
         text()
     }
@@ -192,6 +197,12 @@ pub struct OrderAnswer {
     pub fees: Fee,
     /// `short` or `exempt` for a short sale; null for any other order.
     pub short: Option<&'static str>,
+    /// The id with which it was placed, before any change or night; null when it is not known.
+    pub first_id: Option<String>,
+    /// The order of the day before that it continues.
+    pub continues: Option<String>,
+    /// Shares executed since it was placed, on all days; null when it is not known.
+    pub executed_in_all: Option<u64>,
 }
 
 /// A status in one word.
@@ -245,7 +256,7 @@ impl OrderAnswer {
             self_match: order.prevention().map(Prevention::text),
             reason_code: reasons::code_of_order(order),
             stop_price: (stop.0 != 0).then(|| stop.into()),
-            triggered: order.triggered,
+            triggered: order.triggered.is_some(),
             peak: Some(peak.0).filter(|peak| *peak > 0),
             hidden,
             expires: order.expires.map(Time),
@@ -253,6 +264,9 @@ impl OrderAnswer {
             carried: order.earlier.is_some(),
             fees: Fee(order.fees),
             short: order.terms.short.map(ShortMark::word),
+            first_id: order.first.map(|id| id.to_string()),
+            continues: order.continues.map(|id| id.to_string()),
+            executed_in_all: order.executed_in_all(),
         }
     }
 }
@@ -301,6 +315,8 @@ pub struct ExecutionAnswer {
     pub busted: bool,
     /// As in its order.
     pub short: Option<&'static str>,
+    /// `first_id` of its order.
+    pub first_order_id: Option<String>,
 }
 
 impl ExecutionAnswer {
@@ -329,6 +345,7 @@ impl ExecutionAnswer {
             fee: Fee(execution.fee),
             busted: execution.busted,
             short: execution.short.map(ShortMark::word),
+            first_order_id: execution.first.map(|id| id.to_string()),
         }
     }
 }

@@ -61,7 +61,6 @@ impl Trading {
                 Ok(order)
             };
         }
-        self.refuse_change(account, &old, price, total)?;
         let desk = self.own_desk(caller, &old)?;
         let replace =
             ReplaceOrder { cl_ord_id: id, ..ReplaceOrder::new(old.key.urn, total, price) };
@@ -83,7 +82,7 @@ impl Trading {
                 }
             },
         };
-        self.refuse_rejected(account, &order)?;
+        self.refuse_change(account, &old, &order)?;
         let same = order.terms.price == price && order.terms.shares == total;
         if order.replaces != Some(old.key.urn) || !same {
             return Err(conflict().into());
@@ -100,14 +99,18 @@ impl Trading {
         known: Order,
         request: &ChangeRequest,
     ) -> Result<Order, Problem> {
-        self.refuse_rejected(account, &known)?;
         let price = request.price.as_deref().map(limit_price).transpose()?;
+        let has_terms = price.is_none_or(|price| price == known.terms.price)
+            && request.shares.is_none_or(|shares| shares == known.terms.shares.0);
+        // The rejection of a change of an order that had ended has no terms.
+        if has_terms || known.terms.side.is_none() {
+            self.refuse_change(account, &old, &known)?;
+        }
         let newest = self.newest_of(account, known)?;
         // After a further change only the id of an earlier order shows that this is a late copy, and no new wish.
         let is_same = known.replaces.is_some()
             && (known.key == newest.key || old.created_seq < known.created_seq)
-            && price.is_none_or(|price| price == known.terms.price)
-            && request.shares.is_none_or(|shares| shares == known.terms.shares.0)
+            && has_terms
             && self.newest_of(account, old)?.key == newest.key;
         if is_same { Ok(newest) } else { Err(conflict()) }
     }
@@ -131,34 +134,29 @@ impl Trading {
                 let order = records.accounts.order_of_client(account, *id);
                 order.is_some_and(|order| order.status == Status::Rejected)
             };
-            (0..100).map(id).find(|id| !was_rejected(id)).unwrap_or_else(|| id(100))
+            // Attempts are used in their order, and a day has fewer than 2^20 of them.
+            let rejected = (0..20).rev().fold(0, |rejected, bit| match rejected + (1 << bit) {
+                more if was_rejected(&id(more - 1)) => more,
+                _ => rejected,
+            });
+            id(rejected)
         })
     }
 
-    /// Looks first: a replace that the exchange refuses cancels the old order too.
-    fn refuse_change(
-        &self,
-        account: AccountName,
-        old: &Order,
-        price: Price,
-        total: Quantity,
-    ) -> Result<(), Problem> {
-        let refused = self.read(|records| {
-            let open = Quantity(total.0.saturating_sub(old.executed.0));
-            let wish = Wish { account, locate: old.locate, side: old.terms.side, price, open };
-            let plain = reasons::of_change(&records.accounts, account, old, price, total)
-                .map(|reason| (reason, None));
-            let barred = || {
-                reasons::barred_change(records, &wish, old)
-                    .map(|(reason, barred)| (reason, Some(barred)))
-            };
-            let (reason, barred) = plain.or_else(barred)?;
-            Some(reasons::problem(records, &wish, reason as u16, barred))
-        })?;
-        refused.map_or(Ok(()), Err)
+    /// Err if the exchange has rejected `new`, which was to replace `old`.
+    fn refuse_change(&self, account: AccountName, old: &Order, new: &Order) -> Result<(), Problem> {
+        let Some(Reason::Rejected(reason)) = new.reason else { return Ok(()) };
+        let old = self.again(account, *old)?;
+        // It has ended while the change was under way.
+        if !old.is_open() && new.terms.side.is_none() {
+            return Err(self.done(&old));
+        }
+        let open = Quantity(new.terms.shares.0.saturating_sub(old.executed.0));
+        let wish = Wish { open, ..Wish::of(account, new) };
+        Err(self.read(|records| reasons::problem(records, &wish, reason, new.barred()))?)
     }
 
-    /// A replace made no new order: why?
+    /// A replace made no new order: why? A day that began before release 0.3 cancels the order of one that it refuses.
     fn not_replaced(&self, account: AccountName, old: Order) -> Result<Refusal, Problem> {
         let old = self.again(account, old)?;
         let Some(Reason::ReplaceRefused(reason)) = old.reason else {

@@ -25,7 +25,8 @@ const ASKS_MAX: usize = 1_024;
 pub enum Ask {
     /// A new order, with its origin if the day's log can keep one.
     Enter(client::Order),
-    /// A replace, with the instructions of its order, and an origin in the same way.
+    /// A replace, with the instructions of its order, and an origin in the same way. A day whose log keeps origins also
+    /// keeps the old order if the replace is refused.
     Replace(ReplaceOrder, Instructions, Option<Origin>),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),

@@ -1,8 +1,8 @@
-//! What clients call their orders that last several days.
+//! What clients call their orders that last several days, where logs and files of past days do not say it.
 //!
-//! The exchange gives such an order a new reference each day, and carries over only its short client order id. So each one
-//! that an answer shows is noted in a file, with its id of that day and the client's text. Without the file it has no text on
-//! later days, and is found by today's id, or by the text if it was never changed.
+//! That is so for an order that was carried before release 0.4, for an id of more than 64 bytes, and with `store = false`.
+//! Each such order that an answer shows is noted in a file, with its id of that day and the client's text. Without the file
+//! it has no text on later days, and is found by today's id, or by the text if it was never changed.
 
 use super::client_ids::MODE;
 use crate::records::accounts::{Accounts, DayCode, Order, OrderId, OrderKey};
@@ -20,6 +20,8 @@ type Mark = (ClOrdId, u32);
 /// See the module's head. Some 200 bytes for each open order and each day on which it was shown.
 pub struct Lasting {
     path: PathBuf,
+    /// Past days have files, which lead from every id of an order to its first one.
+    has_files: bool,
     state: Mutex<State>,
 }
 
@@ -93,7 +95,7 @@ impl Marks {
 
 impl Lasting {
     /// Reads the file of the directory `data`, if there is one.
-    pub fn new(data: &Path) -> Lasting {
+    pub fn new(data: &Path, has_files: bool) -> Lasting {
         let (path, mut state) = (data.join("lasting-order-ids"), State::default());
         match std::fs::read(&path) {
             Ok(bytes) => {
@@ -104,7 +106,7 @@ impl Lasting {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => tracing::warn!("{}: cannot be read: {error}", path.display()),
         }
-        Lasting { path, state: Mutex::new(state) }
+        Lasting { path, has_files, state: Mutex::new(state) }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -115,18 +117,21 @@ impl Lasting {
         File::options().create(true).append(true).mode(MODE).open(path)?.write_all(text.as_bytes())
     }
 
-    /// Notes an order of today that a service has sent, if it lasts. Written at once and not synced.
-    pub fn note(&self, day: DayCode, order: &Order, text: &str) {
+    /// Notes an order of today that a service has sent, if it lasts. `is_logged`: the next day's log will have its ids.
+    /// Written at once and not synced.
+    pub fn note(&self, day: DayCode, order: &Order, text: &str, is_logged: bool) {
         let Some(mark) = mark_of(order) else { return };
         let (id, is_carried) = (OrderId { day, key: order.key }, order.earlier.is_some());
         let mut state = self.state();
-        if state.by_id.contains_key(&id.to_string()) {
+        let replaced =
+            order.replaces.map(|urn| OrderId { day, key: OrderKey { urn, ..order.key } });
+        let is_noted = |id: OrderId| state.by_id.contains_key(&id.to_string());
+        let has_old_ids = replaced.is_some_and(is_noted) || state.orders.contains_key(&mark);
+        if is_noted(id) || is_logged && self.has_files && !has_old_ids {
             return;
         }
         state.add(id, mark, is_carried, text);
         let mut lines = line(id, mark, is_carried, text);
-        let replaced =
-            order.replaces.map(|urn| OrderId { day, key: OrderKey { urn, ..order.key } });
         let old =
             replaced.and_then(|old| state.by_id.get(&old.to_string())).filter(|&&old| old != mark);
         for earlier in
@@ -203,7 +208,8 @@ mod tests {
             short: None,
         };
         let key = OrderKey { session: SessionSlot(0), urn: Urn(urn) };
-        let mut order = Order::new((Seq(1), Nanos(1)), key, terms);
+        let mut order =
+            Order::new((Seq(1), Nanos(1)), OrderId { day: DayCode::default(), key }, terms);
         (order.cl_ord_id, order.last_date) = (ClOrdId::new(inner).unwrap(), Some(30_000));
         order.earlier = is_carried.then_some(OrderRef(1));
         order
@@ -212,12 +218,12 @@ mod tests {
     #[test]
     fn the_id_of_a_replaced_order_names_the_newest_one_on_later_days() {
         let dir = tempfile::tempdir().unwrap();
-        let open = || Lasting::new(dir.path());
+        let open = || Lasting::new(dir.path(), true);
         let [one, two] = ["2026-12-21", "2026-12-22"].map(DayCode::of_name);
         for (urn, name) in [(1, "first"), (2, "second"), (3, "third")] {
             let mut order = order(urn, name, false);
             order.replaces = (urn > 1).then(|| Urn(urn - 1));
-            open().note(one, &order, "");
+            open().note(one, &order, "", false);
         }
         let running = open();
         running.tidy(two, |marks| marks.0[0].0.text() == "third");
@@ -230,12 +236,12 @@ mod tests {
     #[test]
     fn ids_outlive_restarts_until_their_order_ends_or_another_takes_its_name() {
         let dir = tempfile::tempdir().unwrap();
-        let open = || Lasting::new(dir.path());
+        let open = || Lasting::new(dir.path(), true);
         let [one, two, three] = ["2026-12-21", "2026-12-22", "2026-12-23"].map(DayCode::of_name);
         let knows =
             |day, urn| !open().of_id(OrderId { day, key: order(urn, "x", false).key }).0.is_empty();
         for (urn, name) in [(1, "stays"), (2, "ends"), (3, "again")] {
-            open().note(one, &order(urn, name, false), &format!("it {name}"));
+            open().note(one, &order(urn, name, false), &format!("it {name}"), false);
         }
         let torn = line(
             OrderId { day: one, key: order(4, "x", false).key },
@@ -244,8 +250,8 @@ mod tests {
             "torn",
         );
         Lasting::append(&open().path, &torn[..torn.len() - 2]).unwrap();
-        open().note(two, &order(7, "stays", true), "");
-        open().note(two, &order(8, "again", false), "it again");
+        open().note(two, &order(7, "stays", true), "", false);
+        open().note(two, &order(8, "again", false), "it again", false);
         assert_eq!([1, 2, 3, 4].map(|urn| knows(one, urn)), [true, true, false, false]);
         assert_eq!(open().of_text("it stays").0.len(), 1);
 

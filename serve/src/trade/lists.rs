@@ -4,6 +4,7 @@ use super::Trading;
 use super::answers::Names;
 use super::keys::Caller;
 use super::refusals::{PAST_DAY, past_day};
+use crate::config::Role;
 use crate::history::accounts::{Cursor, Gathered, More, Owner, Query, Row, too_many_rows};
 use crate::history::not_ready;
 use crate::http::Problem;
@@ -184,7 +185,45 @@ impl Trading {
         Ok(gap.map(|gap| Time(gap.last.plus(1))))
     }
 
-    /// As [`Trading::find`], and also an order of a past day if today has none. With the names of its day.
+    /// As [`Trading::find`], by any id that the order has had on an earlier day.
+    pub(super) async fn find_any(&self, caller: &Caller, text: &str) -> Result<Order, Problem> {
+        let found = self.find(caller, text);
+        let (today, has_carried) =
+            self.read(|records| (records.today(), records.accounts.has_carried(caller.account)))?;
+        if !(has_carried && found.as_ref().is_err_and(|problem| problem.status == 404)) {
+            return found;
+        }
+        match self.look_up(caller, text).await {
+            Ok((names, order)) if names.today == today => Ok(order),
+            Err(later) if later.status == 503 => Err(later),
+            _ => found,
+        }
+    }
+
+    /// What has become of `order`, which is of the past day of `names`: today's order, or else the last one of its chain.
+    async fn last_state<'a>(
+        &'a self,
+        caller: &Caller,
+        (names, order): (Names<'a>, Order),
+    ) -> Result<(Names<'a>, Order), Problem> {
+        let today = self.read(|records| self.names(records))?;
+        if let Some(first) = order.first
+            && let Some(order) = self.continuation(caller.account, first)?
+        {
+            return Ok((today, order));
+        }
+        if order.status != Status::Carried {
+            return Ok((names, order));
+        }
+        let (owner, from, to) = (self.owner(caller)?, names.today, today.today);
+        let found = self.history.aside(move |history| {
+            history.accounts.last_state(&history.past(to)?, &owner, (from, order))
+        });
+        found.await.map(|(day, order)| (today.on(day), order))
+    }
+
+    /// As [`Trading::find`], and also an order of a past day if today has none. One that was carried is given as it is now,
+    /// or as it has ended. With the names of its day.
     pub(super) async fn look_up(
         &self,
         caller: &Caller,
@@ -193,7 +232,9 @@ impl Trading {
         let found = self.find(caller, text);
         let names = self.read(|records| self.names(records));
         match found {
-            Err(problem) if problem.code == PAST_DAY => self.on_its_day(caller, text).await,
+            Err(problem) if problem.code == PAST_DAY => {
+                self.last_state(caller, self.on_its_day(caller, text).await?).await
+            }
             Err(problem) if problem.status == 404 => {
                 let id = text.strip_prefix("client:").and_then(LongText::new);
                 let Some(id) = id.filter(|id| !id.is_empty()) else { return Err(problem) };
@@ -205,7 +246,7 @@ impl Trading {
                     history.accounts.order_of_client(days, &owner, &id)
                 });
                 match found.await {
-                    Ok(Some((day, order))) => Ok((names.on(day), order)),
+                    Ok(Some((day, order))) => self.last_state(caller, (names.on(day), order)).await,
                     Err(later) if later.status == 503 => Err(later),
                     // It says only that today has none.
                     Ok(None) | Err(_) => Err(problem),
@@ -215,12 +256,22 @@ impl Trading {
         }
     }
 
-    /// The order with this id of a past day, as that day has left it.
-    pub(super) async fn on_its_day(
+    /// As [`Trading::look_up`], but an id names the very order that has it in a list.
+    pub(super) async fn as_listed(
         &self,
         caller: &Caller,
         text: &str,
     ) -> Result<(Names<'_>, Order), Problem> {
+        caller.needs(Role::Read)?;
+        let today = self.read(|records| records.accounts.day())?;
+        match text.parse::<OrderId>() {
+            Ok(id) if id.day < today => self.on_its_day(caller, text).await,
+            _ => self.look_up(caller, text).await,
+        }
+    }
+
+    /// The order with this id of a past day, as that day has left it.
+    async fn on_its_day(&self, caller: &Caller, text: &str) -> Result<(Names<'_>, Order), Problem> {
         let id = text.parse::<OrderId>().ok();
         let Some((id, day)) = id.and_then(|id| Some((id, Day::of(&id.day.name())?))) else {
             return Err(past_day());

@@ -154,7 +154,8 @@ async fn look_up(
     match (trading.find(&caller, &id), found) {
         (Err(Problem { status: 404, .. }), Ok((names, order))) => {
             let (day, id) = (&names.day, names.id(order.key));
-            let detail = format!("you have no order of this id today. That of {day} is {id}");
+            let detail =
+                format!("you have placed no order with this id today. That of {day} is {id}");
             Err(Problem::not_found(PAST_DAY, detail))
         }
         (of_today, _) => trading.order_answer(&of_today?).map(Json),

@@ -53,7 +53,7 @@ async fn place(
     params(("id" = String, Path, description = "Id, or `client:` and the client order id")), responses(
     (status = 200, description = "The order that holds now", body = OrderAnswer),
     (status = 409, description = "It cannot be changed any more", body = Problem),
-    (status = 422, description = "Refused; the old order stays, unless `detail` says that it was canceled", body = Problem),
+    (status = 422, description = "Refused; the old order stays as it was", body = Problem),
     (status = "4XX", description = "Refused", body = Problem),
     (status = 503, description = "`outcome_unknown`, or nothing was sent", body = Problem),
 ))]
@@ -63,7 +63,7 @@ async fn change(
     Path(id): Path<String>,
     Input(request): Input<ChangeRequest>,
 ) -> Result<Json<OrderAnswer>, Refusal> {
-    let old = trading.find(&caller, &id)?;
+    let old = trading.find_any(&caller, &id).await?;
     let order = trading.change_order(&caller, old, &request).await?;
     Ok(Json(trading.order_answer(&order)?))
 }
@@ -85,7 +85,7 @@ async fn cancel(
     _: Params<Nothing>,
     _: OptionalBody<Nothing>,
 ) -> Result<Json<OrderAnswer>, Refusal> {
-    let order = trading.find(&caller, &id)?;
+    let order = trading.find_any(&caller, &id).await?;
     let order = trading.cancel_order(&caller, order).await?;
     Ok(Json(trading.order_answer(&order)?))
 }

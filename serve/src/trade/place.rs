@@ -117,7 +117,11 @@ impl Trading {
     /// What the exchange calls the order that its client calls `text`. One that was changed on an earlier day has the id of
     /// that change.
     pub(super) fn inner_id(&self, account: AccountName, text: &str) -> ClOrdId {
-        self.carried(account, &self.lasting.of_text(text))
+        let logged =
+            |records: &Records| records.accounts.continuation_of_client(account, text).copied();
+        let carried = self.live.read(logged).flatten();
+        carried
+            .or_else(|| self.carried(account, &self.lasting.of_text(text)))
             .map_or_else(|| inner_id(account, text), |order| order.cl_ord_id)
     }
 
@@ -167,18 +171,15 @@ impl Trading {
     }
 
     /// 422 with the exchange's reason when the order was rejected.
-    pub(super) fn refuse_rejected(
-        &self,
-        account: AccountName,
-        order: &Order,
-    ) -> Result<(), Problem> {
+    fn refuse_rejected(&self, account: AccountName, order: &Order) -> Result<(), Problem> {
         let Some(Reason::Rejected(reason)) = order.reason else { return Ok(()) };
         let wish = Wish::of(account, order);
         Err(self.read(|records| reasons::problem(records, &wish, reason, order.barred()))?)
     }
 
     /// An order of the caller by its id, or as `client:` and its client order id. That names the newest order that
-    /// changes have made of it. The id of an earlier day names today's order that has come of it.
+    /// changes have made of it. The first id of an earlier day's order, and its last one of yesterday, name today's order
+    /// that has come of it.
     pub(super) fn find(&self, caller: &Caller, text: &str) -> Result<Order, Problem> {
         caller.needs(Role::Read)?;
         let account = caller.account;
@@ -214,10 +215,20 @@ impl Trading {
             (records.accounts.day(), records.accounts.order(account, id.key).copied())
         })?;
         if (id.day.date, id.day.incarnation) < (today.date, today.incarnation) {
-            let carried = self.carried(account, &self.lasting.of_id(id));
-            return self.newest_of(account, carried.ok_or_else(past_day)?);
+            return self.continuation(account, id)?.ok_or_else(past_day);
         }
         order.filter(|_| id.day == today).ok_or_else(|| knows_all.err().unwrap_or_else(not_found))
+    }
+
+    /// Today's newest order of the chain that had `id` on an earlier day, as far as no file of that day is needed for it.
+    pub(super) fn continuation(
+        &self,
+        account: AccountName,
+        id: OrderId,
+    ) -> Result<Option<Order>, Problem> {
+        let logged = self.read(|records| records.accounts.continuation(account, id).copied())?;
+        let carried = logged.or_else(|| self.carried(account, &self.lasting.of_id(id)));
+        carried.map(|order| self.newest_of(account, order)).transpose()
     }
 
     /// The order as it stands by now.

@@ -83,7 +83,7 @@ fn valued(records: &Records, account: &Account, morning: Option<&Averages>) -> V
         Some(Valued {
             symbol: symbol.spec.symbol,
             position: *position,
-            average: position.basis.average(morning).filter(|_| position.shares() > 0),
+            average: position.basis().average(morning).filter(|_| position.shares() > 0),
             price: worth(symbol),
             previous_close,
         })

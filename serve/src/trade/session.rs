@@ -55,7 +55,7 @@ pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> 
 }
 
 /// What a firm's clients may send together: a tenth less than the exchange allows the session, because both measure time.
-/// Above its rate the exchange refuses new orders, and cancels the order that a replace was to change, whosever that is.
+/// Above its rate the exchange refuses new orders and changes, whosever they are.
 pub fn pace_of((rate, burst): (u32, u32)) -> Pace {
     let less = |value: u32| u64::from(value) * 9 / 10;
     Pace::new(less(rate), less(burst))
@@ -261,8 +261,11 @@ impl<P: Port> Session<P> {
     fn take(&mut self, id: ClOrdId, ask: Ask) {
         let sent = match ask {
             Ask::Enter(order) => self.broker.send(&order),
-            Ask::Replace(replace, instructions, origin) => {
-                self.broker.replace_with(&replace, instructions, origin.as_ref())
+            Ask::Replace(replace, instructions, origin @ Some(_)) => {
+                self.broker.replace_or_keep(&replace, instructions, origin.as_ref())
+            }
+            Ask::Replace(replace, instructions, None) => {
+                self.broker.replace_with(&replace, instructions, None)
             }
             Ask::Cancel(urn, total, done) => {
                 return self.begin_sweep(vec![(urn, total)], Done::One(done));

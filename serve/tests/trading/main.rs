@@ -104,7 +104,10 @@ fn an_order_from_its_request_to_its_money() {
         page["orders"].as_array().unwrap().iter().map(|o| text(o, "client_order_id")).collect();
     assert_eq!(ids, ["z", "y"]);
     let next = format!("GET /v1/orders?limit=1000&cursor={}", text(&page, "next"));
-    assert_eq!(host.ask("a", &next, "").1["orders"].as_array().unwrap().len(), 3);
+    let rest = host.ask("a", &next, "").1;
+    let states =
+        Vec::from_iter(rest["orders"].as_array().unwrap().iter().map(|o| text(o, "status")));
+    assert_eq!(states, ["canceled", "rejected", "canceled", "replaced"]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use crate::cli::text::size;
 use anyhow::Context;
 use rialto::exchange::genesis::begun_by;
 use rialto::exchange::rules::Rules;
-use rialto::store::{DayView, LogIndex, all_days, files};
+use rialto::store::{DayView, LogIndex, all_days, files, is_day};
 use serde_json::{Value, json};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -84,6 +84,27 @@ pub fn all(data: &Path) -> anyhow::Result<Vec<FoundDay>> {
         });
     }
     Ok(days)
+}
+
+/// What `data` has of days that are not among `days`, each with why it cannot be read: archives, and directories
+/// without logs.
+pub fn unreadable(data: &Path, days: &[FoundDay]) -> anyhow::Result<Vec<(String, &'static str)>> {
+    let mut found = Vec::new();
+    for entry in
+        std::fs::read_dir(data).with_context(|| format!("cannot list {}", data.display()))?
+    {
+        let file = entry?.file_name().to_string_lossy().into_owned();
+        let name = file.strip_suffix(".tar.gz").unwrap_or(&file);
+        if !is_day(name) || days.iter().any(|day| day.name == name) {
+            continue;
+        } else if name != file {
+            found.push((file, "it is compressed: unpack it with `tar -xzf`, and verify again"));
+        } else {
+            found.push((file, "its logs are missing"));
+        }
+    }
+    found.sort();
+    Ok(found)
 }
 
 /// What to say when `data` is the directory of one day, and not the one that holds the days.

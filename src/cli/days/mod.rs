@@ -67,7 +67,7 @@ enum Verb {
         #[arg(long)]
         json: bool,
     },
-    /// Reads a day completely and executes its commands again; exit code 1 if anything differs
+    /// Reads a day completely and executes its commands again; exit code 1 if anything differs or was not checked
     ///
     /// Checks the checksums of both logs, each event, the closing balances, and the state hash at the end. Checks the
     /// audit chain: the signed seal of each day, and that each day follows the one before it.
@@ -230,8 +230,15 @@ fn verify_days(data: &Path, names: &[String], keys: &[String]) -> anyhow::Result
             }
         }
     }
+    let unread = if names.is_empty() { found::unreadable(data, &all)? } else { Vec::new() };
+    unread.iter().for_each(|(name, why)| say!("{name}: FAILED: {why}"));
     chain.summary().iter().for_each(|line| say!("{line}"));
-    Ok(code)
+    if days.is_empty() {
+        let hint =
+            if all.is_empty() { ": it must be the directory that holds the days" } else { "" };
+        say!("FAILED: no day of {} was checked{hint}", data.display());
+    }
+    Ok(if days.is_empty() || !unread.is_empty() { ExitCode::FAILURE } else { code })
 }
 
 /// The days of these names.

@@ -10,8 +10,10 @@ use anyhow::{Context, bail, ensure};
 use rialto::exchange::Exchange;
 use rialto::exchange::act::Deed;
 use rialto::exchange::closing::Closing;
-use rialto::replay::{Until, replay};
+use rialto::replay::{Until, replay, stored_genesis};
 use rialto::store::{DayView, LogIndex};
+use rialto::topology::{IDENTITIES_FILE, identities_bytes};
+use rialto::tracker::Carryover;
 use rialto::types::{AccountSlot, Seq};
 use std::io::ErrorKind;
 
@@ -19,7 +21,10 @@ use std::io::ErrorKind;
 pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
     let view = DayView::open(&day.dir)?;
     let progress = |seq: Seq| eprintln!("{}: {} commands", day.name, grouped(seq.0));
-    let done = replay(&view, Until::End, true, |_, _| {}, progress)?;
+    let identities = std::fs::read(day.dir.join(IDENTITIES_FILE)).ok();
+    let mut carryover = Carryover::new(&day.name, &stored_genesis(&view)?);
+    let follow = |_, event: &_| identities.iter().for_each(|_| carryover.take(event));
+    let done = replay(&view, Until::End, true, follow, progress)?;
     conserved(&done.exchange)?;
     let counts =
         format!("{} commands and {} events agree", grouped(done.seq.0), grouped(done.verified));
@@ -47,6 +52,12 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
             "the state hash at the end is {hash:016x}, but the file `ended` says {expected:016x}"
         );
     }
+    ensure!(
+        identities
+            .filter(|_| day.state == State::Ended)
+            .is_none_or(|noted| noted == identities_bytes(&carryover.identities())),
+        "the file `{IDENTITIES_FILE}` has other orders than the logs. It can be removed"
+    );
     let path = day.dir.join("closing");
     let balances = match std::fs::read(&path) {
         Ok(bytes) => {
@@ -65,9 +76,23 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
                 (&closing.orders, &closing.volumes) == (&made.orders, &made.volumes),
                 "the file `closing` has other open orders or volumes than the logs"
             );
+            ensure!(
+                (&closing.references, &closing.openings) == (&made.references, &made.openings),
+                "the file `closing` has other reference prices or opening values than the logs"
+            );
+            // The venue may note a later command: those after the day's end change nothing.
+            ensure!(
+                Closing { command: made.command, ..closing } == made,
+                "the file `closing` has another end of the day than the logs"
+            );
             "closing balances"
         }
-        Err(error) if error.kind() == ErrorKind::NotFound => "no closing balances there",
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            let is_due =
+                done.exchange.rules().at_least(2) && (day.state == State::Ended || has_seal(day));
+            ensure!(!is_due, "the file `closing` is missing");
+            "no closing balances there"
+        }
         Err(error) => return Err(error).context("the file `closing` cannot be read"),
     };
     Ok(match day.state_hash {

@@ -1,6 +1,7 @@
 //! What a text can mean as an id. The forms of the APIs are those that `docs/trading-api.md` describes.
 
 use rialto::config::{date_days, date_text};
+use rialto::exchange::identity::OrderId;
 use rialto::types::*;
 use sha2::{Digest, Sha256};
 
@@ -25,7 +26,7 @@ pub struct Wanted {
 /// An id that `rialto serve` makes.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum ApiId {
-    Order(SessionSlot, Urn),
+    Order(OrderId),
     /// The number of its event.
     Execution(Seq),
     Trade(MatchNumber),
@@ -70,7 +71,7 @@ fn uuid(text: &str) -> Option<(String, ApiId)> {
     let letter = u8::from_str_radix(letter, 16).ok().filter(u8::is_ascii_uppercase)?;
     let numbers = u64::from_str_radix(numbers, 16).ok()?;
     let id = match kind {
-        "8000" => ApiId::Order(SessionSlot((numbers >> 32).try_into().ok()?), Urn(numbers as u32)),
+        "8000" => ApiId::Order(text.parse().ok()?),
         "8003" => ApiId::Execution(Seq(numbers)),
         _ => return None,
     };
@@ -96,8 +97,10 @@ mod tests {
     #[test]
     fn ids_of_the_apis_name_their_day() {
         let trade = ((date_days("2026-12-23").unwrap() * 26 + 1) * MATCHES + 7).to_string();
-        let (order, execution) =
-            (ApiId::Order(SessionSlot(1), Urn(26)), ApiId::Execution(Seq(255)));
+        let (order, execution) = (
+            ApiId::Order("20261223-0041-8000-8000-00010000001a".parse().unwrap()),
+            ApiId::Execution(Seq(255)),
+        );
         for (text, day, id) in [
             ("20261223-0041-8000-8000-00010000001A", "2026-12-23", order),
             ("20261223-0042-8003-8000-0000000000ff", "2026-12-23-B", execution),

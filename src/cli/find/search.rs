@@ -5,8 +5,10 @@ use super::{Day, Found, Logged, SHOWN_MAX};
 use crate::cli::record::act_text;
 use rialto::exchange::act::open::{Deed, Record, Recorder};
 use rialto::exchange::command::{Command, MessageBody};
-use rialto::exchange::event::{Accepted, Event, EventBody, Rejected};
+use rialto::exchange::event::{Event, EventBody};
+use rialto::exchange::identity::{DayCode, OrderKey};
 use rialto::exchange::roster::Roster;
+use rialto::tracker::{Step, Steps};
 use rialto::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,6 +40,7 @@ pub(super) fn search(day: &Day, wanted: &Wanted) -> anyhow::Result<Hits> {
         client_ids: digests.chain(ClOrdId::new(&wanted.text)).collect(),
         roster: Roster::of(&day.genesis),
         recorder: Recorder::default(),
+        steps: Steps::new(DayCode::of_name(&day.name), day.identities.clone()),
         firsts: BTreeMap::new(),
         genesis: Seq(0),
         hits: Hits::default(),
@@ -45,7 +48,7 @@ pub(super) fn search(day: &Day, wanted: &Wanted) -> anyhow::Result<Hits> {
     day.read(|logged| match logged {
         Logged::Command(seq, _, Command::Genesis(_)) => search.genesis = seq,
         Logged::Command(_, _, command) => search.command(command),
-        Logged::Event(seq, _, event) => search.event(seq, event),
+        Logged::Event(seq, time, event) => search.event((seq, time), event),
     })?;
     Ok(search.hits)
 }
@@ -57,6 +60,7 @@ struct Search<'a> {
     client_ids: BTreeSet<ClOrdId>,
     roster: Roster,
     recorder: Recorder,
+    steps: Steps,
     /// The first URN of each open order that has replaced another.
     firsts: BTreeMap<(SessionSlot, Urn), Urn>,
     /// The last command of Genesis.
@@ -89,7 +93,8 @@ impl Search<'_> {
             "client order id"
         } else if of_user.is_some_and(|(user, wanted)| wanted == urn && is_user(user)) {
             "user and URN"
-        } else if self.of_day == Some(ApiId::Order(session, urn)) {
+        } else if matches!(self.of_day, Some(ApiId::Order(id)) if id.key == OrderKey { session, urn })
+        {
             "order id"
         } else {
             return;
@@ -97,18 +102,30 @@ impl Search<'_> {
         self.hit(session, urns, found_by);
     }
 
-    fn event(&mut self, seq: Seq, event: &Event) {
+    /// An event of Genesis, which enters the orders of the day before.
+    fn carried(&mut self, at: (Seq, Nanos), event: &Event) {
+        self.steps.note(event);
+        let Some(Step::Entered(order)) = self.steps.step(at, event) else { return };
+        let OrderKey { session, urn } = order.key;
+        let is_long = order.client_id.as_str() == self.wanted.text;
+        self.order(session, (urn, urn), order.cl_ord_id, is_long);
+        if [order.first, order.continues]
+            .into_iter()
+            .flatten()
+            .any(|id| self.wanted.of_day == Some(ApiId::Order(id)))
+        {
+            self.hit(session, (urn, urn), "order id of an earlier day");
+        }
+    }
+
+    fn event(&mut self, (seq, time): (Seq, Nanos), event: &Event) {
         let (session, number) = (event.head.session, self.wanted.number);
+        if event.head.command == self.genesis {
+            self.carried((seq, time), event);
+        }
         match event.body {
             EventBody::Accepted(m) if number == Some(m.order_ref.0) => {
                 self.hit(session, (m.urn, m.urn), "order reference");
-            }
-            // Genesis enters the orders of the day before.
-            EventBody::Accepted(Accepted { urn, cl_ord_id, .. })
-            | EventBody::Rejected(Rejected { urn, cl_ord_id, .. })
-                if event.head.command == self.genesis =>
-            {
-                self.order(session, (urn, urn), cl_ord_id, false);
             }
             EventBody::Restated(m) if number == Some(m.shown_ref.0) => {
                 self.hit(session, (m.urn, m.urn), "reference on the feed");

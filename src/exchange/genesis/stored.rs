@@ -4,6 +4,7 @@
 //! ([`StoredGenesis`]): a later release would write others. Layout: `exchange.md`, Genesis.
 
 use super::*;
+use crate::exchange::identity::Identities;
 use bytes::{Buf, BufMut, TryGetError};
 use std::sync::Arc;
 
@@ -33,10 +34,15 @@ impl Link {
 impl Genesis {
     /// Bytes for the log, as this release writes them. Those of a stored day are kept, not made again.
     pub fn encode(&self) -> Vec<u8> {
-        self.encode_with(None)
+        self.encode_with(&Identities::default(), None)
     }
 
-    fn encode_with(&self, link: Option<Link>) -> Vec<u8> {
+    /// True when its bytes have a list of identities.
+    fn has_identities(core_version: u16, trading: &Trading) -> bool {
+        core_version > 3 && !trading.lasting.carried.is_empty()
+    }
+
+    fn encode_with(&self, identities: &Identities, link: Option<Link>) -> Vec<u8> {
         let mut w = Vec::new();
         w.put_u16_le(self.core_version);
         let long = self.core_version > 1;
@@ -109,6 +115,9 @@ impl Genesis {
             if has_trading {
                 self.trading.encode(&mut w);
             }
+            if Genesis::has_identities(self.core_version, &self.trading) {
+                identities.encode(&mut w);
+            }
             if let Some(link) = link {
                 w.put_slice(&link.day.0);
                 w.put_slice(&link.digest);
@@ -121,10 +130,10 @@ impl Genesis {
 
     /// Reads the bytes and checks that the values fit each other.
     pub fn decode(bytes: &[u8]) -> Result<Genesis, GenesisError> {
-        Ok(Genesis::decode_with_link(bytes)?.0)
+        Ok(Genesis::decode_all(bytes)?.0)
     }
 
-    fn decode_with_link(bytes: &[u8]) -> Result<(Genesis, Option<Link>), GenesisError> {
+    fn decode_all(bytes: &[u8]) -> Result<(Genesis, Identities, Option<Link>), GenesisError> {
         let mut r = Reader(bytes);
         let core_version = r.u16()?;
         if core_version > 1 {
@@ -204,6 +213,10 @@ impl Genesis {
             true => Trading::decode(&mut r)?,
             false => Trading::default(),
         };
+        let identities = match Genesis::has_identities(core_version, &trading) {
+            true => Identities::decode(&mut r.0).ok_or(GenesisError::Length)?,
+            false => Identities::default(),
+        };
         let link = match core_version > 2 && r.0.has_remaining() {
             true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
             false => None,
@@ -230,7 +243,7 @@ impl Genesis {
             trading,
         };
         genesis.check()?;
-        Ok((genesis, link))
+        Ok((genesis, identities, link))
     }
 }
 
@@ -243,6 +256,7 @@ pub struct StoredGenesis(Arc<Stored>);
 struct Stored {
     bytes: Vec<u8>,
     genesis: Genesis,
+    identities: Identities,
     link: Option<Link>,
 }
 
@@ -254,9 +268,25 @@ impl StoredGenesis {
 
     /// The same with a link, which needs core version 3.
     pub fn linked(genesis: &Genesis, link: Option<Link>) -> Result<StoredGenesis, GenesisError> {
+        StoredGenesis::continuing(genesis, Identities::default(), link)
+    }
+
+    /// The same with the identities of its carried orders, which need core version 4.
+    #[doc(hidden)]
+    pub fn continuing(
+        genesis: &Genesis,
+        identities: Identities,
+        link: Option<Link>,
+    ) -> Result<StoredGenesis, GenesisError> {
         genesis.check()?;
-        let bytes = genesis.encode_with(link);
-        Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), link })))
+        let bytes = genesis.encode_with(&identities, link);
+        Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), identities, link })))
+    }
+
+    /// Those of its carried orders.
+    #[doc(hidden)]
+    pub fn identities(&self) -> &Identities {
+        &self.0.identities
     }
 
     /// `None` for a day that began outside the audit chain.
@@ -301,9 +331,9 @@ impl GenesisReader {
         if self.bytes.len() < length && !newer {
             return Ok(None);
         }
-        let (genesis, link) = Genesis::decode_with_link(&self.bytes)?;
+        let (genesis, identities, link) = Genesis::decode_all(&self.bytes)?;
         let bytes = std::mem::take(&mut self.bytes);
-        Ok(Some(StoredGenesis(Arc::new(Stored { bytes, genesis, link }))))
+        Ok(Some(StoredGenesis(Arc::new(Stored { bytes, genesis, identities, link }))))
     }
 }
 

@@ -8,7 +8,7 @@ use super::acts::ActNotes;
 use super::calendar::{DayPlan, next_day};
 use super::carry::carry;
 use super::loss::Loss;
-use super::{changes, closing, key_changes};
+use super::{changes, closing, identities, key_changes};
 use crate::applier::{NoExchange, read_genesis};
 use crate::chain::{Seal, SealState};
 use crate::config::{Config, civil_date, date_days};
@@ -61,7 +61,9 @@ pub(in crate::topology) fn make(
         notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     }
     let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
-    Ok(StoredGenesis::linked(&fresh, link.transpose()?)?)
+    let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
+    let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
+    Ok(StoredGenesis::continuing(&fresh, identities, link.transpose()?)?)
 }
 
 /// The link of the day after `closed`. A seal that is missing or wrong does not stop trading: the link records it.

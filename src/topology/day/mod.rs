@@ -1,7 +1,7 @@
 //! The life of a day. This file opens one, with its logs recovered, before any agent exists.
 //!
 //! In order: `calendar` names the day; `carry`, `acts`, `trading` and `genesis` begin a new one; `recover` continues an open one;
-//! `consent`, `loss`, `promise` and `give_up` handle one whose end was lost; `ending`, `close` and `closing` end it. `changes`,
+//! `consent`, `loss`, `promise` and `give_up` handle one whose end was lost; `ending`, `close`, `closing` and `identities` end it. `changes`,
 //! `ignored` and `key_changes` compare it with the configuration. `joined` begins or gives up the day of a cluster.
 //!
 //! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
@@ -17,6 +17,7 @@ mod consent;
 pub(super) mod ending;
 pub(super) mod genesis;
 mod give_up;
+pub(super) mod identities;
 pub(super) mod ignored;
 mod joined;
 mod key_changes;

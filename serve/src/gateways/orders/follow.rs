@@ -5,19 +5,10 @@ use crate::events::Entry;
 use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Terms};
 use crate::gateways::venue::Venue;
 use rialto::exchange::act::Prevention;
-use rialto::exchange::command::{FLAG_MIN_QUANTITY, FLAG_POST_ONLY};
-use rialto::exchange::event::{self, CanceledBy, ClientId, Conditioned, Event, EventBody};
+use rialto::exchange::event::{self, CanceledBy, ClientId, Event, EventBody};
+use rialto::tracker::{self, Request, Step};
 use rialto::types::*;
 use std::io;
-
-/// What the earlier events of a command have said.
-#[derive(Default)]
-pub struct Command {
-    /// The request that the command is, if it has the client's whole id.
-    pub request: Option<ClientId>,
-    /// Of the order that is accepted next.
-    pub conditioned: Option<Conditioned>,
-}
 
 const HALTED: u16 = RejectReason::Halted as u16;
 const ABOVE_RATE: u16 = RejectReason::PortRate as u16;
@@ -25,17 +16,16 @@ const ABOVE_RATE: u16 = RejectReason::PortRate as u16;
 impl Orders {
     /// Takes the next event of one of its sessions. An error if an order that has ended cannot be read; the event then has
     /// no report. O(log orders).
-    pub fn take(
-        &mut self,
-        entry: &Entry,
-        event: &Event,
-        command: &Command,
-        venue: &Venue,
-    ) -> io::Result<()> {
+    pub fn take(&mut self, entry: &Entry, event: &Event, venue: &Venue) -> io::Result<()> {
         let session = event.head.session;
-        let request = command.request.as_ref().filter(|request| request.session == session);
+        let request = venue.steps.request(session);
         let made = match &event.body {
-            EventBody::Accepted(m) => Some(self.accepted(m, session, request, command, venue)),
+            EventBody::Accepted(_) => match venue.steps.step((entry.seq, entry.time), event) {
+                Some(Step::Entered(new)) => {
+                    Some(self.accepted(&new, event.echoed().until != 0, venue))
+                }
+                _ => None,
+            },
             EventBody::Executed(m) => self.order((session, m.urn))?.map(|order| executed(order, m)),
             EventBody::Broken(m) => self.order((session, m.urn))?.map(|order| busted(order, m)),
             EventBody::Canceled(m) => {
@@ -62,37 +52,40 @@ impl Orders {
         Ok(())
     }
 
-    fn accepted(
-        &mut self,
-        m: &event::Accepted,
-        session: SessionSlot,
-        request: Option<&ClientId>,
-        command: &Command,
-        venue: &Venue,
-    ) -> (Kind, Order) {
-        let conditioned = command.conditioned.filter(|c| c.order_ref == m.order_ref);
+    fn accepted(&mut self, new: &tracker::Order, is_dated: bool, venue: &Venue) -> (Kind, Order) {
         let mut order = Order {
-            id: format!("{}-{}", venue.day, m.order_ref.0),
-            client_id: id_of(request, m.cl_ord_id),
-            alias: m.cl_ord_id,
-            session,
-            urn: m.urn,
-            reference: m.order_ref,
-            terms: terms_of(m, conditioned, venue),
-            is_dated: m.echoed().until != 0,
-            tif: m.tif,
-            price: m.price.0,
-            quantity: m.quantity.0,
-            leaves: m.quantity.0,
+            id: format!("{}-{}", venue.day, new.reference.0),
+            client_id: id_of(Some(new.client_id), new.cl_ord_id),
+            alias: new.cl_ord_id,
+            session: new.key.session,
+            urn: new.key.urn,
+            reference: new.reference,
+            terms: terms_of(new, venue),
+            is_dated,
+            tif: new.letters.0,
+            price: new.terms.price.0,
+            quantity: new.open.0,
+            leaves: new.open.0,
             ..Order::default()
         };
-        let Some(earlier) = conditioned.map(|c| c.earlier).filter(|earlier| earlier.0 != 0) else {
-            return (Kind::Accepted, order);
-        };
+        if let Some(known) = venue.steps.identity(new) {
+            let id =
+                format!("{}-{}", known.first.day.name().replace('-', ""), known.first_reference.0);
+            let (executed, notional, is_dated) =
+                (known.standing.0, known.notional.0, known.is_dated);
+            let (quantity, earlier) = (order.leaves.saturating_add(executed), executed);
+            return (
+                Kind::Carried,
+                Order { id, is_dated, executed, notional, quantity, earlier, ..order },
+            );
+        }
+        // The log of the next day will not have what is known of it.
+        self.notes_lasting |= new.earlier.is_some() || venue.genesis.core_version < 4;
+        let Some(earlier) = new.earlier else { return (Kind::Accepted, order) };
         // The files may be of an even earlier day, whose references meant other orders.
         let is_same = |old: &Order| {
             (old.alias, old.terms.symbol, old.terms.side)
-                == (m.cl_ord_id, m.symbol, m.side_letter())
+                == (order.alias, order.terms.symbol, order.terms.side)
         };
         if let Some(old) = self.take_carried(earlier).filter(is_same) {
             let Order { id, client_id, is_dated, .. } = old;
@@ -111,7 +104,7 @@ impl Orders {
         &mut self,
         body: &EventBody,
         session: SessionSlot,
-        request: Option<&ClientId>,
+        request: Option<&Request>,
     ) -> io::Result<Option<(Kind, Order)>> {
         let letter = request.map_or(0, |request| request.letter);
         let (reason, symbol) = match body {
@@ -134,13 +127,13 @@ impl Orders {
             _ => return Ok(None),
         };
         let Some(asked) = request else { return Ok(None) };
-        let request = asked.text.as_str().to_string();
+        let request = asked.id.as_str().to_string();
         if letter == b'C' {
             let refused =
                 |reason| (Kind::MassRefused { request, symbol, reason }, Order::default());
             return Ok(reason.inspect(|_| _ = self.mass_cancels.remove(&asked.urn)).map(refused));
         }
-        let Some(mut order) = self.order((session, asked.old_urn))? else { return Ok(None) };
+        let Some(mut order) = self.order((session, asked.about.urn))? else { return Ok(None) };
         let is_replace = letter == b'U' || asked.quantity.0 > 0;
         let kind = match reason {
             _ if order.leaves == 0 => Kind::Refused { request, is_replace, reason: 0 },
@@ -163,43 +156,40 @@ impl Orders {
     }
 }
 
-fn id_of(request: Option<&ClientId>, short: ClOrdId) -> String {
-    request.map_or_else(|| short.text(), |request| request.text.as_str().into())
+/// The client's whole id, or else the short one.
+fn id_of(whole: Option<LongText>, short: ClOrdId) -> String {
+    whole.filter(|id| !id.is_empty()).map_or_else(|| short.text(), |id| id.as_str().into())
 }
 
-fn terms_of(m: &event::Accepted, conditioned: Option<Conditioned>, venue: &Venue) -> Terms {
-    let terms = Terms {
-        account: venue.roster.accounts[usize::from(m.account.0)].name,
-        symbol: m.symbol,
-        side: m.side_letter(),
-        capacity: m.capacity,
-        cross: if m.cross == b'N' { 0 } else { m.cross },
-        is_fill_or_kill: m.flags & (FLAG_MIN_QUANTITY | event::FLAGS_ECHO) == FLAG_MIN_QUANTITY
-            && m.min_quantity.0 > 0,
-        is_hidden: m.display == b'N',
-        is_post_only: m.flags & FLAG_POST_ONLY != 0,
-        self_match: Prevention::of_flags(m.flags).map_or(0, |prevention| match prevention {
+fn terms_of(order: &tracker::Order, venue: &Venue) -> Terms {
+    let tracker::Terms { symbol, side, short, kind, .. } = order.terms;
+    Terms {
+        account: venue.roster.accounts[usize::from(order.account.0)].name,
+        symbol,
+        side: short.map(ShortMark::letter).or(side.map(Side::letter)).unwrap_or_default(),
+        capacity: order.capacity,
+        cross: if order.letters.1 == b'N' { 0 } else { order.letters.1 },
+        is_fill_or_kill: order.minimum.0 > 0,
+        is_hidden: kind.hidden,
+        is_post_only: order.post_only(),
+        self_match: order.prevention().map_or(0, |prevention| match prevention {
             Prevention::None => b'N',
             Prevention::Newest => b'W',
             Prevention::Oldest => b'O',
             Prevention::Both => b'B',
             Prevention::Decrement => b'D',
         }),
-        ..Terms::default()
-    };
-    conditioned.map_or(terms, |Conditioned { peak, stop, expires, last_date, .. }| Terms {
-        peak: peak.0,
-        stop: stop.0,
-        expires,
-        last_date,
-        ..terms
-    })
+        peak: kind.peak.0,
+        stop: kind.stop.0,
+        expires: order.expires.unwrap_or_default(),
+        last_date: order.last_date.unwrap_or_default(),
+    }
 }
 
-fn rejected(m: &event::Rejected, session: SessionSlot, request: Option<&ClientId>) -> Order {
+fn rejected(m: &event::Rejected, session: SessionSlot, request: Option<&Request>) -> Order {
     let (account, symbol, side) = (m.account, m.symbol, m.side);
     Order {
-        client_id: id_of(request, m.cl_ord_id),
+        client_id: id_of(request.map(|request| request.id), m.cl_ord_id),
         session,
         urn: m.urn,
         terms: Terms { account, symbol, side, ..Terms::default() },
@@ -225,13 +215,13 @@ fn busted(mut order: Order, m: &event::Broken) -> (Kind, Order) {
     (Kind::Busted(Fill { number, urn, quantity, price, liquidity: 0, fee: -fee }), order)
 }
 
-fn canceled(mut order: Order, m: &event::Canceled, request: Option<&ClientId>) -> (Kind, Order) {
-    let is_own = |request: &&ClientId| {
-        request.letter == b'X' && request.old_urn == m.urn && m.by == CanceledBy::Client as u8
+fn canceled(mut order: Order, m: &event::Canceled, request: Option<&Request>) -> (Kind, Order) {
+    let is_own = |request: &&Request| {
+        request.letter == b'X' && request.about.urn == m.urn && m.by == CanceledBy::Client as u8
     };
     let request = request.filter(is_own);
-    let previous = request
-        .map(|request| std::mem::replace(&mut order.client_id, request.text.as_str().into()));
+    let previous =
+        request.map(|request| std::mem::replace(&mut order.client_id, request.id.as_str().into()));
     let is_replace = request.is_some_and(|request| request.quantity.0 > 0);
     order.leaves = m.leaves.0;
     if is_replace || order.leaves > 0 {
@@ -248,8 +238,11 @@ fn canceled(mut order: Order, m: &event::Canceled, request: Option<&ClientId>) -
     (kind, order)
 }
 
-fn replaced(mut order: Order, m: &event::Replaced, request: Option<&ClientId>) -> (Kind, Order) {
-    let previous = std::mem::replace(&mut order.client_id, id_of(request, m.cl_ord_id));
+fn replaced(mut order: Order, m: &event::Replaced, request: Option<&Request>) -> (Kind, Order) {
+    let previous = std::mem::replace(
+        &mut order.client_id,
+        id_of(request.map(|request| request.id), m.cl_ord_id),
+    );
     order.quantity = order.quantity - order.leaves + m.quantity.0;
     (order.urn, order.alias, order.leaves) = (m.urn, m.cl_ord_id, m.quantity.0);
     (order.price, order.tif) = (m.price.0, m.tif);

@@ -60,7 +60,7 @@ fn turn(
 fn fix_answers_every_mutant_with_good_messages() {
     let ((day, venue), dir) = (random_day(3, 300), tempfile::tempdir().unwrap());
     let mut orders = open(dir.path(), false, Saved::default()).unwrap();
-    follow(&mut orders, &day, &venue, 0..day.log.len());
+    follow(&mut orders, &day, 0..day.log.len());
     let live = day.exchange.open_views().into_iter().filter(|view| view.session == SESSION);
     let live = live.map(|view| format!("o{}", view.urn.0)).find(|id| orders.knows(id)).unwrap();
     let samples = [

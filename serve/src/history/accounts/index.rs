@@ -78,6 +78,8 @@ pub(super) struct Index {
     groups: usize,
     /// After them.
     open: Open,
+    /// The chains that were carried into the day: each with its reference of the day before, and its newest order.
+    continued: BTreeMap<OrderRef, (OrderRef, Order)>,
     /// Orders and parts that it holds: a measure of its memory.
     weight: usize,
 }
@@ -88,7 +90,20 @@ impl Index {
     }
 
     pub fn weight(&self) -> usize {
-        1 + self.weight + self.open.len()
+        1 + self.weight + self.open.len() + self.continued.len()
+    }
+
+    /// What the day has made of `order`, which the day before has left open. O(carried orders of the account).
+    pub fn continuation(&self, order: &Order) -> Option<Order> {
+        let (_, mut next) =
+            *self.continued.values().find(|(earlier, _)| *earlier == order.reference)?;
+        if next.is_open() {
+            next.end_day();
+        }
+        // A day between the two may have been removed.
+        let is_same = next.terms.symbol == order.terms.symbol
+            && next.first.is_none_or(|first| order.first == Some(first));
+        is_same.then_some(next)
     }
 
     /// Reads the next row group.
@@ -114,6 +129,10 @@ impl Index {
             let mut ended = Vec::new();
             for row in &rows {
                 let execution = row.apply(&mut self.open, |order| {
+                    let known = self.continued.get(&order.chain).map(|(earlier, _)| *earlier);
+                    self.continued.extend(
+                        known.or(order.earlier).map(|earlier| (order.chain, (earlier, *order))),
+                    );
                     if order.created_seq == row.at.0 {
                         let OrderKey { session, urn } = order.key;
                         let urns = part.urns.entry(session).or_insert((urn, urn));

@@ -13,8 +13,9 @@ pub use query::{Cursor, Gathered, More, Query, Row, too_many_rows};
 pub use rows::Owner;
 
 use super::{Deadline, Parquet, not_ready, unreadable};
+use crate::digests::Checked;
 use crate::http::Problem;
-use crate::records::accounts::{Order, OrderKey};
+use crate::records::accounts::{Order, OrderKey, Status};
 use crate::values::Day;
 use axum::http::StatusCode;
 use index::Index;
@@ -30,7 +31,7 @@ pub const FILE: &str = "orders.parquet";
 const ROWS_MAX: usize = 500_000;
 /// To read a row group costs at least as much as so many rows.
 const ROWS_OF_GROUP_MIN: usize = 1_000;
-/// Orders that all indexes hold together, some 200 bytes each.
+/// Orders that all indexes hold together, some 400 bytes each.
 const WEIGHT_MAX: usize = 1_000_000;
 
 /// The private files of past days, with the indexes that were used last.
@@ -162,12 +163,37 @@ impl PastAccounts {
         Ok(None)
     }
 
-    /// With the time when it was written. `None` = the operator has removed it.
+    /// The last order of the chain of one that its day has left open, as far as `days` have it. Cost: the index of each day
+    /// that the order has lived.
+    pub fn last_state(
+        &self,
+        days: &[(Day, bool)],
+        owner: &Owner,
+        mut last: (Day, Order),
+    ) -> Result<(Day, Order), Problem> {
+        let (deadline, first) = (Deadline::new(), last.0);
+        for &(day, has_files) in days.iter().filter(|(day, _)| *day > first) {
+            let opened = if has_files { self.open(day)? } else { return Err(not_ready(day)) };
+            let Some((file, written)) = opened else { break };
+            let Some(next) =
+                self.index(day, (&file, written), owner, &deadline)?.continuation(&last.1)
+            else {
+                break;
+            };
+            last = (day, next);
+            if next.status != Status::Carried {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
+    /// With the time when it was written. `None` = the operator has removed it, with its list of digests.
     fn open(&self, day: Day) -> Result<Option<(Parquet, SystemTime)>, Problem> {
         let path = self.days.join(day.to_string()).join(FILE);
-        let open = || match path.metadata() {
+        let open = || match Checked::open(&path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            about => anyhow::Ok(Some((Parquet::open(&path)?, about?.modified()?))),
+            file => anyhow::Ok(Some((Parquet::open(&path)?, file?.about().modified()?))),
         };
         open().map_err(unreadable(day))
     }

@@ -8,8 +8,9 @@ use rialto::broker::{cancel_text, reject_text};
 use rialto::config::date_days;
 use rialto::exchange::act::Prevention;
 use rialto::exchange::command::FLAG_POST_ONLY;
-use rialto::exchange::event::{Barred, CanceledBy};
+use rialto::exchange::event::Barred;
 use rialto::exchange::genesis::Genesis;
+use rialto::tracker::{Fill, Step, canceled_by_text, short_mark};
 use rialto::types::*;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -32,16 +33,8 @@ pub(super) struct Row {
     pub at: (Seq, Nanos),
     /// The same for all orders of a replace chain.
     pub chain: u64,
-    step: Step,
-}
-
-enum Step {
-    Entered(Order),
-    Replaced(Order),
-    Triggered,
-    Executed(Fill),
-    Busted(MatchNumber),
-    Canceled { leaves: Quantity, reason: Reason, by: u8 },
+    /// `Err` = it busts this match.
+    step: Result<Step, MatchNumber>,
 }
 
 /// Open orders by their chains.
@@ -50,46 +43,36 @@ pub(super) type Open = BTreeMap<u64, Order>;
 impl Row {
     /// The match that it busts.
     pub fn busts(&self) -> Option<MatchNumber> {
-        if let Step::Busted(number) = self.step { Some(number) } else { None }
+        self.step.as_ref().err().copied()
     }
 
     /// Applies the event. `changed` gets each order that it makes or changes.
     pub fn apply(&self, open: &mut Open, mut changed: impl FnMut(&Order)) -> Option<Execution> {
-        let mut execution = None;
-        let mut order = match self.step {
-            Step::Entered(new) => new,
-            Step::Busted(_) => return None,
-            _ => open.remove(&self.chain)?,
-        };
-        match self.step {
-            Step::Entered(_) | Step::Busted(_) => {}
-            Step::Triggered => order.trigger(self.at),
-            Step::Replaced(new) => {
-                let new = order.replace(new);
-                changed(&order);
-                order = new;
-            }
-            Step::Executed(fill) => execution = Some(order.execute(self.at, &fill)),
-            Step::Canceled { leaves, reason, by } => {
-                order.cancel(self.at, leaves, reason);
-                order.canceled_by = by;
-            }
+        let step = self.step.as_ref().ok()?;
+        let mut order =
+            if let Step::Entered(new) = step { *new } else { open.remove(&self.chain)? };
+        if let Some(new) = order.apply(self.at, step) {
+            changed(&std::mem::replace(&mut order, new));
         }
         changed(&order);
         if order.is_open() {
             open.insert(self.chain, order);
         }
-        execution
+        if let Step::Executed(fill) = step { Some(Execution::new(&order, fill)) } else { None }
     }
 }
 
-/// The file has reasons in words.
-static CANCELS: LazyLock<BTreeMap<&str, u8>> =
-    LazyLock::new(|| (0..=u8::MAX).rev().map(|letter| (cancel_text(letter), letter)).collect());
+/// Files before release 0.4.0 have reasons only in words. Those that have changed since stand here as they were.
+static CANCELS: LazyLock<BTreeMap<&str, u8>> = LazyLock::new(|| {
+    let old = ("by the exchange (session ended, or replace above the rate)", b'Z');
+    (0..=u8::MAX).rev().map(|letter| (cancel_text(letter), letter)).chain([old]).collect()
+});
 static REJECTS: LazyLock<BTreeMap<&str, u16>> =
     LazyLock::new(|| (0..=u16::MAX).map(|number| (reject_text(number), number)).collect());
+const OLD_CAUSE: (&str, Barred) =
+    ("the symbol's auction is making its matches", Barred::Uncrossing);
 
-const NUMBERS: [&str; 15] = [
+const NUMBERS: [&str; 18] = [
     "seq",
     "time",
     "order_id",
@@ -105,8 +88,11 @@ const NUMBERS: [&str; 15] = [
     "stop_price",
     "expires",
     "earlier_reference",
+    "reference",
+    "executed_before",
+    "cause_code",
 ];
-const TEXTS: [&str; 19] = [
+const TEXTS: [&str; 24] = [
     "event",
     "firm",
     "session",
@@ -126,6 +112,11 @@ const TEXTS: [&str; 19] = [
     "cross_type",
     "last_date",
     "short",
+    "day",
+    "first_order_id",
+    "earlier_order_id",
+    "reason_code",
+    "replace_refused_code",
 ];
 
 /// The rows of a group that belong to `owner`, in their order. Blocks.
@@ -163,7 +154,7 @@ fn row(
     owner: &Owner,
 ) -> anyhow::Result<Option<Row>> {
     let [seq, time, chain, urn, price, shares, leaves, number, minimum, post_only, ..] = numbers;
-    let [.., hidden, peak, stop, expires, earlier] = numbers;
+    let [.., hidden, peak, stop, expires, earlier, reference, before, cause_code] = numbers;
     let [
         event,
         firm,
@@ -184,10 +175,18 @@ fn row(
         cross,
         last_date,
         short,
+        day,
+        first,
+        continues,
+        reason_code,
+        refused_code,
     ] = texts;
     let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));
     let letter = |text: &str| text.bytes().next().unwrap_or(0);
-    let rejection = |text| REJECTS.get(text).copied().unwrap_or(u16::MAX);
+    let rejection = |code: &str, words| match code.strip_prefix("0x") {
+        Some(digits) => u16::from_str_radix(digits, 16).unwrap_or(u16::MAX),
+        None => REJECTS.get(words).copied().unwrap_or(u16::MAX),
+    };
     let at = (Seq(seq.context("a row has no seq")?), Nanos(time.context("a row has no time")?));
     let price = if price.is_some() { Price(small(price)?) } else { Price::MARKET };
     let (shares, leaves) = (Quantity(small(shares)?), Quantity(small(leaves)?));
@@ -216,7 +215,12 @@ fn row(
             },
             short: short_mark(short),
         };
-        let mut order = Order::new(at, key, terms);
+        let mut order = Order::new(at, OrderId { day: DayCode::of_name(day), key }, terms);
+        order.first = first.parse().ok().or(order.first.filter(|_| earlier.is_none()));
+        (order.continues, order.executed_before) =
+            (continues.parse().ok(), Quantity(small(before)?));
+        (order.reference, order.chain) =
+            (OrderRef(reference.unwrap_or(0)), OrderRef(chain.unwrap_or(0)));
         (order.expires, order.earlier) = (expires.map(Nanos), earlier.map(OrderRef));
         order.last_date = date_days(last_date).and_then(|days| days.try_into().ok());
         // A service sends a digest there, which means nothing to the client.
@@ -226,7 +230,11 @@ fn row(
         let prevention = Prevention::ALL.iter().find(|known| known.text() == self_match);
         order.flags =
             prevention.map_or(0, |known| known.flags()) | post_only.map_or(0, |_| FLAG_POST_ONLY);
-        order.barred = byte_of(cause, |byte| Barred::from_byte(byte).map(Barred::text));
+        order.barred = match cause_code {
+            Some(code) => code.try_into()?,
+            None if cause == OLD_CAUSE.0 => OLD_CAUSE.1 as u8,
+            None => byte_of(cause, |byte| Barred::from_byte(byte).map(Barred::text)),
+        };
         anyhow::Ok(order)
     };
     let step = match event {
@@ -235,7 +243,7 @@ fn row(
         "rejected" if !is_service && firm != owner.firm => return Ok(None),
         "rejected" => {
             let mut order = order()?;
-            order.reject(rejection(reason));
+            order.reject(rejection(reason_code, reason));
             Step::Entered(order)
         }
         "triggered" => Step::Triggered,
@@ -243,16 +251,20 @@ fn row(
             let (match_number, liquidity) = (MatchNumber(number.unwrap_or(0)), letter(liquidity));
             Step::Executed(Fill { match_number, price, shares, leaves, liquidity, fee })
         }
-        "busted" => Step::Busted(MatchNumber(number.unwrap_or(0))),
-        "canceled" => {
-            let by = byte_of(by, canceled_by_text);
-            let reason = match refused.is_empty() || by >= CanceledBy::Carry as u8 {
-                true => Reason::Canceled(CANCELS.get(reason).copied().unwrap_or(0)),
-                false => Reason::ReplaceRefused(rejection(refused)),
-            };
-            Step::Canceled { leaves, reason, by }
+        "busted" => {
+            return Ok(Some(Row { at, chain: 0, step: Err(MatchNumber(number.unwrap_or(0))) }));
         }
+        "canceled" => Step::Canceled {
+            leaves,
+            reason: reason_code
+                .bytes()
+                .next()
+                .or_else(|| CANCELS.get(reason).copied())
+                .unwrap_or(0),
+            by: byte_of(by, canceled_by_text),
+            refused: if refused.is_empty() { 0 } else { rejection(refused_code, refused) },
+        },
         _ => bail!("the event {event:?} is not known to this release"),
     };
-    Ok(Some(Row { at, chain: chain.unwrap_or(0), step }))
+    Ok(Some(Row { at, chain: chain.unwrap_or(0), step: Ok(step) }))
 }

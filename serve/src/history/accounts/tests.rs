@@ -1,7 +1,7 @@
 //! A day's file against the records of the same day.
 
 use super::*;
-use crate::history::costs::Costs;
+use crate::history::costs::{Costs, CostsOfDay};
 use crate::records::accounts::tests::Pair;
 use crate::records::accounts::{Account, Execution, Filter, Lives, Status, Which};
 use crate::records::tests::Day as RandomDay;
@@ -11,10 +11,14 @@ use ::parquet::data_type::{ByteArrayType, Int64Type};
 use ::parquet::file::reader::{FileReader, SerializedFileReader};
 use ::parquet::file::writer::SerializedFileWriter;
 use ::parquet::schema::types::Type;
+use rialto::exchange::event::Event;
+use rialto::exchange::genesis::{Genesis, StoredGenesis};
 use std::fmt::Debug;
 use std::fs::File;
 
 const DAY: &str = "2026-12-23";
+/// That of [`RandomDay`].
+const RANDOM_DAY: &str = "2026-03-06";
 /// Columns of the file that release 0.2.0 wrote.
 const COLUMNS_OF_0_2: usize = 23;
 /// The same for release 0.3.0.
@@ -28,10 +32,18 @@ fn stored() -> (Pair, tempfile::TempDir) {
     pair.trade_at_random(1_500);
     let dir = data.path().join("private/days").join(DAY);
     std::fs::create_dir_all(&dir).unwrap();
-    let mut orders = Orders::create(&dir, DAY, pair.accounts.genesis()).unwrap();
-    pair.log.iter().for_each(|(seq, time, event)| orders.take(*seq, *time, event).unwrap());
-    orders.finish().unwrap();
+    write(&dir, DAY, pair.accounts.genesis(), &pair.log);
     (pair, data)
+}
+
+fn write(dir: &Path, day: &str, genesis: &Genesis, log: &[(Seq, Nanos, Event)]) {
+    let mut orders = Orders::create(dir, day, &StoredGenesis::new(genesis).unwrap()).unwrap();
+    let mut costs = CostsOfDay::new(genesis);
+    for (seq, time, event) in log {
+        costs.take(event, &Default::default());
+        orders.take(*seq, *time, event, &costs.roster).unwrap();
+    }
+    orders.finish().and(costs.write(dir)).unwrap();
 }
 
 /// Writes the file again with its first `columns`, in row groups of 200 rows.
@@ -51,7 +63,7 @@ fn regroup(data: &Path, columns: usize) {
             cells.into_iter().flatten().collect(),
         )
     }
-    for rows in (0..old.rows(0)).collect::<Vec<_>>().chunks(200) {
+    for rows in old.rows(0).unwrap().chunks(200) {
         let mut group = writer.next_row_group().unwrap();
         for field in &fields {
             let mut out = group.next_column().unwrap().unwrap();
@@ -104,7 +116,8 @@ fn listed<T: Row + PartialEq + Debug>(past: &PastAccounts, owner: &Owner) -> Vec
 fn ended(account: &Account) -> Vec<Order> {
     let mut orders = account.orders(Which::All, &ALL).rows;
     for order in orders.iter_mut() {
-        (order.locate, order.held) = (Locate(0), None);
+        (order.locate, order.account, order.received) = (Locate(0), AccountSlot(0), Nanos(0));
+        (order.letters, order.minimum, order.limit) = ((0, 0), Quantity(0), order.terms.price);
         if order.is_open() {
             order.end_day();
         }
@@ -118,9 +131,7 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
     let (dir, genesis) = (data.path().join("private/days").join(DAY), random.records.genesis());
     std::fs::create_dir_all(&dir).unwrap();
     let store = |columns| {
-        let mut orders = Orders::create(&dir, DAY, genesis).unwrap();
-        random.log.iter().for_each(|(seq, time, event)| orders.take(*seq, *time, event).unwrap());
-        orders.finish().unwrap();
+        write(&dir, RANDOM_DAY, genesis, &random.log);
         regroup(data.path(), columns);
     };
     store(usize::MAX);
@@ -206,7 +217,7 @@ fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
             rialto::exchange::event::EventBody::Executed(e) if e.locate == *locate => Some(e.price),
             _ => None,
         });
-        let evening = position.basis.average(first.map(Into::into)).unwrap();
+        let evening = position.basis().average(first.map(Into::into)).unwrap();
         assert_ne!(Some(evening), first.map(Into::into));
         assert_eq!(morning[&pair.accounts.symbol(*locate).unwrap().symbol.text()], evening);
     }

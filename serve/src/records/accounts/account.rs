@@ -1,11 +1,11 @@
 //! One account that is watched: balances, orders, executions, and what changed last.
 
-use super::order::long_text;
 use super::{CHANGES_KEPT, DONE_OF_OTHERS_KEPT, EXECUTIONS_KEPT, SCANNED_MAX};
-use super::{Ledger, Order, OrderKey};
+use super::{Ledger, Order, OrderId, OrderKey};
 use rialto::exchange::act::Limit;
 use rialto::exchange::genesis::Limits;
 use rialto::exchange::roster;
+use rialto::tracker::{Fill, long_text};
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -21,6 +21,8 @@ pub struct Execution {
     pub match_number: MatchNumber,
     /// Order.
     pub order: OrderKey,
+    /// The first order of its chain; `None` = the logs do not say.
+    pub first: Option<OrderId>,
     /// The order's client order id.
     pub cl_ord_id: ClOrdId,
     /// The client's whole id; empty when the log does not have it.
@@ -42,7 +44,7 @@ pub struct Execution {
     pub leaves: Quantity,
     /// True when the order was resting, and the match was not one of an auction.
     pub added: bool,
-    /// The exchange's letter: see [`super::liquidity_text`].
+    /// The exchange's letter: see [`rialto::tracker::liquidity_text`].
     pub liquidity: u8,
     /// In 1/10,000 of the currency; below 0 = rebate.
     pub fee: i64,
@@ -52,23 +54,6 @@ pub struct Execution {
     pub position: Option<u64>,
     /// The mark of its order.
     pub short: Option<ShortMark>,
-}
-
-/// What the exchange says of one side of a match.
-#[derive(Clone, Copy, Debug)]
-pub struct Fill {
-    /// Match.
-    pub match_number: MatchNumber,
-    /// Price.
-    pub price: Price,
-    /// Shares.
-    pub shares: Quantity,
-    /// Open shares after it.
-    pub leaves: Quantity,
-    /// The exchange's letter.
-    pub liquidity: u8,
-    /// In 1/10,000.
-    pub fee: i64,
 }
 
 /// One side of a busted match: shares, cash and fee have gone back.
@@ -96,13 +81,14 @@ pub struct Bust {
 
 impl Execution {
     /// The one that has just changed `order`.
-    pub(super) fn new(order: &Order, fill: &Fill) -> Execution {
+    pub fn new(order: &Order, fill: &Fill) -> Execution {
         let Fill { match_number, price, shares, liquidity, fee, .. } = *fill;
         Execution {
             seq: order.changed_seq,
             time: order.changed,
             match_number,
             order: order.key,
+            first: order.first,
             cl_ord_id: order.cl_ord_id,
             client_id: order.client_id,
             symbol: order.terms.symbol,

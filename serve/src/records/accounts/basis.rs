@@ -50,15 +50,52 @@ impl Default for Basis {
     }
 }
 
-impl Basis {
-    /// An account that has `held` shares buys `shares` more. O(1).
-    pub fn buy(&mut self, held: u64, price: Price, shares: Quantity) {
-        self.deposit(held, Some(price), shares.0.into());
+/// Shares that come into an account or leave it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Move {
+    /// Below 0 they leave.
+    pub shares: i64,
+    /// What those that come have cost; `None` = the average stays. A deposit counts at the day's last price.
+    pub price: Option<Price>,
+}
+
+impl Move {
+    /// One side of a match.
+    pub fn of(side: Side, price: Price, shares: Quantity) -> Move {
+        match side {
+            Side::Buy => Move { shares: shares.0.into(), price: Some(price) },
+            Side::Sell => Move { shares: -i64::from(shares.0), price: None },
+        }
+    }
+}
+
+/// The shares of one symbol after some moves. A busted match is left out of these, as if it had never been made.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Holding {
+    /// Below 0 between the sale of shares whose purchase is busted and the next purchase.
+    pub shares: i64,
+    /// What the moves have made of the average.
+    pub basis: Basis,
+}
+
+impl Holding {
+    /// In the morning.
+    pub fn of(shares: u64) -> Holding {
+        Holding { shares: shares.cast_signed(), basis: Basis::default() }
     }
 
-    /// Deposited shares count as bought at `last`, the day's last price. Before the first trade the average stays. O(1).
-    pub fn deposit(&mut self, held: u64, last: Option<Price>, shares: u64) {
-        let Some(price) = last else { return };
+    /// O(1).
+    pub fn apply(&mut self, Move { shares, price }: Move) {
+        if let Some(price) = price {
+            self.basis.buy(self.shares.max(0).unsigned_abs(), price, shares.unsigned_abs());
+        }
+        self.shares = self.shares.saturating_add(shares);
+    }
+}
+
+impl Basis {
+    /// An account that has `held` shares buys `shares` more.
+    fn buy(&mut self, held: u64, price: Price, shares: u64) {
         let (held, shares) = (u128::from(held), u128::from(shares));
         let all = (held + shares).max(1);
         // Lies between two values that fit.
@@ -67,19 +104,6 @@ impl Basis {
         };
         self.kept = mean(self.kept, 0);
         self.paid.0 = mean(self.paid.0, Average::from(price).0);
-    }
-
-    /// An account that has `held` shares gives back `shares` of a busted purchase. The average is then as without that
-    /// purchase, unless shares were sold since. O(1).
-    pub fn take_back(&mut self, held: u64, price: Price, shares: Quantity) {
-        let (held, shares) = (u128::from(held), u128::from(shares.0));
-        let Some(left) = held.checked_sub(shares).filter(|left| *left > 0) else { return };
-        let without = |mean: u64, of_purchase: u64| {
-            let sum = (u128::from(mean) * held).saturating_sub(u128::from(of_purchase) * shares);
-            u64::try_from((sum + left / 2) / left).unwrap_or(u64::MAX)
-        };
-        self.kept = without(self.kept, 0).min(1 << WEIGHT_PLACES);
-        self.paid.0 = without(self.paid.0, Average::from(price).0);
     }
 
     /// The average now. `None` = it depends on that of the morning, which is not known.
@@ -103,15 +127,12 @@ mod tests {
         assert_eq!(cost(basis, None, 1), None);
         assert_eq!(cost(basis, Some(10_0000), 100), Some(1000_0000));
         // 90 of the morning's 100 shares were sold.
-        basis.buy(10, Price(20_0000), Quantity(20));
+        basis.buy(10, Price(20_0000), 20);
         assert_eq!(cost(basis, Some(10_0000), 1), Some(16_6667));
         assert_eq!(cost(basis, Some(10_0000), 30), Some(500_0000));
         assert_eq!(cost(basis, None, 30), None);
-        basis.buy(30, Price(90_0000), Quantity(7));
-        basis.take_back(37, Price(90_0000), Quantity(7));
-        assert_eq!(cost(basis, Some(10_0000), 30), Some(500_0000));
         // All were sold.
-        basis.buy(0, Price(7_0000), Quantity(5));
+        basis.buy(0, Price(7_0000), 5);
         assert_eq!(
             [None, Some(10_0000)].map(|morning| cost(basis, morning, 5)),
             [Some(35_0000); 2]

@@ -1,14 +1,14 @@
 //! Cash and shares of one account, counted from its orders and executions as the exchange counts them.
 //!
 //! A buy order that can rest holds its price and the highest fee for each open share, a sell order its open shares. Every
-//! operation is O(log symbols). Sums wrap: an order of the day before may be accepted without the means, and is canceled
+//! operation but a bust is O(log symbols). Sums wrap: an order of the day before may be accepted without the means, and is canceled
 //! by the same command.
 
-use super::{Basis, Order};
+use super::{Basis, EXECUTIONS_KEPT, Holding, Lives, Move, Order};
 use rialto::exchange::event::{Broken, Executed};
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Shares of one symbol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -21,8 +21,8 @@ pub struct Position {
     pub bought: u64,
     /// Sold today.
     pub sold: u64,
-    /// What today's purchases have made of the average price.
-    pub basis: Basis,
+    /// With what today's purchases have made of the average price.
+    holding: Holding,
     /// Open shares of both sides: with `bought` and `sold` they count against the day's limit.
     pub open: u64,
 }
@@ -31,6 +31,11 @@ impl Position {
     /// Shares that the account has.
     pub fn shares(&self) -> u64 {
         self.free.wrapping_add(self.held)
+    }
+
+    /// What today's purchases that stand have made of the average price.
+    pub fn basis(&self) -> Basis {
+        self.holding.basis
     }
 
     /// Shares that count against the account's limit of a day.
@@ -54,14 +59,19 @@ pub struct Ledger {
     pub fees: i64,
     /// By symbol.
     pub positions: BTreeMap<Locate, Position>,
+    /// The newest [`EXECUTIONS_KEPT`] moves of shares that stand, each with its match or 0.
+    moves: VecDeque<(Locate, MatchNumber, Move)>,
+    /// The holdings before them.
+    before: BTreeMap<Locate, Holding>,
 }
 
 impl Ledger {
     /// Opening balances.
     pub fn new(cash: Notional, shares: &[(Locate, u64)]) -> Ledger {
-        let position = |free| Position { free, ..Position::default() };
+        let position = |free| Position { free, holding: Holding::of(free), ..Position::default() };
         let positions = shares.iter().map(|&(locate, free)| (locate, position(free))).collect();
-        Ledger { free: cash, positions, ..Ledger::default() }
+        let before = shares.iter().map(|&(locate, free)| (locate, Holding::of(free))).collect();
+        Ledger { free: cash, positions, before, ..Ledger::default() }
     }
 
     /// Adds cash, or shares of `locate`, whose last price is `last`.
@@ -71,15 +81,17 @@ impl Ledger {
             self.free.0 += amount;
             return;
         };
-        let position = self.positions.entry(locate).or_default();
-        position.basis.deposit(position.shares(), last, amount);
-        position.free += amount;
+        self.note(locate, MatchNumber(0), Move { shares: amount.cast_signed(), price: last })
+            .free += amount;
     }
 
     /// Takes free cash, or free shares of `locate`.
     pub(super) fn withdraw(&mut self, locate: Option<Locate>, amount: u64) {
         let free = match locate {
-            Some(locate) => &mut self.positions.entry(locate).or_default().free,
+            Some(locate) => {
+                let leaving = Move { shares: amount.cast_signed().wrapping_neg(), price: None };
+                &mut self.note(locate, MatchNumber(0), leaving).free
+            }
             None => {
                 self.withdrawn.0 = self.withdrawn.0.saturating_add(amount);
                 &mut self.free.0
@@ -88,9 +100,13 @@ impl Ledger {
         *free = free.saturating_sub(amount);
     }
 
-    /// `order` holds the means for so many more shares; below 0 it releases them.
-    pub(super) fn hold(&mut self, order: &Order, shares: i64) {
-        let Some((each, side)) = order.held.zip(order.terms.side) else { return };
+    /// `order` holds the means for its open shares, a buy `each` for a share. With `sign` -1 it releases them.
+    pub(super) fn hold(&mut self, order: &Order, each: Price, sign: i64) {
+        let Some(side) = order.terms.side.filter(|_| order.terms.lives.is_some_and(Lives::rests))
+        else {
+            return;
+        };
+        let shares = sign * i64::from(order.open.0);
         let position = self.positions.entry(order.locate).or_default();
         position.open = position.open.wrapping_add_signed(shares);
         let (free, held, amount) = match side {
@@ -101,31 +117,43 @@ impl Ledger {
         *held = held.wrapping_add_signed(amount);
     }
 
-    /// `order` holds nothing more for so many of its shares.
-    pub(super) fn release(&mut self, order: &Order, shares: Quantity) {
-        self.hold(order, -i64::from(shares.0));
-    }
-
-    /// Shares traded. What their order held for them is released first.
-    pub(super) fn trade(&mut self, m: &Executed) {
-        let (position, shares) = (self.positions.entry(m.locate).or_default(), m.quantity.0);
-        match m.side {
-            Side::Buy => {
-                position.basis.buy(position.shares(), m.price, m.quantity);
-                position.bought += u64::from(shares);
-            }
-            Side::Sell => position.sold += u64::from(shares),
-        }
+    /// Shares traded. Returns how many of that symbol the account has now.
+    pub(super) fn trade(&mut self, m: &Executed) -> u64 {
         self.settle(m.locate, m.side, m.price, m.quantity);
         self.pay(m.fee);
+        let position = self.note(m.locate, m.match_number, Move::of(m.side, m.price, m.quantity));
+        let count = if m.side == Side::Buy { &mut position.bought } else { &mut position.sold };
+        *count += u64::from(m.quantity.0);
+        position.shares()
     }
 
-    /// A trade is taken back. It still counts against the limit of the day.
-    pub(super) fn bust(&mut self, m: &Broken) {
-        if m.side == Side::Buy {
-            let position = self.positions.entry(m.locate).or_default();
-            position.basis.take_back(position.shares(), m.price, m.quantity);
+    fn note(&mut self, locate: Locate, number: MatchNumber, new: Move) -> &mut Position {
+        if self.moves.len() == EXECUTIONS_KEPT
+            && let Some((locate, _, oldest)) = self.moves.pop_front()
+        {
+            self.before.entry(locate).or_default().apply(oldest);
         }
+        self.moves.push_back((locate, number, new));
+        let position = self.positions.entry(locate).or_default();
+        position.holding.apply(new);
+        position
+    }
+
+    /// A trade is taken back. It still counts against the limit of the day. If it is older than the moves that are kept, its
+    /// price stays in the average until the next day. O(moves).
+    pub(super) fn bust(&mut self, m: &Broken) {
+        let busted = (m.locate, m.match_number, Move::of(m.side, m.price, m.quantity));
+        let before = self.before.entry(m.locate).or_default();
+        match self.moves.iter().rposition(|known| *known == busted) {
+            Some(at) => _ = self.moves.remove(at),
+            None => before.shares -= busted.2.shares,
+        }
+        let holding = &mut self.positions.entry(m.locate).or_default().holding;
+        *holding = *before;
+        self.moves
+            .iter()
+            .filter(|known| known.0 == m.locate)
+            .for_each(|known| holding.apply(known.2));
         self.settle(m.locate, m.side.opposite(), m.price, m.quantity);
         self.pay(m.fee.wrapping_neg());
     }

@@ -8,31 +8,29 @@
 mod account;
 mod acts;
 mod basis;
-mod kinds;
 mod ledger;
-mod order;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use account::{Account, Bust, Execution, Fill, Filter, Gap, Gaps, Page, TooLate, Which};
-pub use basis::{Average, Basis};
-pub use kinds::{Conditions, Kind, Lives, liquidity_text, minimum_of, short_mark};
+pub use account::{Account, Bust, Execution, Filter, Gap, Gaps, Page, TooLate, Which};
+pub use basis::{Average, Basis, Holding, Move};
 pub use ledger::{Ledger, Position};
-pub use order::{
-    DayCode, NoOrderId, Order, OrderId, OrderKey, Reason, Status, Terms, canceled_by_text,
-};
+pub use rialto::exchange::identity::{DayCode, NoOrderId, OrderId, OrderKey};
+pub use rialto::tracker::{Kind, Lives, Order, Reason, Status, Terms};
 
 use rialto::exchange::act::open::Record;
 use rialto::exchange::event::*;
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
+use rialto::exchange::identity::Identities;
 use rialto::exchange::roster::Roster;
+use rialto::tracker::{Preface, Step, Steps};
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Orders of an account and day that services enter at most. All are kept, because a repeated request has to find its
-/// order: some 520 bytes each.
+/// order: some 700 bytes each.
 pub const SERVICE_ORDERS_MAX: usize = 500_000;
 /// Done orders of an account that other programs entered: the newest are kept.
 pub const DONE_OF_OTHERS_KEPT: usize = 10_000;
@@ -70,8 +68,6 @@ pub struct Accounts {
     roster: Arc<Roster>,
     #[serde(skip)]
     watch: Watch,
-    #[serde(skip)]
-    day: DayCode,
     /// Index in `accounts` by the exchange's.
     #[serde(skip)]
     slots: BTreeMap<AccountSlot, usize>,
@@ -83,16 +79,16 @@ pub struct Accounts {
     places: BTreeMap<OrderKey, (usize, Seq)>,
     /// First order of each client order id that a service sent.
     by_client: BTreeMap<ClOrdId, OrderKey>,
-    named: Named,
+    /// Today's carried orders by their first id, and by their last one of the day before.
+    carried: BTreeMap<OrderId, OrderKey>,
+    /// The same by account and by the client's whole id.
+    carried_texts: BTreeMap<(AccountName, String), OrderKey>,
+    #[serde(serialize_with = "save_preface")]
+    pub(super) steps: Steps,
 }
 
-/// The last whole client order id of the log, and the last conditions. They belong to the next order of the same command.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Named {
-    command: Seq,
-    #[serde(with = "order::long_text")]
-    client_id: LongText,
-    conditions: Conditions,
+fn save_preface<S: serde::Serializer>(steps: &Steps, serializer: S) -> Result<S::Ok, S::Error> {
+    steps.preface.serialize(serializer)
 }
 
 /// The fields of [`Accounts`] that are saved, in their order.
@@ -102,7 +98,9 @@ type SavedAccounts = (
     BTreeSet<SessionSlot>,
     BTreeMap<OrderKey, (usize, Seq)>,
     BTreeMap<ClOrdId, OrderKey>,
-    Named,
+    BTreeMap<OrderId, OrderKey>,
+    BTreeMap<(AccountName, String), OrderKey>,
+    Preface,
 );
 
 impl Accounts {
@@ -113,14 +111,15 @@ impl Accounts {
             genesis: genesis.clone(),
             roster: Arc::new(Roster::of(genesis)),
             watch: watch.clone(),
-            day: DayCode::new(day, genesis.incarnation),
             slots: BTreeMap::new(),
             accounts: Vec::new(),
             services: BTreeMap::new(),
             disabled: BTreeSet::new(),
             places: BTreeMap::new(),
             by_client: BTreeMap::new(),
-            named: Named::default(),
+            carried: BTreeMap::new(),
+            carried_texts: BTreeMap::new(),
+            steps: Steps::new(DayCode::new(day, genesis.incarnation), Identities::default()),
         };
         for (slot, spec) in (0..).map(AccountSlot).zip(&genesis.accounts) {
             accounts.watch_account(slot, || Ledger::new(spec.cash, &spec.positions));
@@ -139,23 +138,13 @@ impl Accounts {
                 service.generation = m.generation;
             }
         }
-        if self.named.command != head.command {
-            self.named = Named { command: head.command, ..Named::default() };
+        if let Some(key) = self.steps.note(event) {
+            self.follow((seq, time), key, event);
         }
         match body {
-            EventBody::ClientId(m) => self.named.client_id = m.text,
-            EventBody::Accepted(m) => self.accepted(seq, time, session, m),
-            EventBody::Replaced(m) => self.replaced(seq, time, session, m),
-            EventBody::Conditioned(m) => self.conditioned(m),
-            EventBody::Restated(m) if m.reason == b'T' => {
-                self.change(OrderKey { session, urn: m.urn }, |order, _| {
-                    order.trigger((seq, time))
-                });
-            }
-            EventBody::Executed(m) => self.executed(seq, time, session, m),
+            EventBody::Conditioned(m) => self.limited(m),
+            EventBody::Executed(m) => self.collect(seq, m.fee),
             EventBody::Broken(m) => self.busted(seq, time, session, m),
-            EventBody::Canceled(m) => self.canceled(seq, time, session, m),
-            EventBody::Rejected(m) if m.is_order() => self.rejected(seq, time, session, m),
             EventBody::EntrySwitched(m) => self.switched(seq, session, m),
             _ => {}
         }
@@ -163,7 +152,31 @@ impl Accounts {
 
     /// The part that all order ids of the day share.
     pub fn day(&self) -> DayCode {
-        self.day
+        self.steps.day
+    }
+
+    /// Those of the day's carried orders, also of accounts that are not watched.
+    pub fn identities(&self) -> &Identities {
+        &self.steps.identities
+    }
+
+    /// The order with which the account `name` has continued an earlier day's chain today. `id`: the chain's first id, or
+    /// its last one of the day before.
+    pub fn continuation(&self, name: AccountName, id: OrderId) -> Option<&Order> {
+        self.order(name, *self.carried.get(&id)?)
+    }
+
+    /// The same by the client's whole id.
+    pub fn continuation_of_client(&self, name: AccountName, id: &str) -> Option<&Order> {
+        self.order(name, *self.carried_texts.get(&(name, id.into()))?)
+    }
+
+    /// True when the day has taken over an order that a service has entered for the account.
+    pub fn has_carried(&self, name: AccountName) -> bool {
+        self.carried_texts
+            .range((name, String::new())..)
+            .next()
+            .is_some_and(|((of, _), _)| *of == name)
     }
 
     /// The day's Genesis.
@@ -227,147 +240,117 @@ impl Accounts {
     /// sessions were watched then.
     pub(super) fn restored(mut self, saved: SavedAccounts, acts: &[Record]) -> Option<Accounts> {
         acts.iter().filter(|act| act.is_done()).for_each(|act| self.follow_roster(&act.deed));
-        let (accounts, services, disabled, places, by_client, named) = saved;
+        let (accounts, services, disabled, places, by_client, carried, carried_texts, preface) =
+            saved;
+        self.steps.preface = preface;
         let name = |account: &Account| account.name;
         let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
             && services.keys().eq(self.services.keys())
             && places.values().all(|(account, _)| *account < accounts.len());
-        fits.then_some(Accounts { accounts, services, disabled, places, by_client, named, ..self })
+        fits.then_some(Accounts {
+            accounts,
+            services,
+            disabled,
+            places,
+            by_client,
+            carried,
+            carried_texts,
+            ..self
+        })
     }
 
     fn place(&self, key: OrderKey) -> Option<(usize, Seq)> {
         self.places.get(&key).copied()
     }
 
-    /// Changes an order by `change`, which also gets the account's ledger.
-    fn change(
-        &mut self,
-        key: OrderKey,
-        change: impl FnOnce(&mut Order, &mut Ledger),
-    ) -> Option<Order> {
+    /// Takes an event that makes or changes the order `key`, if its account is watched.
+    fn follow(&mut self, at: (Seq, Nanos), key: OrderKey, event: &Event) -> Option<()> {
+        let index = match &event.body {
+            EventBody::Accepted(m) => *self.slots.get(&m.account)?,
+            EventBody::Rejected(m) => self.sender_of(key.session, m.account)?,
+            _ => self.place(key)?.0,
+        };
+        match (self.steps.step(at, event)?, &event.body) {
+            (Step::Entered(mut order), _) => {
+                order.locate = self.locate(order.terms.symbol).unwrap_or_default();
+                self.add(index, order);
+            }
+            (step @ Step::Executed(fill), EventBody::Executed(m)) => {
+                let order = self.change(key, |order| _ = order.apply(at, &step))?;
+                let account = &mut self.accounts[index];
+                let position = Some(account.ledger.trade(m));
+                account.note_execution(Execution { position, ..Execution::new(&order, &fill) });
+            }
+            (step, _) => {
+                let mut new = None;
+                self.change(key, |order| new = order.apply(at, &step));
+                self.add(index, new?);
+            }
+        }
+        Some(())
+    }
+
+    /// The account that a rejected order names. The name is as it was sent: programs of another firm may write it, too.
+    fn sender_of(&self, session: SessionSlot, name: AccountName) -> Option<usize> {
+        let service = self.services.contains_key(&session);
+        let sender = self.roster.sessions.get(usize::from(session.0)).map(|of| of.spec.firm);
+        let own = |of: &Account| of.name == name && (service || Some(of.firm) == sender);
+        self.accounts.iter().position(own)
+    }
+
+    /// Changes an order, and with it what it holds. Returns it.
+    fn change(&mut self, key: OrderKey, change: impl FnOnce(&mut Order)) -> Option<Order> {
         let (index, created) = self.place(key)?;
         let account = &mut self.accounts[index];
         let order = account.orders.get_mut(&created)?;
-        change(order, &mut account.ledger);
+        let held = |order: &Order| held(&self.genesis, account.firm, order.limit);
+        account.ledger.hold(order, held(order), -1);
+        change(order);
+        account.ledger.hold(order, held(order), 1);
         let order = *order;
         account.note_change(order.changed_seq, created);
         if !order.is_open() {
             account.open.remove(&created);
-            if !self.services.contains_key(&key.session)
-                && let Some(oldest) = account.note_done_of_others(created)
-            {
-                self.places.remove(&oldest.key);
-            }
+            self.note_done(index, &order);
         }
         Some(order)
     }
 
-    /// Takes a new order. `limit`: how far it may trade, if its price does not say that.
-    fn add(&mut self, mut order: Order, limit: Option<Price>) {
-        let (seq, key) = (order.created_seq, order.key);
-        let service = self.services.contains_key(&key.session);
-        let account = &mut self.accounts[order.account];
-        if order.terms.lives.is_some_and(Lives::rests) {
-            let limit = limit.filter(|_| order.terms.price == Price::MARKET);
-            let (limit, fees) = (limit.unwrap_or(order.terms.price), &self.genesis.trading.fees);
-            order.held = Some(fees.as_ref().map_or(limit, |fees| fees.held(account.firm, limit)));
-            account.ledger.hold(&order, order.open.0.into());
-            account.open.insert(seq);
-        }
-        self.places.insert(key, (order.account, seq));
+    /// Takes a new order of the account `index`.
+    fn add(&mut self, index: usize, order: Order) {
+        let (seq, key, account) = (order.created_seq, order.key, &mut self.accounts[index]);
+        account.ledger.hold(&order, held(&self.genesis, account.firm, order.limit), 1);
+        account.open.extend(order.terms.lives.is_some_and(Lives::rests).then_some(seq));
+        self.places.insert(key, (index, seq));
         account.orders.insert(seq, order);
         account.note_change(seq, seq);
-        if service {
-            account.service_orders += 1;
-            if !order.cl_ord_id.is_blank() {
-                self.by_client.entry(order.cl_ord_id).or_insert(key);
-            }
-        } else if !order.is_open()
-            && let Some(oldest) = account.note_done_of_others(seq)
+        let is_service = self.services.contains_key(&key.session);
+        if let Some((first, last)) = order.first.zip(order.continues) {
+            self.carried.extend([(first, key), (last, key)]);
+            let text = (account.name, order.client_id.as_str().into());
+            self.carried_texts.extend(is_service.then_some((text, key)));
+        }
+        account.service_orders += usize::from(is_service);
+        if is_service && !order.cl_ord_id.is_blank() {
+            self.by_client.entry(order.cl_ord_id).or_insert(key);
+        }
+        if !order.is_open() {
+            self.note_done(index, &order);
+        }
+    }
+
+    /// Of the orders of other programs that have ended, only the newest stay.
+    fn note_done(&mut self, index: usize, order: &Order) {
+        if !self.services.contains_key(&order.key.session)
+            && let Some(oldest) = self.accounts[index].note_done_of_others(order.created_seq)
         {
             self.places.remove(&oldest.key);
         }
     }
 
-    /// Conditions are those of the next order, or they give a stop that enters a new limit.
-    fn conditioned(&mut self, m: &Conditioned) {
-        self.named.conditions = m.into();
-        let key = OrderKey { session: m.session, urn: m.urn };
-        let Some((index, _)) = self.place(key) else { return };
-        let (firm, fees) = (self.accounts[index].firm, &self.genesis.trading.fees);
-        let held = fees.as_ref().map_or(m.limit, |fees| fees.held(firm, m.limit));
-        self.change(key, |order, ledger| {
-            ledger.release(order, order.open);
-            order.held = Some(held);
-            ledger.hold(order, order.open.0.into());
-        });
-    }
-
-    fn accepted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Accepted) {
-        let conditions = std::mem::take(&mut self.named.conditions);
-        let Some(&account) = self.slots.get(&m.account) else { return };
-        let terms = Terms {
-            symbol: m.symbol,
-            side: Some(m.side),
-            price: m.price,
-            shares: m.quantity,
-            lives: Some(Lives::new(m.tif, m.cross, minimum_of(m))),
-            kind: conditions.kind(m.display),
-            short: m.short_mark(),
-        };
-        let order = Order {
-            account,
-            cl_ord_id: m.cl_ord_id,
-            client_id: self.named.client_id,
-            capacity: m.capacity,
-            flags: m.flags & !FLAGS_ECHO,
-            locate: m.locate,
-            ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
-        };
-        self.add(order.with(&conditions), conditions.limit);
-    }
-
-    fn replaced(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Replaced) {
-        let conditions = std::mem::take(&mut self.named.conditions);
-        let terms = Terms {
-            symbol: m.symbol,
-            side: Some(m.side),
-            price: m.price,
-            shares: m.quantity,
-            lives: Some(Lives::new(m.tif, m.cross, Quantity(0))),
-            kind: conditions.kind(m.display),
-            short: m.short_mark(),
-        };
-        let mut new = Order {
-            cl_ord_id: m.cl_ord_id,
-            client_id: self.named.client_id,
-            capacity: m.capacity,
-            locate: m.locate,
-            ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
-        };
-        let old = self.change(OrderKey { session, urn: m.old_urn }, |old, ledger| {
-            ledger.release(old, old.open);
-            new = old.replace(new);
-        });
-        if old.is_some() {
-            self.add(new.with(&conditions), conditions.limit);
-        }
-    }
-
-    fn executed(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Executed) {
-        self.collect(seq, m.fee);
-        let Executed { match_number, price, quantity: shares, leaves, liquidity, fee, .. } = *m;
-        let (fill, mut execution) =
-            (Fill { match_number, price, shares, leaves, liquidity, fee }, None);
-        let order = self.change(OrderKey { session, urn: m.urn }, |order, ledger| {
-            ledger.release(order, shares);
-            ledger.trade(m);
-            execution = Some(order.execute((seq, time), &fill));
-        });
-        let Some((order, execution)) = order.zip(execution) else { return };
-        let account = &mut self.accounts[order.account];
-        let position = account.ledger.positions.get(&m.locate).map(Position::shares);
-        account.note_execution(Execution { position, ..execution });
+    /// Conditions of an order that exists give a stop that enters a new limit.
+    fn limited(&mut self, m: &Conditioned) {
+        self.change(OrderKey { session: m.session, urn: m.urn }, |order| order.limit = m.limit);
     }
 
     fn busted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Broken) {
@@ -398,44 +381,9 @@ impl Accounts {
             self.accounts[index].acted = seq;
         }
     }
+}
 
-    fn canceled(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Canceled) {
-        let reason = match m.refused {
-            0 => Reason::Canceled(m.reason),
-            // No replace was refused: the order itself does not fit any more.
-            _ if m.by >= CanceledBy::Carry as u8 => Reason::Canceled(m.reason),
-            refused => Reason::ReplaceRefused(refused),
-        };
-        self.change(OrderKey { session, urn: m.urn }, |order, ledger| {
-            ledger.release(order, m.decrement);
-            order.cancel((seq, time), m.leaves, reason);
-            order.canceled_by = m.by;
-        });
-    }
-
-    fn rejected(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Rejected) {
-        // The account's name is as it was sent: programs of another firm may write it, too.
-        let service = self.services.contains_key(&session);
-        let sender =
-            self.roster.sessions.get(usize::from(session.0)).map(|session| session.spec.firm);
-        let own = |account: &Account| {
-            account.name == m.account && (service || Some(account.firm) == sender)
-        };
-        let Some(account) = self.accounts.iter().position(own) else { return };
-        let price = Price(u32::try_from(m.price).unwrap_or(0));
-        let (side, short) = (Side::of_order(m.side), ShortMark::from_letter(m.side));
-        let (shares, kind) = (m.quantity, Kind::default());
-        let terms = Terms { symbol: m.symbol, side, price, shares, lives: None, kind, short };
-        let mut order = Order {
-            account,
-            cl_ord_id: m.cl_ord_id,
-            client_id: self.named.client_id,
-            capacity: m.capacity,
-            barred: m.barred,
-            locate: self.locate(m.symbol).unwrap_or_default(),
-            ..Order::new((seq, time), OrderKey { session, urn: m.urn }, terms)
-        };
-        order.reject(m.reason);
-        self.add(order, None);
-    }
+/// The cash that a buy of `firm` at `limit` holds for each share: the limit and the highest fee.
+pub fn held(genesis: &Genesis, firm: u16, limit: Price) -> Price {
+    genesis.trading.fees.as_ref().map_or(limit, |fees| fees.held(firm, limit))
 }

@@ -1,13 +1,13 @@
 //! The table of the orders that the feed shows, by arena slot; and what each event changes at which price.
 
 use rialto::exchange::event::{Event, EventBody};
+use rialto::tracker::Slots;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 
 /// One resting order, as far as the books need it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Resting {
-    pub order_ref: OrderRef,
     pub price: Price,
     pub open: Quantity,
     pub locate: Locate,
@@ -40,30 +40,14 @@ pub enum ChangeKind {
     Gone,
 }
 
-const FREE: Resting = Resting {
-    order_ref: OrderRef(0),
-    price: Price(0),
-    open: Quantity(0),
-    locate: Locate(0),
-    side: Side::Buy,
-};
-
 /// 24 bytes for each order that the exchange can hold.
 #[derive(Serialize, Deserialize)]
-pub struct Orders {
-    rows: Vec<Resting>,
-    slots_max: usize,
-}
-
-fn slot(order_ref: OrderRef) -> usize {
-    (order_ref.0 & 0xFFFF_FFFF) as usize
-}
+pub struct Orders(Slots<Resting>);
 
 impl Orders {
-    /// `orders_max`: as Genesis has it. The table grows with the highest slot that was used.
+    /// `orders_max`: as Genesis has it.
     pub fn new(orders_max: u32) -> Orders {
-        // The exchange has one slot more, for the order that it works on, and later orders may rest there.
-        Orders { rows: Vec::new(), slots_max: orders_max as usize + 1 }
+        Orders(Slots::new(orders_max))
     }
 
     /// Takes the next event, and tells what it changes: the removal of a replaced order first.
@@ -93,41 +77,20 @@ impl Orders {
             _ => return,
         };
         let (order_ref, locate, side, price, shares) = added;
-        if self.put(Resting { order_ref, price, open: shares, locate, side }) {
+        if self.0.put(order_ref, Resting { price, open: shares, locate, side }).is_some() {
             on_change(Change { locate, side, price, shares, kind: ChangeKind::Added });
         }
     }
 
     /// Takes shares off a resting order; without any left it is gone.
     fn reduce(&mut self, order_ref: OrderRef, by: Quantity, mut on_change: impl FnMut(Change)) {
-        let Some(order) = self.get_mut(order_ref) else { return };
+        let Some(order) = self.0.get_mut(order_ref).filter(|order| order.open.0 > 0) else {
+            return;
+        };
         let shares = Quantity(by.0.min(order.open.0));
         order.open.0 -= shares.0;
         let Resting { locate, side, price, open, .. } = *order;
         let kind = if open.0 == 0 { ChangeKind::Gone } else { ChangeKind::Reduced };
-        if kind == ChangeKind::Gone {
-            *order = FREE;
-        }
         on_change(Change { locate, side, price, shares, kind });
-    }
-
-    /// False when the order has a place that the exchange does not have: a damaged record must not take all
-    /// memory.
-    fn put(&mut self, order: Resting) -> bool {
-        let slot = slot(order.order_ref);
-        if slot >= self.rows.len() {
-            if slot >= self.slots_max {
-                return false;
-            }
-            self.rows.resize((slot + 1).next_power_of_two(), FREE);
-        }
-        self.rows[slot] = order;
-        true
-    }
-
-    fn get_mut(&mut self, order_ref: OrderRef) -> Option<&mut Resting> {
-        self.rows
-            .get_mut(slot(order_ref))
-            .filter(|order| order.order_ref == order_ref && order.open.0 > 0)
     }
 }

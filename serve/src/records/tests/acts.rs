@@ -188,7 +188,7 @@ fn added_names_and_transfers_are_as_the_exchange_has_them() {
     // 70 shares at the reference price, and 30 at the last price.
     let position = records.accounts.account(name("N001")).unwrap().ledger.positions[&locate];
     let cost = |basis: Basis| basis.average(Some(Price(10_0000).into())).unwrap().times(1);
-    assert_eq!((position.shares(), cost(position.basis)), (90, 10_6000));
+    assert_eq!((position.shares(), cost(position.basis())), (90, 10_6000));
 
     let [resting, prevented, posted, barred] = [1, 2, 3, 4].map(|urn| day.order(urn).unwrap());
     assert!(resting.post_only() && resting.is_open() && resting.open == Quantity(15));

@@ -8,6 +8,8 @@ use rialto::exchange::act::{Deed, Party, Target};
 use rialto::exchange::event::Executed;
 use rialto::exchange::fees::{Fees, Schedule};
 use rialto::exchange::genesis::*;
+use rialto::exchange::identity::Identities;
+use rialto::tracker::{Carryover, Tracker};
 
 const SECOND: u64 = 1_000_000_000;
 const ALL: Filter =
@@ -254,7 +256,9 @@ fn records_say_what_the_exchange_says_with_orders_of_all_kinds() {
             day.accounts().flat_map(|of| of.orders(Which::All, &ALL).rows).collect();
         assert_eq!(orders.iter().filter(|order| order.earlier.is_some()).count(), came);
         let traded = |is: fn(&Order) -> bool| orders.iter().any(|of| of.executed.0 > 0 && is(of));
-        assert!(traded(|order| order.triggered) && traded(|order| order.terms.kind.hidden));
+        assert!(
+            traded(|order| order.triggered.is_some()) && traded(|order| order.terms.kind.hidden)
+        );
         assert!(traded(|order| order.terms.kind.peak.0 > 0) && traded(|order| order.fees < 0));
         assert!(traded(|order| order.terms.lives == Some(Lives::OnClose)));
         assert!(orders.iter().any(|order| order.expires.is_some() && order.is_expired()));
@@ -288,6 +292,85 @@ fn records_say_what_the_exchange_says_with_orders_of_all_kinds() {
         assert!(carried.len() > 2);
         // One is void, and one needs more than its account has.
         (carried[0].void, carried[1].order.quantity) = (true, Quantity(2_000_000_000));
+    }
+}
+
+#[test]
+fn an_order_keeps_its_identity_over_replaces_and_nights() {
+    let (mut carried, mut identities, mut chains) =
+        (Vec::new(), Identities::default(), BTreeMap::new());
+    for (seed, name) in (1..).zip(["2026-03-06", "2026-03-09", "2026-03-10"]) {
+        let mut day = Day::of_all_kinds(seed, carried);
+        day.end();
+        let stored = StoredGenesis::continuing(day.exchange.genesis(), identities, None).unwrap();
+        let (mut tracker, mut carryover) =
+            (Tracker::new(name, &stored), Carryover::new(name, &stored));
+        // First id and executed shares by reference, from the events alone.
+        let (yesterday, mut earlier) = (std::mem::take(&mut chains), OrderRef(0));
+        for (seq, time, event) in &day.log {
+            carryover.take(event);
+            let order = tracker.take(*seq, *time, event).unwrap().map(|change| *change.order);
+            match event.body {
+                EventBody::Conditioned(m) => earlier = m.earlier,
+                EventBody::Accepted(m) => {
+                    let own = (tracker.id(order.unwrap().key), 0);
+                    chains.insert(
+                        m.order_ref,
+                        yesterday.get(&std::mem::take(&mut earlier)).copied().unwrap_or(own),
+                    );
+                }
+                EventBody::Replaced(m) => _ = chains.insert(m.order_ref, chains[&m.old_ref]),
+                EventBody::Executed(m) => {
+                    chains.get_mut(&m.order_ref).unwrap().1 += u64::from(m.quantity.0)
+                }
+                _ => {}
+            }
+            if let Some(order) = order.filter(|order| order.reference.0 != 0) {
+                assert_eq!(
+                    order.first.zip(order.executed_in_all()),
+                    Some(chains[&order.reference])
+                );
+            }
+        }
+        (carried, identities) = (day.exchange.lasting(), carryover.identities());
+        assert_eq!(tracker.open().count(), carried.len());
+        for of in carried.iter().map(|order| identities.of(order.earlier).unwrap()) {
+            assert_eq!((of.first, of.executed.0.into()), chains[&of.reference]);
+        }
+        let mut bytes = Vec::new();
+        identities.encode(&mut bytes);
+        assert!(Identities::decode(&mut &bytes[..]) == Some(identities.clone()));
+        assert!(Identities::decode(&mut &bytes[..bytes.len() - 1]).is_none());
+    }
+    assert!(chains.values().any(|(first, executed)| first.day.date < 20260310 && *executed > 0));
+}
+
+#[test]
+fn accepted_repeats_the_end_of_an_iceberg_and_of_a_stop() {
+    let day = Day::of_all_kinds(1, Vec::new());
+    let timed = day.log.iter().filter(
+        |(.., event)| matches!(event.body, EventBody::Accepted(m) if m.tif == GOOD_TILL_TIME),
+    );
+    let echoes = Vec::from_iter(timed.map(|(.., event)| event.echoed()));
+    assert!(echoes.iter().all(|echo| (1..=200).contains(&echo.until)));
+    assert!(echoes.iter().any(|echo| echo.peak.0 > 0) && echoes.iter().any(|echo| echo.stop.0 > 0));
+}
+
+#[test]
+fn the_average_price_is_that_of_the_executions_that_stand() {
+    let day = Day::of_all_kinds(2, Vec::new());
+    for (account, spec) in day.accounts().zip(&day.exchange.genesis().accounts) {
+        for (locate, position) in &account.ledger.positions {
+            let morning =
+                spec.positions.iter().find(|(of, _)| of == locate).map_or(0, |(_, shares)| *shares);
+            let mut holding = accounts::Holding::of(morning);
+            let rows = account.executions(&Filter { locate: Some(*locate), ..ALL }).rows;
+            for row in rows.iter().rev().filter(|row| !row.busted) {
+                holding.apply(accounts::Move::of(row.side, row.price, row.shares));
+            }
+            let opening = Some(Price(90_000).into());
+            assert_eq!(position.basis().average(opening), holding.basis.average(opening));
+        }
     }
 }
 

@@ -5,6 +5,7 @@ use crate::http::tls::{read_chain, read_key};
 use crate::remote;
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
+use sha2::{Digest, Sha256, Sha384, Sha512};
 use std::io;
 use std::path::Path;
 use std::pin::Pin;
@@ -13,22 +14,42 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::task::JoinSet;
-use tokio_postgres::config::{Host, SslMode};
+use tokio_postgres::config::{self, Host, SslMode};
 use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
-use tokio_postgres::{Client, NoTls};
+use tokio_postgres::{Client, IsolationLevel, NoTls, Transaction};
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::{TlsConnector, client};
 
 /// A session. Dropping it closes the socket, also if the server does not answer.
 pub struct Connection {
-    pub client: Client,
+    client: Client,
+    /// Has the tables.
+    pub schema: String,
     _task: JoinSet<Result<(), tokio_postgres::Error>>,
+}
+
+impl Connection {
+    /// Every statement runs in one of these. Its settings end with it, so other clients of a pool never get them.
+    pub async fn transaction(&mut self) -> anyhow::Result<Transaction<'_>> {
+        let transaction =
+            self.client.build_transaction().isolation_level(IsolationLevel::ReadCommitted);
+        let transaction = transaction.start().await?;
+        // A day may be removed here after its commit, so the commit must be on the server's disk.
+        let sql = format!(
+            "SET LOCAL search_path = \"{}\";
+             SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'",
+            self.schema
+        );
+        transaction.batch_execute(&sql).await?;
+        Ok(transaction)
+    }
 }
 
 /// What a login needs, with the contents of its files.
 pub struct Credentials {
     login: tokio_postgres::Config,
     tls: TlsConnector,
+    schema: String,
 }
 
 impl Credentials {
@@ -36,7 +57,8 @@ impl Credentials {
     pub fn read(config: &PostgresConfig) -> anyhow::Result<Credentials> {
         let name = |key, path: &Path| format!("serve.postgres: {key} {}", path.display());
         let mut login = config.login.clone();
-        login.application_name(format!("rialto-serve {}", config.schema));
+        let own = login.get_application_name().unwrap_or_default();
+        login.application_name(format!("rialto-serve {} {own}", config.schema).trim_end());
         if let Some(path) = &config.password_file {
             login.password(remote::password(path).context(name("password_file", path))?);
         }
@@ -52,7 +74,7 @@ impl Credentials {
                 tls.with_client_auth_cert(chain, key).context(name("sslcert", &own.certificate))?
             }
         };
-        Ok(Credentials { login, tls: Arc::new(tls).into() })
+        Ok(Credentials { login, tls: Arc::new(tls).into(), schema: config.schema.clone() })
     }
 
     /// Logs in. It has no time limit of its own.
@@ -62,7 +84,8 @@ impl Credentials {
             Host::Tcp(name) => {
                 let stream = TcpStream::connect((name.as_str(), port)).await?;
                 stream.set_nodelay(true)?;
-                let tls = Handshake(self.tls.clone(), name.clone());
+                let binds = self.login.get_channel_binding() == config::ChannelBinding::Require;
+                let tls = Handshake(self.tls.clone(), name.clone(), binds);
                 let (client, connection) = self.login.connect_raw(stream, tls).await?;
                 task.spawn(connection);
                 client
@@ -77,12 +100,13 @@ impl Credentials {
                 client
             }
         };
-        Ok(Connection { client, _task: task })
+        Ok(Connection { client, schema: self.schema.clone(), _task: task })
     }
 }
 
-/// With the host of this name. tokio-postgres begins it when the server has agreed to TLS.
-struct Handshake(TlsConnector, String);
+/// With the host of this name, and whether the login is bound to its certificate. tokio-postgres begins it when the server
+/// has agreed to TLS.
+struct Handshake(TlsConnector, String, bool);
 
 impl TlsConnect<TcpStream> for Handshake {
     type Stream = Encrypted;
@@ -92,16 +116,33 @@ impl TlsConnect<TcpStream> for Handshake {
     fn connect(self, stream: TcpStream) -> Self::Future {
         Box::pin(async move {
             let name = ServerName::try_from(self.1).map_err(io::Error::other)?;
-            self.0.connect(name, stream).await.map(Encrypted)
+            self.0.connect(name, stream).await.map(|stream| Encrypted(stream, self.2))
         })
     }
 }
 
-struct Encrypted(client::TlsStream<TcpStream>);
+struct Encrypted(client::TlsStream<TcpStream>, bool);
 
 impl TlsStream for Encrypted {
+    /// Source: RFC 5929, 4.1: the hash that the certificate was signed with, and SHA-256 at least.
     fn channel_binding(&self) -> ChannelBinding {
-        ChannelBinding::none()
+        let certificate = self.0.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let Some(certificate) = certificate.filter(|_| self.1) else {
+            return ChannelBinding::none();
+        };
+        // The object ids of RSA and ECDSA signatures; their last byte names the hash.
+        let has = |rsa: u8, ecdsa: u8| {
+            let ids: [&[u8]; 2] = [
+                &[6, 9, 0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 1, 1, rsa],
+                &[6, 8, 0x2A, 0x86, 0x48, 0xCE, 0x3D, 4, 3, ecdsa],
+            ];
+            ids.iter().any(|id| memchr::memmem::find(certificate, id).is_some())
+        };
+        ChannelBinding::tls_server_end_point(match (has(12, 3), has(13, 4)) {
+            (true, _) => Sha384::digest(certificate).to_vec(),
+            (_, true) => Sha512::digest(certificate).to_vec(),
+            _ => Sha256::digest(certificate).to_vec(),
+        })
     }
 }
 

@@ -15,8 +15,8 @@ use super::reading::ReadingError;
 use super::{LOOK, rest};
 use crate::config::{Config, PostgresConfig, Reports};
 use crate::database::{Health, keep_running, private_directory};
-use crate::finished;
 use crate::progress::Work;
+use crate::{digests, finished};
 use anyhow::Context;
 use load::{Differs, Load};
 use rialto::clock::{Clock, SystemClock};
@@ -206,6 +206,10 @@ impl Reporter<'_> {
         let result = outcome.text();
         let is_as_good = |theirs| rank(theirs, stored.report_ns) >= rank(result, made_ns);
         if stored.result.as_deref().is_some_and(is_as_good) {
+            return Ok(false);
+        }
+        // The report is made again.
+        if !digests::is_whole(&dir, &[]) {
             return Ok(false);
         }
         let send = async |client: &mut _| {

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio_postgres::Client;
 use tokio_postgres::config::Host;
+use tokio_postgres::error::SqlState;
 
 /// Looks in a second at whether the program ends.
 const TICKS: u32 = 10;
@@ -56,13 +56,13 @@ impl<'a> Server<'a> {
     /// transaction was committed.
     pub async fn run<T>(
         &mut self,
-        work: impl AsyncFnOnce(&mut Client) -> anyhow::Result<T>,
+        work: impl AsyncFnOnce(&mut Connection) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => self.connect().await?,
         };
-        let done = self.wait(self.limit_seconds, work(&mut connection.client)).await;
+        let done = self.wait(self.limit_seconds, work(&mut connection)).await;
         match &done {
             Ok(_) => self.connection = Some(connection),
             Err(error) if error.is::<TimedOut>() => {
@@ -81,18 +81,15 @@ impl<'a> Server<'a> {
 
     /// With the first host that accepts writes. The error has the reason of each.
     async fn connect(&self) -> anyhow::Result<Connection> {
-        let PostgresConfig { hosts, schema, timeout_seconds, .. } = self.config;
+        let PostgresConfig { hosts, login, timeout_seconds, .. } = self.config;
+        let seconds = login
+            .get_connect_timeout()
+            .map_or(*timeout_seconds, |limit| limit.as_secs().min(3_600) as u32);
         let (credentials, mut reasons) = (Credentials::read(self.config)?, Vec::new());
         for (host, port) in hosts {
             let attempt = async {
-                let mut connection =
-                    self.wait(*timeout_seconds, credentials.connect(host, *port)).await?;
-                let prepare = tables::prepare(
-                    &mut connection.client,
-                    schema,
-                    self.owners,
-                    self.limit_seconds,
-                );
+                let mut connection = self.wait(seconds, credentials.connect(host, *port)).await?;
+                let prepare = tables::prepare(&mut connection, self.owners, self.limit_seconds);
                 self.wait(self.limit_seconds, prepare).await.map(|()| connection)
             };
             let name = match host {
@@ -133,7 +130,10 @@ impl<'a> Server<'a> {
 pub fn explain(error: &anyhow::Error) -> String {
     let words = error.chain().filter_map(|cause| {
         if let Some(said) = cause.downcast_ref::<tokio_postgres::error::DbError>() {
-            let hint = said.hint().map(|hint| format!(". {hint}")).unwrap_or_default();
+            let is_pool = [SqlState::UNDEFINED_PSTATEMENT, SqlState::DUPLICATE_PSTATEMENT].contains(said.code());
+            let pool = "A pool in transaction mode does that: use session mode (pgbouncer: pool_mode), or no pool";
+            let hint = if is_pool { Some(pool) } else { said.hint() };
+            let hint = hint.map(|hint| format!(". {hint}")).unwrap_or_default();
             return Some(format!("{}{hint}", said.message()));
         }
         let wrapper = cause.downcast_ref::<tokio_postgres::Error>();

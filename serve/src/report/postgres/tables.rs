@@ -1,24 +1,23 @@
 //! The tables in PostgreSQL, and every statement on them. Must not know when a statement is made, or tried again.
 
-use super::super::rows::{Batch, Row, Value};
+use super::super::rows::Batch;
+use super::super::schema::{self, TABLES};
+use super::connect::Connection;
+use crate::columns::{Column, Kind, Row, Value};
+use crate::digests::Checked;
 use anyhow::{Context, bail, ensure};
 use axum::body::Bytes;
 use futures_util::SinkExt;
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::pin::pin;
-use tokio_postgres::{Client, Transaction};
+use tokio_postgres::Transaction;
 
-/// What makes the tables, step by step; a release adds steps at the end. Their number is the schema's version.
-const STEPS: &[&str] = &[
-    include_str!("schema.sql"),
-    "ALTER TABLE orders ADD COLUMN short text; ALTER TABLE executions ADD COLUMN short text",
-];
-/// Tables of rows from the event log.
-const ROWS: [&str; 5] = ["orders", "executions", "busts", "acts", "transfers"];
-/// Tables of the report's CSV files with these names.
+/// Of the schema. Each has the columns that report.db has after so many steps.
+const VERSIONS: [u8; 3] = [0, schema::WITH_SETTLEMENT, schema::STEPS];
+const VERSION: usize = VERSIONS.len() - 1;
+/// Tables of the report's CSV files with these names. Only the first one has a key.
 const FILES: [&str; 7] =
     ["summary", "positions", "cash", "fees", "adjustments", "obligations", "settlement"];
 /// Bytes in a message of COPY, about.
@@ -47,34 +46,61 @@ pub struct Stored {
     pub report_ns: i64,
 }
 
+/// What takes the schema from the version before to this one.
+fn step(version: usize) -> String {
+    let declare = |column: &Column| match column.kind {
+        Kind::Number | Kind::Money | Kind::Time => "bigint",
+        Kind::Word if column.name == "day" => "text COLLATE \"C\"",
+        Kind::Word | Kind::Text => "text",
+        Kind::Bytes => "bytea",
+    };
+    let rows = TABLES.map(|table| {
+        let key = format!("PRIMARY KEY ({}, day)) PARTITION BY LIST (day)", table.key);
+        table.sql((VERSIONS[version - 1], VERSIONS[version]), declare, &key)
+    });
+    rows.concat()
+        + &match version {
+            1 => include_str!("schema.sql").into(),
+            2 => {
+                ["schema_version"].iter().chain(&FILES[1..]).map(|table| identify(table)).collect()
+            }
+            _ => String::new(),
+        }
+}
+
+/// Without this, a table that has no key cannot be changed in a database with a publication.
+fn identify(table: &str) -> String {
+    format!("ALTER TABLE {table} REPLICA IDENTITY FULL;")
+}
+
 /// Prepares a new session, and makes or migrates the tables. `stale_seconds`: ends transactions of other reporters that
 /// are older. They were given up or their process is frozen, and they would keep their locks.
 pub async fn prepare(
-    client: &mut Client,
-    schema: &str,
+    client: &mut Connection,
     owners: &BTreeMap<String, String>,
     stale_seconds: u32,
 ) -> anyhow::Result<()> {
-    let sql = "SELECT current_setting('transaction_read_only'), current_setting('server_encoding')";
-    let row = client.query_one(sql, &[]).await?;
+    let schema = client.schema.clone();
+    let transaction = client.transaction().await?;
+    let sql = format!(
+        "SELECT current_setting('transaction_read_only'), current_setting('server_encoding'), array(
+             SELECT pid FROM pg_stat_activity
+             WHERE starts_with(application_name || ' ', left('rialto-serve {schema}', 63) || ' ') AND usename = session_user
+               AND datname = current_database() AND xact_start < now() - interval '{stale_seconds} s')"
+    );
+    let row = transaction.query_one(&sql, &[]).await?;
     let (read_only, encoding): (&str, &str) = (row.try_get(0)?, row.try_get(1)?);
     ensure!(read_only == "off", "the server is read-only");
     ensure!(
         ["UTF8", "SQL_ASCII"].contains(&encoding),
         "the database has the encoding {encoding}; it needs UTF8"
     );
-    // A day may be removed here after its commit, so the commit must be on the server's disk.
-    let sql = format!(
-        "SET search_path = \"{schema}\";
-         SET default_transaction_isolation = 'read committed';
-         SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';
-         SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-         WHERE application_name = current_setting('application_name') AND usename = session_user
-           AND datname = current_database() AND xact_start < now() - interval '{stale_seconds} s'"
-    );
-    client.batch_execute(&sql).await?;
-
-    let transaction = client.transaction().await?;
+    // One by one: the right to call it may be revoked.
+    for stale in row.try_get::<_, Vec<i32>>(2)? {
+        let ended = transaction.execute("SELECT pg_terminate_backend($1)", &[&stale]).await;
+        ended
+            .with_context(|| format!("the stale session {stale} of a reporter has to be ended"))?;
+    }
     transaction.execute("SELECT pg_advisory_xact_lock(hashtext($1))", &[&schema]).await?;
     let sql = "SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1::text), \
                EXISTS (SELECT FROM pg_tables WHERE schemaname = $1::text AND tablename = 'schema_version')";
@@ -84,9 +110,11 @@ pub async fn prepare(
         transaction.batch_execute(&format!("CREATE SCHEMA \"{schema}\"")).await?;
     }
     let done = if row.try_get(1)? { version(&transaction).await? } else { 0 };
-    for (step, sql) in STEPS.iter().enumerate().skip(done) {
-        let sql = format!("{sql}; UPDATE schema_version SET version = {}", step + 1);
-        transaction.batch_execute(&sql).await?;
+    if done < VERSION {
+        let steps: String = (done + 1..=VERSION).map(step).collect();
+        transaction
+            .batch_execute(&format!("{steps} UPDATE schema_version SET version = {VERSION}"))
+            .await?;
     }
     let (accounts, owners): (Vec<_>, Vec<_>) = owners.iter().unzip();
     transaction.execute("DELETE FROM owners", &[]).await?;
@@ -100,17 +128,19 @@ async fn version(transaction: &Transaction<'_>) -> anyhow::Result<usize> {
     let row = transaction.query_one("SELECT version FROM schema_version FOR SHARE", &[]).await?;
     let found: i32 = row.try_get(0)?;
     match usize::try_from(found) {
-        Ok(found) if found <= STEPS.len() => Ok(found),
+        Ok(found) if found <= VERSION => Ok(found),
         _ => bail!(
-            "the schema has version {found}, and this release knows only {}: use the newer rialto-serve that made it, \
-             or another serve.postgres.schema",
-            STEPS.len()
+            "the schema has version {found}, and this release knows only {VERSION}: use the newer rialto-serve that made it, \
+             or another serve.postgres.schema"
         ),
     }
 }
 
 /// The days of these names that the database has.
-pub async fn stored(client: &Client, days: &[&str]) -> anyhow::Result<BTreeMap<String, Stored>> {
+pub async fn stored(
+    client: &mut Connection,
+    days: &[&str],
+) -> anyhow::Result<BTreeMap<String, Stored>> {
     let sql = "SELECT day, log_id, seq, time_ns, complete, (SELECT result FROM summary WHERE day = days.day), \
                report_ns FROM days WHERE day = ANY ($1)";
     let day = |row: &tokio_postgres::Row| {
@@ -119,21 +149,26 @@ pub async fn stored(client: &Client, days: &[&str]) -> anyhow::Result<BTreeMap<S
         let report_ns = row.try_get(6)?;
         Ok((row.try_get(0)?, Stored { log_id, position, complete, result, report_ns }))
     };
-    client.query(sql, &[&days]).await?.iter().map(day).collect()
+    let transaction = client.transaction().await?;
+    let rows = transaction.query(sql, &[&days]).await?;
+    transaction.rollback().await?;
+    rows.iter().map(day).collect()
 }
 
 /// Gives a day its row and empty partitions, unless another host has just done that.
-pub async fn begin(client: &mut Client, day: &str, log_id: &str) -> anyhow::Result<()> {
+pub async fn begin(client: &mut Connection, day: &str, log_id: &str) -> anyhow::Result<()> {
     let transaction = client.transaction().await?;
     version(&transaction).await?;
     let sql = "INSERT INTO days (day, log_id) VALUES ($1, $2) ON CONFLICT DO NOTHING";
     if transaction.execute(sql, &[&day, &log_id]).await? == 1 {
-        for table in ROWS.iter().chain(&FILES) {
+        for table in TABLES.iter().map(|table| table.name).chain(FILES) {
             // Unlike CREATE TABLE ... PARTITION OF, ATTACH does not wait for queries of other days.
             let (part, day) = (partition(table, day), day.replace('\'', "''"));
             let sql = format!(
-                "DROP TABLE IF EXISTS {part}; CREATE TABLE {part} (LIKE {table});
-                 ALTER TABLE {table} ATTACH PARTITION {part} FOR VALUES IN ('{day}')"
+                "DROP TABLE IF EXISTS {part};
+                 CREATE TABLE {part} (LIKE {table} INCLUDING DEFAULTS INCLUDING CONSTRAINTS INCLUDING GENERATED);
+                 ALTER TABLE {table} ATTACH PARTITION {part} FOR VALUES IN ('{day}'); {}",
+                if FILES[1..].contains(&table) { identify(&part) } else { String::new() }
             );
             transaction.batch_execute(&sql).await?;
         }
@@ -148,7 +183,7 @@ fn partition(table: &str, day: &str) -> String {
 
 /// A transaction that has locked the day's row; `None` = the row is not `expected` any more: another host has written.
 pub async fn lock<'a>(
-    client: &'a mut Client,
+    client: &'a mut Connection,
     day: &str,
     expected: &Stored,
 ) -> anyhow::Result<Option<Transaction<'a>>> {
@@ -185,8 +220,8 @@ async fn copy<R: Row>(transaction: &Transaction<'_>, day: &str, rows: &[R]) -> a
     if rows.is_empty() {
         return Ok(());
     }
-    let columns = R::COLUMNS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
-    let sql = format!("COPY {} ({columns}) FROM STDIN BINARY", partition(R::TABLE, day));
+    let table = R::TABLE.name;
+    let sql = format!("COPY {} ({}) FROM STDIN BINARY", partition(table, day), R::TABLE.names());
     let mut sink = pin!(transaction.copy_in::<_, Bytes>(&sql).await?);
     // Signature, no flags, no extension.
     let mut out = b"PGCOPY\n\xFF\r\n\0\0\0\0\0\0\0\0\0".to_vec();
@@ -200,7 +235,7 @@ async fn copy<R: Row>(transaction: &Transaction<'_>, day: &str, rows: &[R]) -> a
     sink.feed(out.into()).await?;
     // A trigger can drop rows without an error.
     let taken = sink.finish().await?;
-    ensure!(taken == rows.len() as u64, "{} took {taken} of {} rows", R::TABLE, rows.len());
+    ensure!(taken == rows.len() as u64, "{table} took {taken} of {} rows", rows.len());
     Ok(())
 }
 
@@ -236,14 +271,18 @@ pub async fn commit_files(
         let (path, part) = (dir.join(format!("{table}.csv")), partition(table, day));
         let name = || path.display().to_string();
         let is_newer = !matches!(table, "summary" | "positions" | "cash");
-        let mut file = match File::open(&path) {
+        let mut file = match Checked::open(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound && is_newer => continue,
-            opened => BufReader::with_capacity(MESSAGE_BYTES, opened.with_context(name)?),
+            opened => BufReader::with_capacity(MESSAGE_BYTES, opened.with_context(name)?.reader(0)),
         };
         let mut head = String::new();
         file.read_line(&mut head).with_context(name)?;
         let columns = head.trim_end().replace('"', "").replace(',', "\", \"");
-        transaction.batch_execute(&format!("DELETE FROM {part}")).await?;
+        // Release 0.3.0 has made partitions without an identity.
+        let sql = "SELECT FROM pg_class WHERE oid = $1::text::regclass AND relreplident = 'd'";
+        let lacks = table != FILES[0] && transaction.execute(sql, &[&part]).await? == 1;
+        let first = if lacks { identify(&part) } else { String::new() };
+        transaction.batch_execute(&format!("{first} DELETE FROM {part}")).await?;
         let sql = format!("COPY {part} (\"{columns}\") FROM STDIN CSV");
         let mut sink = pin!(transaction.copy_in::<_, Bytes>(&sql).await.with_context(name)?);
         while let bytes @ [_, ..] = file.fill_buf().with_context(name)? {

@@ -36,16 +36,28 @@ sums AS (
 surrounded AS MATERIALIZED (
     SELECT e.*, sums.owner FROM sums CROSS JOIN executions e
     WHERE step = 0 AND surplus >= 0 AND e.day = sums.day AND e.seq = sums.seq
+),
+-- For each brief order, the first of these executions on the other side since its entry. A join of the two would grow
+-- with the square.
+following AS MATERIALIZED (
+    SELECT day, seq, is_order, min(match_number) OVER later AS match_number, min(matched_ns) OVER later AS matched_ns
+    FROM (
+        SELECT day, owner, symbol, CASE side WHEN 'buy' THEN 'sell' ELSE 'buy' END AS side, seq, time_ns, 0 AS is_order,
+            match_number, time_ns AS matched_ns
+        FROM surrounded
+        UNION ALL
+        SELECT day, owner, symbol, side, seq, time_ns, 1, NULL, NULL FROM placed
+        WHERE brief_shares > 0 AND (day, owner, symbol) IN (SELECT day, owner, symbol FROM surrounded)
+    ) mixed
+    WINDOW later AS (PARTITION BY day, owner, symbol, side ORDER BY time_ns DESC, is_order ROWS UNBOUNDED PRECEDING)
 )
 SELECT day, owner, symbol, firm, account, session, reference, client_order, capacity, side, quantity, price, time_ns,
     match_number, 'executed while the other side was shown' AS why
 FROM surrounded
 UNION ALL
 SELECT p.day, p.owner, p.symbol, p.firm, p.account, p.session, p.reference, p.client_order, p.capacity, p.side,
-    p.quantity, p.price, p.time_ns, min(e.match_number),
+    p.quantity, p.price, p.time_ns, f.match_number,
     p.state || ' after ' || ((p.changed_ns - p.time_ns) / 1000000) || ' ms'
-FROM placed p CROSS JOIN surrounded e
-WHERE p.brief_shares > 0 AND e.day = p.day AND e.owner = p.owner AND e.symbol = p.symbol AND e.side <> p.side
-    AND e.time_ns BETWEEN p.time_ns AND p.changed_ns
-GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 15
+FROM following f CROSS JOIN placed p
+WHERE f.is_order = 1 AND p.day = f.day AND p.seq = f.seq AND f.matched_ns <= p.changed_ns
 ORDER BY 1, 2, 3, 13, 7;

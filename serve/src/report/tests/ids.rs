@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::database::Writer;
-use crate::report::schema::STEPS;
+use crate::report::schema;
 use rialto::exchange::command::{Enter, MessageBody, MessageHead, Replace, body};
 
 /// Orders of [`store_with_origins`]. Each has three or five events, so transactions end at all places within them.
@@ -114,9 +114,9 @@ fn each_row_has_its_ids_wherever_the_process_was_killed() {
 fn downgrade(dir: &Path, steps: usize) {
     let (path, new) = (dir.join(DATABASE), dir.join("new.db"));
     // Takes what the file `-wal` has.
-    drop(Writer::open(&path, STEPS).unwrap());
+    drop(Writer::open(&path, &schema::steps()).unwrap());
     fs::rename(&path, &new).unwrap();
-    let old = Writer::open(&path, &STEPS[..steps]).unwrap();
+    let old = Writer::open(&path, &schema::steps()[..steps]).unwrap();
     old.execute("ATTACH ? AS new", [new.to_str()]).unwrap();
     for table in ["progress", "orders", "executions"] {
         let columns =
@@ -152,7 +152,7 @@ fn stays_or_continues(steps: usize) {
     assert!(catch_unwind(AssertUnwindSafe(|| make(&half))).is_err());
     downgrade(&half.dir, steps);
     assert!(count(&half.dir, "SELECT count(*) FROM executions") > 0);
-    let old = Writer::open(&half.dir.join(DATABASE), &STEPS[..steps]).unwrap();
+    let old = Writer::open(&half.dir.join(DATABASE), &schema::steps()[..steps]).unwrap();
     old.execute_batch("CREATE TABLE of_the_clerk (note TEXT)").unwrap();
     drop(old);
     assert_eq!(make(&half), Outcome::Reconciled);

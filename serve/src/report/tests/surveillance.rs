@@ -1,20 +1,20 @@
 //! The rules at their limits, on a few rows each. The suite `surveillance` runs them on a whole day.
 
-use super::super::schema::STEPS;
+use super::super::schema::steps;
 use super::super::surveillance::Rule;
 use rusqlite::{Connection, params};
 
 /// The references that `rule` finds. The accounts A and B have one owner. `day` has items with `;` between them:
 /// `account side shares from_second to_second state` is an order; `second price shares buyer seller taker` a match, where
 /// the taker is `buy`, `sell` or `auction`; `bust` takes the last match back. Item n has the references 10n and 10n + 1.
-fn check(rule: Rule, day: &str, expected: &[i64]) {
+fn check(rule: Rule, day: &str, expected: &[i64]) -> i32 {
     let db = Connection::open_in_memory().unwrap();
-    STEPS.iter().for_each(|step| db.execute_batch(step).unwrap());
+    steps().iter().for_each(|step| db.execute_batch(step).unwrap());
     db.execute_batch("INSERT INTO owners VALUES ('A', 'one'), ('B', 'one'), ('C', 'other')")
         .unwrap();
     let order = "INSERT INTO orders (day, seq, reference, account, symbol, side, quantity, time_ns, changed_ns, state, \
-                 canceled_by, time_in_force, urn, leaves) \
-                 VALUES ('2026', ?1, ?1, ?2, 'S', ?3, ?4, ?5 * 1000000000, ?6 * 1000000000, ?7, 'client', 'day', 1, 0)";
+                 canceled_by, time_in_force, urn, leaves, executed, canceled) \
+                 VALUES ('2026', ?1, ?1, ?2, 'S', ?3, ?4, ?5 * 1000000000, ?6 * 1000000000, ?7, 'client', 'day', 1, 0, 0, 0)";
     let execution = "INSERT INTO executions (day, seq, reference, match_number, other_seq, account, side, quantity, price, \
                      time_ns, liquidity, firm, other_firm, symbol, fee, leaves, urn) \
                      VALUES ('2026', ?1, ?1, ?1 / 10, ?2, ?3, ?4, ?5, ?6, ?7 * 1000000000, ?8, '', '', 'S', 0, 0, 1)";
@@ -59,6 +59,7 @@ fn check(rule: Rule, day: &str, expected: &[i64]) {
     let mut found: Vec<i64> = found.map(Result::unwrap).collect();
     found.sort();
     assert_eq!(found, expected, "{day}");
+    select.get_status(rusqlite::StatementStatus::VmStep)
 }
 
 #[test]
@@ -87,6 +88,16 @@ fn layering() {
     ] {
         check(Rule::Layering, day, expected);
     }
+}
+
+#[test]
+fn layering_costs_as_much_for_each_case() {
+    let [few, many] = [100, 400].map(|cases| {
+        let case = |n| format!("A buy 500 {n}01 {n}09 canceled; {n}05 100 100 X A sell");
+        let found = Vec::from_iter((0..cases).flat_map(|n| [20 * n + 10, 20 * n + 21]));
+        check(Rule::Layering, &Vec::from_iter((1..=cases).map(case)).join(";"), &found)
+    });
+    assert!(many < 5 * few, "{few} and {many} steps");
 }
 
 #[test]

@@ -5,13 +5,15 @@
 //! doubled. The day's row in `days` comes last. Nothing is noted on this host. Must not know the exchange's logs.
 
 mod client;
-mod pieces;
 
+use super::orders::OrderRow;
+use super::tape::{CandleRow, TradeRow};
+use crate::columns::{Column, Kind, Row, Table};
 use crate::config::ClickHouseConfig;
 use crate::database::{Health, keep_running};
+use crate::history::Parquet;
 use anyhow::{Context, anyhow, ensure};
 use client::{Client, one_line};
-use pieces::Pieces;
 use rialto::store::{day_names, files};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,11 +23,15 @@ use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Statements with `;` between them. A release adds columns with further statements: `ADD COLUMN IF NOT EXISTS`.
-const SCHEMA: &str = include_str!("tables.sql");
 /// Each table, and the part of the services' directory that has its file.
-const TABLES: [(&str, &str); 3] =
-    [("trades", "public"), ("candles", "public"), ("orders", "private")];
+const TABLES: [(Table, &str); 3] =
+    [(TradeRow::TABLE, "public"), (CandleRow::TABLE, "public"), (OrderRow::TABLE, "private")];
+/// The columns of the table `days`.
+const DAYS: &str = "day String, log String, trades Int64, candles Int64, orders Int64, loaded DateTime('UTC') DEFAULT now()";
+/// The first tables in ClickHouse had the columns of so many steps.
+const FIRST_STEPS: u8 = 2;
+/// Row groups of a request: half a million rows at most, of orders some 15 MB. The server keeps its body in memory.
+const GROUPS: usize = 8;
 /// How often it looks for new files. The pause after an error begins with this, and doubles.
 const LOOK: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -33,6 +39,41 @@ const NAME: &str = "clickhouse";
 
 /// The id of the event log of each day, in hex digits.
 type Logs = BTreeMap<String, String>;
+
+/// The statements that make the tables, or add what they lack.
+fn schema() -> Vec<String> {
+    let create = |name: &str, columns: &str, key: &str| {
+        format!(
+            "CREATE TABLE IF NOT EXISTS {name} ({columns}) ENGINE = MergeTree PARTITION BY day ORDER BY ({key}) \
+             SETTINGS fsync_after_insert = 1, fsync_part_directory = 1"
+        )
+    };
+    let declare = |&Column { name, kind, required, since }: &Column| {
+        let plain = match kind {
+            Kind::Number => "Int64",
+            Kind::Money => "Decimal(18, 4)",
+            Kind::Time => "DateTime64(9, 'UTC')",
+            Kind::Word | Kind::Text | Kind::Bytes => "String",
+        };
+        // Older files lack the columns of later steps.
+        let full = if required && since == 1 { plain.into() } else { format!("Nullable({plain})") };
+        if kind == Kind::Word {
+            format!("{name} LowCardinality({full})")
+        } else {
+            format!("{name} {full}")
+        }
+    };
+    let mut all = vec![create("days", DAYS, "day")];
+    for (Table { name, key, columns }, _) in TABLES {
+        all.push(create(name, &Vec::from_iter(columns.iter().map(declare)).join(", "), key));
+        let later = columns.iter().filter(|column| column.since > FIRST_STEPS);
+        let later = Vec::from_iter(
+            later.map(|column| format!("ADD COLUMN IF NOT EXISTS {}", declare(column))),
+        );
+        all.extend((!later.is_empty()).then(|| format!("ALTER TABLE {name} {}", later.join(", "))));
+    }
+    all
+}
 
 /// Reads the files that the configuration names, so that an error in them is known before a start.
 pub fn check(config: &ClickHouseConfig) -> anyhow::Result<()> {
@@ -124,8 +165,8 @@ impl Loader {
     async fn load_all(&self, days: &Logs) -> anyhow::Result<()> {
         let client = Client::new(&self.config, &self.health)?;
         let database = format!("CREATE DATABASE IF NOT EXISTS `{}`", self.config.database);
-        for statement in [&*database].into_iter().chain(SCHEMA.split(';')) {
-            client.execute(statement.trim(), &[]).await?;
+        for statement in [database].into_iter().chain(schema()) {
+            client.execute(&statement, &[]).await?;
         }
         self.drop_staging(&client).await?;
         let there = client.select("SELECT day, log FROM days").await?;
@@ -152,25 +193,27 @@ impl Loader {
     }
 
     async fn load(&self, client: &Client<'_>, day: &str, log: &str) -> anyhow::Result<()> {
-        let open = |(table, part)| {
-            Pieces::open(&self.data.join(format!("{part}/days/{day}/{table}.parquet")))
+        let open = |(Table { name, .. }, part)| {
+            Parquet::open(&self.data.join(format!("{part}/days/{day}/{name}.parquet")))
         };
         let files = TABLES.into_iter().map(open).collect::<anyhow::Result<Vec<_>>>()?;
         let mut sent = 0;
         let mut work =
-            self.health.begin(format!("day {day}"), files.iter().map(Pieces::rows).sum());
-        for ((table, _), file) in TABLES.iter().zip(&files) {
+            self.health.begin(format!("day {day}"), files.iter().map(Parquet::all_rows).sum());
+        for ((Table { name: table, .. }, _), file) in TABLES.iter().zip(&files) {
             let staging = self.stage(client, table).await?;
-            let insert = format!("INSERT INTO {staging} ({}) FORMAT Parquet", file.columns());
-            for piece in file.iter() {
-                let (bytes, rows) = piece?;
+            let columns = Vec::from_iter(file.columns()).join("`, `");
+            let insert = format!("INSERT INTO {staging} (`{columns}`) FORMAT Parquet");
+            for first in (0..file.groups()).step_by(GROUPS) {
+                let (bytes, rows) =
+                    file.piece(first..file.groups().min(first + GROUPS)).context(*table)?;
                 client.execute(&insert, &bytes).await.context(*table)?;
                 sent += rows;
                 work.reach(sent);
             }
-            publish(client, &staging, table, day, file.rows()).await?;
+            publish(client, &staging, table, day, file.all_rows()).await?;
         }
-        let [trades, candles, orders] = [0, 1, 2].map(|at| files[at].rows());
+        let [trades, candles, orders] = [0, 1, 2].map(|at| files[at].all_rows());
         let staging = self.stage(client, "days").await?;
         let insert = format!(
             "INSERT INTO {staging} (day, log, trades, candles, orders) FORMAT TabSeparated"
@@ -202,7 +245,7 @@ impl Loader {
             self.staging
         );
         for name in client.select(&left).await?.lines() {
-            client.execute(&format!("DROP TABLE IF EXISTS `{name}` SYNC"), &[]).await?;
+            drop_table(client, name).await;
         }
         Ok(())
     }
@@ -228,6 +271,32 @@ async fn publish(
         0 => format!("ALTER TABLE {table} DROP PARTITION '{day}'"),
         _ => format!("ALTER TABLE {table} REPLACE PARTITION '{day}' FROM {staging}"),
     };
-    client.execute(&replace, &[]).await?;
-    client.execute(&format!("DROP TABLE IF EXISTS {staging} SYNC"), &[]).await
+    remove(client, &replace).await?;
+    drop_table(client, staging).await;
+    Ok(())
+}
+
+/// A staging table that stays keeps no day back: the next round tries again.
+async fn drop_table(client: &Client<'_>, name: &str) {
+    if let Err(error) = remove(client, &format!("DROP TABLE IF EXISTS `{name}` SYNC")).await {
+        tracing::warn!("{NAME}: the table {name} is not needed, and stays: {error:#}");
+    }
+}
+
+/// Runs a statement that removes rows of our own. The server's limit for their size is lifted only when it is in the way:
+/// older servers do not know these settings, and a profile may forbid them.
+async fn remove(client: &Client<'_>, sql: &str) -> anyhow::Result<()> {
+    match client.execute(sql, &[]).await {
+        Err(error) if error.to_string().contains("Code: 359.") => {
+            client
+                .execute(
+                    &format!(
+                        "{sql} SETTINGS max_table_size_to_drop = 0, max_partition_size_to_drop = 0"
+                    ),
+                    &[],
+                )
+                .await
+        }
+        done => done,
+    }
 }

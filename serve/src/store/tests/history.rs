@@ -1,13 +1,16 @@
 //! What the store writes, read through `history`: pages must have each trade once, wherever it is kept.
 
 use super::super::batch::{Batch, DayNames};
-use super::super::columns::Table;
-use super::super::tape::Tape;
+use super::super::table::Table;
+use super::super::tape::{CandleRow, Tape};
 use super::super::{summary, tables};
+use crate::columns::{self, Row};
 use crate::database::Writer;
 use crate::history::*;
 use crate::records::Records;
-use crate::records::market::{Book, Candle, Candles, Ring, Statistics, SymbolRecords, Trade};
+use crate::records::market::{
+    Book, Candle, Candles, Resolution, Ring, Statistics, SymbolRecords, Trade,
+};
 use crate::values::{DAY_NS, Day, Time, When};
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::{Config, date_text};
@@ -62,25 +65,29 @@ fn write_files(own: &Path, day: Day, genesis: &Genesis, trades: &[(Locate, Trade
 fn make_old(dir: &Path) {
     std::fs::remove_file(dir.join(index::INDEX)).unwrap();
     let path = dir.join("candles.parquet");
-    let names = ["seconds", "start", "open", "high", "low", "close", "shares", "trades"];
-    let columns = names.map(|name| format!("REQUIRED INT64 {name};")).concat();
-    let schema = format!("message old {{ {columns} REQUIRED BYTE_ARRAY symbol (STRING); }}");
-    let (new, mut old) =
-        (Parquet::open(&path).unwrap(), Table::create(&dir.join("old"), &schema).unwrap());
+    let table = columns::Table { name: "old", columns: &CandleRow::TABLE.columns[..10], key: "" };
+    let (new, mut old) = (Parquet::open(&path).unwrap(), Table::create(dir, "", &table).unwrap());
     for group in 0..new.groups() {
-        let rows: Vec<usize> = (0..new.rows(group)).collect();
+        let rows = new.rows(group).unwrap();
+        let names = ["seconds", "start", "open", "high", "low", "close", "shares", "trades"];
         let numbers = names.map(|name| new.numbers(group, name, &rows).unwrap());
-        for (row, symbol) in new.texts(group, "symbol", &rows).unwrap().iter().enumerate() {
-            let cell = |n: usize| {
-                numbers
-                    .get(n)
-                    .map_or(symbol.as_ref().into(), |of| of[row].map(i64::unsigned_abs).into())
-            };
-            old.push::<9>(std::array::from_fn(cell)).unwrap();
+        for (row, symbol) in
+            new.texts(group, "symbol", &rows).unwrap().into_iter().flatten().enumerate()
+        {
+            let [seconds, start, open, high, low, close, volume, trades] =
+                numbers.each_ref().map(|of| of[row].unwrap() as u64);
+            let [open, high, low, close] =
+                [open, high, low, close].map(|units| Price(units as u32));
+            let (start, trades, turnover) = (Nanos(start), trades as u32, Notional(0));
+            let candle =
+                Candle { start, open, high, low, close, volume, trades, turnover, changed: Seq(0) };
+            let resolution = Resolution::all().find(|of| of.seconds() == seconds).unwrap();
+            let symbol = Symbol::new(symbol.as_utf8().unwrap()).unwrap();
+            old.push(&CandleRow(symbol.into(), resolution, candle)).unwrap();
         }
     }
     old.finish().unwrap();
-    std::fs::rename(dir.join("old"), path).unwrap();
+    std::fs::rename(dir.join("old.parquet"), path).unwrap();
 }
 
 /// The first symbol with short rings.

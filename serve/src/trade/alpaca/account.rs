@@ -173,7 +173,7 @@ pub async fn activities_of_kind(
         .await
 }
 
-/// Own trades that are not busted, each followed by its fee if it has one. An account has no other activities here.
+/// Own trades that are not busted, each followed by its fee if it has one. Other kinds are refused.
 pub async fn activities(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
@@ -181,6 +181,15 @@ pub async fn activities(
 ) -> Result<Json<Value>, Problem> {
     let newest_first = is_newest_first(wanted.direction.as_deref(), true)?;
     let kinds = wanted.activity_types.as_deref().unwrap_or("FILL,FEE");
+    if let Some(kind) = kinds.split(',').find(|kind| !["FILL", "FEE"].contains(kind)) {
+        return Err(Problem::bad_request(format!(
+            "activities of the kind {kind:?} are not offered, only FILL and FEE. Your firm's statement has deposits, \
+             dividends and splits: GET /v1/statements"
+        )));
+    }
+    if !matches!(wanted.category.as_deref(), None | Some("trade_activity" | "non_trade_activity")) {
+        return Err(Problem::bad_request("category must be trade_activity or non_trade_activity"));
+    }
     let is_wanted = |wanted_kind, other_category| {
         kinds.split(',').any(|kind| kind == wanted_kind)
             && wanted.category.as_deref() != Some(other_category)

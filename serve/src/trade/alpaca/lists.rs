@@ -184,7 +184,7 @@ pub async fn list(
     let mut bounds = [None; 2];
     for (bound, id) in bounds.iter_mut().zip([&wanted.after_order_id, &wanted.before_order_id]) {
         if let Some(id) = id {
-            let (names, order) = trading.look_up(&caller, id).await?;
+            let (names, order) = trading.as_listed(&caller, id).await?;
             *bound = Some(Cursor { day: names.today, seq: order.created_seq });
         }
     }

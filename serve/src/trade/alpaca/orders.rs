@@ -131,7 +131,7 @@ pub async fn change(
         shares: change.qty.as_ref().map(shares).transpose()?,
         client_order_id: change.client_order_id,
     };
-    let old = trading.find(&caller, &id)?;
+    let old = trading.find_any(&caller, &id).await?;
     let own = if old.is_open() { lives_text(&old) } else { "day" };
     let is_own = |word: &str| {
         word == own || word == "gtc" && (!old.is_open() || own == "day" && !offers.gtc)
@@ -160,7 +160,7 @@ pub async fn cancel(
     _: Params<Nothing>,
     _: OptionalBody<Nothing>,
 ) -> Result<StatusCode, Refusal> {
-    let order = trading.find(&caller, &id)?;
+    let order = trading.find_any(&caller, &id).await?;
     let order = trading.cancel_order(&caller, order).await?;
     if order.status != Status::Canceled {
         return Err(trading.done(&order).into());

@@ -10,7 +10,7 @@ use super::words::{CURRENCY, STP, asset, fee, locate, number, product};
 use crate::history::accounts::{Cursor, Query, Row};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
-use crate::records::accounts::{Execution, Order, OrderId, Status, Which};
+use crate::records::accounts::{Execution, Order, Status, Which};
 use crate::values::{Day, Time};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderValue};
@@ -34,7 +34,9 @@ type Answer = Result<Json<Value>, Problem>;
 /// An order as these clients know it.
 pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
     let (status, reason) = match order.status {
-        Status::Open if answer.stop_price.is_some() && !order.triggered => ("active", None),
+        Status::Open if answer.stop_price.is_some() && order.triggered.is_none() => {
+            ("active", None)
+        }
         Status::Open => ("open", None),
         Status::Filled => ("done", Some("filled")),
         Status::Canceled | Status::Replaced => ("done", Some("canceled")),
@@ -214,11 +216,8 @@ pub async fn fills(
         })
     })?;
     if let Some(id) = &params.order_id {
-        let (mut names, mut order) = trading.look_up(&caller, id).await?;
         // An order that lasts several days has an id for each, and each id has the fills of its day.
-        if id.parse::<OrderId>().is_ok_and(|id| id.day.name() != *names.day) {
-            (names, order) = trading.on_its_day(&caller, id).await?;
-        }
+        let (names, order) = trading.as_listed(&caller, id).await?;
         // Only what traded while the order was open is looked through.
         let times = &mut query.span.times;
         *times = times.start.max(order.created.0)..times.end.min(order.changed.0 + 1);

@@ -75,7 +75,7 @@ fn export(a: &Arguments, data: &Path) -> anyhow::Result<ExitCode> {
             break;
         }
         if is_named || overlaps(&view, times).with_context(what)? {
-            rows.day(&day.name, &view, genesis.genesis(), times).with_context(what)?;
+            rows.day(&day.name, &view, &genesis, times).with_context(what)?;
             read += 1;
             if !day.state.is_over() {
                 eprintln!("note: day {} has not ended, so more rows may follow", day.name);

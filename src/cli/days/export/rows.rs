@@ -1,26 +1,35 @@
 //! The rows of one firm: the reports to its sessions, and the acts that name it. `docs/audit.md` has the columns.
 //!
-//! Consumes both logs of a day in step; produces CSV. It keeps the day's roster and nothing of any order.
+//! Consumes both logs of a day in step; produces CSV. It keeps the day's roster and its open orders.
 
 use crate::cli::log::lines::message;
 use crate::cli::record::{outcome_text, plain, why_text};
 use crate::cli::text::{money, signed_money, utc_text};
 use anyhow::Context;
-use rialto::exchange::act::open::{Deed, FirmName, Record, Recorder, Target};
-use rialto::exchange::command::{Command, MessageBody, MessageHead};
+use rialto::admin::Match;
+use rialto::config::date_text;
+use rialto::exchange::act::open::{Deed, FirmName, Prevention, Record, Recorder, Target};
+use rialto::exchange::command::{Command, FLAG_POST_ONLY, MessageBody, MessageHead};
 use rialto::exchange::event::{Event, EventBody, FLAGS_ECHO};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::StoredGenesis;
+use rialto::exchange::identity::OrderKey;
 use rialto::exchange::roster::Roster;
+use rialto::layout::Value;
 use rialto::store::{DayView, LogIndex, Reader};
+use rialto::tracker::{Tracker, canceled_by_text};
 use rialto::types::*;
 use std::io::Write;
 
 const HEAD: &str = "day,event,command,received,sequenced,kind,user,account,symbol,side,order,urn,\
-                    client_order_id,shares,price,leaves,match,fee,details";
+                    client_order_id,shares,price,leaves,match,fee,details,order_id,first_order_id";
 
 /// Fields of events that have a column, or mean nothing outside the exchange.
 const IN_COLUMNS: &str = "account account_name locate symbol side order_ref urn cl_ord_id quantity \
                           decrement price leaves match_number fee received session on_book was_resting";
+
+/// The kinds of rows whose URN is that of an order.
+const OF_ORDERS: [&str; 7] =
+    ["order", "replace", "cancel", "reject", "restate", "execution", "bust"];
 
 /// The columns from `kind` on.
 #[derive(Default, serde::Serialize)]
@@ -39,6 +48,8 @@ struct Row {
     number: Option<u64>,
     fee: String,
     details: String,
+    order_id: String,
+    first_order_id: String,
 }
 
 /// Writes the rows of one firm.
@@ -61,10 +72,11 @@ impl<W: Write> Rows<W> {
         &mut self,
         name: &str,
         view: &DayView,
-        genesis: &Genesis,
+        genesis: &StoredGenesis,
         (from, to): (Nanos, Nanos),
     ) -> anyhow::Result<()> {
-        let mut firm = Firm { name: self.firm, roster: Roster::of(genesis) };
+        let mut firm = Firm { name: self.firm, roster: Roster::of(genesis.genesis()) };
+        let mut tracker = Tracker::new(name, genesis);
         let mut events = view.log(LogIndex::Event).reader()?;
         let mut cause =
             Cause { log: view.log(LogIndex::Command).reader()?, seq: Seq(0), message: None };
@@ -77,6 +89,13 @@ impl<W: Write> Rows<W> {
                 ahead = Row::default();
             }
             firm.follow(&event.body, &mut ahead);
+            let changed = tracker.take(record.seq, record.time, &event)?.map(|change| change.order);
+            let first = changed.and_then(|order| order.first);
+            if let Some(carried) =
+                changed.filter(|order| order.continues.is_some() && order.created_seq == record.seq)
+            {
+                ahead.client_order_id = carried.client_id.as_str().into();
+            }
             let act = acts.take(&event.body);
             let row = match act {
                 _ if record.time < from => None,
@@ -84,6 +103,19 @@ impl<W: Write> Rows<W> {
                 None => firm.report(&event),
             };
             let Some(mut row) = row else { continue };
+            if let Some(urn) = row.urn.filter(|_| OF_ORDERS.contains(&row.kind)) {
+                let key = OrderKey { session: event.head.session, urn: Urn(urn) };
+                row.order_id = tracker.id(key).to_string();
+                row.first_order_id = first.map(|first| first.to_string()).unwrap_or_default();
+            }
+            if let EventBody::Broken(bust) = event.body {
+                let id = view.log(LogIndex::Command).options().log_id;
+                let sides = Match::find(view, id, bust.match_number)?.sides.into_iter();
+                row.order = sides
+                    .map(|(_, side)| side)
+                    .find(|side| side.side == bust.side)
+                    .map(|side| side.order_ref.0);
+            }
             let sent = cause.of(event.head.command)?.filter(|(head, _)| firm.has(head.session));
             if let (Some((head, body)), "message" | "not_applied") = (sent, row.kind) {
                 row.details = message(head, body);
@@ -303,7 +335,7 @@ fn letter(byte: u8) -> String {
     if byte.is_ascii_graphic() { char::from(byte).into() } else { String::new() }
 }
 
-/// The fields of an event that have no column, as `rialto log` prints them.
+/// The fields of an event that have no column, as `rialto log` prints them, but with dates and words for codes.
 fn details(event: &EventBody) -> String {
     let mut fields = event.fields();
     fields.values.retain(|(name, _)| !IN_COLUMNS.split(' ').any(|column| column == *name));
@@ -311,7 +343,28 @@ fn details(event: &EventBody) -> String {
     if matches!(event, EventBody::Accepted(e) if e.flags & FLAGS_ECHO != 0) {
         fields.values.retain(|(name, _)| *name != "min_quantity");
     }
+    fields.values = fields.values.into_iter().flat_map(in_words).collect();
     plain(fields)
+}
+
+/// A field as people read it: none, one or several.
+fn in_words((name, value): (&'static str, Value)) -> Vec<(&'static str, Value)> {
+    let text = |name, text: &str| (name, Value::Text(text.into()));
+    let Value::Number(number) = value else { return vec![(name, value)] };
+    match (name, number as u64) {
+        ("last_date" | "expires" | "earlier" | "refused" | "by", 0) => Vec::new(),
+        ("last_date", days) => vec![text(name, &date_text(days))],
+        ("expires", ns) => vec![text(name, &utc_text(Nanos(ns)))],
+        ("refused", code) => vec![text(name, rialto::broker::reject_text(code as u16))],
+        ("by", by) => vec![canceled_by_text(by as u8).map_or((name, value), |by| text(name, by))],
+        ("flags", flags) => {
+            let post_only = (flags as u8 & FLAG_POST_ONLY != 0).then(|| text("post_only", "yes"));
+            let prevention =
+                Prevention::of_flags(flags as u8).map(|of| text("self_match", of.text()));
+            post_only.into_iter().chain(prevention).collect()
+        }
+        _ => vec![(name, value)],
+    }
 }
 
 /// The firms, accounts and sessions that a deed names.

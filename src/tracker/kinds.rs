@@ -1,8 +1,8 @@
 //! What kind of order it is: how long it lives, what it shows, and when it enters.
 
-use rialto::exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
-use rialto::exchange::event::{Accepted, Conditioned, FLAGS_ECHO};
-use rialto::types::*;
+use crate::exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
+use crate::exchange::event::{CanceledBy, Conditioned};
+use crate::types::*;
 use serde::{Deserialize, Serialize};
 
 /// How long an order lives.
@@ -68,7 +68,7 @@ pub struct Conditions {
     pub expires: Option<Nanos>,
     /// Its last date, days since 1970.
     pub last_date: Option<u32>,
-    /// Its reference on the day before.
+    /// Its reference on the day before, if it was carried over.
     pub earlier: Option<OrderRef>,
 }
 
@@ -97,11 +97,6 @@ impl From<&Conditioned> for Conditions {
     }
 }
 
-/// The minimum quantity of an accepted order: the field may repeat a condition instead.
-pub fn minimum_of(m: &Accepted) -> Quantity {
-    if m.flags & FLAGS_ECHO == 0 { m.min_quantity } else { Quantity(0) }
-}
-
 /// The mark whose [`ShortMark::word`] this is.
 pub fn short_mark(word: &str) -> Option<ShortMark> {
     [ShortMark::Short, ShortMark::Exempt].into_iter().find(|mark| mark.word() == word)
@@ -117,4 +112,22 @@ pub fn liquidity_text(letter: u8) -> &'static str {
         b'C' => "closing auction",
         _ => "removed",
     }
+}
+
+/// Who canceled, as reports and files say it. `by`: a [`CanceledBy`]; `None` for any other byte.
+pub fn canceled_by_text(by: u8) -> Option<&'static str> {
+    let all = [
+        (CanceledBy::Client, "client"),
+        (CanceledBy::Terms, "terms"),
+        (CanceledBy::Throttle, "throttle"),
+        (CanceledBy::Disconnect, "disconnect"),
+        (CanceledBy::EndOfDay, "end of day"),
+        (CanceledBy::Operator, "operator"),
+        (CanceledBy::Officer, "risk officer"),
+        (CanceledBy::Prevention, "self-match prevention"),
+        (CanceledBy::MatchLimit, "limit of matches"),
+        (CanceledBy::Carry, "next day"),
+        (CanceledBy::Capacity, "capacity"),
+    ];
+    all.into_iter().find(|(known, _)| *known as u8 == by).map(|(_, text)| text)
 }
