@@ -161,6 +161,8 @@ GROUPS = {
               debian="libquickfix-dev g++ faketime", pypi="quickfix-tls nasdaq-protocols"),
         Suite("past_days", "five days, two nights without the services: each route says what it said then; long lists",
               "pytest tests/suites/test_past_days.py", seconds=45, programs=SERVICES, pypi="ccxt alpaca-py"),
+        Suite("records", "random orders over four days: API, FIX, drop copy, report, Parquet and export agree with the broker",
+              "pytest tests/suites/test_records.py", seconds=40, programs=SERVICES, pypi="pyarrow"),
         Suite("serve_kill", "kill -9 of the services between orders and answers: each order is placed exactly once",
               "pytest tests/suites/test_serve_kill.py", seconds=20, programs=SERVICES),
         Suite("gateways", "FIX, SoupBinTCP and drop copies while the services are killed 20 times and the leader 5 times; bad clients",
