@@ -7,7 +7,7 @@ use clap::Args;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::Config;
 use rialto::exchange::event::{Event, EventBody};
-use rialto::store::{Followed, Follower, LogIndex, UpTo, files};
+use rialto::store::{Followed, Follower, LogIndex, UpTo, day_names, files};
 use rialto::topology::Filler;
 use std::error::Error;
 use std::fs::File;
@@ -25,7 +25,7 @@ const LOOK: Duration = Duration::from_millis(20);
 #[derive(Args)]
 pub struct RecordsArgs {
     /// Commands of each day
-    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "1000000,10000000")]
+    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "3000000,30000000")]
     #[arg(value_parser = clap::value_parser!(u64).range(1_000..))]
     commands: Vec<u64>,
     /// Only one day, of 100,000 commands
@@ -34,6 +34,9 @@ pub struct RecordsArgs {
     /// Program to time, such as that of another release [default: the `rialto-serve` beside this one]
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+    /// Directory with `rialto` and `rialto-serve` of another release: they do the same on a day of their own
+    #[arg(long, value_name = "DIR")]
+    against: Option<PathBuf>,
     /// Where the days are written: about 500 bytes for each command [default: the directory for temporary files]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -57,30 +60,93 @@ pub fn run(args: &RecordsArgs) -> std::result::Result<(), String> {
     let program = args.program.clone().map_or_else(|| crate::wire::program("rialto-serve"), Ok)?;
     let root = args.dir.clone().unwrap_or_else(std::env::temp_dir);
     for commands in if args.quick { &[100_000][..] } else { &args.commands } {
-        let mut place =
-            tempfile::TempDir::new_in(&root).map_err(|e| format!("{}: {e}", root.display()))?;
-        place.disable_cleanup(args.keep);
-        measure(&program, place.path(), *commands).map_err(|e| e.to_string())?;
-        if args.keep {
-            println!("kept: {}", place.path().display());
-        }
+        let place = || {
+            let mut place =
+                tempfile::TempDir::new_in(&root).map_err(|e| format!("{}: {e}", root.display()))?;
+            place.disable_cleanup(args.keep);
+            if args.keep {
+                println!("kept: {}", place.path().display());
+            }
+            std::fs::write(place.path().join("rialto.toml"), configuration()?)?;
+            Result::Ok(place)
+        };
+        let both = || {
+            let home = place()?;
+            let own = measure(&program, home.path(), &fill(home.path(), *commands)?, *commands)?;
+            drop(home);
+            if let Some(dir) = &args.against {
+                let other = place()?;
+                let day = fill_with(&dir.join("rialto"), other.path(), *commands)?;
+                let other = measure(&dir.join("rialto-serve"), other.path(), &day, *commands)?;
+                println!(
+                    "\nthis release takes {:.2} times the other one's processor time",
+                    own.div_duration_f64(other)
+                );
+            }
+            Result::Ok(())
+        };
+        both().map_err(|e| e.to_string())?;
     }
     Ok(())
 }
 
-fn measure(program: &Path, place: &Path, commands: u64) -> Result<()> {
-    let config = place.join("rialto.toml");
-    std::fs::write(&config, configuration())?;
-    let mut filler = Filler::open(&Config::load(&config)?, SystemClock::new(), 1)?;
-    let (day, filled) = (filler.dir().to_path_buf(), filler.fill_to(commands)?);
-    let resting = filler.progress().1;
-    if !(filled && filler.close()?) {
-        return Err("the day could not be written".into());
+/// Makes a day in `place`, and returns its directory.
+fn fill(place: &Path, commands: u64) -> Result<PathBuf> {
+    let mut filler =
+        Filler::open(&Config::load(&place.join("rialto.toml"))?, SystemClock::new(), 1)?;
+    let day = filler.dir().to_path_buf();
+    match filler.fill_to(commands)? && filler.close()? {
+        true => Ok(day),
+        false => Err("the day could not be written".into()),
     }
+}
+
+/// The same with another release, which may not read the days of this one. Its venue runs until it has ended the day.
+fn fill_with(rialto: &Path, place: &Path, commands: u64) -> Result<PathBuf> {
+    let (data, log) = (place.join("data"), File::create(place.join("fill.log"))?);
+    let start = |words: &[&str]| {
+        let mut command = Command::new(std::path::absolute(rialto)?);
+        let child = command
+            .args(words)
+            .current_dir(place)
+            .stdout(log.try_clone()?)
+            .stderr(log.try_clone()?)
+            .spawn();
+        Result::Ok(Running(child.map_err(|e| format!("{}: {e}", rialto.display()))?))
+    };
+    let failed = || format!("{} failed:\n{}", rialto.display(), text(&place.join("fill.log")));
+    let clock = SystemClock::new();
+    let begun = clock.now();
+    start(&["fill", "--tail", "0", "--commands", &commands.to_string()])?.0.wait()?;
+    let day = data.join(day_names(&*files(), &data)?.first().ok_or_else(failed)?);
+    // A venue refuses an end that lies before the day's last command.
+    let seconds = clock.now().since(begun) / 1_000_000_000 + 1;
+    let hours = format!("[venue]\ntrial_day_seconds = {seconds}\nlinger_seconds = 1");
+    let short = configuration()?.replacen("[venue]", &hours, 1);
+    std::fs::write(place.join("rialto.toml"), short)?;
+    let mut venue = start(&["run"])?;
+    while !day.join("ended").exists() {
+        venue.0.try_wait()?.map_or(Ok(()), |_| Err(failed()))?;
+        std::thread::sleep(LOOK);
+    }
+    drop(venue);
+    day_names(&*files(), &data)?[1..]
+        .iter()
+        .try_for_each(|later| std::fs::remove_dir_all(data.join(later)))?;
+    Ok(day)
+}
+
+fn text(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap_or_default()
+}
+
+/// Returns the processor time of both services.
+fn measure(program: &Path, place: &Path, day: &Path, commands: u64) -> Result<Duration> {
     let name = day.file_name().unwrap_or_default().to_string_lossy();
-    let (reading, events, executions) = read(&day)?;
+    let (reading, events, executions) = read(day)?;
     println!(
-        "\n{commands} commands: {events} events, {executions} executions, {resting} orders open at the end"
+        "\n{}, {commands} commands: {events} events, {executions} executions",
+        program.display()
     );
     println!(
         "{:14}{:>14}{:>14}{:>11}{:>11}   a billion: processor, disk",
@@ -108,7 +174,7 @@ fn measure(program: &Path, place: &Path, commands: u64) -> Result<()> {
         disk: report.disk + store.disk,
     };
     tell("both", both, commands);
-    Ok(())
+    Ok(both.processor)
 }
 
 fn tell(what: &str, Cost { processor, clock, memory, disk }: Cost, commands: u64) {
@@ -125,14 +191,17 @@ fn tell(what: &str, Cost { processor, clock, memory, disk }: Cost, commands: u64
     );
 }
 
-/// A venue whose flow keeps some 100,000 orders open. No port of it is opened.
-fn configuration() -> String {
-    let mut text = String::from(
+/// A venue whose flow keeps some 100,000 orders open. Its ports on loopback are free now.
+fn configuration() -> Result<String> {
+    let sockets = [(); 2].map(|()| std::net::UdpSocket::bind("127.0.0.1:0"));
+    let [gateway, repair] = sockets.map(|socket| socket?.local_addr());
+    let (gateway, repair) = (gateway?, repair?);
+    let mut text = format!(
         "[venue]\nname = \"BENCH\"\ndata = \"data\"\nhot = \"hot\"\ndegraded = true\ntest_keys = true\n\
          [capacity]\norders_max = 200000\nsegment_mib = 16\nhot_segments_max = 8\n\
-         [gateway]\nlisten = \"127.0.0.1:9001\"\n\
+         [gateway]\nlisten = \"{gateway}\"\n\
          [feed]\ninterface = \"127.0.0.1\"\na = \"239.192.0.1:9101\"\nb = \"239.192.0.2:9102\"\n\
-         repair = \"127.0.0.1:9103\"\n[serve]\ndata = \"serve\"\n",
+         repair = \"{repair}\"\n[serve]\ndata = \"serve\"\n",
     );
     text.extend((0..SYMBOLS).map(|n| format!("[[symbol]]\nname = \"S{n:03}\"\n")));
     text.extend((1..=FIRMS).map(|n| {
@@ -142,7 +211,7 @@ fn configuration() -> String {
              allow = [\"127.0.0.1\"]\nkey = \"{n:064}\"\n"
         )
     }));
-    text
+    Ok(text)
 }
 
 /// Checks and decodes each event, as the services do. Returns the cost, the events, and the executions among them.
@@ -171,7 +240,6 @@ fn serve(program: &Path, place: &Path, service: &str, day: &str) -> Result<Cost>
     command.arg("--config").arg(place.join("rialto.toml")).args(["--only", service]);
     let child = command.stdout(out.try_clone()?).stderr(out).spawn();
     let mut child = Running(child.map_err(|e| format!("{}: {e}", program.display()))?);
-    let text = |path: &Path| std::fs::read_to_string(path).unwrap_or_default();
     let (note, mut memory) = (place.join("serve/read").join(service), None);
     while text(&note).trim() != day {
         if child.0.try_wait()?.is_some() || text(&log).contains(" ERROR ") {
