@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::exchange::act::open::{Act, Limit, Record, Target};
 use crate::exchange::command::{Command, Mode, Phase, SymbolState};
 use crate::exchange::event::*;
-use crate::exchange::genesis::{Genesis, GenesisError};
+use crate::exchange::genesis::{Genesis, GenesisError, StoredGenesis};
 use crate::exchange::rules::Rules;
 use crate::exchange::state_hash;
 use crate::types::*;
@@ -239,6 +239,11 @@ pub struct Naive {
 }
 
 impl Naive {
+    /// As [`Naive::new`], for a day's stored Genesis, whose bytes may also have identities and a link.
+    pub fn of_day(stored: &StoredGenesis) -> Result<Naive, GenesisError> {
+        Ok(Naive { genesis_left: stored.bytes().len(), ..Naive::new(stored.genesis())? })
+    }
+
     /// An exchange before its first command. Fails as [`Genesis::check`] does.
     pub fn new(genesis: &Genesis) -> Result<Naive, GenesisError> {
         genesis.check()?;

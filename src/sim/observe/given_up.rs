@@ -7,7 +7,7 @@ use super::Faults;
 use super::estate::{self, Estate};
 use crate::exchange::Naive;
 use crate::exchange::command::Command;
-use crate::exchange::genesis::Genesis;
+use crate::exchange::genesis::{Genesis, GenesisReader};
 use crate::store::{DayView, LogIndex, StoreError};
 use crate::types::*;
 use std::collections::BTreeSet;
@@ -54,8 +54,13 @@ impl GivenUp {
             }
             let command = Command::decode(record.kind, record.payload).ok_or("no command")?;
             if let (None, Command::Genesis(bytes)) = (&naive, &command) {
-                let genesis = Genesis::decode(bytes).map_err(|error| error.to_string())?;
-                naive = Some(Naive::new(&genesis).map_err(|error| error.to_string())?);
+                let stored =
+                    GenesisReader::default().push(bytes).map_err(|error| error.to_string())?;
+                naive = stored
+                    .as_ref()
+                    .map(Naive::of_day)
+                    .transpose()
+                    .map_err(|error| error.to_string())?;
             }
             let naive = naive.as_mut().ok_or("no Genesis")?;
             has_ended |= matches!(command, Command::EndOfDay);

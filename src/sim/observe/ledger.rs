@@ -9,7 +9,7 @@ use super::probe::probe;
 use super::public::Public;
 use crate::exchange::command::{Command, MessageBody};
 use crate::exchange::event::{Event, EventHead};
-use crate::exchange::genesis::Genesis;
+use crate::exchange::genesis::{Genesis, GenesisError, GenesisReader};
 use crate::exchange::{Exchange, Naive};
 use crate::store::{DayView, LogIndex};
 use crate::subscriber::BookDigest;
@@ -347,9 +347,11 @@ impl Ledger {
         let Command::Genesis(bytes) = command else {
             return faults.add("the first command is no Genesis", format!("{seq}: {command:?}"));
         };
-        let made = Genesis::decode(bytes).and_then(|genesis| {
-            let models = Models { naive: Naive::new(&genesis)?, fast: Exchange::new(&genesis)? };
-            Ok((genesis, models))
+        let made = GenesisReader::default().push(bytes).and_then(|stored| {
+            let stored = stored.ok_or(GenesisError::Length)?;
+            let models =
+                Models { naive: Naive::of_day(&stored)?, fast: Exchange::of_day(&stored)? };
+            Ok((stored.genesis().clone(), models))
         });
         match made {
             Ok((genesis, models)) => {
