@@ -4,10 +4,12 @@ All but `with_every_kind` use the ports of rialto.toml, because each suite has a
 """
 
 import base64
+import itertools
+import secrets
 import socket
 import time
 import tomllib
-from contextlib import ExitStack
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +23,7 @@ SECRET = base64.b64encode(b"0123456789abcdef").decode()
 """The secret of every API key that `trading` adds."""
 ADMIN_PORT = 9152
 """Of a venue that `place` has moved."""
+_PORTS = itertools.count(secrets.randbelow(10_000))
 
 
 def read(path: Path) -> Config:
@@ -88,11 +91,13 @@ def trading(config: Config, keys: dict[str, str]) -> None:
 
 
 def free_ports(count: int) -> list[int]:
-    with ExitStack() as held:
-        sockets = [held.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(count)]
-        for one in sockets:
-            one.bind((LOOPBACK.address, 0))
-        return [one.getsockname()[1] for one in sockets]
+    """Below the ports that the kernel hands out, so that no client takes one before its server starts."""
+    ports: list[int] = []
+    while len(ports) < count:
+        with socket.socket(type=socket.SOCK_DGRAM) as one, suppress(OSError):
+            one.bind((LOOPBACK.address, 21_000 + next(_PORTS) % 10_000))
+            ports.append(one.getsockname()[1])
+    return ports
 
 
 def with_every_kind(symbols: list[str]) -> Config:
