@@ -312,14 +312,21 @@ def test_a_cluster_begins_with_the_next_day():
 
 
 def overhear(sender, receiver, port):
-    """The next UDP datagram, with its header, that one node gets from another on this port."""
+    """The payload of the next UDP datagram that one node gets from another on this port, alone.
+
+    Over veth a raw socket sees a bundle of datagrams as one packet. Sent again, that has a wrong MAC.
+    """
     with receiver.host.udp_socket(socket.SOCK_RAW) as raw:
         raw.settimeout(60)
         while True:
             packet, (source, _) = raw.recvfrom(2000)
             ports = struct.unpack_from("!HH", packet, 20)
-            if source == sender.host.address and ports == (port, port):
-                return packet[28:]
+            payload = packet[28:]
+            # Sender, receiver, any number and the origin: the head of each datagram.
+            head = re.escape(payload[2:4]) + b".{8}" + re.escape(payload[12:20])
+            is_alone = len(re.findall(head, payload, re.DOTALL)) == 1
+            if source == sender.host.address and ports == (port, port) and is_alone:
+                return payload
 
 
 @pytest.mark.parametrize(("agent", "port"), [("cluster_raft", RAFT_PORT), ("cluster_peer", PEER_PORT)])
