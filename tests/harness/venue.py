@@ -127,6 +127,16 @@ class Node:
         """The directories of its days, oldest first."""
         return sorted((self.directory / self.config["venue"]["data"]).glob("2*"))
 
+    def next_day(self) -> None:
+        """Ends the open day by a start with days of one second. The next day reads the file again, and lasts an hour."""
+        before = self.days()
+        self.stop()
+        self.config["venue"]["trial_day_seconds"] = 1
+        self.start()
+        self.config["venue"]["trial_day_seconds"] = 3600
+        self.file()
+        until("the next day", lambda: self.days() != before)
+
     def status(self) -> dict[str, Any]:
         """status.json of the newest day. Waits until there is one."""
         file = self.days()[-1] / "status.json"

@@ -63,17 +63,6 @@ def pages(api, path, name, limit=2):
     return rows
 
 
-def next_day(node):
-    """A start with days of one second ends the open day. The next day reads the file again."""
-    before = node.days()
-    node.stop()
-    node.config["venue"]["trial_day_seconds"] = 1
-    node.start()
-    node.config["venue"]["trial_day_seconds"] = 3600
-    node.file()
-    until("the next day", lambda: node.days() != before)
-
-
 def await_day(node, api):
     day = node.days()[-1].name
     until(f"{day} is open", lambda: api.get("/v1/status").items() >= {"day": day, "market": "open"}.items())
@@ -130,7 +119,7 @@ def test_five_days_with_two_nights_without_the_services():
             if number in (1, 2):
                 node.services.process.stop()
             if number < len(DAYS) - 1:
-                next_day(node)
+                node.next_day()
             if number in (1, 2):
                 node.services.start()
 

@@ -142,15 +142,10 @@ class Broker:
         return {report[37]: report for report in self.fix.reports.values() if report[37] != "NONE"}
 
     def next_day(self, without_services):
-        before, node, self.old = self.node.days(), self.node, set(self.fix.reports)
+        self.old = set(self.fix.reports)
         if without_services:
-            node.services.process.stop()
-        node.stop()
-        node.config["venue"]["trial_day_seconds"] = 1
-        node.start()
-        node.config["venue"]["trial_day_seconds"] = 3600
-        node.file()
-        until("the next day", lambda: node.days() != before)
+            self.node.services.process.stop()
+        self.node.next_day()
         self.start_services() if without_services else self.begin_day()
 
 

@@ -126,15 +126,8 @@ def test_gtc_lasts_for_the_key_that_says_so(node, url):
     new.replace_order_by_id(changed.id, ReplaceOrderRequest(limit_price=5.5, time_in_force="gtc"))
     coinbase(url, "lasting").create_order("ALPH/USD", "limit", "buy", 1, 4, {"clientOrderId": "by default"})
 
-    # A start with days of one second ends the open day. The next day reads the file again.
-    before = node.days()
     node.services.process.stop()
-    node.stop()
-    node.config["venue"]["trial_day_seconds"] = 1
-    node.start()
-    node.config["venue"]["trial_day_seconds"] = 3600
-    node.file()
-    until("the next day", lambda: node.days() != before)
+    node.next_day()
     node.services.start()
     url = node.services.url("trading")
     api, new = Api(url, "lasting"), TradingClient("lasting", config.SECRET, url_override=url)
