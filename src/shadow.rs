@@ -7,16 +7,18 @@
 //! or dead, it changes nothing. A snapshot is written only when the archive has both logs as far, so
 //! that no snapshot on a disk is ahead of the logs beside it. Must not know sockets or agents.
 
+mod rerun;
+
+pub use rerun::advance;
+
 use crate::agent::Agent;
-use crate::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis};
+use crate::applier::{NoExchange, Unreadable, read_genesis};
 use crate::counters::counters;
 use crate::exchange::Exchange;
-use crate::exchange::event::{Event, EventSink};
-use crate::exchange::rules::Rules;
 use crate::snapshot::{self, Reach, Refusal, Snapshot, Trail};
-use crate::store::{Control, DayView, LogIndex, ReadError, Reader, Storage, StoreError};
+use crate::store::{Control, DayView, LogIndex, ReadError, Storage, StoreError};
 use crate::types::*;
-use std::collections::VecDeque;
+use rerun::Rerun;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -85,11 +87,7 @@ pub struct Shadow {
     dir: PathBuf,
     control: Option<Arc<Control>>,
     segment_bytes: u64,
-    applier: Applier,
-    commands: Coming,
-    /// The last command that was applied.
-    reach: Reach,
-    events: Comparer,
+    rerun: Rerun,
     every_ns: u64,
     every_commands: u64,
     /// When the next snapshot is due; `None` until the first cycle.
@@ -112,66 +110,6 @@ pub struct Shadow {
     counters: Arc<ShadowCounters>,
 }
 
-/// Compares the events that the shadow makes with the event log.
-struct Comparer {
-    log: Reader,
-    rules: Rules,
-    /// Events that were made before the log had them.
-    waiting: VecDeque<(Nanos, Event)>,
-    /// The last event that was found, and the positions of those that readers want again.
-    reach: Reach,
-    trail: Trail,
-    fault: Option<ShadowError>,
-}
-
-impl Comparer {
-    /// True when the log's next record is `event`. False when the log has none yet, or after a fault.
-    fn find(&mut self, time: Nanos, event: &Event) -> bool {
-        let record = match self.log.next() {
-            Ok(Some(record)) => record,
-            Ok(None) => return false,
-            Err(error) => {
-                self.fault = Some(error.into());
-                return false;
-            }
-        };
-        let mut event = *event;
-        if event.head.report != 0 {
-            let slot = event.head.session.0 as usize;
-            event.head.previous = self.trail.sessions.get(slot).map_or(0, |s| s.position);
-        }
-        if record.time != time || !event.is_record(self.rules, record.kind, record.payload) {
-            let (event, command) = (record.seq.0, event.head.command.0);
-            self.fault = Some(ShadowError::Diverged { event, command });
-            return false;
-        }
-        self.reach.move_to(&record);
-        self.trail.note(&event, record.position);
-        true
-    }
-
-    /// Compares the events that wait; true when none is left.
-    #[inline]
-    fn is_level(&mut self) -> Result<bool, ShadowError> {
-        while self.fault.is_none()
-            && let Some(&(time, event)) = self.waiting.front()
-            && self.find(time, &event)
-        {
-            self.waiting.pop_front();
-        }
-        self.fault.take().map_or(Ok(self.waiting.is_empty()), Err)
-    }
-}
-
-impl EventSink for Comparer {
-    #[inline]
-    fn emit(&mut self, time: Nanos, event: &Event) {
-        if !(self.waiting.is_empty() && self.find(time, event)) {
-            self.waiting.push_back((time, *event));
-        }
-    }
-}
-
 impl Shadow {
     /// A shadow of the day in `dir`, which begins with the newest snapshot that fits, or with
     /// Genesis; it writes a snapshot every `every_ns` when something was done, and after a million
@@ -185,17 +123,10 @@ impl Shadow {
         let logs = LogIndex::ALL.map(|log| view.log(log));
         let mut commands = logs[0].reader()?;
         let (genesis, _) = read_genesis(&mut commands)?;
-        let mut events = logs[1].reader()?;
         let (found, refused) = snapshot::load(logs, &genesis);
-        let (exchange, trail, reach, written) = match found {
-            Some(loaded) => {
-                let reach = loaded.snapshot.reach;
-                commands.seek_record(reach[0].end, Seq(reach[0].seq.0 + 1));
-                events.seek_record(reach[1].end, Seq(reach[1].seq.0 + 1));
-                (loaded.exchange, loaded.snapshot.trail, reach, reach[0].seq)
-            }
+        let state = match found {
+            Some(loaded) => (loaded.exchange, loaded.snapshot.trail, loaded.snapshot.reach),
             None => {
-                commands.seek(0);
                 let trail = Trail::new(genesis.genesis().sessions_max());
                 let nothing = |log_id| Reach {
                     log_id,
@@ -207,18 +138,11 @@ impl Shadow {
                 };
                 let reach = logs.map(|log| nothing(log.options().log_id));
                 let exchange = Exchange::of_day(&genesis).map_err(NoExchange::from)?;
-                (exchange, trail, reach, Seq(0))
+                (exchange, trail, reach)
             }
         };
-        let events = Comparer {
-            log: events,
-            rules: exchange.rules(),
-            waiting: VecDeque::with_capacity(4_096),
-            reach: reach[1],
-            trail,
-            fault: None,
-        };
-        let applier = Applier::beside(exchange, logs[0]).map_err(ShadowError::Guard)?;
+        let rerun = Rerun::new(state, [commands, logs[1].reader()?], logs[0])?;
+        let written = rerun.reach()[0].seq;
         let counters: Arc<ShadowCounters> = Arc::default();
         counters.snapshot_seq.set(written.0);
         let shadow = Shadow {
@@ -226,10 +150,7 @@ impl Shadow {
             dir: dir.to_path_buf(),
             control: view.control().cloned(),
             segment_bytes: logs[0].options().segment_bytes,
-            applier,
-            commands: Coming::new(commands),
-            reach: reach[0],
-            events,
+            rerun,
             every_ns,
             every_commands: EVERY_COMMANDS,
             due: None,
@@ -263,12 +184,12 @@ impl Shadow {
 
     /// Last command done.
     pub fn applied(&self) -> Seq {
-        self.reach.seq
+        self.rerun.reach()[0].seq
     }
 
     /// The exchange, to look at.
     pub fn exchange(&self) -> &Exchange {
-        self.applier.exchange()
+        self.rerun.exchange()
     }
 
     /// True when the day is over and its last snapshot is written.
@@ -318,36 +239,9 @@ impl Shadow {
         }
     }
 
-    /// Does what is committed; the commands done. It stops at the command that ends the day: later ones change nothing,
-    /// and a start takes that command's number from the last snapshot for the closing balances.
-    fn work(&mut self) -> Result<usize, ShadowError> {
-        let mut done = 0;
-        while self.events.is_level()? && done < BATCH && !self.exchange().day_over() {
-            let Some(record) = self.commands.next(self.applier.exchange())? else { break };
-            if self.applier.apply(&record, &mut self.events)? == Step::Stands {
-                let position = record.position;
-                self.commands.seek(position);
-                break;
-            }
-            self.reach.move_to(&record);
-            done += 1;
-        }
-        self.counters.commands.add(done as u64);
-        self.is_working = done == BATCH;
-        Ok(done)
-    }
-
-    /// The state as a snapshot; only between commands whose events were all found.
-    fn take(&self) -> Snapshot {
-        let mut exchange = Vec::new();
-        self.exchange().save(&mut exchange);
-        Snapshot {
-            core_version: self.exchange().rules().version(),
-            reach: [self.reach, self.events.reach],
-            state_hash: self.exchange().state_hash(),
-            trail: self.events.trail.clone(),
-            exchange,
-        }
+    /// Number of the last event that was found in the event log.
+    fn compared(&self) -> u64 {
+        self.rerun.reach()[1].seq.0
     }
 
     /// True when the archive has both logs as far as `snapshot`, or nobody writes them.
@@ -372,13 +266,13 @@ impl Shadow {
     fn save(&mut self, now: Nanos) -> usize {
         let over = self.exchange().day_over();
         let due = *self.due.get_or_insert(now.plus(self.every_ns));
-        let changed = self.applied() > self.written && self.events.reach.seq.0 > 0;
+        let changed = self.applied() > self.written && self.compared() > 0;
         let many = self.applied().0 - self.tried.0 >= self.every_commands;
         // The last one of the day does not wait for its time, but it does for a disk that took none.
         let last = over && !self.failed;
-        let ready = self.events.waiting.is_empty() && changed && (now >= due || many || last);
+        let ready = self.rerun.is_level() && changed && (now >= due || many || last);
         if self.waiting.is_none() && ready {
-            self.waiting = Some(self.take());
+            self.waiting = Some(self.rerun.snapshot());
             self.tried = self.applied();
         }
         let Some(snapshot) = &self.waiting else { return 0 };
@@ -421,11 +315,13 @@ impl Agent for Shadow {
         if self.fault.is_some() {
             return 0;
         }
-        let compared = self.events.reach.seq;
-        let worked = self.work();
-        self.counters.events.add(self.events.reach.seq.0 - compared.0);
+        let compared = self.compared();
+        let worked = self.rerun.work(BATCH, [u64::MAX; 2]);
+        self.counters.events.add(self.compared() - compared);
         match worked {
             Ok(done) => {
+                self.counters.commands.add(done as u64);
+                self.is_working = done == BATCH;
                 self.catch_up(done, now);
                 done + self.save(now)
             }

@@ -190,6 +190,11 @@ impl Log {
         Log { options: Arc::new(options), ..self.clone() }
     }
 
+    /// The log position below which recovery cuts nothing (store.md, Recovery 2). Recovery itself may find a higher one.
+    pub fn confirmed(&self) -> u64 {
+        self.confirmed.load(std::sync::atomic::Ordering::Acquire)
+    }
+
     /// Its marks; `None` when only the archive is read.
     pub fn control(&self) -> Option<&Arc<Control>> {
         self.control.as_ref()

@@ -285,7 +285,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if found == 0 || recovered.day.was_sealed() {
         ports.open(&mut joined, &mut times)?;
     }
-    let behind = found - recovered.snapshot_commands().0;
+    let (behind, snapshot) = (found - recovered.applied().0, recovered.covered);
     if behind > RECOVERY_TOLD {
         tracing::info!("recovery: replaying {behind} of {found} commands of the day");
     }
@@ -337,7 +337,6 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let sealer = sealer.transpose()?.flatten();
     let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
     let options = front_options(config, &genesis, &acts, key, day_times, begun);
-    let snapshot = links.resumed.as_ref().map_or(Seq(0), |resumed| resumed.commands());
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
     let admin = super::admin::Parts::of(config, &mut inbound, &links)?;

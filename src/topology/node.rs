@@ -92,6 +92,7 @@ impl Node {
             guard,
             genesis,
             begun,
+            covered: _,
         } = recovered;
         let Some((genesis, written)) = genesis else { return Err(NoExchange::NotBegun.into()) };
         let sessions = genesis.genesis().sessions_max();

@@ -333,8 +333,8 @@ fn a_start_has_all_acts_wherever_its_snapshot_is() {
         venue.settle();
         assert_eq!(added.letters(), "SA", "{snapshot_after:?}");
         let from_the_log = venue.resender.counters().reports.get() > 0;
-        // Reports from before a snapshot are not in memory.
-        assert_eq!(from_the_log, snapshot_after >= Some(1), "{snapshot_after:?}");
+        // A start brings its snapshot to the log's end, and reports from before that place are not in memory.
+        assert_eq!(from_the_log, snapshot_after.is_some(), "{snapshot_after:?}");
         assert_eq!(accepted_of_ten(&mut added, &mut venue), 3);
         check_trades(&mut rekeyed, &mut venue);
         assert_eq!(refusal(&mut blocked, &mut venue), Some(RefusedCode::NoSession));

@@ -75,6 +75,54 @@ fn a_start_from_a_snapshot_tells_the_same_as_one_from_genesis() {
     assert_eq!(replayed.exchange.state_hash(), hash);
 }
 
+/// One pass checks, executes and compares the logs behind the snapshot. Nothing of them is left for the engine.
+#[test]
+fn a_start_goes_through_the_logs_behind_the_snapshot_once() {
+    let compared_by_engine = |world: &World| {
+        let sets = &world.venue().counters;
+        let outbound = sets.iter().find(|set| set.agent() == "sequencer_outbound").unwrap();
+        let mut compared = None;
+        outbound.visit(&mut |name, value| {
+            compared = compared.or((name == "compared").then_some(value))
+        });
+        compared.unwrap()
+    };
+    for level in ["memory", "disk"] {
+        let mut world = World::new(14, level);
+        world.login(0);
+        world.login(1);
+        world.trade(40);
+        let covered = world.snapshot();
+        world.trade(300);
+        let applied = world.venue().status.applied();
+        world.kill();
+        world.start();
+        assert_eq!((world.venue().facts.snapshot, compared_by_engine(&world)), (covered, 0));
+        let state = world.venue().status.state_hash();
+        assert_eq!(state.0, applied);
+        world.kill();
+        world.remove_snapshots();
+        world.start();
+        assert!(compared_by_engine(&world) > 300);
+        assert_eq!(world.venue().status.state_hash(), state);
+    }
+}
+
+#[test]
+fn an_event_behind_the_snapshot_that_no_command_made_refuses_the_start() {
+    let mut world = World::new(15, "memory");
+    world.login(0);
+    world.login(1);
+    world.trade(20);
+    world.snapshot();
+    world.trade(20);
+    world.kill();
+    world.forge_an_event();
+    let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
+    let text = refused.downcast_ref::<String>().expect("a text");
+    assert!(text.contains("in the log is not what command"), "{text}");
+}
+
 #[test]
 fn lives_from_snapshot_to_snapshot() {
     let mut world = World::new(2, "memory");

@@ -169,6 +169,7 @@ const COLD: &[&str] = &[
     "src/topology",
     "src/sim",
     "src/guard",
+    "src/shadow",
     "src/shadow.rs",
     "src/chain",
     "src/timekeeper.rs",

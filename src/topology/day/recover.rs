@@ -14,6 +14,7 @@ use crate::guard::{Crash, Guard, Operator, Place, command_checksum};
 use crate::net::Port;
 use crate::retransmitter::Retransmitter;
 use crate::sequencer::outbound::Outbound;
+use crate::shadow;
 use crate::snapshot::{self, Loaded, Reach, Trail};
 use crate::store::{CommitPolicy, Control, Day, Log, LogIndex, ReadError, Recovered};
 use crate::topology::StartError;
@@ -30,8 +31,10 @@ pub struct RecoveredDay {
     pub policy: CommitPolicy,
     /// The day is a cluster's at level `disk`: what is not archived is in a Raft file on the disk.
     pub(in crate::topology) is_raft_synced: bool,
-    /// Where the logs were recovered from; `None` = from Genesis.
+    /// Where the logs were recovered from: a snapshot that was brought forward. `None` = from Genesis.
     pub(in crate::topology) snapshot: Option<Loaded>,
+    /// The last command that the snapshot's file covers; 0 = none was used.
+    pub(in crate::topology) covered: Seq,
     /// What recovery found in the command log.
     pub commands: Recovered,
     /// What recovery found in the event log.
@@ -54,13 +57,13 @@ impl RecoveredDay {
         operators: &[Operator],
         now: Nanos,
     ) -> Result<RecoveredDay, StartError> {
-        let (mut snapshot, [mut commands, mut events]) = recover(&day)?;
+        let (mut snapshot, mut covered, [mut commands, mut events]) = recover(&day)?;
         let guard = guard(operators, &day).map_err(StartError::Guard)?;
         if let (Some(crash), Some(loaded)) = (guard.crash(), &snapshot)
             && loaded.commands().seq >= crash.command
         {
             // The shadow got past what killed the engine: the log alone decides.
-            snapshot = None;
+            (snapshot, covered) = (None, Seq(0));
             [commands, events] =
                 [day.log(LogIndex::Command).recover()?, day.log(LogIndex::Event).recover()?];
         }
@@ -87,6 +90,7 @@ impl RecoveredDay {
             policy,
             is_raft_synced: false,
             snapshot,
+            covered,
             commands,
             events,
             guard,
@@ -105,8 +109,8 @@ impl RecoveredDay {
         Ok(stored)
     }
 
-    /// The last command that a snapshot covers; 0 = there is none.
-    pub(in crate::topology) fn snapshot_commands(&self) -> Seq {
+    /// The last command that is applied already; 0 = the engine begins with Genesis.
+    pub(in crate::topology) fn applied(&self) -> Seq {
         self.snapshot.as_ref().map_or(Seq(0), |loaded| loaded.commands().seq)
     }
 
@@ -165,12 +169,22 @@ fn guard(operators: &[Operator], day: &Day) -> std::io::Result<Guard> {
 
 /// Recovers both logs: from the newest snapshot that fits, from an older one, from Genesis. What is wrong
 /// with the logs behind a snapshot that fits, none that is older mends: the start is refused, and all
-/// snapshots stay.
-fn recover(day: &Day) -> Result<(Option<Loaded>, [Recovered; 2]), StartError> {
+/// snapshots stay. Returns the snapshot, brought forward, and the last command of its file.
+fn recover(day: &Day) -> Result<(Option<Loaded>, Seq, [Recovered; 2]), StartError> {
     let logs = LogIndex::ALL.map(|log| day.log(log).for_snapshots());
-    let (found, refused) = match genesis_of(&logs[LogIndex::Command as usize]) {
-        Some(genesis) => snapshot::load(logs.each_ref(), &genesis),
-        None => (None, Vec::new()),
+    let load = || {
+        let (found, refused) = match genesis_of(&logs[LogIndex::Command as usize]) {
+            Some(genesis) => snapshot::load(logs.each_ref(), &genesis),
+            None => (None, Vec::new()),
+        };
+        (found.as_ref().map_or(Seq(0), |loaded| loaded.commands().seq), found, refused)
+    };
+    let (covered, found, refused) = match load() {
+        (covered, Some(loaded), refused) => match shadow::advance(loaded, logs.each_ref()) {
+            Some(advanced) => (covered, Some(advanced), refused),
+            None => load(),
+        },
+        none => none,
     };
     for refusal in &refused {
         tracing::warn!("skipped snapshot {}: {}", refusal.path.display(), refusal.why);
@@ -181,7 +195,7 @@ fn recover(day: &Day) -> Result<(Option<Loaded>, [Recovered; 2]), StartError> {
     };
     let recovered = [recover(LogIndex::Command)?, recover(LogIndex::Event)?];
     snapshot::set_aside(&*logs[0].options().storage, &refused);
-    Ok((found, recovered))
+    Ok((found, covered, recovered))
 }
 
 /// Genesis as far as it can be read; what is wrong with it, recovery of the whole log tells.
@@ -192,7 +206,6 @@ fn genesis_of(commands: &Log) -> Option<StoredGenesis> {
 /// What is left for the agents when the exchange is out.
 pub(in crate::topology) struct Resumed {
     trail: Trail,
-    commands: Reach,
     events: Reach,
 }
 
@@ -239,15 +252,10 @@ pub(in crate::topology) fn engine(
     let last = (commands.seq, commands.time);
     let engine: Result<Engine, EngineError> =
         Engine::resume(reader, outbound, status, loaded.exchange, last, guard, make_room);
-    Ok((engine?, Some(Resumed { trail: loaded.snapshot.trail, commands, events })))
+    Ok((engine?, Some(Resumed { trail: loaded.snapshot.trail, events })))
 }
 
 impl Resumed {
-    /// Commands that were not read.
-    pub fn commands(&self) -> Seq {
-        self.commands.seq
-    }
-
     pub fn egress<P: Port, C: crate::clock::Clock>(
         &self,
         egress: &mut Egress<P, C>,
