@@ -118,8 +118,9 @@ def test_datagrams_of_every_size_are_answered(host):
         assert broker.send([order[: size - flow.HEAD_BYTES - 2]]) == size
         assert [report[:1] for report in broker.reports] == [b"J" if size >= 27 else b"N"], size
     broker.client.logoff()
+    # status.json is up to 200 ms old.
+    until("they are counted as frames of AF_XDP", lambda: host.status()["agents"]["nic"]["frames_received"] > 1378, 5)
     agents = host.status()["agents"]
-    assert agents["nic"]["frames_received"] > 1378, "they came through AF_XDP"
     assert agents["nic"]["frames_refused"] == agents["nic"]["kernel_lost"] == 0
     assert "frames were" not in host.journal()
 
