@@ -345,7 +345,8 @@ def test_bad_clients_hold_up_nobody(node):
         bad_fix.request("D", f"{n}", order("B", 1, 100))
     bad_fix.log_in().socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)  # else it may grow to hold all
     bad_fix.settle()
-    for _ in range(120):
+    # A request joins a resend that is under way. So on a busy CPU each adds only 30 KB, and the kernel keeps 4 MiB.
+    for _ in range(250):
         bad_fix.send({35: 2, 7: 1, 16: 0})
         others_trade()
     if LONG:
