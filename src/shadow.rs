@@ -9,7 +9,8 @@
 
 mod rerun;
 
-pub use rerun::advance;
+#[cfg(feature = "cli")]
+pub(crate) use rerun::advance;
 
 use crate::agent::Agent;
 use crate::applier::{NoExchange, Unreadable, read_genesis};

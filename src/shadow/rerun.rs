@@ -8,13 +8,35 @@ use crate::applier::{Applier, Coming, Step};
 use crate::exchange::Exchange;
 use crate::exchange::event::{Event, EventSink};
 use crate::exchange::rules::Rules;
-use crate::snapshot::{Loaded, Reach, Snapshot, Trail};
-use crate::store::{Log, Reader};
+use crate::snapshot::{Reach, Snapshot, Trail};
+use crate::store::{Damage, Log, ReadError, Reader, Record};
 use crate::types::*;
 use std::collections::VecDeque;
 
-/// A start logs its progress after so many commands: about five seconds.
-const TOLD_COMMANDS: usize = 5_000_000;
+/// The term of a log's last record.
+struct Term(u32);
+
+impl Term {
+    /// Moves `reader` behind `reach`.
+    fn behind(reach: Reach, reader: &mut Reader) -> Result<Term, ReadError> {
+        let mut term = 0;
+        if reach.seq > Seq(0) {
+            reader.seek_record(reach.start, reach.seq);
+            term = reader.next()?.map_or(0, |record| record.term);
+        }
+        reader.seek_record(reach.end, Seq(reach.seq.0 + 1));
+        Ok(Term(term))
+    }
+
+    /// An error if the next record's is lower, as in recovery.
+    #[inline]
+    fn follow(&mut self, record: &Record<'_>) -> Result<(), ReadError> {
+        match record.term < std::mem::replace(&mut self.0, record.term) {
+            true => Err(ReadError::Damaged { position: record.position, why: Damage::Term }),
+            false => Ok(()),
+        }
+    }
+}
 
 /// An exchange, and its place in both logs.
 pub(super) struct Rerun {
@@ -22,6 +44,7 @@ pub(super) struct Rerun {
     commands: Coming,
     /// The last command that was applied.
     reach: Reach,
+    term: Term,
     events: Comparer,
 }
 
@@ -29,14 +52,12 @@ impl Rerun {
     /// Continues `exchange` behind `reach`. `log` is the command log, and `readers` are of both logs.
     pub fn new(
         (exchange, trail, reach): (Exchange, Trail, [Reach; 2]),
-        mut readers: [Reader; 2],
+        [mut commands, mut events]: [Reader; 2],
         log: &Log,
     ) -> Result<Rerun, ShadowError> {
-        for (reader, reach) in readers.iter_mut().zip(reach) {
-            reader.seek_record(reach.end, Seq(reach.seq.0 + 1));
-        }
-        let [commands, events] = readers;
+        let term = Term::behind(reach[0], &mut commands)?;
         let events = Comparer {
+            term: Term::behind(reach[1], &mut events)?,
             log: events,
             rules: exchange.rules(),
             waiting: VecDeque::with_capacity(4_096),
@@ -45,7 +66,7 @@ impl Rerun {
             fault: None,
         };
         let applier = Applier::beside(exchange, log).map_err(ShadowError::Guard)?;
-        Ok(Rerun { applier, commands: Coming::new(commands), reach: reach[0], events })
+        Ok(Rerun { applier, commands: Coming::new(commands), reach: reach[0], term, events })
     }
 
     pub fn exchange(&self) -> &Exchange {
@@ -73,6 +94,7 @@ impl Rerun {
             && !self.exchange().day_over()
         {
             let Some(record) = self.commands.next(self.applier.exchange())? else { break };
+            self.term.follow(&record)?;
             let position = record.position;
             if position >= ends[0] || self.applier.apply(&record, &mut self.events)? == Step::Stands
             {
@@ -102,29 +124,36 @@ impl Rerun {
 /// Brings a loaded snapshot forward as far as both logs are confirmed, so that the rest of a start reads only their tails.
 /// The engine has completed each of these commands, so they need no guard. Cost: reads and executes them once.
 ///
-/// `None` if anything is wrong on the way, or if the confirmed events end within a command. The start then goes on from the
-/// file, and recovery or the engine names the fault.
-pub fn advance(loaded: Loaded, logs: [&Log; 2]) -> Option<Loaded> {
-    let Loaded { path, snapshot, exchange } = loaded;
-    let readers = [logs[0].reader_unbounded().ok()?, logs[1].reader_unbounded().ok()?];
-    let mut rerun =
-        Rerun::new((exchange, snapshot.trail, snapshot.reach), readers, logs[0]).ok()?;
+/// An error if anything is wrong on the way, or if the confirmed events end within a command. The start then goes on from
+/// the file, and recovery or the engine decides whether that is a fault.
+#[cfg(feature = "cli")]
+pub(crate) fn advance(
+    loaded: crate::snapshot::Loaded,
+    logs: [&Log; 2],
+) -> Result<crate::snapshot::Loaded, Box<dyn std::error::Error>> {
+    /// A start logs its progress after so many commands: about five seconds.
+    const TOLD_COMMANDS: usize = 5_000_000;
+    let crate::snapshot::Loaded { path, snapshot, exchange } = loaded;
+    let readers = [logs[0].reader_unbounded()?, logs[1].reader_unbounded()?];
+    let mut rerun = Rerun::new((exchange, snapshot.trail, snapshot.reach), readers, logs[0])?;
     let ends = logs.map(Log::confirmed);
-    while rerun.work(TOLD_COMMANDS, ends).ok()? == TOLD_COMMANDS {
+    while rerun.work(TOLD_COMMANDS, ends)? == TOLD_COMMANDS {
         tracing::info!("recovery: replayed up to command {}", rerun.reach.seq.0);
     }
     let reach = rerun.reach();
     if !rerun.is_level() || reach[1].start >= ends[1] {
-        return None;
+        return Err(format!("the confirmed events end within command {}", reach[0].seq.0).into());
     }
     let exchange = rerun.applier.into_exchange();
     let (state_hash, trail) = (exchange.state_hash(), rerun.events.trail);
-    Some(Loaded { path, snapshot: Snapshot { reach, state_hash, trail, ..snapshot }, exchange })
+    let snapshot = Snapshot { reach, state_hash, trail, ..snapshot };
+    Ok(crate::snapshot::Loaded { path, snapshot, exchange })
 }
 
 /// Compares the events that a rerun makes with the event log.
 struct Comparer {
     log: Reader,
+    term: Term,
     rules: Rules,
     /// Events that were made before the log had them.
     waiting: VecDeque<(Nanos, Event)>,
@@ -137,7 +166,8 @@ struct Comparer {
 impl Comparer {
     /// True when the log's next record is `event`. False when the log has none yet, or after a fault.
     fn find(&mut self, time: Nanos, event: &Event) -> bool {
-        let record = match self.log.next() {
+        let checked = |record| self.term.follow(&record).map(|()| record);
+        let record = match self.log.next().and_then(|next| next.map(checked).transpose()) {
             Ok(Some(record)) => record,
             Ok(None) => return false,
             Err(error) => {

@@ -5,6 +5,7 @@ mod world;
 
 use crate::length;
 use rialto::agent::Agent;
+use rialto::exchange::command::Command;
 use rialto::exchange::event::Event;
 use rialto::replay::{Until, replay};
 use rialto::snapshot;
@@ -121,6 +122,25 @@ fn an_event_behind_the_snapshot_that_no_command_made_refuses_the_start() {
     let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
     let text = refused.downcast_ref::<String>().expect("a text");
     assert!(text.contains("in the log is not what command"), "{text}");
+}
+
+#[test]
+fn a_term_that_falls_behind_the_snapshot_refuses_the_start() {
+    let mut world = World::new(16, "memory");
+    world.login(0);
+    world.login(1);
+    world.trade(20);
+    world.snapshot();
+    world.kill();
+    world.forge_a_command(Command::Tick, 2);
+    world.start();
+    world.login(0);
+    world.login(1);
+    world.trade(20);
+    world.stop_well();
+    let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
+    let text = refused.downcast_ref::<String>().expect("a text");
+    assert!(text.contains("term went back"), "{text}");
 }
 
 #[test]

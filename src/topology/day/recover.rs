@@ -181,8 +181,11 @@ fn recover(day: &Day) -> Result<(Option<Loaded>, Seq, [Recovered; 2]), StartErro
     };
     let (covered, found, refused) = match load() {
         (covered, Some(loaded), refused) => match shadow::advance(loaded, logs.each_ref()) {
-            Some(advanced) => (covered, Some(advanced), refused),
-            None => load(),
+            Ok(advanced) => (covered, Some(advanced), refused),
+            Err(why) => {
+                tracing::info!("recovery: reading the logs behind the snapshot again: {why}");
+                load()
+            }
         },
         none => none,
     };

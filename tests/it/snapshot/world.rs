@@ -338,8 +338,8 @@ impl World {
         self.storage.set_faults(Tier::Disk, faults);
     }
 
-    /// With no venue up: one event more than the commands give, then a command that gives one.
-    pub fn forge_an_event(&self) {
+    /// For writing, with no venue up.
+    fn day(&self) -> Day {
         let spec = DaySpec {
             storage: self.storage.clone(),
             data: PathBuf::from(DISK),
@@ -350,9 +350,14 @@ impl World {
             segment_bytes: 1 << 20,
             hot_segments_max: 8,
         };
-        let day = Day::open(&spec, self.now()).unwrap();
-        let [commands, events] = LogIndex::ALL.map(|log| day.log(log));
-        let (found, made) = (commands.recover().unwrap(), events.recover().unwrap());
+        Day::open(&spec, self.now()).unwrap()
+    }
+
+    /// With no venue up: one event more than the commands give, then a command that gives one.
+    pub fn forge_an_event(&self) {
+        let day = self.day();
+        let events = day.log(LogIndex::Event);
+        let made = events.recover().unwrap();
         let mut reader = events.reader().unwrap();
         let mut last = None;
         while let Some(record) = reader.next().unwrap() {
@@ -363,11 +368,19 @@ impl World {
         let size = last.size();
         writer.append(last.body.kind(), 0, self.now(), 1, size, |out| last.encode(out)).unwrap();
         day.control().set_committed(LogIndex::Event, writer.mark());
-        let mut bytes = [0; 64];
-        let (kind, len) = Command::Phase(Phase::Closed).encode(&mut bytes);
-        let mut writer = commands.writer(&found).unwrap();
+        drop((reader, writer));
+        drop(day);
+        self.forge_a_command(Command::Phase(Phase::Closed), 1);
+    }
+
+    /// With no venue up. The venue's own records have term 1.
+    pub fn forge_a_command(&self, command: Command, term: u32) {
+        let (day, mut bytes) = (self.day(), [0; 64]);
+        let commands = day.log(LogIndex::Command);
+        let (kind, len) = command.encode(&mut bytes);
+        let mut writer = commands.writer(&commands.recover().unwrap()).unwrap();
         let fill = |out: &mut [u8]| out.copy_from_slice(&bytes[..len]);
-        writer.append(kind, 0, self.now(), 1, len, fill).unwrap();
+        writer.append(kind, 0, self.now(), term, len, fill).unwrap();
         day.control().set_committed(LogIndex::Command, writer.mark());
     }
 }
