@@ -54,19 +54,18 @@
   </message>
   <message name='OrderCancelRequest' msgtype='F' msgcat='app'>
    <field name='ClOrdID' required='Y'/>
-   <field name='OrigClOrdID' required='Y'/>
+   <field name='OrigClOrdID' required='N'/>
    <field name='Symbol' required='N'/>
    <field name='Side' required='N'/>
    <field name='OrderQty' required='N'/>
    <field name='TransactTime' required='N'/>
    <field name='OrderID' required='N'/>
    <field name='Account' required='N'/>
-   <field name='SecurityType' required='N'/>
    <field name='Text' required='N'/>
   </message>
   <message name='OrderCancelReplaceRequest' msgtype='G' msgcat='app'>
    <field name='ClOrdID' required='Y'/>
-   <field name='OrigClOrdID' required='Y'/>
+   <field name='OrigClOrdID' required='N'/>
    <field name='Symbol' required='N'/>
    <field name='Side' required='N'/>
    <field name='OrdType' required='N'/>
@@ -91,12 +90,19 @@
    <field name='Text' required='N'/>
   </message>
   <message name='OrderStatusRequest' msgtype='H' msgcat='app'>
-   <field name='ClOrdID' required='Y'/>
+   <field name='ClOrdID' required='N'/>
    <field name='Symbol' required='N'/>
    <field name='Side' required='N'/>
    <field name='OrderID' required='N'/>
    <field name='Account' required='N'/>
    <field name='OrdStatusReqID' required='N'/>
+  </message>
+  <message name='OrderMassStatusRequest' msgtype='AF' msgcat='app'>
+   <field name='MassStatusReqID' required='Y'/>
+   <field name='MassStatusReqType' required='Y'/>
+   <field name='Symbol' required='N'/>
+   <field name='Side' required='N'/>
+   <field name='Account' required='N'/>
   </message>
   <message name='OrderMassCancelRequest' msgtype='q' msgcat='app'>
    <field name='ClOrdID' required='Y'/>
@@ -157,6 +163,8 @@
    <field name='Username' required='N'/>
    <field name='Password' required='N'/>
    <field name='MaxMessageSize' required='N'/>
+   <field name='TestMessageIndicator' required='N'/>
+   <field name='NextExpectedMsgSeqNum' required='N'/>
   </message>
   <message name='ExecutionReport' msgtype='8' msgcat='app'>
    <field name='OrderID' required='Y'/>
@@ -189,6 +197,9 @@
    <field name='OrdRejReason' required='N'/>
    <field name='ExecRestatementReason' required='N'/>
    <field name='OrdStatusReqID' required='N'/>
+   <field name='MassStatusReqID' required='N'/>
+   <field name='TotNumReports' required='N'/>
+   <field name='LastRptRequested' required='N'/>
    <field name='TransactTime' required='N'/>
    <field name='Text' required='N'/>
   </message>
@@ -297,8 +308,13 @@
   <field number='54' name='Side' type='CHAR'>
    <value enum='1' description='BUY'/>
    <value enum='2' description='SELL'/>
+   <value enum='3' description='BUY_MINUS'/>
+   <value enum='4' description='SELL_PLUS'/>
    <value enum='5' description='SELL_SHORT'/>
    <value enum='6' description='SELL_SHORT_EXEMPT'/>
+   <value enum='7' description='UNDISCLOSED'/>
+   <value enum='8' description='CROSS'/>
+   <value enum='9' description='CROSS_SHORT'/>
   </field>
   <field number='55' name='Symbol' type='STRING'/>
   <field number='56' name='TargetCompID' type='STRING'/>
@@ -334,6 +350,7 @@
    <value enum='3' description='ORDER_EXCEEDS_LIMIT'/>
    <value enum='5' description='UNKNOWN_ORDER'/>
    <value enum='6' description='DUPLICATE_ORDER'/>
+   <value enum='8' description='STALE_ORDER'/>
    <value enum='99' description='OTHER'/>
   </field>
   <field number='108' name='HeartBtInt' type='INT'/>
@@ -369,9 +386,6 @@
   <field number='151' name='LeavesQty' type='QTY'/>
   <field number='167' name='SecurityType' type='STRING'>
    <value enum='CS' description='COMMON_STOCK'/>
-   <value enum='PS' description='PREFERRED_STOCK'/>
-   <value enum='FUT' description='FUTURE'/>
-   <value enum='OPT' description='OPTION'/>
   </field>
   <field number='263' name='SubscriptionRequestType' type='CHAR'>
    <value enum='0' description='SNAPSHOT'/>
@@ -416,6 +430,7 @@
    <value enum='1' description='CANCEL'/>
    <value enum='2' description='REPLACE'/>
   </field>
+  <field number='464' name='TestMessageIndicator' type='BOOLEAN'/>
   <field number='528' name='OrderCapacity' type='CHAR'>
    <value enum='A' description='AGENCY'/>
    <value enum='P' description='PRINCIPAL'/>
@@ -423,6 +438,11 @@
   </field>
   <field number='530' name='MassCancelRequestType' type='CHAR'>
    <value enum='1' description='ORDERS_OF_A_SECURITY'/>
+   <value enum='2' description='UNDERLYING'/>
+   <value enum='3' description='PRODUCT'/>
+   <value enum='4' description='CFICODE'/>
+   <value enum='5' description='SECURITYTYPE'/>
+   <value enum='6' description='TRADING_SESSION'/>
    <value enum='7' description='ALL_ORDERS'/>
   </field>
   <field number='531' name='MassCancelResponse' type='CHAR'>
@@ -437,11 +457,19 @@
   <field number='533' name='TotalAffectedOrders' type='INT'/>
   <field number='553' name='Username' type='STRING'/>
   <field number='554' name='Password' type='STRING'/>
+  <field number='584' name='MassStatusReqID' type='STRING'/>
+  <field number='585' name='MassStatusReqType' type='INT'>
+   <value enum='1' description='ORDERS_OF_A_SECURITY'/>
+   <value enum='7' description='ALL_ORDERS'/>
+  </field>
+  <field number='789' name='NextExpectedMsgSeqNum' type='SEQNUM'/>
   <field number='790' name='OrdStatusReqID' type='STRING'/>
   <field number='851' name='LastLiquidityInd' type='INT'>
    <value enum='1' description='ADDED'/>
    <value enum='2' description='REMOVED'/>
   </field>
+  <field number='911' name='TotNumReports' type='INT'/>
+  <field number='912' name='LastRptRequested' type='BOOLEAN'/>
   <field number='2964' name='SelfMatchPreventionInstruction' type='INT'>
    <value enum='0' description='NONE'/>
    <value enum='1' description='CANCEL_INCOMING'/>

@@ -26,6 +26,8 @@ use std::time::Duration;
 const BATCH: usize = 256;
 /// How long the log is not read after an error.
 const AFTER_ERROR_NS: u64 = 200_000_000;
+/// After so many errors in a row, an earlier day is given up.
+const EARLIER_ERRORS_MAX: u32 = 10;
 /// How long the thread waits after a panic: the same events may cause the next one.
 const AFTER_PANIC: Duration = Duration::from_secs(5);
 
@@ -159,6 +161,8 @@ pub struct Driver<S> {
     fault: Option<String>,
     errors: u32,
     retry_at: Nanos,
+    /// It was told to begin with a certain day, and has not reached the log's end yet.
+    may_skip: bool,
 }
 
 impl<S: Service> Driver<S> {
@@ -177,6 +181,7 @@ impl<S: Service> Driver<S> {
             fault: None,
             errors: 0,
             retry_at: Nanos(0),
+            may_skip: false,
         }
     }
 
@@ -184,6 +189,17 @@ impl<S: Service> Driver<S> {
     pub fn resume(&mut self) {
         self.found = self.saver.find();
         self.follow_newest();
+    }
+
+    /// Begins with `day` instead, and reads every later one. If one cannot be read for 2 s, the newest is next. Call it after
+    /// [`Driver::resume`], and before anything is read.
+    pub fn begin_with(&mut self, day: String) {
+        let start = match &self.found {
+            Some(Found { mark, .. }) if mark.day == day => Start::Behind(mark.clone()),
+            _ => Start::Day(day),
+        };
+        (self.follower, self.may_skip) =
+            (events::follower(&self.data, UpTo::Committed, start), true);
     }
 
     fn run(&mut self, stop: &AtomicBool) {
@@ -225,6 +241,7 @@ impl<S: Service> Driver<S> {
                 Ok(has_read) => {
                     (self.fault, self.errors) = (None, 0);
                     if !has_read {
+                        self.may_skip = false;
                         return false;
                     }
                 }
@@ -238,6 +255,10 @@ impl<S: Service> Driver<S> {
                     self.fault = Some(text);
                     self.errors = self.errors.saturating_add(1);
                     self.retry_at = now.plus(AFTER_ERROR_NS);
+                    if self.errors >= EARLIER_ERRORS_MAX && std::mem::take(&mut self.may_skip) {
+                        tracing::warn!("{name}: continuing with the newest day");
+                        self.follow_newest();
+                    }
                     return false;
                 }
             }

@@ -15,6 +15,7 @@ pub mod columns;
 pub mod digests;
 mod pace;
 mod gate;
+mod notes;
 pub mod config;
 pub mod host;
 pub mod home;

@@ -315,6 +315,7 @@ const SERVE: &[(&str, &[&str])] = &[
     ("digests", &[]),
     ("pace", &[]),
     ("gate", &[]),
+    ("notes", &[]),
     ("config", &["remote::SYSTEM_AUTHORITIES"]),
     ("host", &[]),
     ("home", &[]),
@@ -339,7 +340,10 @@ const SERVE: &[(&str, &[&str])] = &[
     ("snapshots", &["config", "driver", "events", "gate", "saved"]),
     (
         "gateways",
-        &["config", "database", "driver", "events", "gate", "http", "node", "pace", "saved"],
+        &[
+            "config", "database", "driver", "events", "gate", "http", "node", "notes", "pace",
+            "saved",
+        ],
     ),
     (
         "report",

@@ -146,6 +146,47 @@ def test_cancel_on_disconnect_acts_when_the_client_goes_and_not_when_the_gateway
     assert sum(report[150] == "4" for report in fix.reports.values()) == 8
 
 
+def test_cancel_on_disconnect_acts_when_the_client_of_a_dead_gateway_stays_away(node):
+    for table in node.config["serve"]["login"][:2]:
+        table |= {"cancel_on_disconnect": True, "return_seconds": 2}
+    fix, soup = start(node)
+    for tif in "01":
+        fix.ask("D", tif, order("B", 1, 100, tif))
+    soup.enter("B", 1, 100)
+    soup.settle()
+    node.services.process.kill()
+    node.services.start(*ONLY)
+    soup.is_closed()
+    soup.log_in()
+    soup.wait("the cancel of the other", lambda: "Canceled" in kinds(node, 1))
+    fix.is_closed()
+    fix.log_in().settle(), soup.settle()
+    assert [fix.ask("H", tif, {})[39] for tif in "01"] == ["4", "0"] and "C" not in soup.kinds()
+
+
+def test_a_reset_without_the_replay_and_the_age_of_orders(node):
+    node.config["serve"]["login"][0] |= {"replay_on_reset": False, "order_age_seconds": 1}
+    node.start()
+    node.services.start(*ONLY)
+    fix = Fix()
+    fix.heartbeat_seconds = 1
+    fix.log_in().ask("D", "confirmed", order("B", 1, 100))
+    fix.wait("a TestRequest", lambda: any(message[35] == "1" for message in fix.received.values()))
+    first_sent = fix.sent[1][52]
+    time.sleep(0.5)
+    fix.settle()
+    stale = fix.ask("D", "old", order("B", 1, 100) | {43: "Y", 122: first_sent})
+    assert (stale[103], stale[58]) == ("8", "it was first sent more than 1 s ago")
+    fix.request("D", "not-confirmed", order("B", 1, 100))
+    until("the order", lambda: kinds(node, 1).count("Accepted") == 2)
+    fix.close()
+    again = Fix()
+    again.numbered_by = None
+    again.log_in().wait("a report", lambda: again.reports)
+    again.settle()
+    assert list(again.answers) == ["not-confirmed"]
+
+
 def test_a_pause_of_the_gateway_is_no_silence_of_its_client(node):
     node.config["serve"]["login"][0]["cancel_on_disconnect"] = True
     node.start()
@@ -334,7 +375,10 @@ def test_bad_clients_hold_up_nobody(node):
     bad_soup.wait("the answer to Q", lambda: bad_soup.kinds() == "SQ")
 
     bad_fix.write(frame(b"35=0\x0158=" + b"x" * 4096 + b"\x01"))
-    assert "35=5" in bad_fix.is_closed()
+    assert "MsgSeqNum is missing" in bad_fix.is_closed()
+    for refused in (struct.pack(">cIcI", b"M", 1, b"B", 1), struct.pack(">cIIHBBB", b"X", 1, 0, 3, 2, 28, 1)):
+        bad_soup.send(refused)
+    bad_soup.wait("two refusals", lambda: bad_soup.kinds() == "SQJJ")
     for packet in (b"\0\0", b"\0\1?", b"\0\2UZ", struct.pack(">Hc", 60_000, b"U")):
         bad_soup.log_in().write(packet)
         assert bad_soup.is_closed().startswith("+"), packet
@@ -436,7 +480,8 @@ def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
     until("End of Session", lambda: soup.log_in().is_closed() == "Z")
     assert soup.reports[-1][::9] == b"SE"
     until("the next day", lambda: len(node.days()) == 2)
-    fix.is_closed()
+    fix.socket.settimeout(60)  # it confirms nothing
+    assert b"the next trading day" in b"".join(iter(lambda: fix.socket.recv(1 << 16), b""))
 
     yesterday = soup
     soup = until("another session", lambda: (new := Soup()).try_login() and new.session != yesterday.session and new)
@@ -445,7 +490,10 @@ def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
     assert not yesterday.try_login() and yesterday.last_words() == "JS"
     fix = Fix().log_in()
     assert fix.received[1][35] == "A"
-    restated = fix.wait("the order of yesterday", lambda: fix.answers.get(name))
+    fix.wait("the order of yesterday", lambda: len(fix.reports) == 2)
+    unconfirmed, restated = fix.reports.values()
+    assert [unconfirmed[tag] for tag in (97, 150, 32)] == ["Y", "F", "30"]
+    assert fix.ask("H", "for-the-day", {})[39] == "C"
     assert [restated[tag] for tag in (150, 378, 37, 38, 14, 151, 39)] == ["D", "1", first[37], "100", "30", "70", "1"]
     assert fix.ask("D", name, order("B", 1, 100))[103] == "6"
     minute_ago = (datetime.now(UTC) - timedelta(seconds=60)).strftime("%Y%m%d-%H:%M:%S")

@@ -181,13 +181,17 @@ def check_fix(brokers, log, day):
     fix, kinds = brokers.fix, Counter(event["kind"] for event in log)
     reports = {kind: [r for r in fix.reports.values() if r[150] == kind] for kind in "0458F"}
     orders = [id for id, kind in brokers.requests.items() if kind == "D"]
-    assert sorted(report[11] for report in reports["0"]) == sorted(orders) and not reports["8"]
+    # A Logon with a reset may have reached another host, which this client does not know. Its own host then takes over.
+    assert all(report[58].endswith("stale") for report in reports["8"])
+    orders = [id for id in orders if id not in {report[11] for report in reports["8"]}]
+    assert sorted(report[11] for report in reports["0"]) == sorted(orders)
     assert kinds["Accepted"] == len(orders)
     ids = Counter(event["cl_ord_id"] for event in log if event["kind"] in ("Accepted", "Replaced"))
     assert max(ids.values()) == 1 and all(id in ids for id in orders if len(id) <= 14)
     # A replace that changes only the ClOrdID is confirmed, and is neither event.
     terms, renamed = {}, 0
-    for report in fix.reports.values():
+    entered = [report for report in fix.reports.values() if report[150] != "8"]
+    for report in entered:
         renamed += report[150] == "5" and terms[report[37]] == (report[38], report[44])
         terms[report[37]] = report[38], report[44]
     assert kinds["Replaced"] + kinds["Canceled"] + renamed == len(reports["4"]) + len(reports["5"])
@@ -198,7 +202,7 @@ def check_fix(brokers, log, day):
         (f"{day}-{e['match_number']}{e['side'][0]}", e["quantity"], Decimal(e["price"])) for e in executions(log)
     ]
     executed, leaves = Counter(), {}
-    for report in fix.reports.values():
+    for report in entered:
         executed[report[37]] += int(report[32]) if report[150] == "F" else 0
         assert int(report[14]) == executed[report[37]], report
         leaves[report[37]] = report[151]

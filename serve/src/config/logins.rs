@@ -66,6 +66,16 @@ pub struct Login {
     pub comp_id: String,
     /// Its FIX numbers begin at 1 with every connection.
     pub reset_on_logon: bool,
+    /// Its FIX numbers may begin again without a reset only once a week, and not once a day.
+    pub is_weekly: bool,
+    /// After a reset it gets all reports of the day again, and not only those that it has not confirmed.
+    pub replay_on_reset: bool,
+    /// A FIX order or replace that was first sent longer ago is refused; s.
+    pub order_age_seconds: Option<u64>,
+    /// How long its orders stay after a gateway has lost its client, with `cancel_on_disconnect`; s.
+    pub return_seconds: u64,
+    /// The session that it uses in the exchange: its user, or one that keeps a drop copy's FIX numbers.
+    pub session: Option<User>,
 }
 
 impl Login {
@@ -93,6 +103,8 @@ pub struct GatewaysConfig {
     pub has_tls: bool,
     /// Who may log in.
     pub logins: Vec<Login>,
+    /// Threads for the logins that trade, 1 to 8.
+    pub threads: usize,
 }
 
 const COMP_ID: &str = "must have 1 to 32 printable ASCII characters without a blank";
@@ -137,7 +149,11 @@ pub(super) fn read(
         }
     }
     let comp_id = s.optional("fix_comp_id", COMP_ID, comp_id);
-    GatewaysConfig { listen, comp_id: comp_id.unwrap_or(exchange.name.text()), has_tls, logins }
+    let comp_id = comp_id.unwrap_or(exchange.name.text());
+    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+    let threads =
+        s.number_or("gateway_threads", (cpus / 4).clamp(1, 4) as u32, 1..=8, "threads") as usize;
+    GatewaysConfig { listen, comp_id, has_tls, logins, threads }
 }
 
 fn read_logins(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<Login> {
@@ -147,13 +163,13 @@ fn read_logins(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<Login> {
         if let Some(login) = read_login(&mut s, exchange) {
             for other in &logins {
                 let is_beside = other.protocol == login.protocol;
-                let both_trade = !other.is_drop_copy && !login.is_drop_copy;
-                if other.user == login.user && (is_beside || both_trade) {
-                    s.fault(
-                        "user",
-                        Some(format!("{:?}", login.user.text())),
-                        "has a login already",
-                    );
+                let has_its_session = other.session.is_some() && other.session == login.session;
+                if other.user == login.user && is_beside || has_its_session {
+                    let (key, user) = match login.session.filter(|_| has_its_session) {
+                        Some(session) if login.is_drop_copy => ("session", session),
+                        _ => ("user", login.user),
+                    };
+                    s.fault(key, Some(format!("{:?}", user.text())), "has a login already");
                 } else if is_beside && other.comp_id == login.comp_id {
                     let value = Some(format!("{:?}", login.comp_id));
                     s.fault("comp_id", value, format!("is already that of {}", other.user));
@@ -209,10 +225,37 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
     let cancel_on_disconnect = s.flag("cancel_on_disconnect", false);
     let reset_on_logon = s.flag("reset_on_logon", false);
     let comp_id = s.optional("comp_id", COMP_ID, comp_id);
+    let is_weekly = s.optional("schedule", "must be \"daily\" or \"weekly\"", |text| {
+        ["daily", "weekly"].contains(&text).then_some(text == "weekly")
+    });
+    let replay_on_reset = s.flag("replay_on_reset", true);
+    let has_return = s.has("return_seconds");
+    let return_seconds = u64::from(s.number_or("return_seconds", 10, 1..=3_600, "seconds"));
+    let order_age_seconds = s.number_or("order_age_seconds", 0, 0..=86_400, "seconds");
+    let order_age_seconds = (order_age_seconds > 0).then_some(order_age_seconds.into());
+    let allowed = "must be the user of a [[session]] of this firm that has `services = true`";
+    let keeper = s.optional("session", allowed, |text| {
+        let found = session(User::new(text)?).filter(|session| session.services)?;
+        let firm = exchange.firms.get(usize::from(found.spec.firm))?;
+        named.is_none_or(|(_, own)| own == *firm).then_some(found.spec.user)
+    });
     for (key, is_wrong, why) in [
         ("cancel_on_disconnect", cancel_on_disconnect && is_drop_copy, "a drop copy has no orders"),
+        ("return_seconds", has_return && !cancel_on_disconnect, "needs cancel_on_disconnect"),
         ("reset_on_logon", reset_on_logon && is_ouch, "is only for FIX"),
         ("comp_id", comp_id.is_some() && is_ouch, "is only for FIX"),
+        ("schedule", is_weekly.is_some() && is_ouch, "is only for FIX"),
+        ("replay_on_reset", !replay_on_reset && is_ouch, "is only for FIX"),
+        (
+            "order_age_seconds",
+            order_age_seconds.is_some() && (is_ouch || is_drop_copy),
+            "is only for orders over FIX",
+        ),
+        (
+            "session",
+            keeper.is_some() && (is_ouch || !is_drop_copy),
+            "is only for a drop copy over FIX",
+        ),
     ] {
         if is_wrong {
             s.fault(key, None, why);
@@ -229,6 +272,11 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
         cancel_on_disconnect,
         comp_id: comp_id.unwrap_or(user.text()),
         reset_on_logon,
+        is_weekly: is_weekly == Some(true),
+        replay_on_reset,
+        order_age_seconds,
+        return_seconds,
+        session: if is_drop_copy { keeper } else { Some(user) },
     })
 }
 
@@ -260,6 +308,10 @@ mod tests {
             ("['127.0.0.1']", "[]", "must name the addresses"),
             ("password", "cancel_on_disconnect = true\npassword", "a drop copy has no orders"),
             ("password", "reset_on_logon = true\npassword", "is only for FIX"),
+            ("password", "return_seconds = 5\npassword", "needs cancel_on_disconnect"),
+            ("'ouch'", "'fix'\nschedule = 'monthly'", "must be \"daily\" or \"weekly\""),
+            ("'ouch'", "'fix'\nsession = 'ALFA01'", "of this firm that has `services = true`"),
+            ("'ouch'", "'fix'\nsession = 'ALFAFX'", "has a login already"),
             ("'ouch'", "'fix'\ncomp_id = 'ALFAFX'", "is already that of ALFAFX"),
         ] {
             let error = read(&good.replace(old, new)).err().unwrap_or_default();

@@ -1,7 +1,8 @@
 //! The listeners: TLS, a client's first message, its address and its password.
 //!
 //! All that a stranger can cause happens on this thread, so it delays no session. A client that has proved who it is goes to
-//! the thread of its login.
+//! the thread of its login. A host that does not serve does not listen: engines try their next address only if a connection
+//! fails.
 
 use super::connection::Connection;
 use super::{Arrival, Hello, Pass, Refusal, Shared, fix, soup};
@@ -18,13 +19,15 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 /// For the handshake and the first message.
 const LOGIN: Duration = Duration::from_secs(10);
 /// A [`Gate`] lets four times as many connections wait.
 const PLACES: u32 = 256;
+/// Pause between two looks at whether this host serves.
+const LOOK: Duration = Duration::from_millis(20);
 /// All that a client is told of its credentials.
 const WRONG: &str = "user or SenderCompID, password or address is wrong";
 
@@ -58,20 +61,53 @@ pub(super) fn start(
 ) -> io::Result<JoinHandle<()>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let gate = Arc::new(Gate::new(PLACES, PLACES));
-    for Listener { protocol, socket, .. } in listeners {
+    for Listener { protocol, socket, address } in listeners {
         let socket = runtime.block_on(async { TcpListener::from_std(socket) })?;
-        runtime.spawn(accept(protocol, socket, tls.clone(), gate.clone(), shared.clone()));
+        let (tls, gate, shared) = (tls.clone(), gate.clone(), shared.clone());
+        runtime.spawn(async move {
+            let mut socket = socket;
+            loop {
+                tokio::select! {
+                    biased;
+                    () = until_serving_is(false, &shared) => {}
+                    () = accept(protocol, socket, &tls, &gate, &shared) => {}
+                }
+                socket = listen_again(address, &shared).await;
+            }
+        });
     }
     let run = move || _ = runtime.block_on(stop.wait_for(|stop| *stop));
     std::thread::Builder::new().name("gateway logins".into()).spawn(run)
 }
 
+async fn until_serving_is(wanted: bool, shared: &Shared) {
+    while shared.node.turn().is_some() != wanted {
+        tokio::time::sleep(LOOK).await;
+    }
+}
+
+/// Returns when this host serves. Until then the port is bound, so that the kernel gives it to nobody else.
+async fn listen_again(address: SocketAddr, shared: &Shared) -> TcpListener {
+    loop {
+        let bound = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
+        let bound = bound.and_then(|socket| {
+            socket.set_reuseaddr(true).and_then(|()| socket.bind(address)).map(|()| socket)
+        });
+        until_serving_is(true, shared).await;
+        match bound.and_then(|socket| socket.listen(4 * PLACES)) {
+            Ok(listener) => return listener,
+            Err(error) => tracing::error!("{address}: cannot listen, trying again: {error}"),
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
 async fn accept(
     protocol: Protocol,
     socket: TcpListener,
-    tls: Option<watch::Receiver<Tls>>,
-    gate: Arc<Gate>,
-    shared: Arc<Shared>,
+    tls: &Option<watch::Receiver<Tls>>,
+    gate: &Arc<Gate>,
+    shared: &Arc<Shared>,
 ) {
     loop {
         let (stream, peer) = match socket.accept().await {
@@ -157,6 +193,10 @@ impl Caller {
             (Ok(_), Hello::Fix(logon)) if logon.venue != self.shared.comp_id => {
                 let why = format!("TargetCompID must be {}", self.shared.comp_id);
                 (format!("{}: {why} (serve.fix_comp_id)", logon.client), why)
+            }
+            (Ok(_), Hello::Fix(logon)) if logon.is_test && !self.shared.is_practice => {
+                let why = "TestMessageIndicator must be N: this is no practice venue";
+                (format!("{}: {why}", logon.client), why.into())
             }
             (Ok(pass), _) => return Ok((pass, hello)),
         };

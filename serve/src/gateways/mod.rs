@@ -11,6 +11,7 @@
 
 mod acceptor;
 mod connection;
+mod days;
 mod fix;
 mod orders;
 mod report;
@@ -50,6 +51,17 @@ use turn::{Blame, End, Io, MESSAGES_PER_TURN, own_pace};
 
 const MS: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MS;
+/// The names of the threads for logins that trade, and of their saved states.
+const THREADS: [&str; 8] = [
+    "gateways",
+    "gateways-2",
+    "gateways-3",
+    "gateways-4",
+    "gateways-5",
+    "gateways-6",
+    "gateways-7",
+    "gateways-8",
+];
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -162,6 +174,11 @@ struct Shared {
     gateways: Vec<SocketAddrV4>,
     services_key: Option<[u8; 32]>,
     comp_id: String,
+    currency: String,
+    /// The venue has `test_keys`.
+    is_practice: bool,
+    /// Differs after each start of the host.
+    boot: u32,
     node: Arc<Node>,
     stop: Arc<AtomicBool>,
     passes: Mutex<Vec<Arc<Pass>>>,
@@ -229,6 +246,11 @@ impl Gateways {
             gateways: gateways.collect::<anyhow::Result<_>>()?,
             services_key: config.exchange.services_key,
             comp_id: config.tcp.comp_id.clone(),
+            currency: config.back_office.currency.clone(),
+            is_practice: config.exchange.test_keys,
+            boot: crc32c::crc32c(
+                &std::fs::read("/proc/sys/kernel/random/boot_id").unwrap_or_default(),
+            ),
             node,
             stop,
             passes: Mutex::default(),
@@ -245,14 +267,18 @@ impl Gateways {
     }
 
     /// From now on the logins are those of `config`. The client of one that has changed is disconnected. New logins get threads
-    /// of their own, which read the day from its start while the others trade on. An error if such a thread cannot start.
+    /// of their own, which read the log while the others trade on. An error if such a thread cannot start.
     pub fn configure(&self, config: &Config) -> std::io::Result<()> {
         let (logins, mut workers) = (&config.tcp.logins, locked(&self.workers));
         let is_first = workers.is_empty();
-        for (name, is_drop_copy) in [("gateways", false), ("drop-copies", true)] {
-            let is_new = |login: &&Login| {
-                login.is_drop_copy == is_drop_copy && !workers.contains_key(&login.name())
-            };
+        // By its name, so that a login finds its saved state whatever other logins there are.
+        let thread_of = |login: &Login| match login.is_drop_copy {
+            true => "drop-copies",
+            false => THREADS[crc32c::crc32c(login.name().as_bytes()) as usize % config.tcp.threads],
+        };
+        for name in THREADS.into_iter().chain(["drop-copies"]) {
+            let is_new =
+                |login: &&Login| thread_of(login) == name && !workers.contains_key(&login.name());
             let new: Vec<Login> = logins.iter().filter(is_new).cloned().collect();
             if !new.is_empty() {
                 let (handle, thread) =

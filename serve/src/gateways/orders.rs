@@ -69,6 +69,8 @@ struct Index {
     keys: BTreeMap<Key, u32>,
     /// Chains by every id of a request; [`NO_ORDER`] for a mass cancel.
     requests: BTreeMap<RequestKey, u32>,
+    /// Chains by the venue's id.
+    ids: BTreeMap<(u64, u64), u32>,
 }
 
 const NO_ORDER: u32 = u32::MAX;
@@ -80,6 +82,12 @@ fn request_key(client_id: &str) -> RequestKey {
     let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
     let alias = alias(client_id);
     (number(&alias.0[..8]), number(&alias.0[8..]))
+}
+
+/// The day and the reference in a venue's id. Other texts may have the same key.
+fn id_key(id: &str) -> Option<(u64, u64)> {
+    let (day, reference) = id.split_once('-')?;
+    Some((u64::from_str_radix(day, 36).ok()?, reference.parse().ok()?))
 }
 
 impl Index {
@@ -96,6 +104,9 @@ impl Index {
             }
             if number.is_some() {
                 self.keys.insert(key, chain);
+            }
+            if matches!(report.kind, Kind::Accepted | Kind::Carried) {
+                self.ids.extend(id_key(&report.order.id).map(|id| (id, chain)));
             }
         }
         if let Kind::Replaced { old_urn, .. } = report.kind {
@@ -162,6 +173,11 @@ impl Orders {
         self.reports.flush().and(self.lasting.flush())
     }
 
+    /// Puts the reports on the disk, and returns the bytes that their file then has. Waits for the disk.
+    pub fn sync(&mut self) -> (u64, io::Result<()>) {
+        (self.reports.bytes(), self.reports.sync())
+    }
+
     /// The number of the last report; 0 = there is none.
     pub fn last(&self) -> u64 {
         self.reports.last()
@@ -184,7 +200,18 @@ impl Orders {
         chain.filter(|chain| *chain != NO_ORDER).map(|chain| self.chain(chain)).transpose()
     }
 
-    /// The same by any name that the exchange has had for it. A drop copy forgets an order that ends without an execution.
+    /// The same by the venue's id.
+    pub fn find_id(&mut self, id: &str) -> io::Result<Option<Order>> {
+        let chain = id_key(id).and_then(|key| self.index.ids.get(&key).copied());
+        Ok(chain.map(|chain| self.chain(chain)).transpose()?.filter(|order| order.id == id))
+    }
+
+    /// The orders that have open shares.
+    pub fn open_orders(&self) -> impl Iterator<Item = &Order> {
+        self.index.open.values().map(|order| &**order)
+    }
+
+    /// An order by any name that the exchange has had for it. A drop copy forgets an order that ends without an execution.
     fn order(&mut self, key: Key) -> io::Result<Option<Order>> {
         match self.index.open.get(&key) {
             Some(order) => Ok(Some(Order::clone(order))),
@@ -219,9 +246,8 @@ impl Orders {
 
     /// `old`: the order's reference before this report.
     fn add(&mut self, mut report: Report, old: OrderRef) {
-        let is_fill = matches!(report.kind, Kind::Executed(_) | Kind::Busted(_));
         let mut number = None;
-        if is_fill || !self.is_drop_copy {
+        if report.is_fill() || !self.is_drop_copy {
             if report.order.urn != Urn(0) {
                 report.order.chain.get_or_insert(self.index.chains.len() as u32);
             }

@@ -81,15 +81,24 @@ pub struct Fill {
     pub fee: i64,
 }
 
+/// Why the exchange has refused a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Why {
+    /// That of OUCH; 0 = the order had ended.
+    pub reason: u16,
+    /// The event's closer cause, if it has one.
+    pub barred: u8,
+    /// For how many days the venue keeps an order at most.
+    pub days_max: u32,
+}
+
 /// What has happened. `previous` is the client's id before the request; a `reason` is one of OUCH.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Kind {
     Accepted,
     /// It continues from the day before.
     Carried,
-    Rejected {
-        reason: u16,
-    },
+    Rejected(Why),
     Executed(Fill),
     Busted(Fill),
     /// `previous` is there if the client asked for this order's cancel.
@@ -106,11 +115,11 @@ pub enum Kind {
         reason: u8,
     },
     Triggered,
-    /// The cancel or replace `request` changed nothing. Reason 0: the order had ended.
+    /// The cancel or replace `request` changed nothing.
     Refused {
         request: String,
         is_replace: bool,
-        reason: u16,
+        why: Why,
     },
     /// The report has no order, as with the next one.
     MassCanceled {
@@ -131,16 +140,23 @@ pub enum Kind {
 pub struct Report {
     pub seq: Seq,
     pub time: Nanos,
+    /// Of the session that it is for.
+    pub user: User,
     pub kind: Kind,
     pub order: Order,
 }
 
 impl Report {
+    /// True for an execution or a bust.
+    pub fn is_fill(&self) -> bool {
+        matches!(self.kind, Kind::Executed(_) | Kind::Busted(_))
+    }
+
     /// The client's id of the request that it answers.
     pub fn request(&self) -> Option<&str> {
         use Kind::*;
         match &self.kind {
-            Accepted | Carried | Rejected { .. } | Replaced { .. } => Some(&self.order.client_id),
+            Accepted | Carried | Rejected(_) | Replaced { .. } => Some(&self.order.client_id),
             Canceled { previous, .. } => previous.as_ref().map(|_| &self.order.client_id[..]),
             Refused { request, .. }
             | MassCanceled { request, .. }

@@ -3,19 +3,22 @@
 //! Decides when a client is let in, and what follows when it goes. Must not know what a message says.
 
 use super::connection::Connection;
-use super::orders::{Files, Saved};
+use super::orders::{self, Files, Orders};
 use super::reports::Reports;
+use super::spool::Spool;
 use super::uplink::{Uplink, Window};
 use super::venue::Venue;
 use super::{Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, soup};
-use crate::config::Login;
+use crate::config::{Login, Protocol};
 use crate::events::Entry;
+use crate::notes;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
-use rialto::exchange::event::Event;
+use rialto::exchange::event::{EndedBy, Event, EventBody};
 use rialto::types::*;
-use rialto::wire::session::services_key;
+use rialto::wire::session::{FLAG_CANCEL_ON_DISCONNECT, services_key};
 use rialto::wire::soup::Packet;
+use serde::{Deserialize, Serialize};
 use std::io;
 
 /// When a seat without a socket needs its next turn.
@@ -62,11 +65,32 @@ struct Leaving {
     cancels: bool,
 }
 
+/// What the log says of the session's last login, from whichever host.
+#[derive(Clone, Copy, PartialEq, Default, Serialize, Deserialize)]
+enum Binding {
+    /// There was none, or its orders need no cancel.
+    #[default]
+    Settled,
+    Live,
+    /// It has ended, and nobody has asked the exchange to cancel.
+    Abandoned,
+}
+
+/// What the files do not say, for the next start.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Saved {
+    reports: orders::Saved,
+    noted: Option<fix::Noted>,
+    binding: Binding,
+}
+
 /// See the module's head.
 pub struct Seat {
     pub login: Login,
     pub reports: Reports,
-    numbers: fix::Numbers,
+    binding: Binding,
+    /// Since when the client of an abandoned session could have returned to this host.
+    awaited_since: Option<Nanos>,
     /// Its sockets have this token and the next.
     token: usize,
     client: Option<Client>,
@@ -77,11 +101,29 @@ pub struct Seat {
 }
 
 impl Seat {
-    /// The seat of this index, as it was when `saved` was taken; `None` if the files lack something of that.
-    pub fn open(index: usize, login: Login, files: Files, saved: Saved) -> Option<Seat> {
+    /// The seat of this index, as it was when `saved` was taken; `None` if the files lack something of that. `night`: what a FIX
+    /// login has of earlier days, unless its files say that.
+    pub fn open(
+        index: usize,
+        login: Login,
+        (files, night): (Files, fix::Before),
+        Saved { reports: saved, noted, binding }: Saved,
+        venue: &Venue,
+    ) -> Option<Seat> {
+        let reports = if login.protocol == Protocol::Fix {
+            let history =
+                fix::History::open((files, night), login.is_drop_copy, (saved, noted), venue);
+            Reports::Fix(history?.into())
+        } else if login.is_drop_copy {
+            Reports::Copies(Orders::open(files, true, saved)?.into())
+        } else {
+            let spool = Spool::open(files.today.with_extension("reports"), saved.reports, |_| {});
+            (spool.last() == saved.reports).then(|| Reports::Ouch(spool.into()))?
+        };
         Some(Seat {
-            numbers: fix::Numbers::open(files.today.with_extension("numbers")),
-            reports: Reports::open(&login, files, saved)?,
+            reports,
+            binding,
+            awaited_since: None,
             login,
             token: 2 * index,
             client: None,
@@ -91,6 +133,12 @@ impl Seat {
         })
     }
 
+    /// What [`Seat::open`] needs, after a flush of the reports.
+    pub fn saved(&self) -> Saved {
+        let noted = if let Reports::Fix(history) = &self.reports { history.noted } else { None };
+        Saved { reports: self.reports.saved(), noted, binding: self.binding }
+    }
+
     /// True while it has a socket.
     fn is_used(&self) -> bool {
         self.client.is_some() || self.next.is_some() || self.uplink.is_some()
@@ -98,11 +146,8 @@ impl Seat {
 
     /// True when its client has got all reports, or there is none.
     pub fn is_delivered(&self) -> bool {
-        self.client.as_ref().is_none_or(|client| match client.session {
-            // It leaves by itself, after End of Session.
-            Session::Soup(_) => false,
-            Session::Fix(_) => self.numbers.reported() >= self.reports.last(),
-        })
+        // Over SoupBinTCP it leaves by itself, after End of Session.
+        self.client.is_none() || matches!(&self.reports, Reports::Fix(history) if history.is_sent())
     }
 
     /// The kernel has news of its socket with this token.
@@ -114,9 +159,35 @@ impl Seat {
         }
     }
 
-    /// Takes the next event of one of its sessions. After an error a report is missing.
-    pub fn take(&mut self, entry: &Entry, event: &Event, venue: &Venue) -> io::Result<()> {
-        self.uplink.iter_mut().for_each(|uplink| uplink.take(event));
+    /// Takes the next event of `session`, which is its own or one of a drop copy's firm. After an error a report is missing.
+    pub fn take(
+        &mut self,
+        session: SessionSlot,
+        entry: &Entry,
+        event: &Event,
+        venue: &Venue,
+    ) -> io::Result<()> {
+        if self.login.session == Some(venue.user(session)) {
+            self.uplink.iter_mut().for_each(|uplink| uplink.take(event));
+            if matches!(event.body, EventBody::LoggedIn(_)) && self.uplink.is_none() {
+                self.awaited_since = None;
+            }
+            self.binding = match (&event.body, self.binding) {
+                (EventBody::LoggedIn(m), _) if m.flags & FLAG_CANCEL_ON_DISCONNECT == 0 => {
+                    Binding::Live
+                }
+                (EventBody::SessionEnded(m), Binding::Live) if m.by != EndedBy::Block as u8 => {
+                    Binding::Abandoned
+                }
+                (EventBody::LoggedIn(_) | EventBody::SessionEnded(_), _) => Binding::Settled,
+                (_, binding) => binding,
+            };
+            if let (Some((_, words)), Reports::Fix(history)) =
+                (notes::read(event), &mut self.reports)
+            {
+                history.take_note(entry.time, words);
+            }
+        }
         self.reports.take(entry, event, venue)
     }
 
@@ -132,12 +203,13 @@ impl Seat {
     /// Does a bounded amount of work with its clients. Returns when it needs the next turn, if nothing comes for it before.
     pub fn turn(&mut self, c: &mut Context<'_>) -> Nanos {
         let served = self.serve(c).unwrap_or_else(|end| self.dismiss(end, c));
+        let awaits = self.await_return(c);
         self.leave(c);
         let has_more = self.admit(c) | self.uplink.as_mut().is_some_and(Uplink::poll) | served;
         let is_waiting = self.next.is_some()
             || self.uplink.as_ref().is_some_and(Uplink::is_busy)
             || self.client.as_ref().is_some_and(|client| !client.connection.input.is_empty());
-        match (has_more, is_waiting, self.is_used()) {
+        match (has_more, is_waiting, self.is_used() || awaits) {
             (true, ..) => c.now,
             (_, true, _) => c.now.plus(2 * MS),
             (.., true) => c.now.plus(20 * MS),
@@ -168,10 +240,8 @@ impl Seat {
         let mut io = Io::new(connection, window, c);
         let has_more = match (session, &mut self.reports) {
             (Session::Soup(session), reports) => session.turn(reports, &mut io),
-            (Session::Fix(session), Reports::Orders(orders)) => {
-                session.turn(&mut self.numbers, orders, &mut io)
-            }
-            (Session::Fix(_), Reports::Ouch(_)) => unreachable!("a FIX login has orders"),
+            (Session::Fix(session), Reports::Fix(history)) => session.turn(history, &mut io),
+            (Session::Fix(_), _) => unreachable!("a login has one protocol"),
         };
         let left = io.input.len();
         connection.input.drain(..connection.input.len() - left);
@@ -187,19 +257,51 @@ impl Seat {
             return false;
         };
         tracing::info!("{} from {}: disconnected: {}", self.login.name(), connection.peer, end.why);
-        match session {
+        match (session, &mut self.reports) {
             _ if end.is_silent => {}
-            Session::Soup(_) => {
-                soup::write(Packet::Debug(end.why.as_bytes()), &mut connection.output)
+            (Session::Fix(mut session), Reports::Fix(history)) => {
+                session.log_out(&end.why, history, c.wall, &mut connection.output);
             }
-            Session::Fix(mut session) => {
-                session.log_out(&end.why, &mut self.numbers, c.wall, &mut connection.output);
-            }
+            _ => soup::write(Packet::Debug(end.why.as_bytes()), &mut connection.output),
         }
         let cancels = pass.0.login.cancel_on_disconnect && end.blame == Blame::Client;
         self.leaving = self.uplink.is_some().then_some(Leaving { since: c.now, cancels });
         c.closing.push(connection);
         false
+    }
+
+    /// Cancels on disconnect for a gateway that could not, here or on another host, unless its client returns in time. True
+    /// while it waits for that.
+    fn await_return(&mut self, c: &Context<'_>) -> bool {
+        // A Logon that fails does not count as its return.
+        let is_back = |client: &Client| !matches!(&client.session, Session::Fix(session) if !session.has_begun());
+        if self.client.as_ref().is_some_and(is_back) || c.dismissal.is_some() {
+            self.awaited_since = None;
+        }
+        if self.binding != Binding::Abandoned || self.is_used() || c.venue.is_over {
+            return false;
+        }
+        let pass =
+            c.shared.find(self.login.protocol, |pass| pass.login.session == self.login.session);
+        if !pass.as_ref().map_or(&self.login, |pass| &pass.login).cancel_on_disconnect {
+            return false;
+        }
+        // The orders of a login that was removed stay.
+        let Some(pass) = pass.filter(|_| c.is_caught_up && c.dismissal.is_none()) else {
+            return true;
+        };
+        let (since, seconds) =
+            (*self.awaited_since.get_or_insert(c.now), pass.login.return_seconds);
+        if c.now.since(since) >= seconds * SECOND && self.log_in(true, c).is_ok() {
+            self.awaited_since = None;
+            tracing::info!(
+                "{}: not back after {seconds} s: canceling its orders",
+                self.login.name()
+            );
+            self.uplink.iter_mut().for_each(Uplink::give_way);
+            self.leaving = Some(Leaving { since: c.now, cancels: false });
+        }
+        true
     }
 
     /// Ends the uplink of a client that has gone, after its last messages.
@@ -230,7 +332,7 @@ impl Seat {
     }
 
     fn log_in(&mut self, cancels: bool, c: &Context<'_>) -> anyhow::Result<()> {
-        let user = self.login.user;
+        let user = self.login.session.unwrap_or(self.login.user);
         let key = c.shared.services_key.map(|key| services_key(&key, &user));
         let key = key.ok_or_else(|| anyhow::anyhow!("gateway.services_key needs a restart"))?;
         let name = c.venue.genesis.downstream_name_of(user);
@@ -245,6 +347,9 @@ impl Seat {
     /// Lets the next client in, refuses it, or lets it wait. True if it is in.
     fn admit(&mut self, c: &mut Context<'_>) -> bool {
         let Some((arrival, since)) = self.next.take() else { return false };
+        if self.client.is_none() && self.uplink.is_none() {
+            self.login.clone_from(&arrival.pass.login);
+        }
         match self.may_begin(&arrival, c.now.since(since), c) {
             Ok(false) => self.next = Some((arrival, since)),
             Ok(true) => return self.begin(arrival, c),
@@ -267,14 +372,14 @@ impl Seat {
     ) -> Result<bool, Refusal> {
         let wait =
             |limit, why| if waited < limit { Ok(false) } else { Err(Refusal::unavailable(why)) };
-        let (user, firm, roster) = (self.login.user, self.login.firm, &c.venue.roster);
-        let name = c.venue.genesis.downstream_name_of(user);
+        let (firm, roster) = (self.login.firm, &c.venue.roster);
+        let name = c.venue.genesis.downstream_name_of(self.login.user);
         if let Some(why) = c.dismissal {
             return Err(Refusal::unavailable(why));
         } else if self.client.is_some() {
             return wait(OCCUPIED_NS, "the user is connected already");
         } else if !c.is_caught_up {
-            return wait(LOGIN_NS, "the gateway is still reading the day's log");
+            return wait(LOGIN_NS, "the gateway is still reading the log");
         } else if self.leaving.is_some() {
             return wait(LOGIN_NS, "the exchange does not answer");
         } else if let Hello::Soup(login) = &arrival.hello
@@ -282,10 +387,11 @@ impl Seat {
             && login.session != name
         {
             return Err(Refusal::unavailable(format!("today's session is {name}")));
-        } else if self.login.is_drop_copy {
+        }
+        let Some(user) = self.login.session else {
             let unknown = || Refusal::unauthorised(format!("the exchange has no firm {firm}"));
             return roster.firm(firm).map(|_| true).ok_or_else(unknown);
-        }
+        };
         let Some(slot) = roster.session(user) else {
             return Err(Refusal::unauthorised(format!("the exchange has no session {user} today")));
         };
@@ -294,7 +400,7 @@ impl Seat {
             return Err(Refusal::unauthorised(format!(
                 "the session {user} is not of the login's firm, {firm}"
             )));
-        } else if c.venue.is_over {
+        } else if c.venue.is_over || own.blocked() && self.login.is_drop_copy {
             return Ok(true);
         } else if own.blocked() {
             return Err(Refusal::unauthorised("the firm is blocked"));
@@ -338,7 +444,11 @@ impl Seat {
                     &mut io,
                 ))
             }
-            Hello::Fix(logon) => Session::Fix(fix::Session::new(logon, &pass.login, c.now).into()),
+            Hello::Fix(logon) => {
+                let (boot, currency) = (c.shared.boot, c.shared.currency.clone());
+                let host = fix::Host { is_cluster: c.shared.node.is_cluster(), boot, currency };
+                Session::Fix(fix::Session::new(logon, &pass.login, host, c.now).into())
+            }
         };
         self.client = Some(Client { pass: Connected::new(pass), connection, session });
         true

@@ -58,7 +58,7 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<([u8; REPORT_BYTES_MAX
 }
 
 /// A drop copy's message; `docs/gateways.md` has its table.
-fn copy_of(Report { kind, order, time, .. }: &Report, venue: &Venue) -> Vec<u8> {
+fn copy_of(Report { kind, order, time, user, .. }: &Report, venue: &Venue) -> Vec<u8> {
     let (Kind::Executed(fill) | Kind::Busted(fill)) = kind else {
         unreachable!("a drop copy's spool has only executions and busts");
     };
@@ -77,7 +77,7 @@ fn copy_of(Report { kind, order, time, .. }: &Report, venue: &Venue) -> Vec<u8> 
     client_id[..order.client_id.len()].copy_from_slice(order.client_id.as_bytes());
     let fields: [&[u8]; 10] = [
         &report[..length],
-        &venue.user(order.session).0,
+        &user.0,
         &order.terms.account.0,
         &order.terms.symbol.0,
         &[order.terms.side],
@@ -90,13 +90,18 @@ fn copy_of(Report { kind, order, time, .. }: &Report, venue: &Venue) -> Vec<u8> 
     fields.concat()
 }
 
-/// True for a message that the exchange answers with an OUCH report, or rightly with none. Any other would get N.
-fn is_answered(message: &[u8]) -> bool {
+/// True for a message that the exchange answers with an OUCH report, or rightly with none. Any other gets N.
+pub fn is_answered(message: &[u8]) -> bool {
     let mut plain = [0; PACKET_BYTES_MAX];
     let bare = ouch::split_origin(message, &mut plain).map_or(message, |(_, bare)| bare);
     let has_urn = ouch::malformed_fields(message).urn.is_some();
-    message.len() <= FORWARD_BYTES_MAX
-        && (has_urn || ouch::decode_inbound(bare).is_ok() || Request::decode(bare).is_ok())
+    has_urn || ouch::decode_inbound(bare).is_ok() || Request::decode(bare).is_ok()
+}
+
+/// True for what is passed to the exchange: also a request of OUCH 5.0 that it will refuse, such as a Modify.
+fn is_ouch(message: &[u8]) -> bool {
+    let is_request = message.first().is_some_and(|letter| b"XMCDEQ".contains(letter));
+    message.len() <= FORWARD_BYTES_MAX && (is_request || is_answered(message))
 }
 
 /// See the module's head.
@@ -123,7 +128,8 @@ impl Session {
         while self.next <= until && io.has_room() {
             match reports {
                 Reports::Ouch(spool) => write(Packet::Sequenced(spool.get(self.next)?), io.output),
-                Reports::Orders(orders) => {
+                Reports::Fix(_) => unreachable!("a login has one protocol"),
+                Reports::Copies(orders) => {
                     let copy = copy_of(&orders.report(self.next)?, io.venue);
                     write(Packet::Sequenced(&copy), io.output);
                 }
@@ -160,7 +166,7 @@ impl Session {
                 }
                 // Nothing can be answered after the day's last report.
                 Packet::Unsequenced(_) if io.venue.is_over => {}
-                Packet::Unsequenced(message) if !is_answered(message) => {
+                Packet::Unsequenced(message) if !is_ouch(message) => {
                     return Err(End::client(
                         "a message is not one of OUCH 5.0 that the venue takes",
                     ));

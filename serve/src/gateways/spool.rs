@@ -1,7 +1,7 @@
 //! Numbered records in a file that only grows: the reports of a login, and what a FIX session has sent.
 //!
 //! A client that is slow or away costs no memory: it has only a number in a spool. Each record is its length (2 bytes), a
-//! checksum (4) and its bytes. The file is never synced. Whoever opens it gets the records up to the first damaged one.
+//! checksum (4) and its bytes. The file is synced only on request. Whoever opens it gets the records up to the first damaged one.
 //! Must not know what a record means.
 
 use std::fs::{DirBuilder, File};
@@ -132,6 +132,17 @@ impl Spool {
         Ok(())
     }
 
+    /// The same, so that it outlives a power cut. Waits for the disk.
+    pub fn sync(&mut self) -> io::Result<()> {
+        self.flush()?;
+        if self.last() == 0 { Ok(()) } else { self.with_file(|file, _| file.sync_data()) }
+    }
+
+    /// The size of its file after a flush.
+    pub fn bytes(&self) -> u64 {
+        self.last.offset + self.last.bytes.len() as u64
+    }
+
     /// The record of a number from 1 to [`Spool::last`]; else it panics. Reads a block of the file, unless the record is
     /// among the newest or near the one that was asked for last.
     pub fn get(&mut self, number: u64) -> io::Result<&[u8]> {
@@ -160,8 +171,7 @@ impl Spool {
     }
 
     fn begin_block(&mut self) {
-        let offset = self.last.offset + self.last.bytes.len() as u64;
-        let next = Block { before: self.last(), offset, ..Block::default() };
+        let next = Block { before: self.last(), offset: self.bytes(), ..Block::default() };
         self.blocks.push((self.last.before, self.last.offset));
         (self.recent, self.written) = (std::mem::replace(&mut self.last, next), 0);
     }

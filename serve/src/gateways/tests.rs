@@ -10,6 +10,7 @@ use super::orders::{Files, Orders, Saved};
 use super::report::{Kind, Report};
 use super::uplink::Uplink;
 use super::venue::{Changes, Venue};
+use crate::config::{Login, Protocol};
 use crate::events::Entry;
 use crate::records::tests::Day;
 use crate::saved::{decode, encode};
@@ -30,6 +31,26 @@ fn random_day(seed: u64, steps: usize) -> (Day, Venue) {
         Venue::new("2026-03-06", day.exchange.stored_genesis(), Changes::default()).unwrap();
     day.log.iter().for_each(|(_, time, event)| venue.take(*time, event));
     (day, venue)
+}
+
+/// The FIX login `A`, with the defaults.
+pub fn login() -> Login {
+    Login {
+        user: User::new("A").unwrap(),
+        protocol: Protocol::Fix,
+        firm: Alpha::BLANK,
+        is_drop_copy: false,
+        password: String::new(),
+        allow: Vec::new(),
+        cancel_on_disconnect: false,
+        comp_id: "A".into(),
+        reset_on_logon: false,
+        is_weekly: false,
+        replay_on_reset: true,
+        order_age_seconds: None,
+        return_seconds: 10,
+        session: User::new("A"),
+    }
 }
 
 fn open(dir: &Path, is_drop_copy: bool, saved: Saved) -> Option<Orders> {

@@ -4,7 +4,7 @@
 //! the thread. The exchange is never asked to cancel on disconnect while the client is there, because that would act when
 //! the gateway is killed. When the client goes, the uplink logs in again, asks for it, and logs off.
 
-use super::{End, MS, SECOND};
+use super::{End, MS, SECOND, soup};
 use rialto::broker::{
     self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW,
 };
@@ -38,8 +38,8 @@ pub struct Window {
     /// Client sequence of the last message that was sent, and of the last that the log has.
     sent: u64,
     pub applied: u64,
-    /// The letters of the datagram that was sent last.
-    letters: Vec<u8>,
+    /// The datagram that was sent last.
+    last: Vec<Vec<u8>>,
     /// For a client that does not choose its own; 0 = they are used up.
     pub next_urn: u32,
 }
@@ -50,11 +50,19 @@ impl Window {
         Window { applied: u64::MAX, ..Window::default() }
     }
 
-    /// True if an N names an order, a replace or a cancel. The exchange gives these none unless their datagram was lost.
+    /// False for [`Window::none`].
+    pub fn is_linked(&self) -> bool {
+        self.applied != u64::MAX
+    }
+
+    /// True if an N names an order, a replace or a well-formed cancel. The exchange gives these none unless their datagram was
+    /// lost.
     fn has_lost(&self, not_applied: &NotApplied) -> bool {
         let numbers = not_applied.from..not_applied.from + u64::from(not_applied.count);
-        let mut sent = (0..=self.sent).rev().zip(self.letters.iter().rev());
-        sent.any(|(number, letter)| numbers.contains(&number) && b"OUX".contains(letter))
+        let mut sent = (0..=self.sent).rev().zip(self.last.iter().rev());
+        sent.any(|(number, message)| {
+            numbers.contains(&number) && b"OUX".contains(&message[0]) && soup::is_answered(message)
+        })
     }
 
     /// True if one more message may be pushed now.
@@ -68,6 +76,14 @@ impl Window {
     pub fn push(&mut self, message: &[u8]) -> u64 {
         self.queued.push(message.into());
         self.sent + self.queued.len() as u64
+    }
+
+    /// The queued messages, as the next datagram.
+    pub fn send(&mut self) -> &[Vec<u8>] {
+        self.last.clear();
+        std::mem::swap(&mut self.last, &mut self.queued);
+        self.sent += self.last.len() as u64;
+        &self.last
     }
 
     /// True when the log has the answers to all messages.
@@ -130,6 +146,11 @@ impl Uplink {
         })
     }
 
+    /// Its login is refused if the session is in use. Call it before the first poll.
+    pub fn give_way(&mut self) {
+        self.broker.give_way();
+    }
+
     /// The socket to wait on.
     pub fn fd(&self) -> Option<RawFd> {
         self.broker.poll_fd()
@@ -187,15 +208,13 @@ impl Uplink {
 
     /// Sends the queued messages, in one datagram.
     pub fn send(&mut self) {
-        let Window { queued, sent, letters, .. } = &mut self.window;
-        if queued.is_empty() || !self.broker.is_bound() || self.broker.free() < queued.len() {
+        let count = self.window.queued.len();
+        if count == 0 || !self.broker.is_bound() || self.broker.free() < count {
             return;
         }
         self.sent_at = self.clock.now();
-        letters.clear();
-        for message in queued.drain(..) {
-            letters.push(message[0]);
-            *sent = self.broker.forward(&message).expect("it is bound, and has room").sequence;
+        for message in self.window.send() {
+            self.broker.forward(message).expect("it is bound, and has room");
         }
         self.broker.flush(self.sent_at);
     }

@@ -1,5 +1,6 @@
 //! What all logins share of a day: its names, and the state of the market and of each symbol. Made from events alone.
 
+use super::fix::Date;
 use rialto::exchange::act::Packed;
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::{Genesis, StoredGenesis};
@@ -77,6 +78,12 @@ impl Venue {
             }
             _ => {}
         }
+    }
+
+    /// A number that grows from day to day: 32 times the days since 1970, and the incarnation.
+    pub fn number(&self) -> u32 {
+        let date = self.day.get(..8).and_then(Date::of).unwrap_or(0) as u32;
+        32 * date + u32::from(self.genesis.incarnation % 32)
     }
 
     /// The user of a session that exists.

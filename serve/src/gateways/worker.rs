@@ -4,13 +4,13 @@
 //! the exchange sends a report, and never waits for one peer.
 
 use super::connection::Connection;
-use super::orders::{Files, Saved};
+use super::fix::Before;
+use super::orders::Files;
 use super::reports::Reports;
-use super::seat::{Context, NEVER, Seat};
+use super::seat::{Context, NEVER, Saved, Seat};
 use super::venue::{Changes, Venue};
-use super::{Arrival, MS, Refusal, SECOND, Shared};
+use super::{Arrival, MS, Refusal, SECOND, Shared, days};
 use crate::config::Login;
-use crate::database::private_directory;
 use crate::driver::{Driver, Leave, Service};
 use crate::events::Entry;
 use crate::saved::{decode, encode};
@@ -23,7 +23,6 @@ use rialto::types::*;
 use std::collections::BTreeMap;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
@@ -69,6 +68,9 @@ pub fn start(
             let mut driver = Driver::new(name, worker, &shared.exchange_data, &shared.own_data);
             if std::mem::take(&mut trusts_state) {
                 driver.resume();
+            }
+            if let Some(day) = days::first(&shared, &logins) {
+                driver.begin_with(day);
             }
             serve(&mut driver, &mut poll, &arrivals)
         };
@@ -160,6 +162,8 @@ struct Worker {
     day: Option<Day>,
     /// The day before while its clients get their last reports, and since when.
     past: Option<(Day, Option<Nanos>)>,
+    /// What the FIX logins take from the day that was left into the next one, by name.
+    nights: BTreeMap<String, Before>,
     closing: Vec<Connection>,
     turned_at: Nanos,
     awake_since: Nanos,
@@ -179,6 +183,7 @@ impl Worker {
             shared,
             day: None,
             past: None,
+            nights: BTreeMap::new(),
             closing: Vec::new(),
             turned_at: Nanos(0),
             awake_since: Nanos(0),
@@ -210,6 +215,13 @@ impl Worker {
         if now.since(std::mem::replace(&mut self.turned_at, now)) > SECOND / 2 {
             self.awake_since = now;
         }
+        let yesterday = self.past.as_ref().map(|(day, _)| day.due.clone()).unwrap_or_default();
+        let date = |day: &Day| day.venue.number() / 32;
+        let next_day =
+            match self.day.as_ref().map(date) == self.past.as_ref().map(|(day, _)| date(day)) {
+                true => "the trading day has begun again after a loss",
+                false => "the next trading day has begun",
+            };
         let past = self.past.as_mut().map(|(day, since)| (day, Some(*since.get_or_insert(now))));
         for (day, since) in self.day.iter_mut().map(|day| (day, None)).chain(past) {
             let mut context = Context {
@@ -223,12 +235,14 @@ impl Worker {
                 dismissal,
                 closing: &mut self.closing,
             };
-            for (seat, due) in day.seats.iter_mut().zip(&mut day.due) {
+            for (index, (seat, due)) in day.seats.iter_mut().zip(&mut day.due).enumerate() {
                 if *due > now && dismissal.is_none() {
                     continue;
                 }
+                // FIX numbers continue from where the client of the day before leaves them.
+                context.is_caught_up =
+                    self.is_caught_up && yesterday.get(index).is_none_or(|due| *due == NEVER);
                 let is_done = |since| seat.is_delivered() || now.since(since) > LAST_REPORTS_NS;
-                let next_day = "the next trading day has begun, and numbers begin at 1";
                 context.dismissal = dismissal.or(since.is_some_and(is_done).then_some(next_day));
                 *due = seat.turn(&mut context);
                 has_more |= *due == now;
@@ -242,6 +256,12 @@ impl Worker {
         if now.since(self.flushed_at) >= SECOND {
             self.flushed_at = now;
             self.flush();
+            let mut seats = self.day.iter().flat_map(|day| &day.seats);
+            if seats
+                .any(|seat| matches!(&seat.reports, Reports::Fix(history) if history.is_damaged))
+            {
+                self.fault = Some(io::Error::other("the reports of an earlier day are damaged"));
+            }
         }
         has_more
     }
@@ -265,12 +285,17 @@ impl Worker {
         written.is_ok()
     }
 
-    fn open(&self, place: &Bookmark, genesis: &StoredGenesis, saved: Option<&[u8]>) -> Option<Day> {
+    fn open(
+        &mut self,
+        place: &Bookmark,
+        genesis: &StoredGenesis,
+        saved: Option<&[u8]>,
+    ) -> Option<Day> {
         let (changes, mut states) = saved.map_or(Some(State::<Changes>::default()), decode)?;
-        let own = &self.shared.own_data;
-        let home = private_directory(own).unwrap_or(own.join("private")).join("gateways");
-        let today = home.join(format!("{}_{:016x}", place.day, place.log_id));
-        let before = keep_day_before(&home, &place.day);
+        let venue = Venue::new(&place.day, genesis, changes)?;
+        let today = days::directory(&self.shared, place);
+        let before = days::keep_earlier(&self.shared, &place.day);
+        let is_first = days::of_exchange(&self.shared).first() == Some(&place.day);
         let mut seats = Vec::new();
         for (index, login) in self.logins.iter().enumerate() {
             let name = login.name();
@@ -279,28 +304,15 @@ impl Worker {
                 today: today.join(&name),
                 before: before.as_ref().map(|dir| dir.join(&name)),
             };
-            seats.push(Seat::open(index, login.clone(), files, state)?);
+            let night = self.nights.get(&name).filter(|night| night.precedes(&venue));
+            let night = night.cloned().unwrap_or_else(|| Before::unknown(is_first));
+            seats.push(Seat::open(index, login.clone(), (files, night), state, &venue)?);
         }
-        let (venue, due) = (Venue::new(&place.day, genesis, changes)?, vec![NEVER; seats.len()]);
+        let due = vec![Nanos(0); seats.len()];
         let mut day = Day { venue, seats, due, routes: Vec::new() };
         day.route_new_sessions();
         Some(day)
     }
-}
-
-/// The directory of the last day before `today`. Earlier ones are removed.
-fn keep_day_before(home: &Path, today: &str) -> Option<PathBuf> {
-    let day_of =
-        |path: PathBuf| Some((path.file_name()?.to_str()?.rsplit_once('_')?.0.to_string(), path));
-    let days = std::fs::read_dir(home).ok()?.flatten().filter_map(|entry| day_of(entry.path()));
-    let mut earlier: Vec<_> = days.filter(|(day, _)| &day[..] < today).collect();
-    earlier.sort();
-    let (_, before) = earlier.pop()?;
-    for (_, path) in earlier {
-        // Another thread does the same.
-        let _ = std::fs::remove_dir_all(path);
-    }
-    Some(before)
 }
 
 impl Service for Worker {
@@ -321,18 +333,14 @@ impl Service for Worker {
             day.venue.take(entry.time, event);
             let session = match &event.body {
                 EventBody::ClientId(m) => m.session,
+                EventBody::KeyName(m) => m.session,
                 _ => event.head.session,
             };
             day.route_new_sessions();
             for &index in day.routes.get(usize::from(session.0)).into_iter().flatten() {
-                let seat = &mut day.seats[index];
                 day.due[index] = Nanos(0);
-                match (&event.body, &mut seat.reports) {
-                    (EventBody::ClientId(m), Reports::Orders(orders)) => orders.take_request(m),
-                    _ => {
-                        self.fault = self.fault.take().or(seat.take(entry, event, &day.venue).err())
-                    }
-                }
+                let taken = day.seats[index].take(session, entry, event, &day.venue);
+                self.fault = self.fault.take().or(taken.err());
             }
         }
     }
@@ -349,7 +357,12 @@ impl Service for Worker {
     fn leave_day(&mut self, why: Leave) {
         self.end_day();
         // In any other case its reports may be wrong: its connections just close.
-        if let Some(day) = self.day.take().filter(|_| why == Leave::NextDay) {
+        if let Some(mut day) = self.day.take().filter(|_| why == Leave::NextDay) {
+            let nights = day.seats.iter_mut().filter_map(|seat| match &mut seat.reports {
+                Reports::Fix(history) => Some((seat.login.name(), history.night(&day.venue))),
+                _ => None,
+            });
+            self.nights = nights.collect();
             self.past = Some((day, None));
         }
     }
@@ -357,7 +370,7 @@ impl Service for Worker {
     fn save(&mut self, _is_last: bool) -> Option<Vec<u8>> {
         let is_whole = self.saves && self.fault.is_none() && self.flush();
         let day = self.day.as_ref().filter(|_| is_whole)?;
-        let states = day.seats.iter().map(|seat| (seat.login.name(), seat.reports.saved()));
+        let states = day.seats.iter().map(|seat| (seat.login.name(), seat.saved()));
         let state: State<&Changes> = (&day.venue.changes, states.collect());
         Some(encode(&state))
     }

@@ -11,6 +11,7 @@
 #include <iostream>
 #include <mutex>
 #include <quickfix/Application.h>
+#include <quickfix/FileStore.h>
 #include <quickfix/MessageStore.h>
 #include <quickfix/Session.h>
 #include <quickfix/SocketInitiator.h>
@@ -73,7 +74,9 @@ int main(int, char **arguments) {
     FIX::SessionSettings settings(arguments[1]);
     SessionID session = *settings.getSessions().begin();
     Pipes pipes(settings.get(session).getString("DataDictionary"), arguments[2]);
-    FIX::MemoryStoreFactory store;
+    FIX::MemoryStoreFactory memory;
+    FIX::FileStoreFactory files(settings);
+    auto &store = settings.get(session).has("FileStorePath") ? (FIX::MessageStoreFactory &)files : memory;
     FIX::SocketInitiator initiator(pipes, store, settings);
     initiator.start();
     std::cin.tie(nullptr);

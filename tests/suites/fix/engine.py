@@ -42,7 +42,8 @@ def is_execution_or_bust(message):
 class Engine:
     """It is logged on inside `with`."""
 
-    def __init__(self, node, user, version):
+    def __init__(self, node, user, version, **keys):
+        """`keys` replace those of the example's settings."""
         self.version = version
         self.symbol = ""
         """Of the orders that name none. ClOrdIDs begin with it on the wire, so each test has ids of its own."""
@@ -66,6 +67,7 @@ class Engine:
             StartTime=far_from_now,
             EndTime=far_from_now,
         )
+        settings["SESSION"].update(keys)
         path = node.directory / f"{user}.cfg"
         with open(path, "w") as file:
             settings.write(file, space_around_delimiters=False)
@@ -128,6 +130,12 @@ class Engine:
         if is_execution_or_bust(message):
             self.executions.append(message)
         return message
+
+    def received(self):
+        """The application messages that have come meanwhile. The engine may have logged out and on again."""
+        lines = [self._line(0) for _ in range(self._lines.qsize())]
+        messages = [fields(line.partition(" ")[2], "\1") for line in lines if line.startswith("received")]
+        return [message for message in messages if message[35] not in "01245A"]
 
     def expect(self, text):
         """The next message, which must have this type and these fields."""

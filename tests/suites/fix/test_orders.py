@@ -139,6 +139,8 @@ def test_d1_filled_order(venue, alfa):
         "38=100 44=10.00 59=2",
         "38=100 44=10.00 167=FUT",
         "38=100 44=10.00 115=OTHER",
+        *(f"38=100 44=10.00 {tags}" for tags in ("15=EUR", "100=XNYS", "63=2", "460=4", "22=8 48=IDLE", "75=20010203")),
+        *(f"38=100 44=10.00 {tags}" for tags in ("18=1", "40=P", "59=5", "54=8", "211=0.01", "9999=X")),
     ],
 )
 def test_d1_rejected_order(alfa, order):
@@ -548,9 +550,53 @@ def test_trading_status(venue, alfa):
     venue.admin("resume", alfa.symbol)
 
 
-def test_what_the_page_does_not_have_is_rejected(alfa):
-    alfa.send("D 11=X 38=1 44=10.00 211=0.01", valid=False)
-    alfa.expect("3 371=211 372=D")
+def test_tags_that_describe_change_nothing(alfa):
+    tags = f"15=USD 100=RIALTO 207=XNYS 22=8 48={alfa.symbol} 63=0 109=CLIENT 77=O 581=1 460=5 461=ESVUFR 347=UTF-8"
+    alfa.send(f"D 11=X 38=1 44=3.3000000000000003 {tags} 75={timestamp()[:8]}", valid=False)
+    alfa.expect("8 11=X 150=0 44=3.30")
+    alfa.send("F 11=Y 41=X 15=EUR 40=P 21=1 167=FUT 9999=X", valid=False)
+    alfa.expect(f"8 11=Y {CANCELED}")
+
+
+def test_an_order_id_alone_names_an_order(alfa):
+    order = alfa.enter("11=X 38=1 44=10.00")[37]
+    alfa.send(f"F 11=Y 37={order}")
+    alfa.expect(f"8 11=Y 41=X {CANCELED}")
+    alfa.send(f"H 37={order}")
+    alfa.expect(f"8 11=Y {STATUS} 39=4")
+
+
+def test_a_cancel_directly_behind_its_order(alfa):
+    alfa.send("D 11=X 38=1 44=10.00"), alfa.send("F 11=Y 41=X")
+    alfa.send("D 11=OFF-TICK 38=1 44=10.001"), alfa.send("F 11=Z 41=OFF-TICK")
+    for answer in ("8 11=X 150=0", f"8 11=Y {CANCELED}", f"8 11=OFF-TICK {REJECTED}", "9 11=Z 39=8"):
+        alfa.expect(answer)
+
+
+def test_mass_status(alfa):
+    request = f"AF 584=ALL 585=1 55={alfa.symbol}"
+    alfa.send(request)
+    alfa.expect(f"8 {STATUS} 37=NONE 584=-|ALL 911=-|0 912=-|Y")
+    alfa.enter("11=X 38=1 44=10.00"), alfa.enter("11=Y 38=2 44=11.00 54=2")
+    alfa.enter("11=Z 38=1 44=10.00 55=IDLE")
+    alfa.send(request)
+    alfa.expect(f"8 11=X {STATUS} 151=1 584=-|ALL 911=-|2 912=-|N")
+    alfa.expect(f"8 11=Y {STATUS} 151=2 912=-|Y")
+    alfa.send("AF 584=SELLS 585=7 54=2")
+    alfa.expect(f"8 11=Y {STATUS} 911=-|1")
+    alfa.send("F 11=W 41=Z 55=IDLE")
+    alfa.expect(f"8 {CANCELED}")
+
+
+def test_a_refusal_names_the_limit(alfa):
+    alfa.send(f"D 11=X 38=1 44=10.00 59=6 432={timestamp(700 * 86_400)[:8]}")
+    assert re.search(r"\d+ days at most", alfa.expect(f"8 {REJECTED}")[58])
+    alfa.enter("11=Y 38=100 44=10.00 111=10")
+    alfa.send("G 11=Z 41=Y 38=510 44=10.00")
+    assert "1/50" in alfa.expect("9 11=Z")[58]
+
+
+def test_a_type_that_the_page_does_not_have_is_rejected(alfa):
     alfa.send("V 262=X 263=0 264=1", valid=False)
     alfa.expect("j 372=V 380=3")
 
@@ -605,7 +651,11 @@ def test_d2_d27_the_close_and_the_next_day(version):
         node.services.start()
         with Engine(node, "ALFAFX", version) as alfa:
             alfa.symbol = "ALPH"
-            alfa.expect(f"8 11=LASTS-FOR-SEVERAL-DAYS 37={lasting} 150=D 378=1 39=1 59=1 38=100 14=20 151=80 6=9")
+            # The engine was killed, perhaps before it had confirmed its executions.
+            while (restated := alfa.receive())[150] != "D":
+                assert restated[97] == "Y" and 32 in restated
+            wanted = fields(f"11=LASTS-FOR-SEVERAL-DAYS 37={lasting} 378=1 39=1 59=1 38=100 14=20 151=80 6=9.00")
+            assert restated.items() >= wanted.items()
             alfa.expect(f"8 11=DATE 150=D 378=1 39=0 59=6 432={date}")
             alfa.send("G 11=DAY 41=LASTS-FOR-SEVERAL-DAYS 38=50 44=9.01")
             alfa.expect(f"8 11=DAY 37={lasting} {REPLACED} 39=1 38=50 14=20 151=30")

@@ -6,7 +6,8 @@
 mod tests;
 
 use super::Version;
-use super::message::{Date, Message, Time, number};
+use super::descriptions::describes;
+use super::message::{BODY_BYTES_MAX, Date, Message, Time, number};
 
 /// Tag, name, type and values of each field, by tag. Names and types are spelled as QuickFIX has them.
 #[rustfmt::skip]
@@ -44,7 +45,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (49, "SenderCompID", "STRING", ""),
     (50, "SenderSubID", "STRING", ""),
     (52, "SendingTime", "UTCTIMESTAMP", ""),
-    (54, "Side", "CHAR", "1=BUY 2=SELL 5=SELL_SHORT 6=SELL_SHORT_EXEMPT"),
+    (54, "Side", "CHAR", "1=BUY 2=SELL 3=BUY_MINUS 4=SELL_PLUS 5=SELL_SHORT 6=SELL_SHORT_EXEMPT 7=UNDISCLOSED 8=CROSS 9=CROSS_SHORT"),
     (55, "Symbol", "STRING", ""),
     (56, "TargetCompID", "STRING", ""),
     (57, "TargetSubID", "STRING", ""),
@@ -57,7 +58,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (98, "EncryptMethod", "INT", "0=NONE"),
     (99, "StopPx", "PRICE", ""),
     (102, "CxlRejReason", "INT", "0=TOO_LATE_TO_CANCEL 1=UNKNOWN_ORDER 2=EXCHANGE_OPTION 6=DUPLICATE_CLORDID"),
-    (103, "OrdRejReason", "INT", "0=EXCHANGE_OPTION 1=UNKNOWN_SYMBOL 2=EXCHANGE_CLOSED 3=ORDER_EXCEEDS_LIMIT 5=UNKNOWN_ORDER 6=DUPLICATE_ORDER 99=OTHER"),
+    (103, "OrdRejReason", "INT", "0=EXCHANGE_OPTION 1=UNKNOWN_SYMBOL 2=EXCHANGE_CLOSED 3=ORDER_EXCEEDS_LIMIT 5=UNKNOWN_ORDER 6=DUPLICATE_ORDER 8=STALE_ORDER 99=OTHER"),
     (108, "HeartBtInt", "INT", ""),
     (110, "MinQty", "QTY", ""),
     (111, "MaxFloor", "QTY", ""),
@@ -77,7 +78,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (145, "DeliverToLocationID", "STRING", ""),
     (150, "ExecType", "CHAR", "0=NEW 1=PARTIAL_FILL 2=FILL 4=CANCELED 5=REPLACED 8=REJECTED C=EXPIRED D=RESTATED F=TRADE H=TRADE_CANCEL I=ORDER_STATUS"),
     (151, "LeavesQty", "QTY", ""),
-    (167, "SecurityType", "STRING", "CS=COMMON_STOCK PS=PREFERRED_STOCK FUT=FUTURE OPT=OPTION"),
+    (167, "SecurityType", "STRING", "CS=COMMON_STOCK"),
     (263, "SubscriptionRequestType", "CHAR", "0=SNAPSHOT 1=SUBSCRIBE 2=UNSUBSCRIBE"),
     (324, "SecurityStatusReqID", "STRING", ""),
     (325, "UnsolicitedIndicator", "BOOLEAN", ""),
@@ -96,15 +97,21 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (386, "NoTradingSessions", "NUMINGROUP", ""),
     (432, "ExpireDate", "LOCALMKTDATE", ""),
     (434, "CxlRejResponseTo", "CHAR", "1=CANCEL 2=REPLACE"),
+    (464, "TestMessageIndicator", "BOOLEAN", ""),
     (528, "OrderCapacity", "CHAR", "A=AGENCY P=PRINCIPAL R=RISKLESS_PRINCIPAL"),
-    (530, "MassCancelRequestType", "CHAR", "1=ORDERS_OF_A_SECURITY 7=ALL_ORDERS"),
+    (530, "MassCancelRequestType", "CHAR", "1=ORDERS_OF_A_SECURITY 2=UNDERLYING 3=PRODUCT 4=CFICODE 5=SECURITYTYPE 6=TRADING_SESSION 7=ALL_ORDERS"),
     (531, "MassCancelResponse", "CHAR", "0=REJECTED 1=ORDERS_OF_A_SECURITY 7=ALL_ORDERS"),
     (532, "MassCancelRejectReason", "CHAR", "0=OTHER 1=UNKNOWN_SECURITY"),
     (533, "TotalAffectedOrders", "INT", ""),
     (553, "Username", "STRING", ""),
     (554, "Password", "STRING", ""),
+    (584, "MassStatusReqID", "STRING", ""),
+    (585, "MassStatusReqType", "INT", "1=ORDERS_OF_A_SECURITY 7=ALL_ORDERS"),
+    (789, "NextExpectedMsgSeqNum", "SEQNUM", ""),
     (790, "OrdStatusReqID", "STRING", ""),
     (851, "LastLiquidityInd", "INT", "1=ADDED 2=REMOVED"),
+    (911, "TotNumReports", "INT", ""),
+    (912, "LastRptRequested", "BOOLEAN", ""),
     (2964, "SelfMatchPreventionInstruction", "INT", "0=NONE 1=CANCEL_INCOMING 2=CANCEL_RESTING 3=CANCEL_BOTH 4=DECREMENT"),
 ];
 
@@ -132,9 +139,10 @@ const GROUP: (u32, u32) = (386, 336);
 #[rustfmt::skip]
 const REQUESTS: &[(&str, &str, Tags)] = &[
     ("D", "NewOrderSingle", Tags(&[11, 55, 54, 40], &[38, 44, 59, 60, 21, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58, 386])),
-    ("F", "OrderCancelRequest", Tags(&[11, 41], &[55, 54, 38, 60, 37, 1, 167, 58])),
-    ("G", "OrderCancelReplaceRequest", Tags(&[11, 41], &[55, 54, 40, 38, 44, 59, 60, 21, 37, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58])),
-    ("H", "OrderStatusRequest", Tags(&[11], &[55, 54, 37, 1, 790])),
+    ("F", "OrderCancelRequest", Tags(&[11], &[41, 55, 54, 38, 60, 37, 1, 58])),
+    ("G", "OrderCancelReplaceRequest", Tags(&[11], &[41, 55, 54, 40, 38, 44, 59, 60, 21, 37, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58])),
+    ("H", "OrderStatusRequest", Tags(&[], &[11, 55, 54, 37, 1, 790])),
+    ("AF", "OrderMassStatusRequest", Tags(&[584, 585], &[55, 54, 1])),
     ("q", "OrderMassCancelRequest", Tags(&[11, 530], &[55, 54, 1, 60, 58])),
     ("e", "SecurityStatusRequest", Tags(&[324, 55, 263], &[])),
     ("g", "TradingSessionStatusRequest", Tags(&[335, 263], &[336])),
@@ -145,7 +153,7 @@ const REQUESTS: &[(&str, &str, Tags)] = &[
     ("3", "Reject", Tags(&[45], &[371, 372, 373, 58])),
     ("4", "SequenceReset", Tags(&[36], &[123])),
     ("5", "Logout", Tags(&[], &[58])),
-    ("A", "Logon", Tags(&[98, 108], &[141, 95, 96, 553, 554, 383])),
+    ("A", "Logon", Tags(&[98, 108], &[141, 95, 96, 553, 554, 383, 464, 789])),
 ];
 
 /// SessionRejectReason.
@@ -182,6 +190,7 @@ impl Fault {
             Reason::Missing => "is missing",
             Reason::NotForThisType => "is not supported in this message",
             Reason::NoValue => "has no value",
+            Reason::OutOfRange if self.tag == 9 => &format!("is above {BODY_BYTES_MAX}"),
             Reason::OutOfRange => "has a value that is too long, or not supported",
             Reason::Form => "has a value of the wrong form",
             Reason::CompId => "is not that of this session",
@@ -195,8 +204,49 @@ impl Fault {
     }
 }
 
-fn field(tag: u32) -> Option<&'static (u32, &'static str, &'static str, &'static str)> {
-    FIELDS.binary_search_by_key(&tag, |(tag, ..)| *tag).ok().map(|at| &FIELDS[at])
+type Field = (u32, &'static str, &'static str, &'static str);
+
+fn index_of(tag: u32) -> Option<usize> {
+    FIELDS.binary_search_by_key(&tag, |(tag, ..)| *tag).ok()
+}
+
+fn field(tag: u32) -> Option<&'static Field> {
+    index_of(tag).map(|index| &FIELDS[index])
+}
+
+/// True if the field takes every value, or lists this one.
+fn is_listed((.., values): &Field, value: &str) -> bool {
+    let is_it = |entry: &[u8]| {
+        entry.strip_prefix(value.as_bytes()).is_some_and(|name| name.starts_with(b"="))
+    };
+    values.is_empty() || values.as_bytes().split(|byte| *byte == b' ').any(is_it)
+}
+
+/// True for a value that other venues offer. A request with one is refused, but its message is good.
+fn is_of_others(tag: u32, value: &str) -> bool {
+    match tag {
+        40 | 47 | 59 | 528 | 585 | 2964 => matches!(value.as_bytes(), [b'0'..=b'9' | b'A'..=b'Z']),
+        167 => ["PS", "FUT", "OPT", "MLEG", "WAR", "MF", "CORP", "CB", "MUNI", "FOR", "NONE"]
+            .contains(&value),
+        _ => tag == 18,
+    }
+}
+
+fn body_of(kind: &str) -> Option<Tags> {
+    REQUESTS.iter().find(|(own, ..)| *own == kind).map(|(.., tags)| *tags)
+}
+
+/// The first field of a checked request that asks for something which the venue does not offer.
+pub fn not_offered<'a>(message: &'a Message<'_>) -> Option<(i64, &'a str)> {
+    let body = body_of(message.kind())?;
+    let is_offered = |tag: u32, value: &str| match body.has(tag) {
+        true => {
+            !is_of_others(tag, value) || field(tag).is_some_and(|field| is_listed(field, value))
+        }
+        false => HEADER.has(tag) || describes(tag),
+    };
+    let mut fields = message.fields.iter().map(|(tag, value)| (*tag, &value[..]));
+    fields.find(|(tag, value)| !is_offered(*tag as u32, value))
 }
 
 fn has_form(form: &str, value: &str) -> bool {
@@ -218,50 +268,58 @@ fn has_form(form: &str, value: &str) -> bool {
     }
 }
 
-/// The first fault of a message. Of a type that FIX has and the venue does not take, only the header is checked.
+/// The first fault of a message. Of a type that FIX has and the venue does not take, only the header is checked. A request
+/// about orders may have any other tag: see [`not_offered`]. O(fields).
 pub fn check(message: &Message<'_>, version: Version) -> Result<(), Fault> {
     let kind = message.kind();
-    let body = REQUESTS.iter().find(|(own, ..)| *own == kind).map(|(.., tags)| *tags);
+    let (body, is_about_orders) =
+        (body_of(kind), matches!(kind, "D" | "F" | "G" | "H" | "q" | "AF"));
     let is_type = (1..=2).contains(&kind.len()) && kind.bytes().all(|b| b.is_ascii_alphanumeric());
     if !is_type {
         return Err(Fault { reason: Reason::InvalidType, tag: 35 });
     }
-    let (mut is_in_body, mut entries) = (false, 0);
-    for (index, (number, value)) in message.fields.iter().enumerate() {
+    if message.is_cut {
+        return Err(Fault { reason: Reason::OutOfRange, tag: 9 });
+    }
+    let (mut is_in_body, mut entries, mut seen) = (false, 0, [false; FIELDS.len()]);
+    for (number, value) in &message.fields {
         let fault = |reason| Err(Fault { reason, tag: *number });
         let tag = u32::try_from(*number).unwrap_or(0);
         let is_header = HEADER.has(tag);
-        let is_repeated = || message.fields[..index].iter().any(|(earlier, _)| earlier == number);
+        let own = index_of(tag).filter(|_| is_header || body.is_some_and(|body| body.has(tag)));
+        let Some(index) = own else {
+            // A Logon may list the types that its client knows.
+            let is_free = describes(tag) || kind == "A" && matches!(tag, 384 | 372 | 385);
+            is_in_body |= !is_free;
+            entries += u64::from(tag == GROUP.1);
+            match body {
+                None => {}
+                _ if tag > 0 && value.is_empty() => return fault(Reason::NoValue),
+                _ if is_free || is_about_orders && tag > 0 => {}
+                _ if index_of(tag).is_none() && !(1..=version.pick(446, 956)).contains(&tag) => {
+                    return fault(Reason::InvalidTag);
+                }
+                _ => return fault(Reason::NotForThisType),
+            }
+            continue;
+        };
         is_in_body |= !is_header;
-        match (body, field(tag)) {
-            (None, _) if !is_header => {}
-            (_, None) if !(1..=version.pick(446, 956)).contains(&tag) => {
-                return fault(Reason::InvalidTag);
-            }
+        match &FIELDS[index] {
             _ if value.is_empty() => return fault(Reason::NoValue),
-            (Some(body), _) if tag == GROUP.1 && body.has(GROUP.0) => entries += 1,
-            (_, None) => return fault(Reason::NotForThisType),
-            (Some(body), _) if !is_header && !body.has(tag) => {
-                return fault(Reason::NotForThisType);
-            }
             _ if is_header && is_in_body => return fault(Reason::OutOfOrder),
             _ if value.len() > VALUE_BYTES_MAX && tag != 58 => return fault(Reason::OutOfRange),
-            _ if is_repeated() => return fault(Reason::Repeated),
-            (_, Some((_, _, form, _))) if !has_form(form, value) => return fault(Reason::Form),
-            (_, Some((.., values))) => {
-                let is_it = |entry: &[u8]| {
-                    entry.strip_prefix(value.as_bytes()).is_some_and(|name| name.starts_with(b"="))
-                };
-                if !values.is_empty() && !values.as_bytes().split(|byte| *byte == b' ').any(is_it) {
-                    return fault(Reason::OutOfRange);
-                }
+            _ if std::mem::replace(&mut seen[index], true) => return fault(Reason::Repeated),
+            (_, _, form, _) if !has_form(form, value) => return fault(Reason::Form),
+            field if !is_of_others(tag, value) && !is_listed(field, value) => {
+                return fault(Reason::OutOfRange);
             }
+            _ => {}
         }
     }
     let mut required = HEADER.0.iter().chain(body.map_or(&[][..], |body| body.0));
     match required.find(|tag| message.get(**tag).is_none()) {
         Some(tag) => Err(Fault { reason: Reason::Missing, tag: i64::from(*tag) }),
-        None if body.is_some() && message.number(GROUP.0).unwrap_or(0) != entries => {
+        None if kind == "D" && message.number(GROUP.0).is_some_and(|count| count != entries) => {
             Err(Fault { reason: Reason::GroupCount, tag: GROUP.0.into() })
         }
         None => Ok(()),

@@ -2,8 +2,8 @@
 
 use super::Version;
 use super::dictionary::check;
-use super::message::{Body, Frame, Message, Time, frame};
-use super::numbers::Header;
+use super::message::{Body, Frame, Header, Message, Time, frame};
+use super::run::NUMBER_MAX;
 use crate::gateways::SECOND;
 use rialto::types::Nanos;
 
@@ -30,6 +30,10 @@ pub struct Logon {
     /// HeartBtInt, s.
     pub interval: u64,
     pub resets: bool,
+    /// NextExpectedMsgSeqNum, at least 1.
+    pub next_expected: Option<u64>,
+    /// TestMessageIndicator.
+    pub is_test: bool,
     /// What is wrong with it. That is told only to a client whose password is right.
     pub fault: Option<String>,
 }
@@ -40,7 +44,9 @@ impl Logon {
         match frame(input) {
             Frame::Partial => Ok(None),
             Frame::Garbled(_) => Err("the first message is garbled, or is not FIX".into()),
-            Frame::Oversized => Err("the first message is too long".into()),
+            Frame::Whole(message, _) if message.is_cut => {
+                Err("the first message is too long".into())
+            }
             Frame::Whole(message, size) => {
                 Logon::of(&message, wall).map(|logon| Some((logon, size)))
             }
@@ -63,6 +69,10 @@ impl Logon {
                 format!("SendingTime is more than 120 s from {}", Time(wall)),
             ),
             (number == 0, "MsgSeqNum must be at least 1".into()),
+            (
+                message.number(789).is_some_and(|next| !(1..=NUMBER_MAX).contains(&next)),
+                format!("NextExpectedMsgSeqNum must be 1 to {NUMBER_MAX}"),
+            ),
             (!(1..=300).contains(&interval), "HeartBtInt must be 1 to 300".into()),
             (
                 message.number(383).is_some_and(|most| most < MESSAGE_BYTES_MIN),
@@ -80,8 +90,15 @@ impl Logon {
             number,
             interval,
             resets: message.flag(141),
+            next_expected: message.number(789),
+            is_test: message.flag(464),
             fault: check(message, version).err().map(|fault| fault.text()).or(own),
         })
+    }
+
+    /// For answers to it.
+    pub(super) fn header(&self) -> Header {
+        Header { version: self.version, client: self.client.clone(), venue: self.venue.clone() }
     }
 
     /// What its client is told of a refusal. An engine counts every Logout, and this one has no number of the session. Only
@@ -89,7 +106,7 @@ impl Logon {
     pub fn refusal(&self, why: &str, wall: Nanos) -> Vec<u8> {
         let mut bytes = Vec::new();
         if self.number == 1 && !self.client.is_empty() && !self.venue.is_empty() {
-            Header::of(self).write(1, wall, None, &Body::new('5').with(58, why), &mut bytes);
+            self.header().write(1, wall, None, &Body::new('5').with(58, why), &mut bytes);
         }
         bytes
     }

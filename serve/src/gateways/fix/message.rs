@@ -1,17 +1,22 @@
-//! Messages in a stream of bytes, and the forms of their values. The codec is `ironfix-tagvalue`.
+//! Messages in a stream of bytes, and the forms of their values. `ironfix-tagvalue` reads the fields.
+
+mod body;
+
+pub use body::{Body, Header, Value};
 
 use ironfix_tagvalue::checksum::format_checksum;
 use ironfix_tagvalue::{Decoder, SOH, calculate_checksum};
 use memchr::memmem::find;
 use rialto::types::{Nanos, gregorian};
-use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
-use std::fmt::{self, Display, Write};
+use std::fmt::{self, Display};
 
 use crate::gateways::SECOND;
 
 /// The longest body of a client's message.
 pub const BODY_BYTES_MAX: usize = 4_096;
+/// Of a longer one, so much is read. It has the header.
+const HEAD_BYTES: usize = 1_024;
 /// More than BeginString and BodyLength take, and than CheckSum does.
 const FRAME_BYTES: usize = 32;
 const DAY_SECONDS: u64 = 86_400;
@@ -22,9 +27,7 @@ pub enum Frame<'a> {
     Partial,
     /// So many bytes that are no message.
     Garbled(usize),
-    /// A message that says it is longer than [`BODY_BYTES_MAX`].
-    Oversized,
-    /// A message of so many bytes.
+    /// A message of so many bytes. The rest of one that [is cut](Message::is_cut) follows as garbled bytes.
     Whole(Message<'a>, usize),
 }
 
@@ -43,7 +46,7 @@ pub fn frame(input: &[u8]) -> Frame<'_> {
     let length = length.strip_prefix(b"9=").and_then(|digits| number(str::from_utf8(digits).ok()?));
     let end = match length {
         None => return Frame::Garbled(1),
-        Some(length) if length > BODY_BYTES_MAX as u64 => return Frame::Oversized,
+        Some(length) if length > BODY_BYTES_MAX as u64 => return head_of(input, &begin[2..], body),
         Some(length) => body + length as usize,
     };
     let most = &input[..input.len().min(BODY_BYTES_MAX + 2 * FRAME_BYTES)];
@@ -55,14 +58,26 @@ pub fn frame(input: &[u8]) -> Frame<'_> {
     let [a, b, c] = format_checksum(calculate_checksum(&input[..end]));
     let fields =
         (input[end..size] == [b'1', b'0', b'=', a, b, c, SOH]).then(|| fields(&input[body..end]));
-    match fields.flatten().filter(|fields| fields.first().is_some_and(|(tag, _)| *tag == 35)) {
-        Some(fields) => Frame::Whole(Message { begin_string: &begin[2..], fields }, size),
-        None => Frame::Garbled(size),
+    match fields {
+        Some((fields, true)) if matches!(fields.first(), Some((35, _))) => {
+            Frame::Whole(Message { begin_string: &begin[2..], fields, is_cut: false }, size)
+        }
+        _ => Frame::Garbled(size),
     }
 }
 
-/// `None` if one is not a number, `=` and a value.
-fn fields(body: &[u8]) -> Option<Vec<(i64, Cow<'_, str>)>> {
+/// The first fields of a message that is too long. Its body begins at `body`.
+fn head_of<'a>(input: &'a [u8], begin_string: &'a [u8], body: usize) -> Frame<'a> {
+    let Some(head) = input.get(body..HEAD_BYTES) else { return Frame::Partial };
+    let (fields, _) = fields(&head[..memchr::memrchr(SOH, head).map_or(0, |at| at + 1)]);
+    match fields.first() {
+        Some((35, _)) => Frame::Whole(Message { begin_string, fields, is_cut: true }, HEAD_BYTES),
+        _ => Frame::Garbled(body),
+    }
+}
+
+/// Up to the first that is not a number, `=` and a value. True if there is no such field.
+fn fields(body: &[u8]) -> (Vec<(i64, Cow<'_, str>)>, bool) {
     let (mut decoder, mut fields) = (Decoder::new(body), Vec::with_capacity(24));
     let mut rest = body;
     loop {
@@ -72,7 +87,10 @@ fn fields(body: &[u8]) -> Option<Vec<(i64, Cow<'_, str>)>> {
             rest = &rest[1..];
             decoder = Decoder::new(rest);
         }
-        let Some(field) = decoder.next_field().ok()? else { return Some(fields) };
+        let field = match decoder.next_field() {
+            Ok(Some(field)) => field,
+            end => return (fields, end.is_ok()),
+        };
         let value = str::from_utf8(field.value)
             .map_or_else(|_| String::from_utf8_lossy(field.value), Cow::from);
         fields.push((sign * i64::from(field.tag), value));
@@ -85,6 +103,8 @@ pub struct Message<'a> {
     pub begin_string: &'a [u8],
     /// From MsgType on, in their order.
     pub fields: Vec<(i64, Cow<'a, str>)>,
+    /// It is longer than [`BODY_BYTES_MAX`]. These are its first fields, and not even the checksum was checked.
+    pub is_cut: bool,
 }
 
 impl Message<'_> {
@@ -120,49 +140,6 @@ pub fn number(text: &str) -> Option<u64> {
     (number < 1 << 62).then_some(number)
 }
 
-/// A message to send, without the header that all messages have. Tags of the header must come first.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Body {
-    /// Its MsgType.
-    pub kind: char,
-    values: String,
-    /// Each tag, and where its value ends.
-    ends: Vec<(u32, usize)>,
-}
-
-impl Body {
-    /// With no field yet.
-    pub fn new(kind: char) -> Body {
-        Body { kind, values: String::with_capacity(256), ends: Vec::with_capacity(32) }
-    }
-
-    /// Adds a field, unless its value is empty.
-    pub fn with(mut self, tag: u32, value: impl Display) -> Body {
-        let start = self.values.len();
-        write!(self.values, "{value}").expect("a String takes all");
-        if self.values.len() > start {
-            self.ends.push((tag, self.values.len()));
-        }
-        self
-    }
-
-    /// Adds a field if there is a value.
-    pub fn with_some(self, tag: u32, value: Option<impl Display>) -> Body {
-        value.into_iter().fold(self, |body, value| body.with(tag, value))
-    }
-
-    /// Adds those of `tags` that `message` has.
-    pub fn with_copies(self, message: &Message<'_>, tags: &[u32]) -> Body {
-        tags.iter().fold(self, |body, tag| body.with_some(*tag, message.get(*tag)))
-    }
-
-    /// In their order.
-    pub fn fields(&self) -> impl Iterator<Item = (u32, &str)> {
-        let starts = [0].into_iter().chain(self.ends.iter().map(|(_, end)| *end));
-        self.ends.iter().zip(starts).map(|((tag, end), start)| (*tag, &self.values[start..*end]))
-    }
-}
-
 /// A LocalMktDate, as days since 1970.
 pub struct Date(pub u64);
 
@@ -174,10 +151,10 @@ impl Date {
     }
 }
 
-impl Display for Date {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Value for Date {
+    fn put(&self, out: &mut Vec<u8>) {
         let (year, month, day) = gregorian::date_of(self.0);
-        write!(f, "{}", year * 10_000 + month * 100 + day)
+        (year * 10_000 + month * 100 + day).put(out);
     }
 }
 
@@ -200,8 +177,8 @@ impl Time {
     }
 }
 
-impl Display for Time {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Value for Time {
+    fn put(&self, out: &mut Vec<u8>) {
         let (seconds, ms) = (self.0.0 / SECOND, self.0.0 / 1_000_000 % 1_000);
         let (date, clock) = (Date(seconds / DAY_SECONDS), seconds % DAY_SECONDS);
         let [hour, minute, second] = [clock / 3_600, clock / 60 % 60, clock % 60];
@@ -211,7 +188,15 @@ impl Display for Time {
             text[at + 1] += (digits % 10) as u8;
         }
         text[12] += (ms % 10) as u8;
-        date.fmt(f)?;
-        f.write_str(str::from_utf8(&text).map_err(|_| fmt::Error)?)
+        date.put(out);
+        out.extend(text);
+    }
+}
+
+impl Display for Time {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = Vec::new();
+        self.put(&mut text);
+        text.escape_ascii().fmt(f)
     }
 }

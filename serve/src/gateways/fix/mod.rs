@@ -2,19 +2,36 @@
 //!
 //! Consumes bytes, a login's orders and the time; produces bytes and OUCH messages. Must not know sockets.
 
+mod descriptions;
 mod dictionary;
+mod history;
 mod logon;
 mod message;
 mod numbers;
 mod reports;
 mod requests;
+mod run;
 mod session;
 mod status;
 mod terms;
+#[cfg(test)]
+mod tests;
 
+pub use history::{Before, DAYS_KEPT, History, Noted};
 pub use logon::Logon;
-pub use numbers::Numbers;
+pub use message::Date;
 pub use session::Session;
+
+/// What a session knows of the host that serves it.
+#[derive(Clone)]
+pub struct Host {
+    /// Other hosts may serve the same login.
+    pub is_cluster: bool,
+    /// Differs after each start of the host. Files that were written before may lack their end.
+    pub boot: u32,
+    /// Of all prices.
+    pub currency: String,
+}
 
 /// The two versions differ only in what the venue sends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,39 +1,126 @@
-//! A login's sequence numbers for the day, and the sending of numbered messages.
+//! A login's sequence numbers on this host for one day.
 //!
-//! Record N of a spool says what was sent as number N. A report stands there only as its number, so it is sent again from what
-//! the event log says. Each record also has the session's other counts. One write therefore keeps a message together with
-//! the request that it answers, and that write comes before the client can have the message.
+//! Each record of a spool says what was sent with the next number. A report stands there only as its position, so it is sent
+//! again from what the event log says. Each record also has the session's other counts. One write therefore keeps a message
+//! together with the request that it answers, and that write comes before the client can have the message.
 
-use super::message::{Body, Time};
-use super::{Logon, Version};
+mod first_form;
+
+use super::message::Body;
 use crate::gateways::spool::Spool;
 use crate::saved::{decode, encode};
-use ironfix_tagvalue::Encoder;
 use rialto::types::Nanos;
 use serde::{Deserialize, Serialize};
 use std::io;
-use std::path::PathBuf;
+use std::path::Path;
 
 /// What a number was used for.
 #[derive(Serialize, Deserialize)]
 pub enum Content {
     /// A message of the session layer. It is never sent again.
     Session,
-    /// The report of this number.
-    Report(u64),
+    /// The report of this position.
+    Report(i64),
     /// An answer that the gateway made itself.
     Answer(Body),
+}
+
+/// A place in both directions.
+#[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Mark {
+    /// The position of a report.
+    pub reported: i64,
+    /// A number of the client.
+    pub received: u64,
+}
+
+/// What another host needs to continue. It is noted in the event log.
+#[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Standing {
+    /// Names the run of numbers that one file has: from a reset, or from taking over.
+    pub run: u32,
+    /// The [number](crate::gateways::venue::Venue::number) of the day on which the numbers began at 1.
+    pub day: u32,
+    /// The number of the last message that was sent; 0 = none.
+    pub last: u64,
+    /// The position of the last report that has a number.
+    pub reported: i64,
+    /// The client has answered a TestRequest that was sent then. It has these reports, and the gateway's own answers to these requests.
+    pub confirmed: Mark,
+}
+
+impl Standing {
+    /// Its note. It has at most 64 bytes while the numbers have at most nine digits.
+    pub fn words(&self) -> String {
+        let Standing { run, day, last, reported, confirmed } = self;
+        format!("fix {run} {day} {last} {reported} {} {}", confirmed.reported, confirmed.received)
+    }
+
+    /// `None` for other words.
+    pub fn of(words: &str) -> Option<Standing> {
+        let mut words = words.strip_prefix("fix ")?.split(' ');
+        Some(Standing {
+            run: words.next()?.parse().ok()?,
+            day: words.next()?.parse().ok()?,
+            last: words.next()?.parse().ok()?,
+            reported: words.next()?.parse().ok()?,
+            confirmed: Mark {
+                reported: words.next()?.parse().ok()?,
+                received: words.next()?.parse().ok()?,
+            },
+        })
+    }
+
+    /// With the positions of the next day, after a day of so many `reports`. A loss may have taken some that were sent.
+    pub fn overnight(mut self, reports: u64) -> Standing {
+        for position in [&mut self.reported, &mut self.confirmed.reported] {
+            *position = (*position - reports as i64).min(0);
+        }
+        self
+    }
 }
 
 /// What has to outlive a connection and the process.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Counts {
+    pub standing: Standing,
     /// The client's messages up to this number need not come again.
     pub received: u64,
-    /// Reports that have a number.
-    pub reported: u64,
-    /// Reports that there were when the numbers began. The client may have them from before.
-    pub old_reports: u64,
+    /// The client's last message that the gateway has answered itself.
+    pub answered: u64,
+    /// The client's messages up to this number may have had an answer that this file does not know.
+    pub doubtful: u64,
+    /// The client may have the reports up to this position, and up to this time, under other numbers.
+    pub old: (i64, Nanos),
+    /// Messages of this file that are no reports.
+    pub own: u64,
+    /// The run that the log had when this one began.
+    pub parent: u32,
+    /// [`Host::boot`](super::Host::boot) then; 0 = not known.
+    pub boot: u32,
+    /// Up to this position only executions and busts are sent: those days were before the numbers began.
+    pub fills_only: Option<i64>,
+    /// The client's schedule allowed new numbers. Only its Logon's high number says that it has kept the old ones.
+    pub is_presumed: bool,
+    /// The client may expect a higher number than ours.
+    pub is_unproven: bool,
+    /// It has said so: by how many, and how often in a row without a figure.
+    pub shortfall: (u64, u8),
+}
+
+impl Counts {
+    /// For the next day, whose file cannot send today's numbers again. So what the client has not confirmed gets new ones.
+    pub fn overnight(mut self, reports: u64) -> Counts {
+        self.old.0 = (self.old.0.max(self.standing.reported) - reports as i64).min(0);
+        self.standing = self.standing.overnight(reports);
+        self.fills_only = self.fills_only.map(|position| position - reports as i64);
+        let confirmed = self.standing.confirmed;
+        if self.answered > confirmed.received {
+            (self.doubtful, self.received) = (self.doubtful.max(self.received), confirmed.received);
+        }
+        (self.standing.reported, self.own) = (confirmed.reported, 0);
+        self
+    }
 }
 
 /// One record.
@@ -48,94 +135,57 @@ pub struct Sent {
 pub struct Numbers {
     spool: Spool,
     /// They are kept with the next message.
-    pub(super) counts: Counts,
+    pub counts: Counts,
+    /// When they were last used; `None` = never, as far as this host knows.
+    pub time: Option<Nanos>,
 }
 
 impl Numbers {
-    /// As the file has them. Cost: reads it.
-    pub fn open(path: PathBuf) -> Numbers {
-        let mut spool = Spool::open(path, u64::MAX, |_| {});
+    /// As a login's `files` of the day with this number have them. Cost: reads them.
+    pub fn open(files: &Path, day: u32) -> Numbers {
+        let mut spool = Spool::open(files.with_extension("sent"), u64::MAX, |_| {});
+        first_form::convert(&files.with_extension("numbers"), day, &mut spool);
         let last = Some(spool.last()).filter(|last| *last > 0);
         let last = last.and_then(|last| decode::<Sent>(spool.get(last).ok()?));
         if last.is_none() {
             spool.clear();
         }
-        Numbers { spool, counts: last.map(|sent| sent.counts).unwrap_or_default() }
-    }
-
-    /// Reports that have a number.
-    pub fn reported(&self) -> u64 {
-        self.counts.reported
-    }
-
-    #[cfg(test)]
-    pub fn received(&self) -> u64 {
-        self.counts.received
+        let (counts, time) = last.map(|sent| (sent.counts, Some(sent.time))).unwrap_or_default();
+        Numbers { spool, counts, time }
     }
 
     /// The number of the last message that was sent; 0 = none.
-    pub(super) fn last(&self) -> u64 {
-        self.spool.last()
+    pub fn last(&self) -> u64 {
+        self.counts.standing.last
     }
 
-    /// Both sides begin at 1, and all of the day's `reports` are sent again.
-    pub(super) fn reset(&mut self, reports: u64) {
+    /// The last number that the file does not have.
+    pub fn before(&self) -> u64 {
+        self.last() - self.spool.last()
+    }
+
+    /// Forgets what was sent, and continues with `counts`.
+    pub fn begin(&mut self, time: Nanos, counts: Counts) {
         self.spool.clear();
-        self.counts = Counts { old_reports: reports, ..Counts::default() };
+        (self.counts, self.time) = (counts, Some(time));
     }
 
     /// Uses the next number, and returns it. The message may leave after [`Numbers::flush`].
-    pub(super) fn take(&mut self, time: Nanos, content: Content) -> u64 {
+    pub fn take(&mut self, time: Nanos, content: Content) -> u64 {
+        self.counts.standing.last += 1;
+        self.counts.own += u64::from(!matches!(content, Content::Report(_)));
         self.spool.push(&encode(&Sent { time, counts: self.counts, content }));
-        self.spool.last()
+        self.time = Some(time);
+        self.last()
     }
 
-    pub(super) fn flush(&mut self) -> io::Result<()> {
+    pub fn flush(&mut self) -> io::Result<()> {
         self.spool.flush()
     }
 
-    /// What a number from 1 to [`Numbers::last`] was used for.
-    pub(super) fn sent(&mut self, number: u64) -> io::Result<Sent> {
-        decode(self.spool.get(number)?).ok_or_else(|| io::Error::other("a FIX number is damaged"))
-    }
-}
-
-/// Puts a session's header and trailer around bodies.
-pub struct Header {
-    pub version: Version,
-    pub client: String,
-    pub venue: String,
-    encoder: Encoder,
-}
-
-impl Header {
-    /// For answers to this Logon.
-    pub fn of(logon: &Logon) -> Header {
-        let (version, client, venue) = (logon.version, logon.client.clone(), logon.venue.clone());
-        Header { version, client, venue, encoder: Encoder::new(version.begin_string()) }
-    }
-
-    /// Adds the whole message to `output`. `first`: when it was sent before with this number.
-    pub fn write(
-        &mut self,
-        number: u64,
-        wall: Nanos,
-        first: Option<Nanos>,
-        body: &Body,
-        output: &mut Vec<u8>,
-    ) {
-        let encoder = &mut self.encoder;
-        encoder.clear();
-        encoder.put_char(35, body.kind);
-        encoder.put_str(49, &self.venue);
-        encoder.put_str(56, &self.client);
-        encoder.put_uint(34, number);
-        encoder.put_str(52, &Time(wall).to_string());
-        if let Some(first) = first {
-            encoder.put_bool(43, true);
-            encoder.put_str(122, &Time(first.min(wall)).to_string());
-        }
-        body.fields().for_each(|(tag, value)| encoder.put_str(tag, value));
-        output.extend(encoder.finish().expect("no value is empty or has the separator"));
+    /// What a number above [`Numbers::before`] was used for.
+    pub fn sent(&mut self, number: u64) -> io::Result<Sent> {
+        let record = self.spool.get(number - self.before())?;
+        decode(record).ok_or_else(|| io::Error::other("a FIX number is damaged"))
     }
 }

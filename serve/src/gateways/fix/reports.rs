@@ -2,11 +2,12 @@
 
 use super::Version;
 use super::dictionary::VALUE_BYTES_MAX;
-use super::message::{Body, Date, Message, Time};
+use super::message::{Body, Date, Message, Time, Value};
 use super::requests::Refusal;
 use crate::gateways::Io;
-use crate::gateways::report::{Ended, Fill, Kind, Order, Report};
+use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Why};
 use rialto::broker::{Decimal, RejectWords, cancel_text};
+use rialto::exchange::event::Barred;
 use rialto::types::*;
 use std::fmt::Display;
 
@@ -23,6 +24,7 @@ pub enum Cause {
     Unknown,
     Repeated,
     TooLate,
+    Stale,
 }
 
 impl Cause {
@@ -49,6 +51,7 @@ impl Cause {
             Cause::Limit => 3,
             Cause::Unknown => 5,
             Cause::Repeated => 6,
+            Cause::Stale => 8,
             Cause::Other | Cause::TooLate => version.pick(0, 99),
         }
     }
@@ -64,13 +67,16 @@ impl Cause {
     }
 }
 
-/// What a report's header has beyond that of every message.
-#[derive(Clone, Copy)]
-pub struct Header {
-    /// The client may have it under another number.
-    pub is_old: bool,
-    /// In a drop copy: whose report it is.
-    pub session: Option<User>,
+fn refusal_of(why: Why) -> Refusal {
+    let text = match (why.reason, Barred::from_byte(why.barred)) {
+        (0, _) => "the order has ended".into(),
+        (_, Some(barred @ Barred::Expiry)) => {
+            format!("{}: an order lasts {} days at most", barred.text(), why.days_max)
+        }
+        (_, Some(barred)) => barred.text().into(),
+        (reason, None) => RejectWords(reason).to_string(),
+    };
+    Refusal::of(Cause::of(why.reason), text)
 }
 
 fn side_of(letter: u8) -> Option<char> {
@@ -92,13 +98,17 @@ fn id_of(order: &Order) -> &str {
     if order.id.is_empty() { NONE } else { &order.id }
 }
 
-/// AvgPx, rounded to six decimals.
-fn average(order: &Order) -> String {
-    let shares = u128::from(order.executed.max(1));
-    let millionths = (u128::from(order.notional) * 100 + shares / 2) / shares;
-    match millionths % 100 {
-        0 => Decimal((millionths / 100) as u64).to_string(),
-        _ => format!("{}.{:06}", millionths / 1_000_000, millionths % 1_000_000),
+/// An order's AvgPx, rounded to six decimals.
+struct Average<'a>(&'a Order);
+
+impl Value for Average<'_> {
+    fn put(&self, out: &mut Vec<u8>) {
+        let shares = u128::from(self.0.executed.max(1));
+        let millionths = (u128::from(self.0.notional) * 100 + shares / 2) / shares;
+        match millionths % 100 {
+            0 => Decimal((millionths / 100) as u64).put(out),
+            _ => format!("{}.{:06}", millionths / 1_000_000, millionths % 1_000_000).put(out),
+        }
     }
 }
 
@@ -133,7 +143,8 @@ fn with_terms(body: Body, order: &Order, version: Version) -> Body {
 enum Event {
     /// The ExecType of both versions.
     Plain(char),
-    Trade,
+    /// True if no shares are left.
+    Trade(bool),
     Bust,
     Status,
 }
@@ -142,7 +153,7 @@ enum Event {
 fn with_event(body: Body, event: Event, status: char, version: Version) -> Body {
     let (transaction, older, newer) = match event {
         Event::Plain(kind) => ('0', kind, kind),
-        Event::Trade => ('0', status, 'F'),
+        Event::Trade(is_last) => ('0', if is_last { '2' } else { '1' }, 'F'),
         Event::Bust => ('1', status, 'H'),
         Event::Status => ('3', status, 'I'),
     };
@@ -153,7 +164,7 @@ fn with_event(body: Body, event: Event, status: char, version: Version) -> Body 
 }
 
 /// Adds all that every execution report has of an order.
-fn with_order(body: Body, order: &Order, id: impl Display, event: Event, version: Version) -> Body {
+fn with_order(body: Body, order: &Order, id: impl Value, event: Event, version: Version) -> Body {
     let body = body.with(37, id_of(order)).with(11, &order.client_id).with(17, id);
     let body = with_event(body, event, status_of(order), version);
     let body = body.with(1, order.terms.account).with(55, order.terms.symbol);
@@ -162,7 +173,7 @@ fn with_order(body: Body, order: &Order, id: impl Display, event: Event, version
         Some(Ended::Rejected) => body,
         _ => with_terms(body, order, version),
     };
-    body.with(151, order.leaves).with(14, order.executed).with(6, average(order))
+    body.with(151, order.leaves).with(14, order.executed).with(6, Average(order))
 }
 
 fn with_fill(body: Body, fill: &Fill, version: Version) -> Body {
@@ -174,34 +185,38 @@ fn with_fill(body: Body, fill: &Fill, version: Version) -> Body {
     };
     body.with(32, fill.quantity.0)
         .with(31, Decimal(fill.price.0.into()))
-        .with(12, format_args!("{sign}{}", Decimal(fill.fee.unsigned_abs())))
+        .with(12, (sign, Decimal(fill.fee.unsigned_abs())))
         .with(13, 3)
         .with_some(851, version.pick(None, liquidity))
 }
 
-/// The message of a report of the day with this name. It is the same whenever it is made.
-pub fn report(report: &Report, header: Header, day: &str, version: Version) -> Body {
-    let Report { seq, time, kind, order } = report;
-    let begin = |kind| {
-        Body::new(kind).with_some(97, header.is_old.then_some('Y')).with_some(57, header.session)
-    };
-    let id = format!("{day}-E{}", seq.0);
-    let id_of_fill =
-        |fill: &Fill| format!("{day}-{}{}", fill.number.0, char::from(order.terms.side));
-    let plain = |kind| with_order(begin('8'), order, &id, Event::Plain(kind), version);
+/// The message of a report of the day with this name. It is the same whenever it is made. A drop copy's names the session.
+pub fn report(report: &Report, is_drop_copy: bool, day: &str, version: Version) -> Body {
+    let Report { seq, time, user, kind, order } = report;
+    let begin = |kind| Body::new(kind).with_some(57, is_drop_copy.then_some(user));
+    let id = (day, ("-E", seq.0));
+    let id_of_fill = |fill: &Fill| ((day, '-'), (fill.number.0, char::from(order.terms.side)));
+    let plain = |kind| with_order(begin('8'), order, id, Event::Plain(kind), version);
     let body = match kind {
         Kind::Accepted => plain('0'),
         Kind::Carried => plain('D').with(378, 1),
-        Kind::Rejected { reason } => plain('8')
-            .with(103, Cause::of(*reason).of_order(version))
-            .with(58, RejectWords(*reason)),
+        Kind::Rejected(why) => {
+            let Refusal { cause, why } = refusal_of(*why);
+            plain('8').with(103, cause.of_order(version)).with(58, why)
+        }
         Kind::Executed(fill) => with_fill(
-            with_order(begin('8'), order, id_of_fill(fill), Event::Trade, version),
+            with_order(
+                begin('8'),
+                order,
+                id_of_fill(fill),
+                Event::Trade(order.leaves == 0),
+                version,
+            ),
             fill,
             version,
         ),
         Kind::Busted(fill) => {
-            let body = with_order(begin('8'), order, &id, Event::Bust, version);
+            let body = with_order(begin('8'), order, id, Event::Bust, version);
             with_fill(body.with(19, id_of_fill(fill)), fill, version)
         }
         Kind::Canceled { previous: Some(previous), .. } => plain('4').with(41, previous),
@@ -212,24 +227,13 @@ pub fn report(report: &Report, header: Header, day: &str, version: Version) -> B
         Kind::Triggered => {
             plain('D').with(378, version.pick(4, 99)).with(58, "the stop price was reached")
         }
-        Kind::Refused { request, is_replace, reason } => {
+        Kind::Refused { request, is_replace, why } => {
             let body = begin('9').with(11, request).with(41, &order.client_id);
-            let why = if *reason == 0 {
-                "the order has ended".into()
-            } else {
-                RejectWords(*reason).to_string()
-            };
-            with_cancel_reject(
-                body,
-                Some(order),
-                *is_replace,
-                &Refusal::of(Cause::of(*reason), why),
-                version,
-            )
+            with_cancel_reject(body, Some(order), *is_replace, &refusal_of(*why), version)
         }
         Kind::MassCanceled { request, symbol, side, count } => {
             let scope = if symbol.is_blank() { 7 } else { 1 };
-            let body = begin('r').with(11, request).with(37, &id).with(530, scope).with(531, scope);
+            let body = begin('r').with(11, request).with(37, id).with(530, scope).with(531, scope);
             body.with(533, count).with(55, symbol).with_some(54, side_of(*side))
         }
         Kind::MassRefused { request, symbol, reason } => {
@@ -256,11 +260,14 @@ fn with_cancel_reject(
 }
 
 fn with_mass_reject(body: Body, cause: Cause, why: impl Display) -> Body {
-    body.with(37, NONE).with(531, 0).with(532, u8::from(cause == Cause::Symbol)).with(58, why)
+    body.with(37, NONE)
+        .with(531, 0)
+        .with(532, u8::from(cause == Cause::Symbol))
+        .with(58, why.to_string())
 }
 
 /// An execution report for a request that names no order, with what the request says.
-fn rejection(message: &Message<'_>, id: impl Display, event: Event, version: Version) -> Body {
+fn rejection(message: &Message<'_>, id: impl Value, event: Event, version: Version) -> Body {
     let body = with_event(Body::new('8').with(37, NONE).with(17, id), event, '8', version);
     // A status request need not have the two, and a report must.
     let body =
@@ -303,8 +310,9 @@ pub fn refusal(
             &refusal.why,
         ),
         kind => {
-            let previous = order.map(|order| &order.client_id[..]).or(message.get(41));
-            let body = Body::new('9').with_copies(message, &[11]).with_some(41, previous);
+            let previous =
+                order.map(|order| &order.client_id[..]).or(message.get(41)).unwrap_or(NONE);
+            let body = Body::new('9').with_copies(message, &[11]).with(41, previous);
             with_cancel_reject(body, order, kind == "G", refusal, version)
         }
     };
@@ -322,9 +330,33 @@ pub fn status(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>, version
     body.with_copies(message, version.pick(&[], &[790])).with(60, Time(io.wall))
 }
 
+/// The answers to an OrderMassStatusRequest: one for each of `orders`, or one that says that there is none.
+pub fn mass_status(
+    message: &Message<'_>,
+    orders: &[&Order],
+    io: &Io<'_>,
+    version: Version,
+) -> Vec<Body> {
+    let mut bodies: Vec<Body> = orders
+        .iter()
+        .map(|order| with_order(Body::new('8'), order, 0, Event::Status, version))
+        .collect();
+    if orders.is_empty() {
+        bodies.push(rejection(message, 0, Event::Status, version).with(58, "no order is open"));
+    }
+    let counted = |(number, body): (usize, Body)| match version {
+        Version::Fix42 => body,
+        Version::Fix44 => {
+            let is_last = if number >= orders.len() { 'Y' } else { 'N' };
+            body.with_copies(message, &[584]).with(911, orders.len()).with(912, is_last)
+        }
+    };
+    (1..).zip(bodies).map(|numbered| counted(numbered).with(60, Time(io.wall))).collect()
+}
+
 /// `code`: its BusinessRejectReason.
 pub fn business_reject(message: &Message<'_>, number: u64, code: u8, why: &str) -> Body {
-    let id = [11, 324, 335].into_iter().find_map(|tag| message.get(tag));
+    let id = [11, 324, 335, 584].into_iter().find_map(|tag| message.get(tag));
     // The dictionary has not checked the body of a type that it does not know.
     let id = id.filter(|id| id.len() <= VALUE_BYTES_MAX);
     Body::new('j')

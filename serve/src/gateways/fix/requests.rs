@@ -3,13 +3,15 @@
 //! Every request carries its ClOrdID to the exchange, whose log then has it whatever the outcome is. That is how a request is
 //! known when it comes again.
 
+use super::dictionary::not_offered;
+use super::history::{History, Recalled};
 use super::message::{Body, Message};
 use super::reports::{self, Cause};
 use super::status::Subscriptions;
-use super::{Version, terms};
-use crate::gateways::Io;
-use crate::gateways::orders::Orders;
-use crate::gateways::report::{Order, alias};
+use super::{Host, Version, descriptions, terms};
+use crate::config::Login;
+use crate::gateways::report::{Order, Terms, alias};
+use crate::gateways::{Io, SECOND};
 use rialto::broker::FORWARD_BYTES_MAX;
 use rialto::types::*;
 use rialto::wire::ouch::{self, Inbound, Request};
@@ -21,6 +23,7 @@ const REFUSED_MAX: usize = 10_000;
 
 /// The outcome of [`Desk::take`].
 pub enum Decision {
+    /// It is on its way to the exchange, or the exchange has had it.
     Forwarded,
     /// Perhaps none.
     Answers(Vec<Body>),
@@ -54,6 +57,18 @@ struct Unanswered {
     id: ClOrdId,
     /// Of the order that it changes.
     chain: Option<u32>,
+    /// Of a new order.
+    entered: Option<(Urn, Terms)>,
+}
+
+/// A message that has passed the dictionary, and what the session knows of it.
+pub struct Asked<'a> {
+    pub message: &'a Message<'a>,
+    pub number: u64,
+    /// The gateway may answer it now.
+    pub is_settled: bool,
+    /// A gateway may have refused it before.
+    pub is_doubtful: bool,
 }
 
 /// An OUCH message, and whether it uses up the next URN.
@@ -61,34 +76,38 @@ struct Ouch {
     bytes: [u8; FORWARD_BYTES_MAX],
     length: usize,
     has_urn: bool,
+    /// Of a new order.
+    terms: Option<Terms>,
 }
 
 impl Ouch {
     fn new(has_urn: bool, write: impl FnOnce(&mut [u8]) -> usize) -> Ouch {
         let mut bytes = [0; FORWARD_BYTES_MAX];
         let length = write(&mut bytes);
-        Ouch { bytes, length, has_urn }
+        Ouch { bytes, length, has_urn, terms: None }
     }
 }
 
 /// The requests of one connection.
 pub struct Desk {
     version: Version,
-    pub is_drop_copy: bool,
+    pub login: Login,
+    pub host: Host,
     unanswered: VecDeque<Unanswered>,
     refused: BTreeSet<ClOrdId>,
     pub status: Subscriptions,
 }
 
 impl Desk {
-    pub fn new(version: Version, is_drop_copy: bool) -> Desk {
+    pub fn new(version: Version, login: Login, host: Host) -> Desk {
         let (unanswered, refused, status) = Default::default();
-        Desk { version, is_drop_copy, unanswered, refused, status }
+        Desk { version, login, host, unanswered, refused, status }
     }
 
     /// `applied`: the client sequence that the log has reached.
     pub fn forget_answered(&mut self, applied: u64) {
-        self.unanswered.retain(|request| request.sequence > applied);
+        let answered = self.unanswered.partition_point(|request| request.sequence <= applied);
+        self.unanswered.drain(..answered);
     }
 
     /// Its MsgSeqNum.
@@ -96,72 +115,111 @@ impl Desk {
         self.unanswered.front().map(|request| request.number)
     }
 
-    /// Takes a message that has passed the dictionary. Answers wait until the session `is_settled`. An error if an order cannot
-    /// be read.
+    /// An error if an order cannot be read.
     pub fn take(
         &mut self,
-        message: &Message<'_>,
-        number: u64,
-        is_settled: bool,
-        orders: &mut Orders,
+        asked: &Asked<'_>,
+        history: &mut History,
         io: &mut Io<'_>,
     ) -> io::Result<Decision> {
-        let reject = |code: u8, why: &str| reports::business_reject(message, number, code, why);
+        let (message, version) = (asked.message, self.version);
+        let reject =
+            |code: u8, why: &str| reports::business_reject(message, asked.number, code, why);
         Ok(Decision::Answers(match message.kind() {
-            "D" | "F" | "G" | "q" if !self.is_drop_copy => {
-                return self.take_change(message, number, is_settled, orders, io);
+            "D" | "F" | "G" | "q" if !self.login.is_drop_copy => {
+                return self.take_change(asked, history, io);
             }
-            _ if !is_settled => return Ok(Decision::Waits),
+            _ if !asked.is_settled => return Ok(Decision::Waits),
             _ if is_routed(message) => vec![reject(0, NOT_ROUTED)],
             "e" | "g" => self
                 .status
-                .take(message, io.venue)
+                .take(message, io.venue, version)
                 .unwrap_or_else(|(code, why)| vec![reject(code, why)]),
-            _ if self.is_drop_copy => {
+            _ if self.login.is_drop_copy => {
                 vec![reject(3, "a drop copy takes only requests for trading status")]
             }
             "H" => {
-                let order = orders.find(message.get(11).unwrap_or_default())?;
+                let order = history.find(message.get(11), message.get(37))?;
                 let order = order.filter(|order| terms::check_names(message, order).is_ok());
-                vec![reports::status(message, order.as_ref(), io, self.version)]
+                vec![reports::status(message, order.as_ref(), io, version)]
             }
+            "AF" => match open_orders(message, history, io) {
+                Ok(orders) => reports::mass_status(message, &orders, io, version),
+                Err(refusal) => vec![reject(0, &refusal.why)],
+            },
             _ => vec![reject(3, "the venue does not take this type of message")],
         }))
     }
 
     fn take_change(
         &mut self,
-        message: &Message<'_>,
-        number: u64,
-        is_settled: bool,
-        orders: &mut Orders,
+        asked: &Asked<'_>,
+        history: &mut History,
         io: &mut Io<'_>,
     ) -> io::Result<Decision> {
-        let client_id = message.get(11).unwrap_or_default();
-        let (id, is_known) = (alias(client_id), orders.knows(client_id));
-        let named = message.get(41).or(is_known.then_some(client_id));
-        let order = named.map(|named| orders.find(named)).transpose()?.flatten();
+        let &Asked { message, number, is_settled, .. } = asked;
+        let (client_id, kind) = (message.get(11).unwrap_or_default(), message.kind());
+        let (id, mut is_known) = (alias(client_id), history.today.knows(client_id));
+        let (named, is_change) = (message.get(41), matches!(kind, "F" | "G"));
+        // A cancel need not wait for the answer to its order, whose URN is known.
+        let under_way = named.filter(|_| is_change).map(alias);
+        let under_way = self.unanswered.iter().find(|other| Some(other.id) == under_way);
+        let mut order = match under_way.map(|other| other.entered) {
+            None if is_change => history.find(named, message.get(37))?,
+            None if is_known => history.today.find(client_id)?,
+            None => None,
+            Some(Some((urn, terms))) if kind == "F" && !is_known => {
+                Some(Order { urn, terms, leaves: 1, ..Order::default() })
+            }
+            Some(_) => return Ok(Decision::Waits),
+        };
+        if !is_known && (message.flag(43) || message.flag(97)) {
+            // With both flags, OrigSendingTime is only that of the second attempt.
+            let first_sent = match message.flag(97) {
+                true => age(message, 60).map(|entered| entered.max(age(message, 122).unwrap_or(0))),
+                false => age(message, 122),
+            };
+            let first_sent = first_sent.map(|age| Nanos(io.wall.0.saturating_sub(age)));
+            match history.recall(client_id, first_sent, io.venue.changes.began)? {
+                Recalled::Known(known) => (is_known, order) = (true, known),
+                Recalled::Forgotten if !is_settled => return Ok(Decision::Waits),
+                Recalled::Forgotten => {
+                    let why = "it is too old to say what became of it, and was not entered again";
+                    return Ok(Decision::Answers(vec![reports::business_reject(
+                        message, number, 0, why,
+                    )]));
+                }
+                Recalled::Never => {}
+            }
+        }
         let chain = order.as_ref().and_then(|order| order.chain);
         let is_in_the_way =
             |other: &Unanswered| other.id == id || chain.is_some() && other.chain == chain;
         if self.unanswered.iter().any(is_in_the_way) {
             return Ok(Decision::Waits);
-        } else if message.flag(43) && is_known
-            || message.flag(97) && !is_known && self.refused.contains(&id)
-        {
+        } else if message.flag(43) && is_known {
+            return Ok(Decision::Forwarded);
+        } else if message.flag(97) && !is_known && self.refused.contains(&id) {
             return Ok(Decision::Answers(Vec::new()));
         }
         let refusal = match is_known {
-            true => Refusal::of(Cause::Repeated, "this ClOrdID was used today"),
-            false => match translate(message, order.as_ref(), io) {
+            true => Refusal::of(
+                Cause::Repeated,
+                "this ClOrdID was used today, or its order continues from the day before",
+            ),
+            false => match self
+                .check(asked, io)
+                .and_then(|()| self.translate(message, order.as_ref(), io))
+            {
                 Ok(_) if !io.window.has_room() => return Ok(Decision::Waits),
                 Ok(mut ouch) => {
                     let client_id = LongText::new(client_id).expect("it was checked");
                     let origin = Origin { client_id, ..Origin::default() };
                     let length = ouch::put_origin(&mut ouch.bytes, ouch.length, &origin);
                     let sequence = io.window.push(&ouch.bytes[..length]);
+                    let entered = ouch.terms.map(|terms| (Urn(io.window.next_urn), terms));
                     io.window.next_urn = io.window.next_urn.wrapping_add(ouch.has_urn.into());
-                    self.unanswered.push_back(Unanswered { sequence, number, id, chain });
+                    self.unanswered.push_back(Unanswered { sequence, number, id, chain, entered });
                     return Ok(Decision::Forwarded);
                 }
                 Err(refusal) => refusal,
@@ -185,6 +243,79 @@ impl Desk {
             self.version,
         )]))
     }
+
+    /// What every D, F, G and q must meet.
+    fn check(
+        &self,
+        &Asked { message, is_doubtful, .. }: &Asked<'_>,
+        io: &Io<'_>,
+    ) -> Result<(), Refusal> {
+        let client_id = message.get(11).unwrap_or_default();
+        let is_printable = client_id.bytes().all(|byte| (0x20..0x7f).contains(&byte));
+        let (age, may_trade) =
+            (age(message, 122).unwrap_or(0), matches!(message.kind(), "D" | "G"));
+        match self.login.order_age_seconds {
+            _ if !is_printable
+                || client_id.len() > LongText::BYTES_MAX
+                || client_id.ends_with(' ') =>
+            {
+                Err("ClOrdID must have 1 to 64 printable ASCII characters, and no blank at its end"
+                    .into())
+            }
+            _ if is_routed(message) => Err(NOT_ROUTED.into()),
+            _ if age > io.wall.since(io.venue.changes.began) => {
+                Err("it was first sent before this trading day began".into())
+            }
+            _ if io.venue.is_over => Err(Refusal::of(Cause::Closed, "the trading day has ended")),
+            _ if may_trade && is_doubtful => {
+                Err("it was first sent before this gateway took over, and is stale".into())
+            }
+            Some(seconds) if may_trade && age > seconds * SECOND => Err(Refusal::of(
+                Cause::Stale,
+                format!("it was first sent more than {seconds} s ago"),
+            )),
+            _ if io.window.next_urn == 0 => {
+                Err("the session has sent as many requests as a day allows".into())
+            }
+            _ if message.kind() == "F" => Ok(()),
+            _ => check_offered(message),
+        }
+    }
+
+    /// `order`: the one that an F or a G names.
+    fn translate(
+        &self,
+        message: &Message<'_>,
+        order: Option<&Order>,
+        io: &Io<'_>,
+    ) -> Result<Ouch, Refusal> {
+        let (urn, cl_ord_id) =
+            (Urn(io.window.next_urn), alias(message.get(11).unwrap_or_default()));
+        match (message.kind(), order) {
+            ("D", _) => {
+                let (order, terms) = terms::new_order(message, io)?;
+                descriptions::check(message, terms.symbol, &self.host, io)?;
+                let ouch = Ouch::new(true, |out| order.id(cl_ord_id).encode(urn, out));
+                Ok(Ouch { terms: Some(terms), ..ouch })
+            }
+            ("q", _) => {
+                let request = ouch::MassCancel { urn, ..terms::mass_cancel(message, io)? };
+                Ok(Ouch::new(true, |out| Request::MassCancel(request).encode(out)))
+            }
+            (_, None) => Err(Refusal::of(
+                Cause::Unknown,
+                "no order of today or of the day before has this OrigClOrdID or OrderID",
+            )),
+            (_, Some(order)) if order.leaves == 0 => {
+                Err(Refusal::of(Cause::TooLate, "the order has ended"))
+            }
+            ("F", Some(order)) => terms::check_names(message, order).map(|()| cancel(order, 0)),
+            (_, Some(order)) => {
+                descriptions::check(message, order.terms.symbol, &self.host, io)?;
+                replace(order, &terms::changed(message, order)?, urn, cl_ord_id)
+            }
+        }
+    }
 }
 
 const NOT_ROUTED: &str = "the venue routes for nobody: leave out OnBehalfOf and DeliverTo";
@@ -193,43 +324,36 @@ fn is_routed(message: &Message<'_>) -> bool {
     [115, 116, 144, 128, 129, 145].into_iter().any(|tag| message.get(tag).is_some())
 }
 
-/// `order`: the one that an F or a G names.
-fn translate(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>) -> Result<Ouch, Refusal> {
-    let client_id = message.get(11).unwrap_or_default();
-    let is_printable = client_id.bytes().all(|byte| (0x20..0x7f).contains(&byte));
-    let (urn, cl_ord_id) = (Urn(io.window.next_urn), alias(client_id));
-    // By its age, so that the client's clock may be wrong.
-    let age = message.time(122).zip(message.time(52)).map(|(first, sent)| sent.since(first));
-    if !is_printable || client_id.len() > LongText::BYTES_MAX || client_id.ends_with(' ') {
-        return Err(
-            "ClOrdID must have 1 to 64 printable ASCII characters, and no blank at its end".into(),
-        );
-    } else if is_routed(message) {
-        return Err(NOT_ROUTED.into());
-    } else if age.is_some_and(|age| age > io.wall.since(io.venue.changes.began)) {
-        return Err("it was first sent before this trading day began".into());
-    } else if io.venue.is_over {
-        return Err(Refusal::of(Cause::Closed, "the trading day has ended"));
-    } else if urn == Urn(0) {
-        return Err("the session has sent as many requests as a day allows".into());
+/// How long before its SendingTime the time in `tag` is, ns. So the client's clock may be wrong.
+fn age(message: &Message<'_>, tag: u32) -> Option<u64> {
+    let first = message.time(tag)?;
+    Some(message.time(52)?.since(first))
+}
+
+fn check_offered(message: &Message<'_>) -> Result<(), Refusal> {
+    not_offered(message).map_or(Ok(()), |(tag, value)| {
+        let value = value.chars().filter(char::is_ascii_graphic).take(20).collect::<String>();
+        Err(format!("the venue does not offer {tag}={value}").into())
+    })
+}
+
+/// What an OrderMassStatusRequest asks for.
+fn open_orders<'a>(
+    message: &Message<'_>,
+    history: &'a History,
+    io: &Io<'_>,
+) -> Result<Vec<&'a Order>, Refusal> {
+    check_offered(message)?;
+    terms::has_names(message, &Terms::default())?;
+    if (message.get(585) == Some("1")) != message.get(55).is_some() {
+        return Err("send a Symbol with MassStatusReqType 1, and none with 7".into());
     }
-    match (message.kind(), order) {
-        ("D", _) => {
-            let order = terms::new_order(message, io)?.id(cl_ord_id);
-            Ok(Ouch::new(true, |out| order.encode(urn, out)))
-        }
-        ("q", _) => {
-            let request =
-                Request::MassCancel(ouch::MassCancel { urn, ..terms::mass_cancel(message, io)? });
-            Ok(Ouch::new(true, |out| request.encode(out)))
-        }
-        (_, None) => Err(Refusal::of(Cause::Unknown, "no order of today has this OrigClOrdID")),
-        (_, Some(order)) if order.leaves == 0 => {
-            Err(Refusal::of(Cause::TooLate, "the order has ended"))
-        }
-        ("F", Some(order)) => terms::check_names(message, order).map(|()| cancel(order, 0)),
-        (_, Some(order)) => replace(order, &terms::changed(message, order)?, urn, cl_ord_id),
-    }
+    message
+        .get(55)
+        .and_then(Symbol::new)
+        .map_or(Ok(()), |symbol| terms::check_symbol(symbol, io))?;
+    let is_named = |order: &&Order| matches!(terms::has_names(message, &order.terms), Ok(true));
+    Ok(history.today.open_orders().filter(is_named).collect())
 }
 
 /// `total`: the shares that it has executed today, and those that stay open.

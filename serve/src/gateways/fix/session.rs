@@ -4,29 +4,31 @@
 //! earlier requests are answered and all reports are sent. So the client sees one order of events, and after a crash it never
 //! has to send again what it was told is refused.
 
+mod confirm;
 mod inbound;
 
-use super::message::Body;
-use super::numbers::{Content, Header, Numbers};
+use super::history::History;
+use super::message::{Body, Header};
+use super::numbers::{Content, Counts};
 use super::requests::Desk;
-use super::{Logon, reports};
+use super::run;
+use super::{Host, Logon, Version, reports};
 use crate::config::Login;
-use crate::gateways::orders::Orders;
 use crate::gateways::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
 use crate::pace::Pace;
+use confirm::Confirmations;
 use rialto::types::Nanos;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Numbers that may be used for other messages than reports. That bounds what one client can make the gateway write.
+/// Numbers of a day that may be used for other messages than reports. That bounds what one client can make the gateway write.
 const OWN_MESSAGES_MAX: u64 = 2_000_000;
 
 /// See the module's head.
 pub struct Session {
     header: Header,
-    /// The client's Logon, until it is answered.
-    logon: Option<Logon>,
-    always_resets: bool,
+    /// The client's Logon, until it is answered. Once its numbers are set, the client sequence of their note.
+    logon: Option<(Logon, Option<u64>)>,
     interval_ns: u64,
     /// The number of the client's next message.
     expected: u64,
@@ -34,6 +36,8 @@ pub struct Session {
     early: BTreeMap<u64, Vec<u8>>,
     /// The last number that we have asked for again, and when we last got nearer to it.
     gap: (u64, Nanos),
+    /// The next message waits for an answer of the exchange, whose log had reached this client sequence.
+    waits_behind: Option<u64>,
     /// The client has not shown yet that it takes our Logon's number. An engine that expects a higher one logs out, and tries
     /// again. If reports got numbers meanwhile, it would never ask for them.
     holds_reports: bool,
@@ -42,10 +46,11 @@ pub struct Session {
     skipped: Option<u64>,
     heard: Nanos,
     said: Nanos,
-    /// A TestRequest has no answer yet.
+    /// The client was silent, and a TestRequest has no answer yet.
     is_tested: bool,
     /// The log has a line about a Reject of the client.
     has_rejected: bool,
+    confirmations: Confirmations,
     pace: Pace,
     desk: Desk,
 }
@@ -53,23 +58,22 @@ pub struct Session {
 /// A session during a turn.
 struct Turn<'a, 'io> {
     s: &'a mut Session,
-    numbers: &'a mut Numbers,
-    orders: &'a mut Orders,
+    history: &'a mut History,
     io: &'a mut Io<'io>,
 }
 
 impl Session {
-    /// Of a client that may log in. Its first turn answers the Logon.
-    pub fn new(logon: Logon, login: &Login, now: Nanos) -> Session {
+    /// Of a client that may log in. Its first turns answer the Logon.
+    pub fn new(logon: Logon, login: &Login, host: Host, now: Nanos) -> Session {
         Session {
-            header: Header::of(&logon),
-            desk: Desk::new(logon.version, login.is_drop_copy),
-            logon: Some(logon),
-            always_resets: login.reset_on_logon,
+            header: logon.header(),
+            desk: Desk::new(logon.version, login.clone(), host),
+            logon: Some((logon, None)),
             interval_ns: 0,
             expected: 1,
             early: BTreeMap::new(),
             gap: (0, now),
+            waits_behind: None,
             holds_reports: false,
             resend: 0..0,
             skipped: None,
@@ -77,30 +81,31 @@ impl Session {
             said: now,
             is_tested: false,
             has_rejected: false,
+            confirmations: Confirmations::default(),
             pace: own_pace(),
         }
     }
 
     /// Sends some reports and takes some messages. True if there is more to do at once.
-    pub fn turn(
-        &mut self,
-        numbers: &mut Numbers,
-        orders: &mut Orders,
-        io: &mut Io<'_>,
-    ) -> Result<bool, End> {
+    pub fn turn(&mut self, history: &mut History, io: &mut Io<'_>) -> Result<bool, End> {
         let start = io.output.len();
-        let done = Turn { s: self, numbers, orders, io }.run();
-        numbers.flush().inspect_err(|_| io.output.truncate(start))?;
+        let done = Turn { s: self, history, io }.run();
+        history.numbers.flush().inspect_err(|_| io.output.truncate(start))?;
         done
     }
 
+    /// True once the Logon is answered.
+    pub fn has_begun(&self) -> bool {
+        self.logon.is_none()
+    }
+
     /// Adds a Logout to `output`, if its number can be kept.
-    pub fn log_out(&mut self, why: &str, numbers: &mut Numbers, wall: Nanos, output: &mut Vec<u8>) {
-        if let Some(logon) = &self.logon {
+    pub fn log_out(&mut self, why: &str, history: &mut History, wall: Nanos, output: &mut Vec<u8>) {
+        if let Some((logon, _)) = &self.logon {
             return output.extend(logon.refusal(why, wall));
         }
-        let number = numbers.take(wall, Content::Session);
-        if numbers.flush().is_ok() {
+        let number = history.numbers.take(wall, Content::Session);
+        if history.numbers.flush().is_ok() {
             self.header.write(number, wall, None, &Body::new('5').with(58, why), output);
         }
     }
@@ -108,8 +113,8 @@ impl Session {
 
 impl Turn<'_, '_> {
     fn run(&mut self) -> Result<bool, End> {
-        if let Some(logon) = self.s.logon.take() {
-            self.log_on(&logon)?;
+        if !self.log_on()? {
+            return Ok(false);
         }
         self.s.desk.forget_answered(self.io.window.applied);
         self.count_received();
@@ -120,16 +125,26 @@ impl Turn<'_, '_> {
             if self.s.resend.is_empty() { self.send_report() } else { self.send_again() }?;
         }
         if self.io.has_room() {
-            self.s.desk.status.news(self.io.venue).into_iter().for_each(|body| self.answer(body));
+            let news = self.s.desk.status.news(self.io.venue, self.s.header.version);
+            news.into_iter().for_each(|body| self.answer(body));
         }
+        self.note_changes();
         let has_input = self.take_input()?;
+        if self.s.logon.is_some() {
+            return Ok(true);
+        }
+        self.ask_to_confirm();
         self.keep_alive()?;
-        if self.numbers.last() - self.numbers.reported() > OWN_MESSAGES_MAX {
+        if self.counts().own > OWN_MESSAGES_MAX {
             return Err(End::client(
-                "the gateway has sent 2,000,000 answers of its own: reset the numbers",
+                "the gateway has sent 2,000,000 answers of its own today: reset the numbers",
             ));
         }
         Ok(has_input || self.has_reports() && self.io.has_room())
+    }
+
+    fn counts(&mut self) -> &mut Counts {
+        &mut self.history.numbers.counts
     }
 
     fn has_reports(&self) -> bool {
@@ -137,7 +152,7 @@ impl Turn<'_, '_> {
     }
 
     fn has_new_reports(&self) -> bool {
-        !self.s.holds_reports && self.numbers.counts.reported < self.orders.last()
+        !self.s.holds_reports && !self.history.is_sent()
     }
 
     /// True when an answer of the gateway's own may be sent.
@@ -146,32 +161,51 @@ impl Turn<'_, '_> {
     }
 
     fn count_received(&mut self) {
-        self.numbers.counts.received =
-            self.s.desk.oldest_unanswered().unwrap_or(self.s.expected) - 1;
+        let next = self.s.desk.oldest_unanswered().unwrap_or(u64::MAX).min(self.s.expected);
+        self.counts().received = next - 1;
     }
 
-    fn log_on(&mut self, logon: &Logon) -> Result<(), End> {
-        if logon.resets || self.s.always_resets || self.numbers.last() == 0 {
-            self.numbers.reset(self.orders.last());
-            (self.s.early, self.s.gap.0) = Default::default();
-            (self.s.resend, self.s.skipped) = (0..0, None);
+    /// Answers the Logon, if there is one, when the log has the note of its numbers. False while it waits for that.
+    fn log_on(&mut self) -> Result<bool, End> {
+        let Some((logon, mut noted)) = self.s.logon.take() else { return Ok(true) };
+        if noted.is_none() && self.io.window.has_room() {
+            let desk = &self.s.desk;
+            run::begin(&logon, (&desk.login, &desk.host), self.history, self.io);
+            self.s.expected = self.counts().received + 1;
+            if logon.number < self.s.expected {
+                // No session has begun, so cancel on disconnect does not act.
+                let why = self.too_low(logon.number);
+                return Err(End::gateway(format!(
+                    "{why}. If you have lost your numbers, log on with 141=Y"
+                )));
+            }
+            noted = Some(self.note());
         }
-        self.s.interval_ns = logon.interval * SECOND;
-        self.s.expected = self.numbers.counts.received + 1;
-        if logon.number < self.s.expected {
-            // No session has begun, so cancel on disconnect does not act.
-            let why = self.too_low(logon.number);
-            return Err(End::gateway(format!(
-                "{why}. If you have lost your numbers, log on with 141=Y"
-            )));
-        } else if logon.number == self.s.expected {
-            self.count(logon.number);
+        if noted.is_none_or(|sequence| self.io.window.applied < sequence) {
+            self.s.logon = Some((logon, noted));
+            return Ok(false);
         }
-        self.s.holds_reports = logon.number > self.s.expected;
+        (self.s.early, self.s.gap.0, self.s.resend, self.s.skipped) = Default::default();
+        (self.s.interval_ns, self.s.heard) = (logon.interval * SECOND, self.io.now);
+        self.s.confirmations.begin(self.io.now, self.history.numbers.last());
+        self.s.holds_reports = logon.number > self.s.expected || self.counts().is_unproven;
+        self.count(logon.number);
         let body = Body::new('A').with(98, 0).with(108, logon.interval);
-        self.say(body.with_some(141, logon.resets.then_some('Y')));
+        let mut body = body.with_some(141, logon.resets.then_some('Y'));
+        if let Some(next) = logon.next_expected.filter(|_| !logon.resets) {
+            // Both sides now send what the other lacks, without a ResendRequest. A gap fill stands for our Logon too.
+            let own = self.history.numbers.last() + 1;
+            self.s.resend = if next < own { next..own + 1 } else { 0..0 };
+            self.s.holds_reports = next > own;
+            self.proves(next);
+        }
+        if logon.next_expected.is_some() && logon.version == Version::Fix44 {
+            body = body.with(789, self.s.expected);
+            self.s.gap = (logon.number - 1, self.io.now);
+        }
+        self.say(body);
         self.note_early(logon.number, &[]);
-        Ok(())
+        Ok(true)
     }
 
     fn too_low(&self, number: u64) -> String {
@@ -183,13 +217,14 @@ impl Turn<'_, '_> {
         self.send(&body, Content::Session);
     }
 
-    /// Sends an answer of the gateway's own.
+    /// Sends an answer of the gateway's own, after the client's message was counted.
     fn answer(&mut self, body: Body) {
+        self.counts().answered = self.s.expected - 1;
         self.send(&body, Content::Answer(body.clone()));
     }
 
     fn send(&mut self, body: &Body, content: Content) {
-        let number = self.numbers.take(self.io.wall, content);
+        let number = self.history.numbers.take(self.io.wall, content);
         self.write(number, None, body);
     }
 
@@ -198,45 +233,57 @@ impl Turn<'_, '_> {
         self.s.header.write(number, self.io.wall, first, body, self.io.output);
     }
 
-    fn report(&mut self, number: u64) -> Result<Body, End> {
-        let report = self.orders.report(number)?;
-        let header = reports::Header {
-            is_old: number <= self.numbers.counts.old_reports,
-            session: self.s.desk.is_drop_copy.then(|| self.io.venue.user(report.order.session)),
-        };
-        Ok(reports::report(&report, header, &self.io.venue.day, self.s.header.version))
+    /// `None` if the client does not get it.
+    fn report(&mut self, position: i64) -> Result<Option<Body>, End> {
+        let Counts { old, fills_only, .. } = *self.counts();
+        let (report, earlier) = self.history.report(position)?;
+        if Some(position) <= fills_only && !report.is_fill() {
+            return Ok(None);
+        }
+        let (day, is_drop_copy) =
+            (earlier.unwrap_or(&self.io.venue.day), self.s.desk.login.is_drop_copy);
+        let mut body = reports::report(&report, is_drop_copy, day, self.s.header.version);
+        body.is_repeat = position <= old.0 || report.time <= old.1;
+        Ok(Some(body))
     }
 
     fn send_report(&mut self) -> Result<(), End> {
-        let number = self.numbers.counts.reported + 1;
-        let body = self.report(number)?;
-        self.numbers.counts.reported = number;
-        self.send(&body, Content::Report(number));
+        let position = self.counts().standing.reported + 1;
+        let body = self.report(position)?;
+        self.counts().standing.reported = position;
+        body.inspect(|body| self.send(body, Content::Report(position)));
         Ok(())
     }
 
     /// One step of a resend.
     fn send_again(&mut self) -> Result<(), End> {
-        let Some(number) = self.s.resend.next() else { return Ok(()) };
-        let sent = self.numbers.sent(number)?;
-        let body = match sent.content {
+        let Some(first) = self.s.resend.next() else { return Ok(()) };
+        // What the client lacks of the numbers before this file comes with new ones.
+        let before = self.history.numbers.before();
+        let number = first.max(before.min(self.s.resend.end - 1));
+        self.s.resend.start = number + 1;
+        let sent = (number > before).then(|| self.history.numbers.sent(number)).transpose()?;
+        let (time, content) =
+            sent.map_or((self.io.wall, Content::Session), |sent| (sent.time, sent.content));
+        let body = match content {
             Content::Session => None,
             Content::Answer(body) => Some(body),
             // The reports are still being made again, after their file was lost.
-            Content::Report(report) if report > self.orders.last() => {
+            Content::Report(position) if position > self.history.last() => {
                 return Err(End::gateway("this host does not have that report yet"));
             }
-            Content::Report(report) => Some(self.report(report)?),
+            Content::Report(position) if position <= self.history.first() => None,
+            Content::Report(position) => self.report(position)?,
         };
         if body.is_none() {
-            self.s.skipped.get_or_insert(number);
+            self.s.skipped.get_or_insert(first);
         }
         if let Some(first) = self.s.skipped.take_if(|_| body.is_some() || self.s.resend.is_empty())
         {
             let next = if body.is_some() { number } else { number + 1 };
             self.write(first, Some(self.io.wall), &Body::new('4').with(36, next).with(123, 'Y'));
         }
-        body.inspect(|body| self.write(number, Some(sent.time), body));
+        body.inspect(|body| self.write(number, Some(time), body));
         Ok(())
     }
 
@@ -250,7 +297,7 @@ impl Turn<'_, '_> {
         }
         if silence > interval * 6 / 5 {
             self.s.is_tested = true;
-            self.say(Body::new('1').with(112, "TEST"));
+            self.test();
         } else if now.since(self.s.said) >= interval {
             self.say(Body::new('0'));
         }

@@ -1,12 +1,13 @@
 //! Trading status of the market and of its symbols, once or by subscription.
 
+use super::Version;
 use super::message::{Body, Message};
 use crate::gateways::venue::Venue;
 use rialto::types::*;
 use std::collections::BTreeMap;
 
 /// The venue's only trading session.
-const SESSION: &str = "DAY";
+pub const SESSION: &str = "DAY";
 
 /// What a status is asked of.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,12 +57,13 @@ impl Subject {
         }
     }
 
-    fn message(self, id: &str, is_unsolicited: bool, venue: &Venue) -> Body {
+    fn message(self, id: &str, is_unsolicited: bool, venue: &Venue, version: Version) -> Body {
         let (status, reason) = self.status(venue);
         let body = match self {
             Subject::Symbol(locate) => {
                 let symbol = venue.roster.listing(locate).spec.symbol;
-                Body::new('f').with(324, id).with(55, symbol).with(326, status).with(58, reason)
+                let body = Body::new('f').with(324, id).with(55, symbol).with(326, status);
+                body.with_some(58, version.pick(None, Some(reason)))
             }
             _ => Body::new('h').with(335, id).with(336, SESSION).with(340, status),
         };
@@ -75,6 +77,7 @@ impl Subscriptions {
         &mut self,
         message: &Message<'_>,
         venue: &Venue,
+        version: Version,
     ) -> Result<Vec<Body>, (u8, &'static str)> {
         let subject = match (message.get(55), message.get(336)) {
             (Some("*"), _) => Subject::AllSymbols,
@@ -101,11 +104,11 @@ impl Subscriptions {
             }
             _ => {}
         }
-        Ok(parts.into_iter().map(|part| part.message(id, false, venue)).collect())
+        Ok(parts.into_iter().map(|part| part.message(id, false, venue, version)).collect())
     }
 
     /// A message for each status that is not as it was told. O(1) unless one has changed.
-    pub fn news(&mut self, venue: &Venue) -> Vec<Body> {
+    pub fn news(&mut self, venue: &Venue, version: Version) -> Vec<Body> {
         let mut news = Vec::new();
         if std::mem::replace(&mut self.seen, venue.changes.count) != self.seen {
             for (subject, id) in &self.asked {
@@ -113,7 +116,7 @@ impl Subscriptions {
                     if self.told.insert((*subject, part), part.status(venue))
                         != Some(part.status(venue))
                     {
-                        news.push(part.message(id, true, venue));
+                        news.push(part.message(id, true, venue, version));
                     }
                 }
             }

@@ -24,12 +24,16 @@ fn amount(message: &Message<'_>, tag: u32, decimals: u8, most: u32) -> Result<Op
     let units = |text: &str| {
         // The dictionary has checked the form. It allows `.5` and `5.`.
         let (whole, part) = text.split_once('.').unwrap_or((text, ""));
-        let part = part.trim_end_matches('0');
+        // A client that counts in floating point sends 3.3 as 3.3000000000000003 or 3.2999999999999998.
+        let (kept, noise) = part.split_at(part.len().min(decimals.into()));
+        let is_above = noise.starts_with("000000") && noise.len() >= 7;
+        let is_below = noise.starts_with("999999") && noise.len() >= 7;
+        let part = if is_above || is_below { kept } else { part.trim_end_matches('0') };
         let missing = u32::from(decimals).checked_sub(part.len() as u32).ok_or(())?;
         let add = |units: u32, digit: char| units.checked_mul(10)?.checked_add(digit.to_digit(10)?);
         let units = whole.chars().chain(part.chars()).try_fold(0, add);
         units
-            .and_then(|units| units.checked_mul(10u32.pow(missing)))
+            .and_then(|units| units.checked_mul(10u32.pow(missing))?.checked_add(is_below.into()))
             .filter(|units| *units <= most)
             .ok_or(())
     };
@@ -64,17 +68,18 @@ fn put_names(message: &Message<'_>, terms: &mut Terms) -> Result<(), Refusal> {
         Some("6") => ShortMark::Exempt.letter(),
         Some(_) => return Err("Side must be 1, 2, 5 or 6".into()),
     };
-    match message.get(167) {
-        None | Some("CS") => Ok(()),
-        Some(_) => Err("SecurityType must be CS".into()),
-    }
+    Ok(())
+}
+
+/// True if `terms` have the symbol, the side and the account that a message names. An error if it names one that cannot be.
+pub fn has_names(message: &Message<'_>, terms: &Terms) -> Result<bool, Refusal> {
+    let mut named = *terms;
+    put_names(message, &mut named).map(|()| named == *terms)
 }
 
 /// An error if a request says something of an order's names that is not so.
 pub fn check_names(message: &Message<'_>, order: &Order) -> Result<(), Refusal> {
-    let mut terms = order.terms;
-    put_names(message, &mut terms)?;
-    match terms == order.terms && message.get(37).is_none_or(|id| id == order.id) {
+    match has_names(message, &order.terms)? && message.get(37).is_none_or(|id| id == order.id) {
         true => Ok(()),
         false => Err("OrderID, Symbol, Side or Account is not that of the order".into()),
     }
@@ -173,12 +178,13 @@ fn put_time_in_force(message: &Message<'_>, order: &mut Order) -> Result<(), Ref
     Ok(())
 }
 
-fn check_symbol(symbol: Symbol, io: &Io<'_>) -> Result<(), Refusal> {
+/// An error if the venue does not list it.
+pub fn check_symbol(symbol: Symbol, io: &Io<'_>) -> Result<(), Refusal> {
     io.venue.roster.locate(symbol).map(drop).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))
 }
 
 /// What a D asks for, without its URN and ClOrdID.
-pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<client::Order, Refusal> {
+pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<(client::Order, Terms), Refusal> {
     let mut order = Order { tif: DAY, ..Order::default() };
     order.terms.capacity = b'P';
     put_names(message, &mut order.terms)?;
@@ -186,8 +192,6 @@ pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<client::Order, Re
     let Order { terms, tif, price, quantity, .. } = overlay(message, order)?;
     if quantity == 0 {
         return Err("OrderQty must be at least 1".into());
-    } else if message.get(336).is_some() {
-        return Err("the venue has one trading session: leave out TradingSessionID".into());
     }
     let mut instructions =
         Instructions::new(terms.is_post_only, SelfMatch::from_letter(terms.self_match));
@@ -212,7 +216,7 @@ pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<client::Order, Re
         capacity: terms.capacity,
         ..NewOrder::limit(side, terms.symbol, quantity, Price(price))
     };
-    Ok(client::Order::of_parts(order, instructions))
+    Ok((client::Order::of_parts(order, instructions), terms))
 }
 
 /// `order` as a G wants it.

@@ -2,7 +2,7 @@
 
 use super::Orders;
 use crate::events::Entry;
-use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Terms};
+use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Terms, Why};
 use crate::gateways::venue::Venue;
 use rialto::exchange::act::Prevention;
 use rialto::exchange::event::{self, CanceledBy, ClientId, Event, EventBody};
@@ -35,19 +35,20 @@ impl Orders {
                 self.order((session, m.old_urn))?.map(|order| replaced(order, m, request))
             }
             // It may give an order a new id, which later executions have in a drop copy too.
-            body @ EventBody::Applied(_) => self.answer(body, session, request)?,
+            body @ EventBody::Applied(_) => self.answer(body, session, venue)?,
             _ if self.is_drop_copy => None,
             EventBody::Restated(m) if m.reason == b'T' => {
                 self.order((session, m.urn))?.map(|order| (Kind::Triggered, order))
             }
-            body => self.answer(body, session, request)?,
+            body => self.answer(body, session, venue)?,
         };
         if let Some((kind, mut order)) = made {
             let old = order.reference;
             if let EventBody::Replaced(m) = &event.body {
                 order.reference = m.order_ref;
             }
-            self.add(Report { seq: entry.seq, time: entry.time, kind, order }, old);
+            let user = venue.user(session);
+            self.add(Report { seq: entry.seq, time: entry.time, user, kind, order }, old);
         }
         Ok(())
     }
@@ -104,8 +105,11 @@ impl Orders {
         &mut self,
         body: &EventBody,
         session: SessionSlot,
-        request: Option<&Request>,
+        venue: &Venue,
     ) -> io::Result<Option<(Kind, Order)>> {
+        let request = venue.steps.request(session);
+        let barred = if let EventBody::Rejected(m) = body { m.barred } else { 0 };
+        let why = |reason| Why { reason, barred, days_max: venue.genesis.trading.lasting.days };
         let letter = request.map_or(0, |request| request.letter);
         let (reason, symbol) = match body {
             EventBody::MassCanceled(m) => {
@@ -115,10 +119,7 @@ impl Orders {
                 return Ok(running.map(|request| (done(request), Order::default())));
             }
             EventBody::Rejected(m) if m.is_order() && letter != b'U' => {
-                return Ok(Some((
-                    Kind::Rejected { reason: m.reason },
-                    rejected(m, session, request),
-                )));
+                return Ok(Some((Kind::Rejected(why(m.reason)), rejected(m, session, request))));
             }
             EventBody::Rejected(m) => (Some(m.reason), m.symbol),
             EventBody::CancelRefused(_) => (Some(HALTED), Symbol::BLANK),
@@ -136,8 +137,8 @@ impl Orders {
         let Some(mut order) = self.order((session, asked.about.urn))? else { return Ok(None) };
         let is_replace = letter == b'U' || asked.quantity.0 > 0;
         let kind = match reason {
-            _ if order.leaves == 0 => Kind::Refused { request, is_replace, reason: 0 },
-            Some(reason) => Kind::Refused { request, is_replace, reason },
+            _ if order.leaves == 0 => Kind::Refused { request, is_replace, why: Why::default() },
+            Some(reason) => Kind::Refused { request, is_replace, why: why(reason) },
             // A replace that changes nothing but the id.
             None => {
                 let previous = std::mem::replace(&mut order.client_id, request);

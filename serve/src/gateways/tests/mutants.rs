@@ -1,13 +1,13 @@
 //! Valid messages, changed in ways that break readers. Whatever comes, the client gets well-formed messages and the exchange
-//! nothing that it would answer with N. `RIALTO_LONG` makes a million of each.
+//! only requests of OUCH. `RIALTO_LONG` makes a million of each.
 
 use super::bytes::{MUTATIONS, Random, mutate_some};
 use super::*;
-use crate::config::{Login, Protocol};
 use crate::gateways::reports::Reports;
 use crate::gateways::spool::Spool;
 use crate::gateways::uplink::Window;
 use crate::gateways::{End, Io, SECOND, fix, soup};
+use rialto::broker::FORWARD_BYTES_MAX;
 use rialto::wire::ouch::{self, Inbound, Request};
 use rialto::wire::soup::Packet;
 use std::collections::BTreeSet;
@@ -59,10 +59,13 @@ fn turn(
 #[test]
 fn fix_answers_every_mutant_with_good_messages() {
     let ((day, venue), dir) = (random_day(3, 300), tempfile::tempdir().unwrap());
-    let mut orders = open(dir.path(), false, Saved::default()).unwrap();
-    follow(&mut orders, &day, 0..day.log.len());
+    let files =
+        (Files { today: dir.path().join("login"), before: None }, fix::Before::unknown(true));
+    let mut history = fix::History::open(files, false, Default::default(), &venue).unwrap();
+    follow(&mut history.today, &day, 0..day.log.len());
     let live = day.exchange.open_views().into_iter().filter(|view| view.session == SESSION);
-    let live = live.map(|view| format!("o{}", view.urn.0)).find(|id| orders.knows(id)).unwrap();
+    let live =
+        live.map(|view| format!("o{}", view.urn.0)).find(|id| history.today.knows(id)).unwrap();
     let samples = [
         "D|11=an id of more than 14|55=ALPH|54=1|40=2|38=100|44=10.25|59=6|432=20260310|111=10|2964=4|1=A001|".into(),
         format!("D|11=b|55=BETA|54=2|40=3|38=5.|99=.5|59=6|126={NOW}.5|18=6|47=A|386=1|336=X|"),
@@ -71,6 +74,8 @@ fn fix_answers_every_mutant_with_good_messages() {
         format!("G|11=e|41={live}|38=900|44=9.99|"),
         format!("D|97=Y|11={live}|55=ALPH|54=1|40=1|"),
         format!("H|11={live}|790=x|"),
+        "AF|584=m|585=1|55=ALPH|".into(),
+        "D|11=k|55=ALPH|54=1|40=2|38=1|44=3.2999999999999998|15=USD|453=1|448=T|447=D|452=11|65=A|".into(),
         "q|11=f|530=1|55=ALPH|54=1|".into(),
         "e|324=g|55=GAMA|263=1|".into(),
         "g|335=h|263=0|".into(),
@@ -80,28 +85,17 @@ fn fix_answers_every_mutant_with_good_messages() {
         "B|148=news|".into(),
         "A|98=0|108=30|141=Y|95=3|96=a|b|".into(),
     ];
-    let login = Login {
-        user: User::new("A").unwrap(),
-        protocol: Protocol::Fix,
-        firm: Alpha::BLANK,
-        is_drop_copy: false,
-        password: String::new(),
-        allow: Vec::new(),
-        cancel_on_disconnect: false,
-        comp_id: "A".into(),
-        reset_on_logon: false,
-    };
+    let host = fix::Host { is_cluster: false, boot: 1, currency: "USD".into() };
     let (mut random, mut made) = (Random::new(4), [0; MUTATIONS.len()]);
-    let mut numbers = fix::Numbers::open(dir.path().join("numbers"));
     let (mut session, mut seen, mut last) = (None, BTreeSet::new(), 0);
     for step in 0..count() {
-        let next = numbers.received() + 1;
+        let next = history.received() + 1;
         let mut input = Vec::new();
         let live = session.get_or_insert_with(|| {
             let logon = framed(&body(next, "A|98=0|108=300|"));
             input = framed(&body(next + 1, "0|"));
             let (logon, _) = fix::Logon::first(&logon, WALL).unwrap().unwrap();
-            fix::Session::new(logon, &login, Nanos(step as u64 * SECOND / 100))
+            fix::Session::new(logon, &login(), host.clone(), Nanos(step as u64 * SECOND / 100))
         });
         if input.is_empty() {
             let [own, other] = [(); 2].map(|()| body(next, random.pick::<String>(&samples)));
@@ -112,8 +106,7 @@ fn fix_answers_every_mutant_with_good_messages() {
             input = if is_raw { input } else { framed(&input) };
             let _ = fix::Logon::first(&input, WALL);
         }
-        let (done, output, sent) =
-            turn(&venue, (step, &input), |io| live.turn(&mut numbers, &mut orders, io));
+        let (done, output, sent) = turn(&venue, (step, &input), |io| live.turn(&mut history, io));
         let text = String::from_utf8(output).unwrap();
         for message in text
             .split_inclusive("\x01")
@@ -169,7 +162,7 @@ fn fix_answers_every_mutant_with_good_messages() {
 }
 
 #[test]
-fn soup_passes_on_only_what_the_exchange_answers() {
+fn soup_passes_on_only_requests_of_ouch() {
     let ((_, venue), dir) = (random_day(5, 0), tempfile::tempdir().unwrap());
     let mut reports = Reports::Ouch(Spool::open(dir.path().join("a"), 0, |_| {}).into());
     let encoded = |write: &dyn Fn(&mut [u8]) -> usize| {
@@ -201,12 +194,7 @@ fn soup_passes_on_only_what_the_exchange_answers() {
             matches!(Packet::read(&output), Ok(Some((Packet::LoginAccepted { .. }, size))) if size == output.len())
         );
         for message in sent {
-            let is_order = matches!((message[0], message.len()), (b'O', 5..) | (b'U', 9..));
-            assert!(
-                is_order
-                    || ouch::decode_inbound(&message).is_ok()
-                    || Request::decode(&message).is_ok()
-            );
+            assert!(b"OUXMCDEQ".contains(&message[0]) && message.len() <= FORWARD_BYTES_MAX);
             seen.insert(char::from(message[0]).to_string());
         }
         seen.extend(done.err().map(|end| end.why));

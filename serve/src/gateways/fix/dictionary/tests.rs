@@ -6,7 +6,7 @@ use std::fmt::Write;
 /// What only the venue sends.
 #[rustfmt::skip]
 const ANSWERS: &[(&str, &str, Tags)] = &[
-    ("8", "ExecutionReport", Tags(&[37, 17, 150, 39, 55, 54, 151, 14, 6], &[11, 41, 19, 20, 1, 38, 40, 44, 99, 59, 126, 432, 111, 32, 31, 12, 13, 851, 103, 378, 790, 60, 58])),
+    ("8", "ExecutionReport", Tags(&[37, 17, 150, 39, 55, 54, 151, 14, 6], &[11, 41, 19, 20, 1, 38, 40, 44, 99, 59, 126, 432, 111, 32, 31, 12, 13, 851, 103, 378, 790, 584, 911, 912, 60, 58])),
     ("9", "OrderCancelReject", Tags(&[37, 11, 41, 39, 434], &[102, 60, 58])),
     ("r", "OrderMassCancelReport", Tags(&[11, 37, 530, 531], &[532, 533, 55, 54, 60, 58])),
     ("f", "SecurityStatus", Tags(&[324, 55, 326], &[325, 58])),
@@ -73,6 +73,9 @@ fn the_manual_has_every_message_and_tag() {
     let page = include_str!("../../../../../docs/fix.md");
     let numbers: Vec<&str> = page.split(|c: char| !c.is_ascii_digit()).collect();
     for (tag, ..) in FIELDS {
+        assert!(numbers.contains(&&tag.to_string()[..]), "tag {tag}");
+    }
+    for tag in (1..2_000).filter(|tag| describes(*tag)) {
         assert!(numbers.contains(&&tag.to_string()[..]), "tag {tag}");
     }
     for (_, name, _) in REQUESTS.iter().chain(ANSWERS) {

@@ -3,8 +3,9 @@
 use super::Turn;
 use crate::gateways::fix::dictionary::{Fault, Reason, VALUE_BYTES_MAX, check};
 use crate::gateways::fix::logon::is_timely;
-use crate::gateways::fix::message::{BODY_BYTES_MAX, Body, Frame, Message, frame};
-use crate::gateways::fix::requests::Decision;
+use crate::gateways::fix::message::{Body, Frame, Message, frame};
+use crate::gateways::fix::requests::{Asked, Decision};
+use crate::gateways::fix::run;
 use crate::gateways::fix::{Logon, Version};
 use crate::gateways::{End, Io, MESSAGES_PER_TURN};
 
@@ -17,7 +18,7 @@ const ROUTES: [(u32, u32); 6] =
 /// What became of a message.
 #[derive(PartialEq)]
 enum Step {
-    /// It is on its way to the exchange.
+    /// It is on its way to the exchange, or the exchange has had it.
     Forwarded,
     /// The gateway has answered or dropped it.
     Done,
@@ -28,7 +29,14 @@ enum Step {
 impl Turn<'_, '_> {
     /// Takes messages in their order. True if there may be more.
     pub(super) fn take_input(&mut self) -> Result<bool, End> {
+        if self.s.waits_behind == Some(self.io.window.applied) {
+            self.s.heard = self.io.now;
+            return Ok(false);
+        }
         for _ in 0..MESSAGES_PER_TURN {
+            if self.s.logon.is_some() {
+                break;
+            }
             while self
                 .s
                 .early
@@ -48,11 +56,6 @@ impl Turn<'_, '_> {
                 self.s.pace.wait_ns(self.io.now) > 0 || self.io.output.len() > 2 * Io::OUTPUT_BYTES;
             let (step, size) = match frame(bytes) {
                 Frame::Partial => return self.io.at_end_of_input(),
-                Frame::Oversized => {
-                    return Err(End::client(format!(
-                        "a body has more than {BODY_BYTES_MAX} bytes"
-                    )));
-                }
                 Frame::Garbled(size) => (if is_held { Step::Waits } else { Step::Done }, size),
                 Frame::Whole(message, size) => {
                     (self.s.heard, self.s.is_tested) = (self.io.now, false);
@@ -158,7 +161,12 @@ impl Turn<'_, '_> {
         let body = body
             .with_some(372, Some(message.kind()).filter(is_short))
             .with_some(373, has_code.then_some(fault.reason as u8));
-        self.answer(body.with(58, fault.text()));
+        self.answer_to(number, body.with(58, fault.text()));
+    }
+
+    fn answer_to(&mut self, number: u64, mut body: Body) {
+        body.is_repeat = number <= self.counts().doubtful;
+        self.answer(body);
     }
 
     fn take_valid(&mut self, message: &Message<'_>, number: u64) -> Result<Step, End> {
@@ -166,22 +174,27 @@ impl Turn<'_, '_> {
             "5" | "A" if !self.is_settled() => return Ok(Step::Waits),
             "5" => {
                 self.count(number);
+                // After such a complaint it comes back at once, so cancel on disconnect waits.
+                let complains =
+                    run::take_complaint(message.get(58).unwrap_or_default(), self.counts());
+                let end = if complains { End::gateway } else { End::client };
                 let why = message.get(58).map(|why| format!(": {:?}", format!("{why:.100}")));
-                return Err(End::client(format!(
-                    "the client has logged out{}",
-                    why.unwrap_or_default()
-                )));
+                return Err(end(format!("the client has logged out{}", why.unwrap_or_default())));
             }
             "A" if message.flag(141) => {
                 let logon = Logon::of(message, self.io.wall).map_err(End::client)?;
                 logon.fault.as_ref().map_or(Ok(()), |why| Err(End::client(why)))?;
-                self.log_on(&logon)?;
+                self.s.logon = Some((logon, None));
             }
             "A" => return Err(End::client("the client is logged on already")),
             "4" => self.skip(message, number),
             "2" => {
                 let [begin, end] = [7, 16].map(|tag| message.number(tag).unwrap_or(0));
-                let last = self.numbers.last();
+                let last = self.history.numbers.last();
+                if self.counts().is_presumed && begin == 1 {
+                    self.ask_for_all();
+                }
+                self.proves(begin);
                 let wanted = begin.max(1)..1 + if end == 0 { last } else { end.min(last) };
                 // One that is under way stays a part of it.
                 let (running, skipped) = (&self.s.resend, self.s.skipped.take());
@@ -199,7 +212,11 @@ impl Turn<'_, '_> {
                 self.count(number);
                 self.say(Body::new('0').with_copies(message, &[112]));
             }
-            "0" => self.count(number),
+            "0" => {
+                self.count(number);
+                // One that is sent again may name the positions of another day.
+                message.get(112).filter(|_| !message.flag(43)).and_then(|id| self.confirm(id));
+            }
             "3" | "j" => {
                 let (client, why) = (&self.s.header.client, message.get(58).unwrap_or_default());
                 let own = message.number(45).unwrap_or(0);
@@ -216,6 +233,16 @@ impl Turn<'_, '_> {
         Ok(Step::Done)
     }
 
+    /// The client has begun at 1 after all. So its first messages were taken for those of an earlier day.
+    fn ask_for_all(&mut self) {
+        let (day, doubtful) = (self.io.venue.number(), self.s.expected - 1);
+        let counts = self.counts();
+        (counts.standing.day, counts.standing.confirmed.received) = (day, 0);
+        counts.doubtful = counts.doubtful.max(doubtful);
+        (self.s.expected, self.s.gap.0) = (1, 0);
+        self.count_received();
+    }
+
     /// A SequenceReset.
     fn skip(&mut self, message: &Message<'_>, number: u64) {
         let next = message.number(36).unwrap_or(0);
@@ -230,18 +257,24 @@ impl Turn<'_, '_> {
     }
 
     fn take_request(&mut self, message: &Message<'_>, number: u64) -> Result<Step, End> {
-        let is_settled = self.is_settled();
-        match self.s.desk.take(message, number, is_settled, self.orders, self.io)? {
-            Decision::Waits => Ok(Step::Waits),
+        let (is_settled, is_doubtful) = (self.is_settled(), number <= self.counts().doubtful);
+        let asked = Asked { message, number, is_settled, is_doubtful };
+        match self.s.desk.take(&asked, self.history, self.io)? {
+            Decision::Waits => {
+                self.s.waits_behind =
+                    self.s.desk.oldest_unanswered().map(|_| self.io.window.applied);
+                Ok(Step::Waits)
+            }
             Decision::Forwarded => {
                 self.count(number);
                 Ok(Step::Forwarded)
             }
             Decision::Answers(answers) => {
                 self.count(number);
-                // One request may have an answer for each symbol.
-                answers.iter().skip(1).for_each(|_| self.s.pace.spend(self.io.now));
-                answers.into_iter().for_each(|body| self.answer(body));
+                // One request may have an answer for each symbol. A list of orders must not hold up their cancels for long.
+                let step = if message.kind() == "AF" { 100 } else { 1 };
+                answers.iter().step_by(step).skip(1).for_each(|_| self.s.pace.spend(self.io.now));
+                answers.into_iter().for_each(|body| self.answer_to(number, body));
                 Ok(Step::Done)
             }
         }

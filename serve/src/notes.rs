@@ -1,0 +1,28 @@
+//! Notes: a few words that a service writes into the event log, for the service that follows it on another host.
+//!
+//! A note is a cancel of URN 0, which no order has, with the words in place of its origin's key. It changes nothing in the
+//! exchange and has no report, but counts for the session's rate. Every release from 0.3 on takes it. Must not know what the
+//! words mean.
+
+use rialto::broker::FORWARD_BYTES_MAX;
+use rialto::exchange::event::{Event, EventBody};
+use rialto::types::*;
+use rialto::wire::ouch::{self, Inbound};
+
+/// The OUCH message of a note; `None` for more than 64 bytes of words.
+pub fn message(words: &str) -> Option<Vec<u8>> {
+    let origin = Origin { key: LongText::new(words)?, ..Origin::default() };
+    let cancel = Inbound::Cancel(ouch::Cancel { urn: Urn(0), quantity: Quantity(0) });
+    let mut bytes = vec![0; FORWARD_BYTES_MAX];
+    let length = ouch::encode_with_origin(&cancel, &origin, &mut bytes);
+    bytes.truncate(length);
+    Some(bytes)
+}
+
+/// Who has sent the note that `event` may be, and its words. Any session can send any words, so check whose they are.
+pub fn read(event: &Event) -> Option<(SessionSlot, &str)> {
+    match &event.body {
+        EventBody::KeyName(m) if m.urn == Urn(0) => Some((m.session, m.text.as_str())),
+        _ => None,
+    }
+}
