@@ -228,6 +228,27 @@ def check_a_follower(cluster, apis, leader):
     assert f"\nrialto_cluster_leader {leader}.0\n" in metrics and "\nrialto_services_active 0.0\n" in metrics
 
 
+def test_the_timer_of_an_account_moves_with_the_leader():
+    with served("leader", "leader", "leader") as (cluster, apis):
+        old = settle(apis)
+        place([apis[old]], order("rests"))
+        for seconds in (1_000, 0, 5):
+            assert apis[old].insist("POST", "/v1/cancel-after", {"seconds": seconds})[0] == 200
+        cluster[old].kill()
+        cluster[old].services.process.kill()
+        new = apis[until("another leader", lambda: (id := cluster.leader()) != old and id)]
+        until("the cancel", lambda: new.ask("GET", "/v1/orders/client:rests")[1].get("status") == "canceled")
+
+        # It was carried out once, also for the host that has set it.
+        place([new], order("later"))
+        cluster[old].start()
+        cluster[old].services.start()
+        settle(apis)
+        cluster.promote(old)
+        place([apis[old]], order("after the return"))
+        assert apis[old].get("/v1/orders/client:later")["status"] == "open"
+
+
 def test_a_copy_that_is_always_active_keeps_its_address_and_continues_after_a_loss():
     with served("never", "never", "always", voters=(1, 2)) as (cluster, apis):
         first = place([apis[3]], order("first"))

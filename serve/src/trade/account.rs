@@ -196,7 +196,7 @@ struct CancelAfterRequest {
 #[utoipa::path(post, path = "/v1/cancel-after", tag = "trading", request_body = CancelAfterRequest, responses(
     (status = 200, body = CancelAfter),
     (status = "4XX", description = "Refused", body = Problem),
-    (status = 503, description = "It could not be stored: what was set before holds", body = Problem),
+    (status = 503, description = "It could not be stored: what was set before holds, or in a cluster either of the two", body = Problem),
 ))]
 async fn cancel_after(
     State(trading): State<Arc<Trading>>,
@@ -204,7 +204,7 @@ async fn cancel_after(
     Input(request): Input<CancelAfterRequest>,
 ) -> Result<Json<CancelAfter>, Problem> {
     caller.needs(Role::Trade)?;
-    trading.desk(&caller)?;
+    let desk = trading.desk(&caller)?;
     if request.seconds > CANCEL_AFTER_MAX {
         return Err(Problem::bad_request(
             "seconds must be 1 to 86400, or 0 for no automatic cancel",
@@ -215,7 +215,13 @@ async fn cancel_after(
     // It waits for the disk; others are served meanwhile.
     let stored = tokio::task::spawn_blocking(move || deadlines.set(caller.account, after_ns)).await;
     match stored {
-        Ok(Ok(at)) => Ok(Json(CancelAfter { at: at.map(Time) })),
+        Ok(Ok(at)) if trading.is_noted(desk.user, caller.account).await => {
+            Ok(Json(CancelAfter { at: at.map(Time) }))
+        }
+        Ok(Ok(_)) => {
+            let detail = "the other hosts do not have the automatic cancel yet; this one or the one before holds. Try again";
+            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not_stored", detail))
+        }
         failed => {
             if let Ok(Err(error)) = failed {
                 tracing::error!("automatic cancel: its file cannot be written: {error}");

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// When to cancel the orders of an account.
@@ -30,6 +31,7 @@ pub struct Deadlines<C = SystemClock> {
     state: Mutex<BTreeMap<AccountName, Deadline>>,
     /// Held while the file is written. `state` is not: a session's thread reads it, and must not wait for the disk.
     writing: Mutex<()>,
+    changes: AtomicU64,
 }
 
 const FILE: &str = "cancel-after";
@@ -65,7 +67,8 @@ impl<C: Clock> Deadlines<C> {
             let due = now.plus(wall.since(wall_now));
             state.insert(account, Deadline { due, wall, is_inherited: true });
         }
-        Ok(Deadlines { dir: dir.into(), clock, state: Mutex::new(state), writing: Mutex::new(()) })
+        let (writing, changes) = Default::default();
+        Ok(Deadlines { dir: dir.into(), clock, state: Mutex::new(state), writing, changes })
     }
 
     fn state(&self) -> MutexGuard<'_, BTreeMap<AccountName, Deadline>> {
@@ -85,6 +88,31 @@ impl<C: Clock> Deadlines<C> {
             None => deadlines.remove(&account),
         })?;
         Ok(new.map(|new| new.wall))
+    }
+
+    /// Takes the deadline, in wall time, that another host has set or removed. Blocks as [`Deadlines::set`] does if it is new.
+    pub fn adopt(&self, account: AccountName, wall: Option<Nanos>) -> io::Result<()> {
+        if self.wall(account) == wall {
+            return Ok(());
+        }
+        let (now, wall_now) = (self.clock.now(), self.clock.wall());
+        self.change(|deadlines| match wall {
+            Some(wall) => {
+                let due = now.plus(wall.since(wall_now));
+                deadlines.insert(account, Deadline { due, wall, is_inherited: true })
+            }
+            None => deadlines.remove(&account),
+        })
+    }
+
+    /// The account's deadline in wall time, as it was when that was set.
+    pub fn wall(&self, account: AccountName) -> Option<Nanos> {
+        self.state().get(&account).map(|deadline| deadline.wall)
+    }
+
+    /// Grows with each change.
+    pub fn changes(&self) -> u64 {
+        self.changes.load(Ordering::Acquire)
     }
 
     /// Accounts that have a deadline.
@@ -123,6 +151,7 @@ impl<C: Clock> Deadlines<C> {
         if new != old {
             self.write(&new)?;
             *self.state() = new;
+            self.changes.fetch_add(1, Ordering::Release);
         }
         Ok(())
     }

@@ -8,6 +8,7 @@
 mod cancels;
 mod setup;
 mod standby;
+mod timers;
 
 use super::deadlines::Deadlines;
 use super::desk::{Ask, Desk, Login, Way, is_blocked};
@@ -91,6 +92,7 @@ pub struct Session<P> {
     pace: Pace,
     clock: SystemClock,
     deadlines: Arc<Deadlines>,
+    timers: timers::Timers,
     /// Accounts of the firm that are watched.
     accounts: Vec<AccountName>,
     /// By client sequence.
@@ -144,6 +146,7 @@ impl<P: Port> Session<P> {
             pace,
             clock: SystemClock::new(),
             deadlines,
+            timers: timers::Timers::default(),
             accounts,
             sent: BTreeMap::new(),
             unknown: Vec::new(),
@@ -246,6 +249,7 @@ impl<P: Port> Session<P> {
             self.on_event(event, now);
         }
         self.conclude();
+        self.note_timers(now);
         self.look_at_deadlines(now);
         self.begin_later();
         self.send_cancels();
@@ -474,6 +478,7 @@ impl<P: Port> Session<P> {
             concluded.extend(self.conclude_unknown(over));
         }
         if whole && !state.open {
+            self.adopt_timers(self.clock.now(), true);
             // First of all: what passed while nobody was here.
             let passed = |account: &&AccountName| self.deadlines.passed(**account).is_some();
             state.closing.extend(self.accounts.iter().filter(passed));

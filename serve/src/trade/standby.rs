@@ -6,7 +6,8 @@ use crate::config::Active;
 use crate::http::Problem;
 use crate::records::Records;
 use axum::http::StatusCode;
-use rialto::types::AccountName;
+use rialto::types::{AccountName, User};
+use std::time::Duration;
 
 impl Trading {
     /// 503 for a request to trade, unless this host is active.
@@ -36,6 +37,22 @@ impl Trading {
             }
         };
         Err(Problem { leader: node.leader(), ..unknown(&why) })
+    }
+
+    /// Waits until the other hosts can know the deadline of `account`, whose session is `user`; false after 2 s. At night there is
+    /// no log to tell them.
+    pub(super) async fn is_noted(&self, user: User, account: AccountName) -> bool {
+        for _ in 0..400 {
+            let own = self.deadlines.wall(account);
+            let has_it = |records: &Records| {
+                records.is_over() || records.accounts.timer(user, account).flatten() == own
+            };
+            if !self.live.node.is_cluster() || self.live.read(has_it) == Some(true) {
+                return true;
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        false
     }
 
     /// Code and reason.

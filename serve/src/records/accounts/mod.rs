@@ -18,6 +18,7 @@ pub use ledger::{Ledger, Position};
 pub use rialto::exchange::identity::{DayCode, NoOrderId, OrderId, OrderKey};
 pub use rialto::tracker::{Kind, Lives, Order, Reason, Status, Terms};
 
+use crate::notes;
 use rialto::exchange::act::open::Record;
 use rialto::exchange::event::*;
 use rialto::exchange::genesis::{Genesis, SymbolSpec};
@@ -40,6 +41,9 @@ pub const EXECUTIONS_KEPT: usize = 100_000;
 pub const CHANGES_KEPT: usize = 10_000;
 /// Rows that one request for a page looks at.
 pub const SCANNED_MAX: usize = 10_000;
+
+/// Begins the note of when an account's orders are canceled. The time of day in ns, or 0 for never, and the account follow.
+pub const TIMER_NOTE: &str = "cancel-after ";
 
 /// Whose records are kept.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -73,6 +77,8 @@ pub struct Accounts {
     slots: BTreeMap<AccountSlot, usize>,
     accounts: Vec<Account>,
     services: BTreeMap<SessionSlot, ServiceSession>,
+    /// The last [`TIMER_NOTE`] of each session of the services for each account.
+    timers: BTreeMap<(SessionSlot, AccountName), Option<Nanos>>,
     /// Sessions that have disabled their own order entry.
     disabled: BTreeSet<SessionSlot>,
     /// Where an order is: account and number.
@@ -95,6 +101,7 @@ fn save_preface<S: serde::Serializer>(steps: &Steps, serializer: S) -> Result<S:
 type SavedAccounts = (
     Vec<Account>,
     BTreeMap<SessionSlot, ServiceSession>,
+    BTreeMap<(SessionSlot, AccountName), Option<Nanos>>,
     BTreeSet<SessionSlot>,
     BTreeMap<OrderKey, (usize, Seq)>,
     BTreeMap<ClOrdId, OrderKey>,
@@ -114,6 +121,7 @@ impl Accounts {
             slots: BTreeMap::new(),
             accounts: Vec::new(),
             services: BTreeMap::new(),
+            timers: BTreeMap::new(),
             disabled: BTreeSet::new(),
             places: BTreeMap::new(),
             by_client: BTreeMap::new(),
@@ -146,8 +154,23 @@ impl Accounts {
             EventBody::Executed(m) => self.collect(seq, m.fee),
             EventBody::Broken(m) => self.busted(seq, time, session, m),
             EventBody::EntrySwitched(m) => self.switched(seq, session, m),
+            EventBody::KeyName(_) => _ = self.take_timer(event),
             _ => {}
         }
+    }
+
+    fn take_timer(&mut self, event: &Event) -> Option<()> {
+        let (session, words) =
+            notes::read(event).filter(|(by, _)| self.services.contains_key(by))?;
+        let (at, account) = words.strip_prefix(TIMER_NOTE)?.split_once(' ')?;
+        let at = Some(Nanos(at.parse().ok()?)).filter(|at| at.0 > 0);
+        self.timers.insert((session, AccountName::new(account)?), at);
+        Some(())
+    }
+
+    /// When the orders of `account` are canceled, as the session `user` has last noted it; `None` = it has not today.
+    pub fn timer(&self, user: User, account: AccountName) -> Option<Option<Nanos>> {
+        self.timers.get(&(self.session_slot(user)?, account)).copied()
     }
 
     /// The part that all order ids of the day share.
@@ -240,8 +263,17 @@ impl Accounts {
     /// sessions were watched then.
     pub(super) fn restored(mut self, saved: SavedAccounts, acts: &[Record]) -> Option<Accounts> {
         acts.iter().filter(|act| act.is_done()).for_each(|act| self.follow_roster(&act.deed));
-        let (accounts, services, disabled, places, by_client, carried, carried_texts, preface) =
-            saved;
+        let (
+            accounts,
+            services,
+            timers,
+            disabled,
+            places,
+            by_client,
+            carried,
+            carried_texts,
+            preface,
+        ) = saved;
         self.steps.preface = preface;
         let name = |account: &Account| account.name;
         let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
@@ -250,6 +282,7 @@ impl Accounts {
         fits.then_some(Accounts {
             accounts,
             services,
+            timers,
             disabled,
             places,
             by_client,

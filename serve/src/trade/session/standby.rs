@@ -3,6 +3,7 @@
 
 use super::cancels::AGAIN_NS;
 use super::{Message, Session};
+use crate::records::Records;
 use rialto::net::Port;
 use rialto::types::Nanos;
 
@@ -21,6 +22,7 @@ impl<P: Port> Session<P> {
         }
         if turn.is_none() {
             self.drop_cancels();
+            self.adopt_timers(now, false);
             self.drop_deadlines(now);
         }
         turn.is_some()
@@ -33,18 +35,19 @@ impl<P: Port> Session<P> {
         self.unknown.retain(|message| matches!(message, Message::Order(_)));
     }
 
-    /// A deadline that passes while another node leads must not cancel the orders of hours later: its owner now
-    /// renews it on another host. This waits for the disk, as no heartbeat is due.
+    /// A deadline that passes while another node leads is that host's to carry out, and must not cancel the orders of
+    /// days later. If it is still due when this host opens, the day's log says so. This waits for the disk, as no heartbeat is due.
     fn drop_deadlines(&mut self, now: Nanos) {
-        if now < self.again || !self.live.node.follows() {
+        if now < self.again
+            || !self.live.node.follows()
+            || self.live.read(Records::is_over) == Some(true)
+        {
             return;
         }
         for &account in &self.accounts {
             let Some(due) = self.deadlines.passed(account) else { continue };
             match self.deadlines.done(account, due) {
-                Ok(()) => tracing::warn!(
-                    "automatic cancel of one account dropped: its time passed while another node leads"
-                ),
+                Ok(()) => {}
                 Err(error) => {
                     tracing::error!("automatic cancel: its file cannot be written: {error}");
                     self.again = now.plus(AGAIN_NS);
