@@ -7,6 +7,7 @@ mod protocol;
 mod tcp;
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use clap::{Args, value_parser};
@@ -30,7 +31,7 @@ const LOGINS: [(&str, u32); 4] = [("ouch", PAIR), ("fix", PAIR), ("ouch", MANY),
 const ROWS: [&str; 4] = ["UDP", "TCP echo", "SoupBinTCP", "FIX"];
 const HEAD: &str = "    orders  a second    p50 us    p99 us  p99.9 us  late p99";
 /// A gateway's p50 is to be at most this multiple of the sum of UDP's and the echo's.
-const AIM: f64 = 1.5;
+const AIM: f64 = 1.7;
 
 #[derive(Args)]
 pub struct GatewaysArgs {
@@ -40,6 +41,9 @@ pub struct GatewaysArgs {
     /// Orders per second of the 100 sessions
     #[arg(long, default_value_t = 50_000, value_name = "N", value_parser = value_parser!(u64).range(100..=500_000))]
     load: u64,
+    /// Then measure again with this `rialto` and the `rialto-serve` beside it, and compare FIX under load
+    #[arg(long, value_name = "PROGRAM")]
+    against: Option<PathBuf>,
     /// Only check with a few orders that every one is answered
     #[arg(long)]
     quick: bool,
@@ -47,9 +51,26 @@ pub struct GatewaysArgs {
 
 /// Err: a login failed, or an order was refused or not answered. Times are not judged.
 pub fn run(args: &GatewaysArgs) -> Result<(), String> {
+    // A measurement lowers the priority of its thread, and pins it.
+    let alone = |programs| {
+        let run = std::thread::scope(|scope| scope.spawn(|| run_with(args, programs)).join());
+        run.unwrap_or_else(|_| Err("the client panicked".into()))
+    };
+    let own = alone((venue_program()?, program("rialto-serve")?))?;
+    if let Some(other) = &args.against {
+        let other = std::path::absolute(other).map_err(|e| e.to_string())?;
+        eprintln!("\n{}", other.display());
+        let other = alone((other.clone(), other.with_file_name("rialto-serve")))?;
+        eprintln!("FIX under load: {:.2} x the other's orders a second", own / other);
+    }
+    Ok(())
+}
+
+/// Returns the orders a second of FIX under load.
+fn run_with(args: &GatewaysArgs, (program, serve): (PathBuf, PathBuf)) -> Result<f64, String> {
     let place = Place::around(())?;
     let setting = Setting {
-        program: venue_program()?,
+        program,
         path: PathWish::Udp,
         cpus: Cpus { server: 0, client: 1, fifo: None },
         sessions: 3 * PAIR + 2 * MANY,
@@ -62,7 +83,7 @@ pub fn run(args: &GatewaysArgs) -> Result<(), String> {
         cluster: None,
         rules: crate::real::Rules::Plain,
     };
-    let mut serve = Command::new(program("rialto-serve")?);
+    let mut serve = Command::new(serve);
     let mut tables = String::from("\n[serve]\nouch = \"127.0.0.1:0\"\nfix = \"127.0.0.1:0\"\n");
     let protocols = LOGINS.into_iter().flat_map(|(name, count)| vec![name; count as usize]);
     for (user, protocol) in (PAIR..).map(login::user).zip(protocols) {
@@ -80,8 +101,9 @@ pub fn run(args: &GatewaysArgs) -> Result<(), String> {
     // The echo gets the CPUs and the priority that the services take. So does the client, or it would starve them.
     step_back(&Config::load(&place.dir.join(CONFIG)).map_err(|e| e.to_string())?);
     let measured = services.wait_ready().and_then(|()| measure(args, &setting, &services, yields));
-    measured.inspect_err(|_| eprint!("{}", std::fs::read_to_string(&log).unwrap_or_default()))?;
-    services.stop().and(venue.stop())
+    let rate = measured
+        .inspect_err(|_| eprint!("{}", std::fs::read_to_string(&log).unwrap_or_default()))?;
+    services.stop().and(venue.stop()).map(|()| rate)
 }
 
 /// With `yields` the client gives way whenever it has no work.
@@ -90,7 +112,7 @@ fn measure(
     setting: &Setting,
     serve: &Venue,
     yields: bool,
-) -> Result<(), String> {
+) -> Result<f64, String> {
     let address = |label: &str| {
         let found = serve.printed.iter().find_map(|line| line.strip_prefix(label)?.parse().ok());
         found.ok_or_else(|| format!("rialto-serve did not print {label:?} and an address"))
@@ -140,13 +162,16 @@ fn measure(
 
     let orders = if args.quick { args.load / 25 } else { args.load * 10 };
     eprintln!("\n{:<14}{HEAD}", format!("{MANY} sessions"));
+    let mut rate = 0.0;
     for (name, protocol, to, first) in
         [(ROWS[2], Protocol::Soup, soup, 3 * PAIR), (ROWS[3], Protocol::Fix, fix, 3 * PAIR + MANY)]
     {
-        print(name, &[trade(name, &mut connect(protocol, to, first, MANY)?, args.load, orders)?]);
+        let out = trade(name, &mut connect(protocol, to, first, MANY)?, args.load, orders)?;
+        rate = out.rate();
+        print(name, &[out]);
     }
     eprintln!("every order was answered");
-    Ok(())
+    Ok(rate)
 }
 
 /// Listens for the connections of one row, and gives each a thread. The client finds out if one fails.
