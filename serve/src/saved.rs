@@ -184,7 +184,7 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known =
-            [("8", "records", 0x1c82daa7), ("8", "books", 0x37096d7b), ("8", "feeds", 0xd8a40fff)];
+            [("9", "records", 0xe59eff97), ("9", "books", 0x37096d7b), ("9", "feeds", 0xd8a40fff)];
         let sum = crc32c::crc32c(state);
         assert!(
             known.contains(&(VERSION, service, sum)),
