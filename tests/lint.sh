@@ -31,10 +31,10 @@ mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
     tests/booted/{image,guest,flow,appliance}.py
 
 cargo fmt --all --check
-# Some packages would change the features of shared crates, which the tests would then compile again. `rialto-interop` has
-# the library without any feature. The suite `peers` lints `rialto-peers`.
-cargo clippy --workspace --exclude rialto-interop --exclude rialto-peers --exclude rialto-c --exclude rialto-python \
-    --all-targets --features rialto/planted-bugs -- -D warnings
-cargo clippy -p rialto-interop --all-targets -- -D warnings
+# Some packages would change the features of shared crates, which the tests would then compile again. The suite `peers`
+# lints `rialto-peers`.
+cargo clippy -p rialto -p rialto-client -p af_xdp -p rialto-serve -p rialto-bench --all-targets \
+    --features rialto/planted-bugs -- -D warnings
+cargo clippy -p rialto --no-default-features -- -D warnings
+cargo clippy -p rialto-interop -p rialto-loom --all-targets -- -D warnings # with the client without AF_XDP
 cargo clippy -p rialto-c -p rialto-python --all-targets -- -D warnings
-cargo clippy -p rialto-client -- -D warnings # without AF_XDP

@@ -1,7 +1,7 @@
 //! A recorded day: u16 length and ITCH message, one after the other, in feed order.
 
 use anyhow::{Context, Result, bail};
-use rialto::wire::itch::AnyMessage;
+use rialto_client::wire::itch::AnyMessage;
 use std::collections::BTreeMap;
 use std::path::Path;
 

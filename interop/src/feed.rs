@@ -7,7 +7,7 @@
 
 use anyhow::{Context, Result, bail};
 use moldudp::{MoldUDP64, PacketKind, RetransmissionPacket, RetransmissionRequest};
-use rialto::wire::mold;
+use rialto_client::wire::mold;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};

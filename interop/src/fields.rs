@@ -1,7 +1,7 @@
 //! The common form in which decoders are compared: names and values as text, in wire order.
 
-use rialto::types::Alpha;
-use rialto::wire::itch::{AnyMessage, Message, Notice, Prefix};
+use rialto_client::types::Alpha;
+use rialto_client::wire::itch::{AnyMessage, Message, Notice, Prefix};
 
 /// Names and values of one message, in the order of the wire.
 pub type Fields = Vec<(&'static str, String)>;

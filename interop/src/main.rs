@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result, bail};
 use clap::{Parser, Subcommand};
-use rialto::types::{Symbol, User};
-use rialto::wire::mold;
+use rialto_client::types::{Symbol, User};
+use rialto_client::wire::mold;
 use rialto_interop::{day, feed, fields, itch, itchfeed, ouch, pcap, sample, trade, tshark};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
@@ -330,7 +330,7 @@ fn bodies(file: &Path, ports: &[u16]) -> Result<()> {
             continue;
         }
         for block in blocks {
-            let one = if to && rialto::wire::ouch::decode_inbound(block).is_err() {
+            let one = if to && rialto_client::wire::ouch::decode_inbound(block).is_err() {
                 // Malformed on purpose by the traffic: no other implementation to ask.
                 orders.skipped += 1;
                 Ok(())

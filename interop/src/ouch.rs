@@ -7,7 +7,7 @@
 
 use crate::fields::{self, Fields};
 use anyhow::{Context, Result, bail};
-use rialto::wire::ouch::{Inbound, Outbound, decode_inbound};
+use rialto_client::wire::ouch::{Inbound, Outbound, decode_inbound};
 use slouch::msg::{
     AccountQuery, CancelOrder, EnterOrder, OuchRequest, OuchResponse, ReplaceOrder, TagValue,
 };
@@ -67,7 +67,7 @@ fn first_tag(options: &[TagValue]) -> Result<String> {
     })
 }
 
-fn our_first_tag(appendage: &rialto::wire::ouch::Appendage) -> String {
+fn our_first_tag(appendage: &rialto_client::wire::ouch::Appendage) -> String {
     match (appendage.account, appendage.min_quantity) {
         (Some(account), _) => format!("firm {}", account.text()),
         (None, Some(quantity)) => format!("min {quantity}"),
@@ -255,7 +255,7 @@ pub fn compare_report(block: &[u8], tally: &mut Tally) -> Result<()> {
     Ok(())
 }
 
-fn urn(urn: rialto::types::Urn) -> Result<UserRefNum> {
+fn urn(urn: rialto_client::types::Urn) -> Result<UserRefNum> {
     let bytes = urn.0.to_be_bytes();
     let (_, urn) = UserRefNum::parse(&bytes).ok().context("urn")?;
     Ok(urn)

@@ -2,8 +2,8 @@
 
 use crate::day;
 use crate::pcap::Datagram;
-use rialto::types::*;
-use rialto::wire::{itch, mold, ouch, session};
+use rialto_client::types::*;
+use rialto_client::wire::{itch, mold, ouch, session};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// xorshift64*: every choice comes from the seed.

@@ -6,9 +6,9 @@
 
 use crate::ouch::{self, Tally};
 use anyhow::{Context, Result, bail};
-use rialto::types::*;
-use rialto::wire::ouch as codec;
-use rialto::wire::{mold, session};
+use rialto_client::types::*;
+use rialto_client::wire::ouch as codec;
+use rialto_client::wire::{mold, session};
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

@@ -5,7 +5,7 @@
 
 use crate::pcap::Datagram;
 use anyhow::{Context, Result, bail};
-use rialto::wire::mold::{self, Packet};
+use rialto_client::wire::mold::{self, Packet};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;

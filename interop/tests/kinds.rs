@@ -3,8 +3,8 @@
 //! slouch 0.0.3 reads only the first tag of an appendage. It does not know what rialto has defined: tags 202 and 203, time in
 //! force `1`, and reason `T` of restated.
 
-use rialto::types::*;
-use rialto::wire::ouch::{self, Cross, GoodTill, Instructions, Notice, Outbound};
+use rialto_client::types::*;
+use rialto_client::wire::ouch::{self, Cross, GoodTill, Instructions, Notice, Outbound};
 use rialto_interop::ouch::{Tally, compare_report};
 use rialto_interop::sample;
 use slouch::msg::{EnterOrder, OuchRequest, OuchResponse, TagValue};

@@ -1,7 +1,7 @@
 //! What the witnesses read in bytes of our encoders, without an exchange.
 
-use rialto::types::*;
-use rialto::wire::mold;
+use rialto_client::types::*;
+use rialto_client::wire::mold;
 use rialto_interop::{day, feed, itch, ouch, pcap, sample, tshark};
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::Duration;
@@ -59,12 +59,13 @@ fn slouch_reads_every_report() {
 fn slouch_knows_every_reason() {
     let mut tally = ouch::Tally::default();
     for reason in sample::REASONS {
-        let report = rialto::wire::ouch::Outbound::Rejected(rialto::wire::ouch::Rejected {
-            timestamp: 1,
-            urn: Urn(1),
-            reason,
-            cl_ord_id: ClOrdId::BLANK,
-        });
+        let report =
+            rialto_client::wire::ouch::Outbound::Rejected(rialto_client::wire::ouch::Rejected {
+                timestamp: 1,
+                urn: Urn(1),
+                reason,
+                cl_ord_id: ClOrdId::BLANK,
+            });
         ouch::compare_report(&sample::report_bytes(&report), &mut tally).unwrap();
     }
     assert_eq!(tally.messages, sample::REASONS.len());
@@ -88,7 +89,9 @@ fn captures_are_read_as_written() {
 #[test]
 fn tshark_dissects_both_directions() {
     if std::process::Command::new("tshark").arg("--version").output().is_err() {
-        rialto::testing::skipped("no tshark here (apt-get install --no-install-recommends tshark)");
+        rialto_client::testing::skipped(
+            "no tshark here (apt-get install --no-install-recommends tshark)",
+        );
         return;
     }
     let datagrams = sample::capture(8, 9001, 30001, 9002);

@@ -2,8 +2,8 @@
 //!
 //! slouch 0.0.3 does not know tag 29, and decodes no request.
 
-use rialto::types::{Alpha, Urn};
-use rialto::wire::ouch::{self, Instructions, Request, Response};
+use rialto_client::types::{Alpha, Urn};
+use rialto_client::wire::ouch::{self, Instructions, Request, Response};
 use rialto_interop::sample;
 use slouch::msg::{
     DisableOrderEntry, EnableOrderEntry, MassCancel, OuchRequest, OuchResponse, TagValue,

@@ -23,9 +23,6 @@ mod packed;
 mod packer;
 mod pool;
 mod preparer;
-#[cfg(loom)]
-pub mod publish;
-#[cfg(not(loom))]
 mod publish;
 mod reader;
 mod record;

@@ -3,7 +3,7 @@
 //!
 //! Consumes atomic words and somebody's writes; produces the promise that who sees the word sees the
 //! writes. Generic over the word, so that the very functions which run on mapped memory are run by
-//! loom in `tests/loom.rs` too. Must not know files, mappings or what a record means.
+//! loom in `tests/loom` too. Must not know files, mappings or what a record means.
 
 #[cfg(loom)]
 use loom::sync::atomic::{AtomicU32, AtomicU64};

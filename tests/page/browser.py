@@ -19,9 +19,9 @@ QUIET = "--disable-background-networking --disable-component-update --disable-sy
 
 
 def launch(playwright: Playwright, fonts: Path | None = None) -> Browser:
-    """Debian's Chromium; a browser is never downloaded. `fonts`: a configuration other than the system's."""
+    """Debian's Chromium without a window; a browser is never downloaded. `fonts`: a configuration other than the system's."""
     env = {**os.environ, "FONTCONFIG_FILE": str(fonts)} if fonts else None
-    return playwright.chromium.launch(executable_path="/usr/bin/chromium", args=QUIET.split(), env=env)
+    return playwright.chromium.launch(executable_path="/usr/bin/chromium-headless-shell", args=QUIET.split(), env=env)
 
 
 class Venue:

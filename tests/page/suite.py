@@ -513,13 +513,12 @@ def main() -> None:
             print(f"FAILED  {name.replace('_', ' ')}: {str(error) or traceback.format_exc()}", flush=True)
 
     with ExitStack() as ends:
-        # First: by the end it has traded for a while.
-        exchange = ends.enter_context(Exchange()) if wanted.real else None
         playwright = ends.enter_context(sync_playwright())
         browser = launch(playwright)
         for function in CHECKS:
             if wanted.only in function.__name__:
                 run(function.__name__, lambda function=function: function(browser))
+        exchange = ends.enter_context(Exchange()) if wanted.real else None
         if wanted.only in "market_is_live":
             run("market_is_live", lambda: market(browser, exchange and exchange.public))
         if exchange and wanted.only in "an_order_lives_on_a_real_exchange":

@@ -51,28 +51,29 @@ def main() -> int:
     try:
         if not arguments:  # they may choose a part that needs less
             prepare.check_host(suites)
+        if os.geteuid() != 0:
+            prepare.install(suites)  # names missing packages before the build, not after it
         with ThreadPoolExecutor() as pool:
-            installed = pool.submit(prepare.install, suites)
-            if os.geteuid() != 0:
-                installed.result()  # names missing packages before the build, not after it
-            programs = prepare.build_programs(suites)
-            installed.result()
+            built = pool.submit(prepare.build_programs, suites)
+            prepare.install(suites)
+            if given.prepare:
+                built.result()
+                return 0
+            namespaces = schedule.namespaces()
+            if not namespaces:
+                print(
+                    "This host allows no namespaces: suites run one by one, and the ports of rialto.toml must be free."
+                )
+            jobs = given.jobs if namespaces else 1
+            results = schedule.run(suites, schedule.Options(built, given.long, jobs, arguments, namespaces))
+            built.result()
     except prepare.Lacking as lacking:
         print(f"tests/run: {lacking}", file=sys.stderr)
         return 2
     except KeyboardInterrupt:
         return 130
-    if given.prepare:
-        return 0
-    prepared = time.monotonic() - began
 
-    namespaces = schedule.namespaces()
-    if not namespaces:
-        print("This host allows no namespaces: suites run one by one, and the ports of rialto.toml must be free.")
-    jobs = given.jobs if namespaces else 1
-    results = schedule.run(suites, schedule.Options(programs, given.long, jobs, arguments, namespaces))
-
-    print(f"{'seconds':<13} {'build':>7} {'run':>7} {'CPU':>7}\n{'(preparation)':<13} {prepared:7.0f}")
+    print(f"{'seconds':<13} {'build':>7} {'run':>7} {'CPU':>7}")
     for result in results:
         verdict = f"FAILED: {result.fault}" if result.fault else "passed"
         times = (f"{seconds:7.0f}" for seconds in (result.build_seconds, result.seconds, result.cpu_seconds))

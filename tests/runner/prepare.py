@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from .suite import REPOSITORY, SHARED, TARGET, VENV, Suite
+from .suite import PROGRAMS, REPOSITORY, SHARED, TARGET, VENV, Suite
 
 # The runner itself needs ip, mount, unshare and setpriv; most suites need pgrep, and some a time zone.
 DEBIAN = "iproute2 mount util-linux procps tzdata"
@@ -80,21 +80,19 @@ def install(suites: list[Suite]) -> None:
         install_pypi(suites)
 
 
-def build_programs(suites: list[Suite]) -> Path:
-    """Builds the release programs with one command. Returns a directory of copies, which no later build replaces."""
+def build_programs(suites: list[Suite]) -> None:
+    """Builds the release programs with one command, and puts copies in PROGRAMS, which no later build replaces."""
     names = words(suite.programs for suite in suites)
-    if ready := os.environ.get("RIALTO_PROGRAMS"):
-        if missing := [name for name in names if not Path(ready, name).exists()]:
-            raise Lacking(f"RIALTO_PROGRAMS={ready} lacks {', '.join(missing)}")
-        return Path(ready).resolve()
-    directory = TARGET / "suites/programs"
-    (directory / "examples").mkdir(parents=True, exist_ok=True)
+    if os.environ.get("RIALTO_PROGRAMS"):
+        if missing := [name for name in names if not (PROGRAMS / name).exists()]:
+            raise Lacking(f"RIALTO_PROGRAMS={PROGRAMS} lacks {', '.join(missing)}")
+        return
+    (PROGRAMS / "examples").mkdir(parents=True, exist_ok=True)
     if names:
         # Cargo chooses features by the packages, and by whether an example is built. Both are the same for all suites.
         packages = ["--package=rialto", "--package=rialto-serve", "--package=rialto-bench", "--example=first_order"]
         targets = [f"--example={Path(name).name}" if "/" in name else f"--bin={name}" for name in names]
         call("cargo", "build", "--release", "--locked", "--config=tests/cargo.toml", *packages, *targets)
     for name in names:
-        (directory / name).unlink(missing_ok=True)  # another run may be executing it
-        shutil.copy(TARGET / "release" / name, directory / name)
-    return directory
+        # Another run may be executing or copying it.
+        os.replace(shutil.copy(TARGET / "release" / name, PROGRAMS / f"{name}.{os.getpid()}"), PROGRAMS / name)

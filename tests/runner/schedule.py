@@ -11,10 +11,11 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
 
-from .suite import LOGS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
+from .suite import LOGS, PROGRAMS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
 
 # After SIGINT a suite has this long to restore what it changed, such as a frozen disk.
 CLEAN_UP_SECONDS = 30
@@ -22,7 +23,8 @@ CLEAN_UP_SECONDS = 30
 
 @dataclass(frozen=True)
 class Options:
-    programs: Path
+    built: Future[None]
+    """Done when the release programs are ready."""
     long: bool
     jobs: int
     """Suites of Lane.SHARED at the same time. With 1, nothing runs side by side."""
@@ -72,7 +74,7 @@ class Job:
             "PYTHONUNBUFFERED": "1",
             "TMPDIR": str(self.directory),
             "RIALTO_SUITE": suite.name,
-            "RIALTO_PROGRAMS": str(options.programs),
+            "RIALTO_PROGRAMS": str(PROGRAMS),
             "RIALTO_SHARED": str(SHARED),
             "RIALTO_LONG": "1" * options.long,
         }
@@ -80,6 +82,8 @@ class Job:
         isolation = options.namespaces if suite.isolated else []
         if suite.unprivileged and os.geteuid() == 0:
             isolation = [*isolation, *UNPRIVILEGED.split()]
+        if suite.lane is Lane.IDLE:
+            isolation = [*isolation, "chrt", "--idle", "0"]
         line = shlex.join([*isolation, *bash, f"{suite.command} {shlex.join(options.arguments)}"])
         if suite.build:
             (self.directory / "building").touch()
@@ -141,33 +145,41 @@ class Job:
         return Result(self.suite.name, fault, self.built - self.began, time.monotonic() - self.built, cpu_seconds)
 
 
-def may_start(suite: Suite, running: list[Job], jobs: int) -> bool:
-    lanes = Counter(job.suite.lane for job in running)
-    if jobs == 1 or suite.lane is Lane.ALONE or lanes[Lane.ALONE]:
+def may_start(suite: Suite, running: list[Job], waiting: list[Suite], options: Options) -> bool:
+    if suite.programs and (not options.built.done() or options.built.exception()):
+        return False
+    if options.jobs == 1:
         return not running
-    return lanes[suite.lane] < (jobs if suite.lane is Lane.SHARED else 2 if lanes[Lane.SHARED] else 3)
+    lanes = Counter(job.suite.lane for job in running)
+    if suite.lane in (Lane.SHARED, Lane.BACKGROUND):
+        return lanes[suite.lane] < (options.jobs if suite.lane is Lane.SHARED else 2 if lanes[Lane.SHARED] else 3)
+    left = {*lanes, *(other.lane for other in waiting)}
+    return not lanes[suite.lane] and left <= {Lane.ALONE, Lane.IDLE}
 
 
 def run(suites: list[Suite], options: Options) -> list[Result]:
-    """Runs all suites, also after a failure. A signal ends those that run, and starts no more."""
+    """Runs all suites, also after a failure. A signal or a failed build ends those that run, and starts no more."""
     LOGS.mkdir(parents=True, exist_ok=True)
-    waiting = sorted(suites, key=lambda suite: (suite.lane is Lane.ALONE, -suite.seconds))
+    waiting = sorted(suites, key=lambda suite: -suite.seconds)
     running: list[Job] = []
     results: list[Result] = []
     signals: list[int] = []
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: signals.append(number))
     try:
-        while running or (waiting and not signals):
+        while True:
+            is_ending = bool(signals or (options.built.done() and options.built.exception()))
+            if not running and (is_ending or not waiting):
+                break
             for suite in list(waiting):
-                if not signals and may_start(suite, running, options.jobs):
+                if not is_ending and may_start(suite, running, waiting, options):
                     waiting.remove(suite)
                     running.append(Job(suite, options))
                     print(f"--- {suite.name} starts", flush=True)
             time.sleep(0.1)
             some_build_runs = any(job.is_building() for job in running)
             for job in list(running):
-                if signals:
+                if is_ending:
                     job.interrupt("interrupted")
                 result = job.poll(some_build_runs=some_build_runs)
                 if result:

@@ -9,6 +9,7 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
 VENV = TARGET / "suites/venv"
 LOGS = TARGET / "suites/logs"
+PROGRAMS = Path(os.environ.get("RIALTO_PROGRAMS") or TARGET / "suites/programs").resolve()
 SHARED = REPOSITORY / os.environ.get("RIALTO_SHARED", "../shared")
 UNPRIVILEGED = "setpriv --inh-caps=-all --bounding-set=-all"
 
@@ -18,7 +19,8 @@ class Lane(Enum):
 
     SHARED = "It mostly waits. Several of these run side by side."
     BACKGROUND = "It compiles or computes. Two of these run beside the shared ones, three without them."
-    ALONE = "It needs quiet CPUs, or changes the host. Nothing runs beside it."
+    ALONE = "It needs quiet CPUs, or changes the host. Only a suite of the lane IDLE runs beside it."
+    IDLE = "It only computes, and can wait. One of these at a time takes the processor time that ALONE leaves."
 
 
 @dataclass(frozen=True)
@@ -32,7 +34,7 @@ class Suite:
     seconds: int = 30
     """About how long it takes on two quiet cores. The longest start first, and the time limit follows from it."""
     programs: str = "rialto"
-    """Release programs that it starts; `examples/NAME` for an example."""
+    """Release programs that it starts; `examples/NAME` for an example. Without any it starts while they are built."""
     build: str = ""
     """What else is compiled for it. This runs first, with the machine's network and the lowest priority."""
     debian: str = ""

@@ -2,22 +2,23 @@
 
 from .suite import UNPRIVILEGED, Lane, Suite
 
-ALONE, BACKGROUND = Lane.ALONE, Lane.BACKGROUND
+ALONE, BACKGROUND, IDLE = Lane.ALONE, Lane.BACKGROUND, Lane.IDLE
 SERVICES = "rialto rialto-serve"
 BENCH = "rialto rialto-bench"
 NEED_ROOT = "nic:: interface:: over_af_xdp store::tests::archiver"
 QUICK = ["lint", "rust", "rust-serve", "sim", "sim_cluster", "instructions", "released", "crash", "gateways"]
 """What `tests/run --quick` runs."""
-# The tests spend their time in loom, and optimising the rest takes longer than they run.
-LOOM = """RUSTFLAGS='--cfg loom' cargo test --release --no-default-features --target-dir target/loom --test loom \
-    --config profile.release.opt-level=0 --config profile.release.package.loom.opt-level=2"""
 # From Rust 1.91 on, this shares its dependencies with the other builds.
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
 )
 OVERSIGHT = PLANTED.replace("cargo build", "cargo test --lib") + " oversight::finds_each_planted_bug"
-# Of one machine: in core, snapshot, store, gateway and feed. They show within a few seeds, so the build is not optimised.
+# These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
 SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart"
+SOME_CLUSTER_BUGS = (
+    "AppendBeforeCommit ConfirmBeforeStore ConfirmBeforeSync VoteAfterLoss ServeEarly EntryTwice HiddenOnFeed "
+    "SameIncarnation OlderGeneration"
+)
 
 
 def unpack(package: str, program: str) -> str:
@@ -58,21 +59,21 @@ GROUPS = {
         Suite("rust-c", "rialto.h is that of the source; structures of later releases; no panic reaches C",
               "cargo test -p rialto-c", BACKGROUND, 60, programs="", build="cargo test -p rialto-c --no-run"),
         Suite("loom", "rings, lanes and the publishing of log records, in every order of the threads' steps",
-              f"nice -n 19 env {LOOM}", BACKGROUND, 100, programs="", build=f"{LOOM} --no-run"),
+              "nice -n 19 cargo test -p rialto-loom", BACKGROUND, 40, programs="", build="cargo test -p rialto-loom --no-run"),
         Suite("sim", "whole venues simulated under faults: 60 fixed seeds (--long: 1,000), and all that have ever failed",
-              "nice -n 19 python3 tests/sim.py machine", BACKGROUND, 45),
+              "python3 tests/sim.py machine", IDLE, 90),
         Suite("sim_cluster", "the same for clusters, with 150 seeds (--long: 3,000); the same trace for the same seed",
-              "nice -n 19 python3 tests/sim.py cluster", BACKGROUND, 30),
+              "python3 tests/sim.py cluster", IDLE, 40),
         Suite("fresh", "2,000 new seeds of each simulator; prints those that fail for tests/seeds.txt",
               "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True),
-        Suite("sim_planted", "the simulators find each planted bug of the cluster, and five of one machine; a venue shows that of keys",
-              f"for bugs in '--cluster --bugs' '--bugs {SOME_BUGS}'; do "
+        Suite("sim_planted", "the simulators find nine planted bugs of the cluster, and five of one machine; a venue shows that of keys",
+              f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}'; do "
               "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
-              'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 220,
+              'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 100,
               programs="", build=PLANTED),
-        Suite("planted", "the simulator finds each planted bug within 500 seeds, from seed 1; oversight finds those of the rules",
-              f"{OVERSIGHT}; nice -n 19 target/planted/release/rialto sim --bugs --jobs 2", BACKGROUND, 420, programs="",
-              long=True, build=f"{PLANTED} --release && {OVERSIGHT} --no-run"),
+        Suite("planted", "both simulators find each planted bug, from seed 1 on; oversight finds those of the rules",
+              f"{OVERSIGHT}; for world in --cluster ''; do nice -n 19 target/planted/release/rialto sim $world --bugs --jobs 2; done",
+              BACKGROUND, 480, programs="", long=True, build=f"{PLANTED} --release && {OVERSIGHT} --no-run"),
         Suite("mutate", "1 million mutants for each decoder, through a venue, repair and a cluster (--long: 10 million)",
               'nice -n 19 "$RIALTO_PROGRAMS/rialto-bench" mutate --count 1000000${RIALTO_LONG:+0}', BACKGROUND, 30,
               programs=BENCH),
@@ -172,7 +173,7 @@ GROUPS = {
               "pytest tests/suites/test_serve_operation.py", seconds=25, programs=SERVICES, debian="faketime openssl"),
         Suite("proxy", "page, API and streams behind nginx with the block of the docs, also under a path prefix",
               "pytest tests/suites/test_proxy.py", seconds=20, programs=SERVICES,
-              build=unpack("nginx", "usr/sbin/nginx"), debian="chromium openssl", pypi="playwright"),
+              build=unpack("nginx", "usr/sbin/nginx"), debian="chromium-headless-shell openssl", pypi="playwright"),
         Suite("late", "subscribers join late, 20 at once; their books equal those of the whole feed",
               "tests/late.sh", programs=f"{SERVICES} rialto-bench", pypi="nasdaq-protocols"),
         Suite("store", "kill -9 of the services while they write trades; analysts' tools read the day's files",
@@ -190,7 +191,7 @@ GROUPS = {
               "tests/metrics.sh", programs=SERVICES, build=unpack("prometheus", "usr/bin/promtool"), debian="curl"),
         Suite("page", "the page in a browser: a trader and operators on a real exchange, rare states on a mock server",
               'python3 tests/page/suite.py --real --picture "$TMPDIR/page.png"', seconds=100,
-              programs=SERVICES, debian="chromium fonts-inter", pypi="playwright"),
+              programs=SERVICES, debian="chromium-headless-shell fonts-inter", pypi="playwright"),
     ],
     "Host and speed": [
         Suite("privileges", "a running venue has no privileges: files, sockets and processes are refused",
@@ -198,7 +199,7 @@ GROUPS = {
         Suite("capture", "packet capture as tshark reads it, also with a frozen and a full disk",
               "tests/capture.sh", seconds=50, debian="tshark e2fsprogs", root=True),
         Suite("package", "the Debian packages: installed, run as their own users, removed, purged",
-              "tests/package.sh", BACKGROUND, 150, programs="", build="sysconfig/package.sh --config=tests/cargo.toml",
+              "tests/package.sh", BACKGROUND, 150, programs=SERVICES, build="sysconfig/package.sh --config=tests/cargo.toml",
               debian="systemd man-db dpkg-dev python3", root=True),
         Suite("host", "doctor and configure on this machine, killed during a change; all settings are restored",
               "tests/host.sh", ALONE, 40, root=True, isolated=False),
@@ -217,10 +218,10 @@ GROUPS = {
         Suite("steady", "every order is answered at 43,000 a second, beside an echo",
               '"$RIALTO_PROGRAMS/rialto-bench" steady --quick', ALONE, 60, programs=BENCH, root=True, long=True),
         Suite("core", "matching and core against the totals of the benchmark's workload",
-              "nice -n 19 tests/core.sh", BACKGROUND, 20, programs=BENCH),
+              "tests/core.sh", IDLE, 20, programs=BENCH),
         Suite("instructions", "no count of the book, the core or the order path is more than 2% above its budget",
-              'nice -n 19 "$RIALTO_PROGRAMS/rialto-bench" path --instructions --budget bench/instructions.txt',
-              BACKGROUND, 20, programs=BENCH, debian="valgrind"),
+              '"$RIALTO_PROGRAMS/rialto-bench" path --instructions --budget bench/instructions.txt',
+              IDLE, 20, programs=BENCH, debian="valgrind"),
         Suite("peers", "matching engines by others agree on small streams",
               "cargo test -p rialto-peers", BACKGROUND, 180, programs="", long=True,
               build="cargo clippy -p rialto-peers --all-targets -- -D warnings; cargo test -p rialto-peers --no-run"),

@@ -93,7 +93,7 @@ def test_page_api_and_streams(prefix):
 
         # A browser asks no other host.
         quiet = ["--disable-background-networking", "--disable-component-update", "--no-first-run", "--disable-gpu"]
-        with playwright.chromium.launch(executable_path="/usr/bin/chromium", args=quiet) as browser:
+        with playwright.chromium.launch(executable_path="/usr/bin/chromium-headless-shell", args=quiet) as browser:
             page = browser.new_page(ignore_https_errors=True, viewport={"width": 1440, "height": 900})
             page.set_default_timeout(60_000)
             frames = []

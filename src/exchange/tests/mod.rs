@@ -33,6 +33,8 @@ pub(super) struct Case {
     clients: Vec<(u64, u32)>,
     /// Time and events of each command.
     history: Vec<(Nanos, Vec<Event>)>,
+    /// The state is not checked after a command: for long repetitions.
+    is_unchecked: bool,
 }
 
 impl Case {
@@ -40,7 +42,8 @@ impl Case {
     pub(super) fn start(genesis: &Genesis) -> Case {
         let exchange = Exchange::new(genesis).unwrap();
         let clients = vec![(1, 0); genesis.sessions.len()];
-        let mut case = Case { exchange, seq: 0, passed: 0, clients, history: Vec::new() };
+        let (history, is_unchecked) = (Vec::new(), false);
+        let mut case = Case { exchange, seq: 0, passed: 0, clients, history, is_unchecked };
         case.apply(&Command::Genesis(&genesis.encode()));
         case
     }
@@ -62,7 +65,9 @@ impl Case {
         let time = Nanos(1_000 + self.seq + self.passed);
         self.exchange.apply(Seq(self.seq), time, command, &mut events);
         self.history.push((time, events.clone()));
-        self.exchange.check();
+        if !self.is_unchecked {
+            self.exchange.check();
+        }
         for (index, event) in (0u32..).zip(&events) {
             assert_eq!((event.head.command, event.head.index), (Seq(self.seq), index));
             assert_eq!(event.head.previous, 0);

@@ -38,7 +38,10 @@ fn first_breach(core_version: u16, steps: &str) -> Option<Breach> {
     for word in steps.split(' ') {
         let (count, word) =
             word.split_once('*').map_or((1, word), |(n, word)| (n.parse().unwrap(), word));
-        (0..count).for_each(|_| step(&mut case, &mut urn, word, &mut events));
+        for left in (0..count).rev() {
+            case.is_unchecked = left > 0;
+            step(&mut case, &mut urn, word, &mut events);
+        }
     }
     let mut oversight = Oversight::new(&genesis);
     let command = |(time, events): &(Nanos, Vec<Event>)| {

@@ -2,17 +2,37 @@
 //! ring, a record's publish, a log's marks, the hand-over of segments. The code under test is the
 //! code that runs; only its atomics are loom's.
 //!
-//! `RUSTFLAGS="--cfg loom" cargo test --release --no-default-features --target-dir target/loom --test loom`
-#![cfg(loom)]
+//! `cargo test -p rialto-loom` compiles these files alone, not the crates that they belong to.
+#![allow(dead_code, unused_imports)] // the models use a part of each file
+
+#[path = "../../client/src/lane.rs"]
+mod lane;
+#[path = "../../src/store/publish.rs"]
+mod publish;
+#[path = "../../src/ring.rs"]
+mod ring;
+#[path = "../../client/src/sync.rs"]
+mod sync;
+
+/// The plain data that `publish` takes from other modules.
+mod types {
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+    pub struct Seq(pub u64);
+
+    #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+    pub struct Mark {
+        pub seq: Seq,
+        pub position: u64,
+    }
+}
 
 use loom::cell::UnsafeCell;
 use loom::sync::Arc;
 use loom::sync::atomic::{AtomicU32, AtomicU64};
 use loom::thread;
-use rialto::ring::{Consumer, Producer, ring};
-use rialto::store::Mark;
-use rialto::store::publish::{self, HandOver, MarkCell};
-use rialto::types::Seq;
+use publish::{HandOver, MarkCell};
+use ring::{Consumer, Producer, ring};
+use types::{Mark, Seq};
 
 fn push(producer: &mut Producer, value: u64) -> bool {
     producer.try_push(value as u16, 8, |out| out.copy_from_slice(&value.to_le_bytes())).is_ok()
@@ -266,7 +286,7 @@ fn lane_hands_over_and_drops_the_rest() {
     model.preemption_bound = Some(4);
     model.check(|| {
         let counted = std::sync::Arc::new(());
-        let (mut sender, mut receiver) = rialto::lane::lane(2);
+        let (mut sender, mut receiver) = lane::lane(2);
         let theirs = counted.clone();
         let writer = thread::spawn(move || {
             for value in 1..=3u64 {
