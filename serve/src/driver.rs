@@ -256,7 +256,10 @@ impl<S: Service> Driver<S> {
                     self.errors = self.errors.saturating_add(1);
                     self.retry_at = now.plus(AFTER_ERROR_NS);
                     if self.errors >= EARLIER_ERRORS_MAX && std::mem::take(&mut self.may_skip) {
-                        tracing::warn!("{name}: continuing with the newest day");
+                        tracing::error!(
+                            "{name}: an earlier day cannot be read, so the newest is next. FIX clients do not \
+                             get the executions that they missed then: send those firms their daily reports"
+                        );
                         self.follow_newest();
                     }
                     return false;

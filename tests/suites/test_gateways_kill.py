@@ -84,6 +84,7 @@ class Brokers:
 def served(settings):
     """Three voters on loopback, each with gateways. Nothing is started yet."""
     settings["serve"]["login"].append(gateways.login("BRVODC", "ouch", drop_copy=True, firm="BRVO"))
+    settings["serve"]["gateway_threads"] = 2
     with Cluster(settings, HOSTS, LOOPBACK, [1, 2, 3]) as cluster:
         for node in cluster.nodes:
             ports = {"public": 8080, "metrics": 9105, "ouch": OUCH[1], "fix": FIX[1]}

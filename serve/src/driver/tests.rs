@@ -118,6 +118,28 @@ fn errors_of_the_log_are_counted_until_it_can_be_read() {
 }
 
 #[test]
+fn an_earlier_day_that_stays_unreadable_does_not_hold_up_the_newest() {
+    let home = tempfile::tempdir().unwrap();
+    let (mut exchange, ends) = written(home.path());
+    exchange.archive();
+    let [earlier, newest] = ["05", "06"].map(|day| home.path().join(format!("data/2026-03-{day}")));
+    std::fs::create_dir(&earlier).unwrap();
+    for file in std::fs::read_dir(newest).unwrap().flatten().filter(|file| file.path().is_file()) {
+        std::fs::copy(file.path(), earlier.join(file.file_name())).unwrap();
+    }
+    std::fs::write(earlier.join("ended"), "0").unwrap();
+    std::fs::write(earlier.join("event-0000000000.seg"), "damaged").unwrap();
+    let mut driver = start(home.path());
+    driver.begin_with("2026-03-05".into());
+    let time = |tries: u32| Nanos(u64::from(tries) * AFTER_ERROR_NS);
+    for tries in 0..EARLIER_ERRORS_MAX {
+        assert!(!driver.read(time(tries)) && driver.service.ends.is_empty());
+    }
+    while driver.read(time(EARLIER_ERRORS_MAX)) {}
+    assert_eq!((driver.fault, driver.service.ends), (None, ends));
+}
+
+#[test]
 fn after_a_panic_the_saved_state_is_not_used() {
     let home = tempfile::tempdir().unwrap();
     let (exchange, _) = written(home.path());

@@ -228,7 +228,11 @@ impl Desk {
         if !is_settled {
             return Ok(Decision::Waits);
         } else if is_known && message.flag(97) {
-            let status = |order| reports::status(message, Some(order), io, self.version);
+            // The status has the order's newest ClOrdID, and the client waits for an answer that names this one.
+            let status = |order: &Order| {
+                let earlier = Some(client_id).filter(|id| **id != order.client_id[..]);
+                reports::status(message, Some(order), io, self.version).with_some(41, earlier)
+            };
             return Ok(Decision::Answers(order.iter().map(status).collect()));
         }
         if self.refused.len() >= REFUSED_MAX {

@@ -1,5 +1,5 @@
 //! The three promises, without sockets: an engine trades with a real exchange through three hosts, which are killed, lose
-//! power or all their files, and hand over by day and by night. `RIALTO_LONG` tries 50 times as many seeds.
+//! power or all their files, and hand over by day and by night. `RIALTO_LONG` tries 50 times as many seeds, and `SEED` is the first.
 
 mod engine;
 
@@ -404,7 +404,9 @@ impl World {
 fn the_three_promises_hold_through_every_fault() {
     let is_long = std::env::var_os("RIALTO_LONG").is_some_and(|long| !long.is_empty());
     let mut seen = BTreeMap::new();
-    for seed in 0..if is_long { 800 } else { 16 } {
+    let first = std::env::var("SEED").map_or(0, |seed| seed.parse().unwrap());
+    // 170: an order comes again on the next day, and has the ClOrdID of its cancel by then.
+    for seed in (first..first + if is_long { 800 } else { 16 }).chain([170]) {
         println!("seed {seed}");
         let habit =
             [Habit::Keeps, Habit::SaysNextExpected, Habit::Resets, Habit::Daily][seed as usize % 4];

@@ -195,6 +195,7 @@ impl Engine {
         let mut is_repeat = exec_id.is_some_and(|id| !self.exec_ids.insert(id.into()));
         match message.get(150) {
             Some("8") => is_repeat |= !self.refused.insert(id.into()),
+            Some("I") => _ = self.unanswered.remove(message.get(41).unwrap_or_default()),
             Some("F") => self.executions.extend(exec_id.map(String::from)),
             _ => {}
         }
