@@ -90,6 +90,7 @@
 #![warn(missing_debug_implementations)]
 
 mod abi;
+mod arrival;
 mod device;
 mod error;
 mod neighbour;

@@ -246,13 +246,19 @@ impl<T: Copy> Consumer<T> {
     /// Takes the oldest entry. Its slot goes back to the kernel with `publish`.
     #[inline]
     pub(crate) fn pop(&mut self) -> Option<T> {
+        let value = self.peek()?;
+        self.consumed = self.consumed.wrapping_add(1);
+        Some(value)
+    }
+
+    /// The oldest entry, which stays in the ring.
+    #[inline(always)]
+    pub(crate) fn peek(&mut self) -> Option<T> {
         if self.available() == 0 {
             return None;
         }
         // SAFETY: the entry lies within the ring and the kernel has released it to us.
-        let value = unsafe { self.shared.entry(self.consumed).read() };
-        self.consumed = self.consumed.wrapping_add(1);
-        Some(value)
+        Some(unsafe { self.shared.entry(self.consumed).read() })
     }
 
     /// Index and address of the entry that comes next. It is the kernel's until [`Consumer::pop`] finds it.

@@ -92,6 +92,13 @@ impl Frame {
     pub fn is_empty(&self) -> bool {
         self.length == 0
     }
+
+    /// Takes `bytes` off the window's beginning. Panics unless some remain.
+    #[inline]
+    pub(crate) fn skip(&mut self, bytes: u32) {
+        assert!(bytes < self.length);
+        (self.address, self.length) = (self.address.wrapping_add(bytes), self.length - bytes);
+    }
 }
 
 impl Umem {

@@ -10,10 +10,12 @@
 //!   protocol other than 17          -> PASS
 //!   destination is none of ours     -> PASS
 //!   bpf_redirect_map(map, context->rx_queue_index, PASS)      an empty place: PASS
+//!   redirected                      -> put the time before the frame      (only if timed)
 //! ```
 
 use super::Filter;
-use crate::abi::XDP_PASS;
+use crate::abi::{XDP_PASS, XDP_REDIRECT};
+use crate::arrival::NOTE_BYTES;
 
 /// Operation codes, opcode byte only.
 mod op {
@@ -21,6 +23,8 @@ mod op {
     pub(super) const LOAD_U16: u8 = 0x69;
     pub(super) const LOAD_U32: u8 = 0x61;
     pub(super) const LOAD_IMMEDIATE_64: u8 = 0x18;
+    pub(super) const STORE_U64: u8 = 0x7b;
+    pub(super) const STORE_IMMEDIATE_U64: u8 = 0x7a;
     pub(super) const MOVE: u8 = 0xbf;
     pub(super) const MOVE_IMMEDIATE: u8 = 0xb7;
     pub(super) const ADD_IMMEDIATE: u8 = 0x07;
@@ -38,6 +42,10 @@ mod op {
 const PSEUDO_MAP_FD: u8 = 1;
 /// `BPF_FUNC_redirect_map`.
 const REDIRECT_MAP: i32 = 51;
+/// `BPF_FUNC_ktime_get_ns`: CLOCK_MONOTONIC.
+const KERNEL_TIME: i32 = 5;
+/// `BPF_FUNC_xdp_adjust_head`.
+const ADJUST_HEAD: i32 = 44;
 
 /// Offsets in `struct xdp_md`.
 const CONTEXT_DATA: i16 = 0;
@@ -53,6 +61,7 @@ enum Label {
     Pass,
     Ipv4,
     Redirect,
+    Redirected,
     /// The destination after this one.
     Next(usize),
 }
@@ -90,6 +99,24 @@ impl Assembler {
         self.emit(op::MOVE, 4, 2, 0, 0);
         self.emit(op::ADD_IMMEDIATE, 4, 0, 0, bytes);
         self.jump(op::JUMP_GREATER, 4, 3, 0, Label::Pass);
+    }
+
+    /// Puts the note of `arrival` before a frame whose verdict, in r0, is REDIRECT. A frame that goes to the kernel stays as
+    /// it is, and so does one before which the driver has no room. Uses r1 to r5.
+    fn note_arrival(&mut self) {
+        self.jump(op::JUMP_NOT_EQUAL_32, 0, 0, XDP_REDIRECT as i32, Label::Pass);
+        self.emit(op::MOVE, 1, 6, 0, 0);
+        self.emit(op::MOVE_IMMEDIATE, 2, 0, 0, -(NOTE_BYTES as i32));
+        self.emit(op::CALL, 0, 0, 0, ADJUST_HEAD);
+        self.jump(op::JUMP_NOT_EQUAL_32, 0, 0, 0, Label::Redirected);
+        self.emit(op::CALL, 0, 0, 0, KERNEL_TIME);
+        self.emit(op::LOAD_U32, 2, 6, CONTEXT_DATA, 0);
+        self.emit(op::LOAD_U32, 3, 6, CONTEXT_DATA_END, 0);
+        self.need(NOTE_BYTES as i32); // always there, but the verifier must see it
+        self.emit(op::STORE_U64, 2, 0, 0, 0);
+        self.emit(op::STORE_IMMEDIATE_U64, 2, 0, 8, 0);
+        self.label(Label::Redirected);
+        self.emit(op::MOVE_IMMEDIATE, 0, 0, 0, XDP_REDIRECT as i32);
     }
 
     fn finish(mut self) -> Vec<u64> {
@@ -152,6 +179,9 @@ pub(super) fn program(filter: &Filter, map: libc::c_int) -> Vec<u64> {
     a.emit(op::LOAD_U32, 2, 6, CONTEXT_RX_QUEUE_INDEX, 0);
     a.emit(op::MOVE_IMMEDIATE, 3, 0, 0, XDP_PASS as i32);
     a.emit(op::CALL, 0, 0, 0, REDIRECT_MAP);
+    if filter.is_timed {
+        a.note_arrival();
+    }
     a.emit(op::EXIT, 0, 0, 0, 0);
     a.label(Label::Pass);
     a.emit(op::MOVE_IMMEDIATE, 0, 0, 0, XDP_PASS as i32);

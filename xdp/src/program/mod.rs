@@ -26,6 +26,7 @@ pub const DESTINATIONS_MAX: usize = 16;
 pub struct Filter {
     destinations: Vec<SocketAddrV4>,
     vlan: Option<u16>,
+    is_timed: bool,
 }
 
 impl Filter {
@@ -54,7 +55,13 @@ impl Filter {
         {
             return Err(Error::config("vlan", format!("{id} is not 0..=4094")));
         }
-        Ok(Filter { destinations: destinations.to_vec(), vlan })
+        Ok(Filter { destinations: destinations.to_vec(), vlan, is_timed: false })
+    }
+
+    /// The program puts a note of 16 bytes before each frame that it takes, with the time of its arrival. Receive with
+    /// [`crate::Rx::take`], and remove the note with [`crate::Rx::take_arrival`]. It costs the kernel one reading of its clock.
+    pub fn timed(self) -> Filter {
+        Filter { is_timed: true, ..self }
     }
 
     /// The destinations.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::{Copying, Rx, Shared, Socket, SocketConfig, Tx};
 use crate::abi::XDP_PACKET_HEADROOM;
+use crate::arrival::NOTE_BYTES;
 use crate::device::Interface;
 use crate::error::{Error, Result};
 use crate::ring::{Consumer, Producer, pair};
@@ -78,6 +79,15 @@ impl MemoryCard {
         let is_pushed = self.rx.push(libc::xdp_desc { addr, len, options: 0 });
         self.rx.publish();
         is_pushed
+    }
+
+    /// The same under a [timed](crate::Filter::timed) filter, with the time that [`Rx::take_arrival`] gives.
+    pub fn deliver_at(&mut self, arrival: u64, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
+        self.deliver(|place| {
+            let (note, frame) = place.split_at_mut(NOTE_BYTES);
+            note.copy_from_slice([arrival, 0].map(u64::to_ne_bytes).as_flattened());
+            NOTE_BYTES + write(frame)
+        })
     }
 
     /// Calls `on_frame` with each frame that the socket has sent, and gives the frames back. Returns their number.

@@ -5,6 +5,7 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::sync::Arc;
 
 use super::{Copying, Shared, Statistics};
+use crate::arrival::{self, NOTE_BYTES};
 use crate::ring::{Consumer, Producer};
 use crate::sys;
 use crate::umem::{Frame, Umem};
@@ -79,6 +80,24 @@ impl Rx {
         self.next()
     }
 
+    /// Removes the note of a [timed](crate::Filter::timed) filter from a frame, and returns when the program saw the frame,
+    /// in ns of CLOCK_MONOTONIC. 0: it has no note, as with a driver that has no room before its frames.
+    #[inline(always)]
+    pub fn take_arrival(&self, frame: &mut Frame) -> u64 {
+        let Some(time) = arrival::read(self.data(frame)) else { return 0 };
+        frame.skip(NOTE_BYTES as u32);
+        time
+    }
+
+    /// The same time of the frame that [`Rx::take`] returns next, to compare queues. `None`: no frame waits.
+    #[inline]
+    pub fn next_arrival(&mut self) -> Option<u64> {
+        let descriptor = self.ring.peek()?;
+        // The chunk is ours while its descriptor is in the ring, and this handle does not leave the call.
+        let frame = self.shared.umem.received(descriptor.addr, descriptor.len);
+        Some(frame.and_then(|frame| arrival::read(self.data(&frame))).unwrap_or(0))
+    }
+
     /// Whether no received frame waits.
     #[inline]
     pub fn is_drained(&mut self) -> bool {
@@ -126,7 +145,10 @@ impl Rx {
     pub fn prefetch(&self) {
         let (index, descriptor) = self.ring.coming();
         let frame = self.shared.umem.received_at(self.fill.pushed(index));
-        for line in [descriptor.cast(), frame, frame.wrapping_add(64)] {
+        // Without a copy, the note of a timed filter lies before the usual place.
+        for line in
+            [descriptor.cast(), frame.wrapping_sub(NOTE_BYTES), frame, frame.wrapping_add(64)]
+        {
             sys::prefetch(line);
         }
     }

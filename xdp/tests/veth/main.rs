@@ -37,6 +37,7 @@ const TESTS: &[(&str, fn())] = &[
     ("queues::one_of_two", queues::one_of_two),
     ("queues::generic_two", queues::generic_two),
     ("queues::generic_one_of_two", queues::generic_one_of_two),
+    ("queues::arrivals", queues::arrivals),
     ("queues::shared_umem", queues::shared_umem),
     ("beside::kernel_keeps_the_rest", beside::kernel_keeps_the_rest),
     ("beside::neighbours", beside::neighbours),

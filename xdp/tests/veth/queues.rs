@@ -49,7 +49,9 @@ pub fn two() {
 /// What arrives on a queue without a socket goes to the kernel, to an ordinary socket.
 pub fn one_of_two() {
     let network = Network::new(2);
-    let mut opened = network.right.open(&config(&[SERVER], Mode::NativeCopy));
+    let mut one = config(&[SERVER], Mode::NativeCopy);
+    one.filter = one.filter.timed(); // which must leave the kernel's frames as they are
+    let mut opened = network.right.open(&one);
     let ordinary = network.right.udp(RIGHT_IP, SERVER.port());
     ordinary.set_nonblocking(true).unwrap();
     let (mut ours, mut kernels) = (0, 0);
@@ -58,13 +60,47 @@ pub fn one_of_two() {
     }
     let mut buffer = [0; 16];
     wait_for("all 32 on one way or the other", || {
-        ours += payloads(&mut opened, 0, Parser::default()).len();
+        ours += opened.sockets[0].rx.receive(64, |_| {});
         while ordinary.recv(&mut buffer).is_ok() {
             kernels += 1;
         }
         ours + kernels == 32
     });
     assert!(ours > 0 && kernels > 0, "{ours} {kernels}");
+}
+
+/// Under both hooks a frame has a time that lies between its sending and its receipt, but only if the filter asks for it.
+pub fn arrivals() {
+    let now = || {
+        let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+        // SAFETY: `time` lives through the call.
+        unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };
+        time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
+    };
+    for (mode, is_timed) in
+        [(Mode::NativeCopy, true), (Mode::Generic, true), (Mode::NativeCopy, false)]
+    {
+        let (network, mut wish) = (Network::new(1), config(&[SERVER], mode));
+        if is_timed {
+            wish.filter = wish.filter.timed();
+        }
+        let rx = &mut network.right.open(&wish);
+        let (rx, client) = (&mut rx.sockets[0].rx, network.left.udp(LEFT_IP, 4100));
+        let before = now();
+        client.send_to(b"hello", SERVER).unwrap();
+        wait_for("arrival", || !rx.is_drained());
+        let (next, mut frame) = (rx.next_arrival(), rx.take().unwrap());
+        let arrival = rx.take_arrival(&mut frame);
+        assert!(
+            if is_timed { (before..now()).contains(&arrival) } else { arrival == 0 },
+            "{mode:?}: {arrival}"
+        );
+        assert_eq!(
+            (next, rx.next_arrival(), rx.take_arrival(&mut frame)),
+            (Some(arrival), None, 0)
+        );
+        assert_eq!(Parser::default().parse(rx.data(&frame)).unwrap().payload, b"hello");
+    }
 }
 
 /// A datagram from left to right, as bytes.
