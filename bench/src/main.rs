@@ -87,6 +87,9 @@ enum Command {
     Steady(wire::steady::SteadyArgs),
     /// Measures when each of many subscribers, and the broker, hear of an order; needs root
     Fairness(wire::fairness::FairnessArgs),
+    /// Lets two brokers on different receive queues race, and counts how often the earlier one wins;
+    /// needs root
+    Race(wire::race::RaceArgs),
     /// Measures orders without and with a thousand subscribers, of which some repair the same loss;
     /// needs root
     Subscribers(wire::subscribers::SubscribersArgs),
@@ -188,6 +191,7 @@ fn main() -> ExitCode {
         Command::Sustain(args) => wire::sustain::run(&args),
         Command::Steady(args) => wire::steady::run(&args),
         Command::Fairness(args) => wire::fairness::run(&args),
+        Command::Race(args) => wire::race::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),
         Command::Cluster(args) => wire::cluster::run(&args),
         Command::Auction(args) => auction::run(&args),

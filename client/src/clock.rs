@@ -6,7 +6,7 @@
 mod stopwatch;
 
 pub use stopwatch::Stopwatch;
-use stopwatch::monotonic_ns;
+pub(crate) use stopwatch::monotonic_ns;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -23,6 +23,12 @@ pub trait Clock {
     /// for what must stay in order.
     fn wall(&self) -> Nanos {
         self.now()
+    }
+
+    /// What this clock shows minus what the host's monotonic clock shows, in ns, modulo 2^64. It turns an
+    /// [`Arrival`](crate::net::Arrival) into a time of this clock.
+    fn monotonic_offset(&self) -> u64 {
+        0
     }
 
     /// This clock, `ns` ahead of what it showed: for who has to go on behind times of an earlier process. Clocks
@@ -96,6 +102,10 @@ impl Clock for SystemClock {
         Nanos(wall_ns())
     }
 
+    fn monotonic_offset(&self) -> u64 {
+        self.wall_at_anchor_ns.wrapping_sub(self.anchor_ns)
+    }
+
     fn ahead_by(mut self, ns: u64) -> SystemClock {
         self.wall_at_anchor_ns = self.wall_at_anchor_ns.saturating_add(ns);
         self
@@ -103,7 +113,7 @@ impl Clock for SystemClock {
 }
 
 #[allow(clippy::disallowed_methods)] // the one place for it
-fn wall_ns() -> u64 {
+pub(crate) fn wall_ns() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_nanos() as u64)
 }
 

@@ -267,7 +267,8 @@ fn serve(
         let state = (state, clock.wall());
         let mut now =
             status(config, &venue, &scheduling, (&run.sandbox, &run.shadows, &run.disk), state);
-        now.inside_recent_ns = minutes.recent(&venue.inside, clock.now());
+        now.inside_recent_ns = minutes.inside.recent(&venue.inside, clock.now());
+        now.queue_wait_recent_ns = minutes.queue_wait.recent(&venue.queue_wait, clock.now());
         if let (Some(services), Some(row), Some(shared)) =
             (&mut run.services, &mut now.cluster, &venue.cluster)
         {

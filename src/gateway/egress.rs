@@ -151,7 +151,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.counters.clone()
     }
 
-    /// Distribution of datagram received -> report handed to the socket, ns.
+    /// Distribution of datagram arrived -> report handed to the socket, ns.
     pub fn latency(&self) -> Arc<Distribution> {
         self.latency.clone()
     }

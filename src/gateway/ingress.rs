@@ -9,6 +9,7 @@
 //! values. Must not know what an order is worth, and sends nothing but H and J; reports and K are
 //! egress'.
 
+mod arrival;
 mod burst;
 mod logins;
 mod sequence;
@@ -23,8 +24,8 @@ use super::session_auth::Authenticator;
 use super::throttle::{Bucket, Throttle};
 use crate::agent::Agent;
 use crate::board::{Binding, SessionBoard};
-use crate::counters::counters;
-use crate::net::{BURST, Port};
+use crate::counters::{Distribution, counters};
+use crate::net::{Arrival, BURST, Port};
 use crate::planted::{self, Bug};
 use crate::ring::Producer;
 use crate::sequencer::Commands;
@@ -35,6 +36,7 @@ use crate::wire::session::{
     FLAG_PACKET_MAC, PACKET_TAG_BYTES, PacketKeys, RefusedCode, open_packet, packet_keys,
     same_token, token_slot,
 };
+use arrival::Arrivals;
 use burst::{Burst, KEPT_BYTES, KeptBytes, NO_PREVIOUS};
 use logins::Reply;
 use sequence::{Datagram, Turn};
@@ -50,6 +52,7 @@ counters! {
         wrong_address: "dropped: token or name of a session that is bound to another address",
         bad_mac: "dropped: packet MAC wrong or missing",
         dead_tokens: "datagrams with the token of a dead binding",
+        without_arrival: "datagrams of sessions without a time of arrival: their wait in the queue is not counted",
         zero_sequence: "dropped: OUCH blocks with sequence 0",
         messages: "blocks sequenced",
         malformed_messages: "blocks sequenced with verdict Malformed",
@@ -113,6 +116,7 @@ struct IngressState<C> {
     /// Slots whose user is known.
     users: usize,
     burst: Burst,
+    arrivals: Arrivals,
     replies: Vec<Reply>,
     refusals: Arc<Refusals>,
     counters: Arc<IngressCounters>,
@@ -177,6 +181,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             users: names.len(),
             names,
             burst: Burst::new(),
+            arrivals: Arrivals { offset: 0, drained: Nanos(0), waits: Distribution::new() },
             replies: Vec::with_capacity(BURST),
             refusals: Refusals::new(),
             counters: Arc::default(),
@@ -187,6 +192,19 @@ impl<P: Port, C: Commands> Ingress<P, C> {
     /// Its counters.
     pub fn counters(&self) -> Arc<IngressCounters> {
         self.state.counters.clone()
+    }
+
+    /// `clock` is that of the duty cycles. Times of arrival are turned into its times.
+    #[cfg(feature = "cli")]
+    pub(crate) fn follow_clock(&mut self, clock: &impl crate::clock::Clock) {
+        let arrivals = &mut self.state.arrivals;
+        (arrivals.offset, arrivals.drained) = (clock.monotonic_offset(), clock.now());
+    }
+
+    /// How long the sessions' datagrams waited between their arrival and the poll that took them, ns.
+    #[cfg(feature = "cli")]
+    pub(crate) fn waits(&self) -> Arc<Distribution> {
+        self.state.arrivals.waits.clone()
     }
 
     /// Logins that it refused.
@@ -209,7 +227,12 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             return 0; // still no room: the network is not read
         }
         state.burst.begin(now);
-        let received = port.receive(|bytes, from| state.on_datagram(bytes, from, now, kept));
+        let received = port.receive_timed(|bytes, from, arrival| {
+            state.on_datagram(bytes, (from, arrival), now, kept)
+        });
+        if received == 0 {
+            state.arrivals.drained = now;
+        }
         state.board.listen(now);
         if !state.burst.is_done() {
             state.order_burst();
@@ -235,14 +258,20 @@ impl<P: Port, C: Commands> Agent for Ingress<P, C> {
 
 impl<C: Commands> IngressState<C> {
     #[inline]
-    fn on_datagram(&mut self, bytes: &[u8], from: SocketAddrV4, now: Nanos, kept: &mut KeptBytes) {
+    fn on_datagram(
+        &mut self,
+        bytes: &[u8],
+        (from, arrival): (SocketAddrV4, Arrival),
+        now: Nanos,
+        kept: &mut KeptBytes,
+    ) {
         self.counters.datagrams.add(1);
         let Some(header) = Header::read(bytes) else {
             self.counters.malformed_datagrams.add(1);
             return;
         };
         if let Some(slot) = self.slot_of_token(&header.session) {
-            self.on_token(slot, header, bytes, from, now, kept);
+            self.on_token(slot, header, bytes, (from, arrival), now, kept);
         } else if header.session.is_blank() && header.sequence == 0 {
             self.on_own_block(&header, bytes, from, now);
         } else if let Some(slot) = self.slot_of_name(&header.session) {
@@ -356,7 +385,7 @@ impl<C: Commands> IngressState<C> {
         slot: SessionSlot,
         header: Header,
         bytes: &[u8],
-        from: SocketAddrV4,
+        (from, arrival): (SocketAddrV4, Arrival),
         now: Nanos,
         kept: &mut KeptBytes,
     ) {
@@ -378,10 +407,14 @@ impl<C: Commands> IngressState<C> {
             Err(_) | Ok(Packet::Request) => self.counters.malformed_datagrams.add(1),
             Ok(Packet::Messages(_)) if header.sequence == 0 => self.counters.zero_sequence.add(1),
             Ok(Packet::Messages(_) | Packet::Heartbeat | Packet::EndOfSession) => {
+                let received = self.arrivals.receipt(arrival, now).unwrap_or_else(|| {
+                    self.counters.without_arrival.add(1);
+                    now
+                });
                 // At once, where its session's numbers stand in order.
                 let session = &self.sessions[slot.0 as usize];
                 let through = session.pending.through().max(self.board.applied(slot));
-                let mut datagram = Datagram { slot, header, bytes, taken: 0 };
+                let mut datagram = Datagram { slot, header, bytes, received, taken: 0 };
                 if !self.burst.full
                     && session.last_kept == NO_PREVIOUS
                     && header.sequence <= through.saturating_add(1)

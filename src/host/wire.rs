@@ -35,9 +35,21 @@ pub struct Wire {
 impl Wire {
     /// Makes both hosts and the wire. Err says what is missing.
     pub fn new() -> Result<Wire> {
+        Wire::with("")
+    }
+
+    /// The same with so many queues. A frame arrives on the queue of the number on which it left.
+    pub fn with_queues(count: u32) -> Result<Wire> {
+        Wire::with(&format!("numrxqueues {count} numtxqueues {count}"))
+    }
+
+    /// `options` are words of `ip link add` for both ends.
+    fn with(options: &str) -> Result<Wire> {
         let (clients, exchange) = (Side::new(1)?, Side::new(2)?);
         let (mac, peer) = (clients.mac(), exchange.as_peer());
-        clients.ip(&format!("link add {INTERFACE} address {mac} type veth {peer}"))?;
+        clients.ip(&format!(
+            "link add {INTERFACE} address {mac} {options} type veth {peer} {options}"
+        ))?;
         bring_up(&[&clients, &exchange])?;
         Ok(Wire { clients, exchange })
     }

@@ -53,11 +53,17 @@ pub struct Status {
     pub archive_waits: Option<i32>,
     /// Why the next segment cannot be prepared.
     pub hot_tier_waits: Option<i32>,
-    /// From receiving a datagram to handing over its report.
+    /// From a datagram's arrival to handing over its report.
     pub inside_ns: Percentiles,
     /// The same of the last 5 s that are complete. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inside_recent_ns: Option<Recent>,
+    /// From a datagram's arrival until the gateway takes it. `None` while no datagram had a time of arrival. Since 0.4.0.
+    #[serde(default)]
+    pub queue_wait_ns: Option<Percentiles>,
+    /// The same of the last 5 s that are complete. Since 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queue_wait_recent_ns: Option<Recent>,
     /// By stage; empty unless stages are measured.
     pub stages_ns: BTreeMap<String, Percentiles>,
     /// By agent. Since 0.2.0.

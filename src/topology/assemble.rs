@@ -93,8 +93,10 @@ pub struct Assembly {
     pub board: Arc<SessionBoard>,
     /// Where the engine stands.
     pub status: Arc<EngineStatus>,
-    /// Datagram received -> report handed to the port.
+    /// Datagram arrived -> report handed to the port.
     pub inside: Arc<Distribution>,
+    /// Datagram arrived -> ingress takes it.
+    pub queue_wait: Arc<Distribution>,
     /// Counters of the agents.
     pub counters: Vec<Arc<dyn CounterSet>>,
     /// How far the feed has left.
@@ -361,7 +363,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
             (front, Some(ClusterParts { peer, shared, raft_fd }))
         }
     };
-    let PlacedFront { mut agents, mut counters, board, released, inside, refusals } = front;
+    let PlacedFront { mut agents, mut counters, board, released, inside, queue_wait, refusals } =
+        front;
     let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
     counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
@@ -407,6 +410,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         board,
         status,
         inside,
+        queue_wait,
         counters,
         released,
         ending,

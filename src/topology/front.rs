@@ -93,8 +93,9 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         let (ingress_egress, asks) = ring(gateway::ASK_SLOTS);
         let (egress_resender, replays) = ring(gateway::ASK_SLOTS);
 
-        let ingress =
+        let mut ingress =
             Ingress::new(&gateway, ports.ingress, commands, ingress_egress, board.clone());
+        ingress.follow_clock(&times.clock);
         ingress.wait_for_hours();
         let egress_links = EgressLinks {
             events: events.reader()?.trusted(),
@@ -149,8 +150,10 @@ pub(super) struct PlacedFront {
     pub counters: Vec<Arc<dyn CounterSet>>,
     pub board: Arc<SessionBoard>,
     pub released: Released,
-    /// Datagram received -> report handed to the port.
+    /// Datagram arrived -> report handed to the port.
     pub inside: Arc<Distribution>,
+    /// Datagram arrived -> ingress takes it.
+    pub queue_wait: Arc<Distribution>,
     /// Logins that were refused.
     pub refusals: Arc<Refusals>,
 }
@@ -174,7 +177,8 @@ where
             retransmitter.counters(),
             timer.counters(),
         ];
-        let (inside, refusals) = (egress.latency(), ingress.refusals());
+        let (inside, queue_wait, refusals) =
+            (egress.latency(), ingress.waits(), ingress.refusals());
         let (gateway_fd, repair_fd) = (ingress.poll_fd(), retransmitter.port().poll_fd());
         let agent = |name, agent, poll_fd| PlacedAgent { name, agent, poll_fd };
         let agents = vec![
@@ -185,6 +189,6 @@ where
             agent(AgentName::Resender, Box::new(resender), None),
             agent(AgentName::Retransmitter, Box::new(retransmitter), repair_fd),
         ];
-        PlacedFront { agents, counters, board, released, inside, refusals }
+        PlacedFront { agents, counters, board, released, inside, queue_wait, refusals }
     }
 }

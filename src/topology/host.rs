@@ -226,10 +226,8 @@ impl Ports {
                 }
             }
         };
-        let bind = |what, name, address, seed| {
-            UdpPort::bind(address)
-                .map(|port| captured(port, name, Some(seed)))
-                .map_err(|cause| StartError::Address { what, address, cause })
+        let bind = |what, address| {
+            UdpPort::bind(address).map_err(|cause| StartError::Address { what, address, cause })
         };
         let feed = &config.feed;
         let multicast =
@@ -238,9 +236,13 @@ impl Ports {
                 StartError::Address { what: "feed.interface", address, cause }
             })?;
         Ok(Ports {
-            gateway: bind("gateway.listen", "gateway", config.gateway.listen, 11)?,
+            gateway: captured(
+                bind("gateway.listen", config.gateway.listen)?.timed(),
+                "gateway",
+                Some(11),
+            ),
             feed: captured(multicast, "feed", None),
-            repair: bind("feed.repair", "repair", feed.repair, 12)?,
+            repair: captured(bind("feed.repair", feed.repair)?, "repair", Some(12)),
         })
     }
 }

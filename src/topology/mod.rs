@@ -92,8 +92,10 @@ pub struct Venue {
     pub facts: Facts,
     /// Where the engine stands.
     pub status: Arc<EngineStatus>,
-    /// Datagram received -> report handed to the socket.
+    /// Datagram arrived -> report handed to the socket.
     pub inside: Arc<Distribution>,
+    /// Datagram arrived -> ingress takes it.
+    pub queue_wait: Arc<Distribution>,
     /// Counters of the agents.
     pub counters: Vec<Arc<dyn CounterSet>>,
     /// How far the feed has left.
@@ -405,6 +407,7 @@ impl Venue {
             facts: assembly.facts,
             status: assembly.status,
             inside: assembly.inside,
+            queue_wait: assembly.queue_wait,
             counters: assembly.counters,
             released: assembly.released,
             ending: assembly.ending,

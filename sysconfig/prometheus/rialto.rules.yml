@@ -89,6 +89,16 @@ groups:
           summary: Frames were refused or lost on their way through the card
           description: >-
             Brokers send lost orders again, which takes time. `journalctl -u rialto | grep "frames were"` names the cause.
+      - alert: RialtoSlow
+        # Set the limit that your brokers expect. In a cluster it must be above the round trip between the voters.
+        expr: rialto_inside_recent_seconds{percentile="99"} > 0.01
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: For a minute, more than 1% of the orders took over 10 ms from arrival to answer
+          description: >-
+            If `rialto_queue_wait_recent_seconds` is as high, the order path lacks CPU time: run `rialto doctor`.
+            Otherwise the orders wait for the disk or for the other voters.
       - alert: RialtoRejects
         expr: >-
           rate(rialto_orders_total{what="rejected"}[1m]) > 1

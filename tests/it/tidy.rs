@@ -25,7 +25,8 @@ const TABLE: &[(&str, &[&str])] = &[
     ("sync", &[]),
     ("counters", &["types"]),
     ("board", &["types", "exchange::data"]),
-    ("net", &["types", "random", "agent", "counters", "lane", "sync"]),
+    // A socket's time of arrival is one of the wall clock, and a port tells one of the monotonic clock.
+    ("net", &["types", "random", "agent", "counters", "lane", "sync", "clock"]),
     ("wire", &["types"]),
     ("table", &[]),
     ("exchange", &["types", "layout", "table"]),

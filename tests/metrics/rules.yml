@@ -46,6 +46,15 @@ tests:
               description: >-
                 Trading is not affected. Look at `journalctl -u rialto-serve -n 50`, then run `systemctl restart rialto-serve`.
                 Meanwhile `status.json` in the day's directory tells how the exchange is.
+  - name: host a stalls for 10 s, host b stays slow
+    interval: 5s
+    input_series:
+      - { series: 'rialto_inside_recent_seconds{job="rialto",instance="a",percentile="99"}', values: "0.0001x9 0.05x1 0.0001x12" }
+      - { series: 'rialto_inside_recent_seconds{job="rialto",instance="b",percentile="99"}', values: "0.0001x9 0.05x14" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoSlow"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="b"}', value: 1 }]
   - name: voter 3 and copy 4 are lost, copy 5 is behind, a clock is wrong, host b is cut off; later nobody leads
     interval: 5s
     input_series:

@@ -1,11 +1,13 @@
 """What a venue does with its network card, as far as a veth pair shows it. tests/booted has real drivers."""
 
+import os
 import re
 import shutil
 import signal
 import socket
 import struct
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -193,3 +195,36 @@ def test_the_log_says_when_the_link_is_back(node):
     node.clients.ip("link", "set", node.clients.interface, "up")
     node.process.expect("the NIC has a link again")
     order(node)
+
+
+@pytest.mark.parametrize("path", ["udp", "af_xdp"])
+def test_the_wait_in_the_queue_of_a_frozen_venue_is_counted(path):
+    with veth_pair() as (inside, outside), Venue() as venue:
+        settings = config.under_load(2, ["ALPH"])
+        config.place(settings, inside, outside)
+        settings["network"] = {"path": path}
+        node = venue.add(settings, inside)
+        node.start()
+        assert node.status()["queue_wait_ns"] is None
+        command = outside.command(node.program, "load", "--yes", "--seconds", 600, "--config", node.file())
+        began = time.monotonic_ns()
+        venue.spawn("load", command)
+
+        def freeze():
+            """A busy host may stop the sender too, so this is repeated until orders have come during a freeze."""
+            node.applies(1_000)
+            before = node.status()["queue_wait_ns"]["max"]
+            stopped = node.process.signal_family(signal.SIGSTOP)
+            time.sleep(0.05)
+            for pid in stopped:
+                os.kill(pid, signal.SIGCONT)
+            node.applies(1_000)
+            status = node.status()
+            longest = status["queue_wait_ns"]["max"]
+            print(f"{path}: the longest wait was {before / 1e6:.1f} ms, after the freeze {longest / 1e6:.1f} ms")
+            return status if min(longest, status["inside_ns"]["max"]) > 45_000_000 else None
+
+        status = until("a wait as long as the freeze", freeze)
+        assert status["queue_wait_ns"]["max"] < time.monotonic_ns() - began
+        assert status["agents"]["gateway_ingress"]["without_arrival"] == 0
+        until("the recent waits", lambda: node.status().get("queue_wait_recent_ns", {}).get("samples"))

@@ -77,6 +77,7 @@ pub fn run(args: &BoundedArgs) -> Result<(), String> {
         sessions: 4,
         gateway,
         groups: GROUPS,
+        queues: 1,
         apart: false,
         snapshots: false,
         yields: false,

@@ -19,6 +19,7 @@ mod judge;
 mod login;
 mod occupied;
 pub mod path;
+pub mod race;
 mod place;
 mod raw;
 mod results;

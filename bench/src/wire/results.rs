@@ -131,7 +131,7 @@ impl Results {
         (!times.is_empty()).then(|| (median(times), median(ratios)))
     }
 
-    /// As [`Results::stage`] for what the venue calls inside: datagram received to report written.
+    /// As [`Results::stage`] for what the venue calls inside: a datagram's arrival to report written.
     pub fn inside(&self, figure: impl Fn(&Percentiles) -> u64) -> Option<f64> {
         self.told(|status| Some(figure(&status.inside_ns)))
     }

@@ -184,6 +184,7 @@ pub fn setting(place: &Place, plan: &Plan, path: PathWish) -> Setting {
         sessions: plan.sessions,
         gateway: gateway(place),
         groups: GROUPS,
+        queues: 1,
         apart: false,
         snapshots: false,
         yields: false,

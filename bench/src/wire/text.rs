@@ -32,7 +32,7 @@ pub fn print(results: &Results, verdicts: &[Verdict], conditions: &Value) {
         eprintln!("  this venue does not measure its stages: status.json has no stages_ns");
     }
     if let (Some(p50), Some(p99)) = (results.inside(|t| t.p50), results.inside(|t| t.p99)) {
-        eprintln!("  {:<42} {p50:8.0} {p99:8.0}", "received to report written, no kick");
+        eprintln!("  {:<42} {p50:8.0} {p99:8.0}", "arrival to report written, no kick");
     }
     if let Some(text) = super::chart::whereabouts(results) {
         eprintln!("  {text}");

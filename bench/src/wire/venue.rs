@@ -39,6 +39,8 @@ pub struct Setting {
     pub program: PathBuf,
     /// Way of its datagrams.
     pub path: PathWish,
+    /// Receive queues, from the first one on.
+    pub queues: u32,
     /// CPU of the order path, and its scheduling class.
     pub cpus: Cpus,
     /// Sessions, each with an account of its own.
@@ -299,7 +301,7 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
          [capacity]\norders_max = {orders_max}\nsegment_mib = {}\nhot_segments_max = {}\n\n\
          [gateway]\nlisten = \"{gateway}\"\n{shared_key}{services_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
-         [network]\npath = \"{path}\"\n\n{snapshots}[observe]\nstages = true\n\n{realtime}\
+         [network]\npath = \"{path}\"\nqueues = \"0-{}\"\n\n{snapshots}[observe]\nstages = true\n\n{realtime}\
          [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
          cpu = {}\nidle = \"{idle}\"\n{fifo}\n{threads}\
          [[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n\n\
@@ -310,6 +312,7 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
         groups[0],
         groups[1],
         gateway.ip(),
+        setting.queues - 1,
         cpus.server,
     );
     if is_real {

@@ -60,7 +60,7 @@ impl Stopwatch {
 /// The host's monotonic clock, which `Instant` reads too. `Instant::elapsed` adds 60 instructions to each reading, and a
 /// runner reads the clock in every cycle.
 #[inline]
-pub(super) fn monotonic_ns() -> u64 {
+pub(crate) fn monotonic_ns() -> u64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: `time` lives through the call, which writes nothing else.
     let result = unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };

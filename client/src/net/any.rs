@@ -1,6 +1,6 @@
 //! [`AnyPort`]: every kind of port in one type.
 
-use super::{CapturedPort, LossyPort, MemoryPort, Port, UdpPort, XdpPort};
+use super::{Arrival, CapturedPort, LossyPort, MemoryPort, Port, UdpPort, XdpPort};
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
@@ -70,6 +70,10 @@ impl Port for AnyPort {
     #[inline(always)]
     fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
         xdp_first!(self, port => port.receive(on_datagram))
+    }
+    #[inline(always)]
+    fn receive_timed(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival)) -> usize {
+        xdp_first!(self, port => port.receive_timed(on_datagram))
     }
     #[inline(always)]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {

@@ -6,7 +6,7 @@ use crate::random::SplitMix64;
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
-use super::port::Port;
+use super::port::{Arrival, Port};
 use super::udp::UdpPort;
 #[cfg(feature = "af_xdp")]
 use super::{CapturedPort, XdpPort};
@@ -70,14 +70,21 @@ impl LossyPort<XdpPort> {
 
 impl<P: Port> Port for LossyPort<P> {
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.receive_timed(|payload, from, _| on_datagram(payload, from))
+    }
+
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         let LossyPort { inner, random, drop_per_million, lost } = self;
         let mut kept = 0;
-        inner.receive(|payload, from| {
+        inner.receive_timed(|payload, from, arrival| {
             if random.chance(*drop_per_million) {
                 *lost += 1;
             } else {
                 kept += 1;
-                on_datagram(payload, from);
+                on_datagram(payload, from, arrival);
             }
         });
         kept

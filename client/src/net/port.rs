@@ -14,11 +14,29 @@ pub const SENT_BYTES_MAX: usize = 1_408;
 /// Datagrams per receive, and per hand-over to the kernel: NAPI's default budget.
 pub const BURST: usize = 64;
 
+/// When a datagram reached this host's kernel, in ns of its monotonic clock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Arrival(pub u64);
+
+impl Arrival {
+    /// The port or the card's driver gives no time.
+    pub const UNKNOWN: Arrival = Arrival(0);
+}
+
 /// A UDP endpoint. Never blocks, never fails: what the host refuses is counted.
 pub trait Port {
     /// Receives at most one burst ([`BURST`]): calls `on_datagram(payload, from)` for each and
     /// returns how many there were. No allocation.
     fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize;
+
+    /// As [`Port::receive`], with each datagram's arrival. Ports of AF_XDP know it, and [timed](super::UdpPort::timed) sockets.
+    #[inline(always)]
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
+        self.receive(|payload, from| on_datagram(payload, from, Arrival::UNKNOWN))
+    }
 
     /// Queues one datagram to `to`. `fill` gets [`DATAGRAM_BYTES_MAX`] bytes (old content),
     /// writes the payload at their start and returns its length; 0 means "nothing to send after

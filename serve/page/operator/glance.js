@@ -91,11 +91,15 @@ const Plain = ({ heads, rows }) => html`<table class="rows"><thead><tr>${heads.m
   <tbody>${rows.map((row) => html`<tr>${row.map((cell, at) => html`<td class=${at ? "number" : ""}>${cell}</td>`)}</tr>`)}</tbody></table>`;
 
 export function Stages({ state: { seen } }) {
-  const cycles = current(seen)?.duty_cycles_ns;
+  const status = current(seen);
+  const [cycles, wait] = [status?.duty_cycles_ns, status?.queue_wait_ns];
+  const times = ({ p50, p99, p999, samples }) => (samples ? [micros(p50), html`<b>${micros(p99)}</b>`, micros(p999)] : ["", "", ""]);
   const rows = [...STAGES, "archiver"].filter((name) => cycles?.[name]).map((name) => {
-    const { p50, p99, p999, samples, budget_us, overruns } = cycles[name];
-    return [name, ...(samples ? [micros(p50), html`<b>${micros(p99)}</b>`, micros(p999)] : ["", "", ""]), shares(budget_us), shares(overruns)];
+    const { budget_us, overruns } = cycles[name];
+    return [name, ...times(cycles[name]), shares(budget_us), shares(overruns)];
   });
+  const isUntimed = !wait && status?.agents.gateway_ingress?.without_arrival > 0;
+  rows.unshift([isUntimed ? "wait in the queue: the driver gives no time" : "wait in the queue", ...times(wait ?? {}), "", ""]);
   return html`<section class="stages" aria-label="Stages"><h3>Stages <span>microseconds of a cycle, since the exchange started</span></h3>
     <div class="panel scroll">${cycles ? html`<${Plain} heads=${["Stage", "50%", "99%", "99.9%", "Budget", "Over"]} rows=${rows} />`
       : html`<p class="none">Not known: the exchange writes no status now.</p>`}</div></section>`;

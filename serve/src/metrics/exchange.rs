@@ -1,7 +1,7 @@
 //! The exchange's status file as metrics. What the file does not say, such as that of an older release, is absent.
 
 use super::family::Family;
-use rialto::status::{Mode, Percentiles, Status, Thread};
+use rialto::status::{Mode, Percentiles, Recent, Status, Thread};
 
 const NS_PER_SECOND: f64 = 1e9;
 const MODES: [(&str, Mode); 3] =
@@ -12,6 +12,7 @@ pub fn families(status: &Status) -> Vec<Family> {
     let mut all = single(status);
     all.extend(logs(status));
     all.extend(latencies(status));
+    all.extend(stages(status));
     all.extend(threads_and_agents(status));
     all
 }
@@ -112,30 +113,59 @@ fn logs(status: &Status) -> [Family; 2] {
     [records, backlog]
 }
 
-fn latencies(status: &Status) -> [Family; 4] {
-    let mut inside = Family::gauge(
-        "rialto_inside_seconds",
-        "Time from receiving a datagram to handing over its report, since the exchange's start",
-    );
+fn percentiles(t: &Percentiles) -> [(&'static str, u64); 5] {
+    [("50", t.p50), ("90", t.p90), ("99", t.p99), ("99.9", t.p999), ("100", t.max)]
+}
+
+fn latencies(status: &Status) -> [Family; 5] {
+    let gauge = |name, help, times: Option<&Percentiles>| {
+        let mut family = Family::gauge(name, help);
+        for (percentile, ns) in times.into_iter().flat_map(percentiles) {
+            family.put(&[("percentile", percentile)], seconds(ns));
+        }
+        family
+    };
+    fn recent(period: Option<&Recent>) -> Option<&Percentiles> {
+        period.map(|period| &period.took).filter(|took| took.samples > 0)
+    }
+    [
+        gauge(
+            "rialto_inside_seconds",
+            "Time from a datagram's arrival to handing over its report, since the exchange's start",
+            Some(&status.inside_ns),
+        ),
+        gauge(
+            "rialto_inside_recent_seconds",
+            "Time from a datagram's arrival to handing over its report, in the last 5 s",
+            recent(status.inside_recent_ns.as_ref()),
+        ),
+        gauge(
+            "rialto_queue_wait_seconds",
+            "Time from a datagram's arrival until the gateway takes it, since the exchange's start",
+            status.queue_wait_ns.as_ref(),
+        ),
+        gauge(
+            "rialto_queue_wait_recent_seconds",
+            "Time from a datagram's arrival until the gateway takes it, in the last 5 s",
+            recent(status.queue_wait_recent_ns.as_ref()),
+        ),
+        Family::counter("rialto_inside_samples", "Datagrams behind rialto_inside_seconds")
+            .value(number(status.inside_ns.samples)),
+    ]
+}
+
+fn stages(status: &Status) -> [Family; 2] {
     let mut stages =
         Family::gauge("rialto_stage_seconds", "Time of each stage of an order, since the start");
     let mut stage_samples =
         Family::counter("rialto_stage_samples", "Measurements behind rialto_stage_seconds");
-    let percentiles = |t: &Percentiles| {
-        [("50", t.p50), ("90", t.p90), ("99", t.p99), ("99.9", t.p999), ("100", t.max)]
-    };
-    for (percentile, ns) in percentiles(&status.inside_ns) {
-        inside.put(&[("percentile", percentile)], seconds(ns));
-    }
     for (stage, times) in &status.stages_ns {
         for (percentile, ns) in percentiles(times) {
             stages.put(&[("stage", stage), ("percentile", percentile)], seconds(ns));
         }
         stage_samples.put(&[("stage", stage)], number(times.samples));
     }
-    let inside_samples =
-        Family::counter("rialto_inside_samples", "Datagrams behind rialto_inside_seconds");
-    [inside, inside_samples.value(number(status.inside_ns.samples)), stages, stage_samples]
+    [stages, stage_samples]
 }
 
 fn threads_and_agents(status: &Status) -> [Family; 4] {

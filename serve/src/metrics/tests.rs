@@ -42,6 +42,9 @@ fn the_status_file_in_numbers() {
         "archive_waits": 28,
         "command_log": { "written": 5, "committed": 4, "archived": 3, "backlog_percent": 25 },
         "stages_ns": { "engine": { "p50": 1, "p90": 2, "p99": 3, "p999": 4, "max": 5, "samples": 7 } },
+        "queue_wait_ns": { "p50": 1, "p90": 2, "p99": 3, "p999": 4, "max": 5, "samples": 7 },
+        "inside_recent_ns": { "p50": 1, "p90": 2, "p99": 8, "p999": 8, "max": 8, "samples": 7, "until_ms": 1 },
+        "queue_wait_recent_ns": { "p50": 0, "p90": 0, "p99": 0, "p999": 0, "max": 0, "samples": 0, "until_ms": 1 },
         "sandbox": { "files": "full", "system_calls": "missing: old kernel" },
         "threads": { "rialto-ingress": { "cpu": 3, "scheduling": "", "overruns": 4, "longest_cycle_ns": 1_000_000_000 } },
         "agents": { "gateway_ingress": { "refusals": 9 }, "engine": { "apply_batch_max": 5 } },
@@ -58,6 +61,8 @@ fn the_status_file_in_numbers() {
         "rialto_log_backlog_ratio{log=\"command\"} 0.25",
         "rialto_stage_seconds{stage=\"engine\",percentile=\"99.9\"} 4e-9",
         "rialto_stage_samples_total{stage=\"engine\"} 7.0",
+        "rialto_queue_wait_seconds{percentile=\"100\"} 5e-9",
+        "rialto_inside_recent_seconds{percentile=\"99\"} 8e-9",
         "rialto_sandbox{layer=\"files\"} 1.0",
         "rialto_sandbox{layer=\"system_calls\"} 0.0",
         "rialto_thread_events_total{thread=\"rialto-ingress\",what=\"overruns\"} 4.0",
@@ -68,7 +73,7 @@ fn the_status_file_in_numbers() {
         has(&text, line);
     }
     // Keys that an older exchange has not: no number is better than a wrong one.
-    for absent in ["rialto_disk_full_in_seconds", "rialto_capture", "cpu"] {
+    for absent in ["rialto_disk_full_in_seconds", "rialto_capture", "cpu", "queue_wait_recent"] {
         assert!(!text.contains(absent), "{absent} in\n{text}");
     }
 }

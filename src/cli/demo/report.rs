@@ -250,7 +250,7 @@ impl Outcome {
         say!("Latency in us ({}):", j["scheduling"].as_str().unwrap_or("scheduling unknown"));
         for (key, what) in [
             ("wire", "order due at the broker -> its answer"),
-            ("inside", "datagram received -> report handed to the socket"),
+            ("inside", "datagram arrived -> report handed to the socket"),
         ] {
             let l = &j["latency_ns"][key];
             let us = |p: &str| {

@@ -45,14 +45,41 @@ impl Known {
     }
 }
 
+/// The recent part of a distribution.
+pub struct Period {
+    /// The distribution when the last period ended.
+    known: Known,
+    ended: Nanos,
+    recent: Option<Recent>,
+}
+
+impl Period {
+    fn new(now: Nanos) -> Period {
+        Period { known: Known::default(), ended: now, recent: None }
+    }
+
+    /// What `all` has got in the last complete period; `None` during the first one.
+    pub fn recent(&mut self, all: &Distribution, now: Nanos) -> Option<Recent> {
+        if now.since(self.ended) >= RECENT_NS {
+            self.ended = now;
+            let added = self.known.added(all);
+            let samples = added.iter().map(|(_, count)| count).sum();
+            let [p50, p90, p99, p999, max] =
+                [500, 900, 990, 999, 1_000].map(|per_mille| at(&added, samples, per_mille));
+            let took = Percentiles { p50, p90, p99, p999, max, samples };
+            self.recent = Some(Recent { took, until_ms: now.0 / 1_000_000 });
+        }
+        self.recent.clone()
+    }
+}
+
 /// The file of a day, and where the minute that runs now began.
 pub struct Recorder {
     path: PathBuf,
     minute: u64,
     known: BTreeMap<&'static str, Known>,
-    /// The times of orders when the last period ended, and when that was.
-    inside: (Known, Nanos),
-    recent: Option<Recent>,
+    pub inside: Period,
+    pub queue_wait: Period,
 }
 
 impl Recorder {
@@ -62,23 +89,9 @@ impl Recorder {
             path: venue.facts.day.join(FILE),
             minute: now.0 / MINUTE_NS,
             known: BTreeMap::new(),
-            inside: (Known::default(), now),
-            recent: None,
+            inside: Period::new(now),
+            queue_wait: Period::new(now),
         }
-    }
-
-    /// What `inside` has got in the last complete period; `None` during the first one.
-    pub fn recent(&mut self, inside: &Distribution, now: Nanos) -> Option<Recent> {
-        if now.since(self.inside.1) >= RECENT_NS {
-            self.inside.1 = now;
-            let added = self.inside.0.added(inside);
-            let samples = added.iter().map(|(_, count)| count).sum();
-            let [p50, p90, p99, p999, max] =
-                [500, 900, 990, 999, 1_000].map(|per_mille| at(&added, samples, per_mille));
-            let took = Percentiles { p50, p90, p99, p999, max, samples };
-            self.recent = Some(Recent { took, until_ms: now.0 / 1_000_000 });
-        }
-        self.recent.clone()
     }
 
     /// Writes the minute down when it is over. Cheap otherwise: call it as often as you like.
@@ -156,12 +169,10 @@ mod tests {
 
     #[test]
     fn the_recent_latency_has_nothing_of_earlier_periods() {
-        let (path, known, inside) = Default::default();
-        let mut recorder = Recorder { path, minute: 0, known, inside, recent: None };
-        let all = Distribution::new();
+        let (mut period, all) = (Period::new(Nanos(0)), Distribution::new());
         let mut look = |ns, seconds: u64| {
             all.record(ns);
-            let recent = recorder.recent(&all, Nanos(seconds * 1_000_000_000));
+            let recent = period.recent(&all, Nanos(seconds * 1_000_000_000));
             recent.map(|recent| (recent.took.max, recent.took.samples))
         };
         let seen = [look(60, 1), look(50, 5), look(7, 6), look(9, 10)];

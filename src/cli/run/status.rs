@@ -154,6 +154,8 @@ pub(super) fn status(
         hot_tier_waits: control.prepare_failed(),
         inside_ns: percentiles(&venue.inside),
         inside_recent_ns: None,
+        queue_wait_ns: Some(percentiles(&venue.queue_wait)).filter(|wait| wait.samples > 0),
+        queue_wait_recent_ns: None,
         stages_ns: stages,
         duty_cycles_ns: duties,
         memory_locked: venue.memory_locked.text().into(),

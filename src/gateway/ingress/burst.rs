@@ -20,7 +20,8 @@ pub(super) type KeptBytes = Box<[[u8; KEPT_BYTES]; BURST]>;
 
 /// The datagrams of one receive burst that are checked and wait for their turn.
 pub(super) struct Burst {
-    pub(super) received: Nanos,
+    /// When it was taken from the port. Rates go by this time.
+    pub(super) polled: Nanos,
     kept: Vec<Kept>,
     /// Turn -> index into `kept`: same as arrival, but each session's own ones by sequence.
     order: [u8; BURST],
@@ -33,6 +34,7 @@ pub(super) struct Burst {
 struct Kept {
     slot: SessionSlot,
     header: Header,
+    received: Nanos,
     /// Login under whose token it came: sequenced under this one or not at all.
     generation: u32,
     len: u16,
@@ -46,7 +48,7 @@ impl Burst {
     /// Nothing received yet.
     pub(super) fn new() -> Burst {
         Burst {
-            received: Nanos(0),
+            polled: Nanos(0),
             kept: Vec::with_capacity(BURST),
             order: [0; BURST],
             next: 0,
@@ -61,7 +63,7 @@ impl Burst {
 
     #[inline]
     pub(super) fn begin(&mut self, now: Nanos) {
-        self.received = now;
+        self.polled = now;
         self.kept.clear();
         self.next = 0;
         self.full = false;
@@ -71,7 +73,7 @@ impl Burst {
 impl<C: Commands> IngressState<C> {
     #[cold]
     pub(super) fn keep(&mut self, datagram: Datagram<'_>, kept: &mut KeptBytes) {
-        let Datagram { slot, header, bytes, taken } = datagram;
+        let Datagram { slot, header, bytes, received, taken } = datagram;
         let index = self.burst.kept.len();
         if index == BURST {
             // A port hands out at most one burst; a datagram more would be its mistake.
@@ -85,7 +87,7 @@ impl<C: Commands> IngressState<C> {
         let previous = std::mem::replace(&mut session.last_kept, index as u8);
         let generation = session.binding.generation;
         let len = bytes.len() as u16;
-        self.burst.kept.push(Kept { slot, header, generation, len, taken, previous });
+        self.burst.kept.push(Kept { slot, header, received, generation, len, taken, previous });
     }
 
     /// Puts each session's datagrams of the burst in order of sequence, in the turns that this
@@ -121,14 +123,15 @@ impl<C: Commands> IngressState<C> {
     pub(super) fn sequence_burst(&mut self, kept: &KeptBytes, now: Nanos) -> bool {
         while !self.burst.is_done() {
             let index = self.burst.order[self.burst.next] as usize;
-            let Kept { slot, header, generation, len, taken, .. } = self.burst.kept[index];
+            let Kept { slot, header, received, generation, len, taken, .. } =
+                self.burst.kept[index];
             if generation != self.sessions[slot.0 as usize].binding.generation {
                 // A new login was seen in the same burst: under the new token the old one's numbers
                 // may carry other messages (session.md, Login 4).
                 self.counters.dead_tokens.add(1);
             } else {
                 let bytes = &kept[index][..len as usize];
-                let datagram = Datagram { slot, header, bytes, taken };
+                let datagram = Datagram { slot, header, bytes, received, taken };
                 if let Turn::NoRoom(taken) = self.sequence(datagram, now) {
                     self.burst.kept[index].taken = taken;
                     self.counters.no_room.add(1);

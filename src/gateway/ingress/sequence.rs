@@ -23,6 +23,8 @@ pub(super) struct Datagram<'a> {
     pub(super) header: Header,
     /// All of it but the MAC.
     pub(super) bytes: &'a [u8],
+    /// When it reached the host; if that is not known, when it was taken from the port.
+    pub(super) received: Nanos,
     /// Blocks that are sequenced, or duplicates: the room ended behind them. 0 = not yet admitted.
     pub(super) taken: u16,
 }
@@ -66,7 +68,7 @@ impl<C: Commands> IngressState<C> {
             return Turn::Done;
         }
         let generation = session.binding.generation;
-        let received = self.burst.received;
+        let received = self.burst.polled;
         // No rate holds logoffs: repeats that come before the commit may not fill the log.
         let under_way = session.logoff_pushed.is_some_and(|(g, next, at)| {
             (g, next) == (generation, client_next) && received.since(at) < FLIGHT_NS
@@ -87,7 +89,7 @@ impl<C: Commands> IngressState<C> {
     /// Number, rate and verdict of the blocks of one datagram; `bytes` were parsed before.
     #[inline]
     fn sequence_messages(&mut self, datagram: Datagram<'_>, now: Nanos) -> Turn {
-        let Datagram { slot, header, bytes, taken } = datagram;
+        let Datagram { slot, header, bytes, received, taken } = datagram;
         let count = header.count as u64;
         if self.board.halted() {
             self.counters.halted.add(count - u64::from(taken));
@@ -97,9 +99,8 @@ impl<C: Commands> IngressState<C> {
         if !self.commands.has_room() {
             return Turn::NoRoom(taken);
         }
-        let received = self.burst.received;
         let skip = match taken {
-            0 => match self.admit_messages(slot, header, received) {
+            0 => match self.admit_messages(slot, header, self.burst.polled) {
                 Some(duplicates) => duplicates,
                 None => return Turn::Done,
             },
@@ -176,17 +177,12 @@ impl<C: Commands> IngressState<C> {
     /// Whether blocks of this datagram are sequenced, and how many duplicates stand before them;
     /// `None` = none are.
     #[inline]
-    fn admit_messages(
-        &mut self,
-        slot: SessionSlot,
-        header: Header,
-        received: Nanos,
-    ) -> Option<u16> {
+    fn admit_messages(&mut self, slot: SessionSlot, header: Header, polled: Nanos) -> Option<u16> {
         let count = u64::from(header.count);
         let applied = self.board.applied(slot);
         let session = &mut self.sessions[slot.0 as usize];
         session.pending.settle(applied);
-        if session.catches_up_until.is_some_and(|until| received >= until) {
+        if session.catches_up_until.is_some_and(|until| polled >= until) {
             session.catches_up_until = None;
             session.throttle.drop_extra();
         }
@@ -209,7 +205,7 @@ impl<C: Commands> IngressState<C> {
             return None;
         }
         let session = &mut self.sessions[slot.0 as usize];
-        if !session.pending.admits(fresh) || !session.throttle.admit_datagram(received, fresh) {
+        if !session.pending.admits(fresh) || !session.throttle.admit_datagram(polled, fresh) {
             self.counters.floods.add(1);
             return None;
         }

@@ -190,6 +190,7 @@ impl Site<'_> {
                 sessions: plan.sessions,
                 gateway: address(id, 0),
                 groups: GROUPS,
+                queues: 1,
                 apart: false,
                 snapshots: false,
                 yields: own_cpu.is_none(),

@@ -76,6 +76,7 @@ fn run_with(args: &GatewaysArgs, (program, serve): (PathBuf, PathBuf)) -> Result
         sessions: 3 * PAIR + 2 * MANY,
         gateway: SocketAddrV4::new(Ipv4Addr::LOCALHOST, free_ports(2)?),
         groups: GROUPS,
+        queues: 1,
         apart: false,
         snapshots: false,
         yields: false,

@@ -77,6 +77,8 @@ struct Link {
     template: Template,
     runner: Runner,
     now: Nanos,
+    /// Of the venue's clock: frames arrive at `now`.
+    monotonic_offset: u64,
 }
 
 /// What the client has sent and seen.
@@ -137,6 +139,7 @@ impl Rig {
             runner: runner.with_budgets(budget_ns),
             // The exchange has an event for each new second.
             now: Nanos(clock.now().0.next_multiple_of(SECOND_NS)),
+            monotonic_offset: clock.monotonic_offset(),
         };
         // A login is signed with the time, which must be near the venue's however slowly this runs.
         let clients = ManualClock::new(link.now);
@@ -250,7 +253,7 @@ impl Port for Link {
 
     /// Everything goes to the gateway. What the card refuses stays without an answer.
     fn send(&mut self, _to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
-        self.card.deliver(|chunk| {
+        self.card.deliver_at(self.now.0.wrapping_sub(self.monotonic_offset), |chunk| {
             let length = fill(&mut chunk[self.template.payload_at()..]);
             self.template.finish(chunk, length).unwrap_or(0)
         });
@@ -296,6 +299,7 @@ fn setting(rules: Rules) -> Setting {
         sessions: SESSIONS,
         gateway: GATEWAY,
         groups: LINES,
+        queues: 1,
         apart: false,
         snapshots: false,
         yields: false,

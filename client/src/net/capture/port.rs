@@ -5,7 +5,7 @@
 //! by the port ([`Port::dropped`]). Received is what the port delivers. Must not know what datagrams
 //! mean.
 
-use super::super::port::Port;
+use super::super::port::{Arrival, Port};
 use super::super::{MemoryPort, UdpPort};
 use super::{Direction, Tap};
 use std::net::SocketAddrV4;
@@ -51,13 +51,21 @@ impl CapturedPort<MemoryPort> {
 impl<P: Port> Port for CapturedPort<P> {
     #[inline]
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.receive_timed(|payload, from, _| on_datagram(payload, from))
+    }
+
+    #[inline]
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         let CapturedPort { port, tap } = self;
         let local = port.local();
-        port.receive(|payload, from| {
+        port.receive_timed(|payload, from, arrival| {
             if let Some(tap) = tap {
                 tap.datagram(Direction::Received, from, local, payload);
             }
-            on_datagram(payload, from);
+            on_datagram(payload, from, arrival);
         })
     }
 

@@ -13,12 +13,21 @@ use crate::net::port::DATAGRAM_BYTES_MAX;
 const ADDRESS_BYTES: libc::socklen_t = size_of::<libc::sockaddr_in>() as libc::socklen_t;
 const PAGE_BYTES: usize = 4096;
 
+/// The control message of SO_TIMESTAMPNS.
+#[repr(C)]
+#[derive(Clone, Copy)]
+struct Stamp {
+    head: libc::cmsghdr,
+    time: libc::timespec,
+}
+
 /// Everything the kernel is shown, in one piece of memory that never moves.
 #[repr(C)]
 struct Memory<const N: usize> {
     headers: [libc::mmsghdr; N],
     vectors: [libc::iovec; N],
     addresses: [libc::sockaddr_in; N],
+    stamps: [Stamp; N],
     buffers: [[u8; DATAGRAM_BYTES_MAX]; N],
 }
 
@@ -102,6 +111,24 @@ impl<const N: usize> Messages<N> {
             from: from_kernel(&address),
             truncated: header.msg_hdr.msg_flags & libc::MSG_TRUNC != 0,
         }
+    }
+
+    /// When the kernel got message `i`, in ns since 1970, if it has said so. Makes room for the next such note.
+    #[inline]
+    pub(super) fn take_time(&mut self, i: usize) -> Option<u64> {
+        assert!(i < N);
+        let start = self.memory.as_ptr();
+        // SAFETY: in bounds and exclusively borrowed; plain values that the kernel wrote, or zero.
+        let (header, stamp) =
+            unsafe { (&mut (*start).headers[i].msg_hdr, &raw mut (*start).stamps[i]) };
+        header.msg_control = stamp.cast();
+        let written = std::mem::replace(&mut header.msg_controllen, size_of::<Stamp>() as _);
+        // SAFETY: as above.
+        let Stamp { head, time } = unsafe { *stamp };
+        let is_time =
+            (head.cmsg_level, head.cmsg_type) == (libc::SOL_SOCKET, libc::SCM_TIMESTAMPNS);
+        let ns = (time.tv_sec as u64).wrapping_mul(1_000_000_000).wrapping_add(time.tv_nsec as u64);
+        (written != 0 && is_time).then_some(ns)
     }
 
     /// Receives up to `N` waiting datagrams into messages 0.., without waiting.

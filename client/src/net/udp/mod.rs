@@ -15,7 +15,8 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 
 use socket2::Socket;
 
-use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
+use super::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
+use crate::clock::{monotonic_ns, wall_ns};
 use bundles::Bundles;
 use messages::Messages;
 pub use open::facing;
@@ -52,6 +53,8 @@ pub struct UdpPort {
     truncated: u64,
     receive_errors: u64,
     drained: bool,
+    /// See [`UdpPort::timed`].
+    is_timed: bool,
 }
 
 impl UdpPort {
@@ -89,6 +92,7 @@ impl UdpPort {
             truncated: 0,
             receive_errors: 0,
             drained: false,
+            is_timed: false,
         })
     }
 
@@ -105,6 +109,16 @@ impl UdpPort {
     #[doc(hidden)]
     pub fn bundled(self) -> UdpPort {
         UdpPort { bundles: Some(Box::new(Bundles::new(self.socket.as_fd()))), ..self }
+    }
+
+    /// This handle's [`Port::receive_timed`] tells when the kernel got each datagram. That costs two readings of the clock for
+    /// each burst, and the kernel one for each packet of the host.
+    pub fn timed(mut self) -> UdpPort {
+        open::set_option(self.socket.as_fd(), (libc::SOL_SOCKET, libc::SO_TIMESTAMPNS), 1);
+        for i in 0..BURST {
+            self.incoming.take_time(i);
+        }
+        UdpPort { is_timed: true, ..self }
     }
 
     /// Receive buffer as the kernel accounts it, bytes: what it granted, doubled for its own
@@ -208,10 +222,20 @@ impl UdpPort {
 impl Port for UdpPort {
     #[inline]
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.receive_timed(|payload, from, _| on_datagram(payload, from))
+    }
+
+    #[inline]
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         let mut count = 0;
         self.drained = false;
         if self.bundles.is_some() {
-            return self.receive_bundles(&mut on_datagram);
+            return self.receive_bundles(&mut |payload, from| {
+                on_datagram(payload, from, Arrival::UNKNOWN)
+            });
         }
         for _ in 0..RECEIVE_TRIES {
             match self.incoming.receive(self.socket.as_fd()) {
@@ -229,15 +253,21 @@ impl Port for UdpPort {
                 Err(_) => self.receive_errors += 1,
             }
         }
+        // The kernel notes the wall clock. It is read first, so a pause between the readings makes no wait look longer.
+        let (wall, monotonic) = if self.is_timed { (wall_ns(), monotonic_ns()) } else { (0, 0) };
         let mut delivered = 0;
         for i in 0..count {
+            let noted = if self.is_timed { self.incoming.take_time(i) } else { None };
+            let arrival = noted.map_or(Arrival::UNKNOWN, |at| {
+                Arrival(monotonic.saturating_sub(wall.saturating_sub(at)))
+            });
             let received = self.incoming.received(i);
             if received.truncated {
                 self.truncated += 1;
                 continue;
             }
             delivered += 1;
-            on_datagram(&self.incoming.buffer(i)[..received.length], received.from);
+            on_datagram(&self.incoming.buffer(i)[..received.length], received.from, arrival);
         }
         delivered
     }

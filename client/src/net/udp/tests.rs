@@ -255,3 +255,26 @@ fn a_bundle_that_the_kernel_refuses_leaves_as_datagrams() {
     sender.flush();
     assert_eq!(receive(&mut receiver, 3), [0, 1, 2].map(|n| (vec![n; 100], sender.local())));
 }
+
+#[test]
+fn a_timed_port_tells_when_each_datagram_arrived() {
+    let (Some(mut sender), Some(port)) = (loopback(), loopback()) else { return };
+    let mut port = port.timed();
+    let mut is_noted_on_arrival = || {
+        let sending = [(); 3].map(|()| {
+            let before = monotonic_ns();
+            sender.send(port.local(), |_| 1);
+            sender.flush();
+            Arrival(before)..Arrival(monotonic_ns())
+        });
+        let mut arrivals = Vec::new();
+        while arrivals.len() < sending.len() {
+            port.receive_timed(|_, _, arrival| arrivals.push(arrival));
+        }
+        sending.iter().zip(arrivals).all(|(sending, arrival)| sending.contains(&arrival))
+    };
+    // The kernel begins a moment after it was asked, and a busy host delivers after the sending has ended.
+    for _ in 0..2 {
+        assert!((0..100_000).any(|_| is_noted_on_arrival()));
+    }
+}

@@ -7,7 +7,7 @@ use super::XdpError;
 use super::bell::Bell;
 use super::beside::Beside;
 use crate::lane::{Receiver, Sender, lane};
-use crate::net::port::BURST;
+use crate::net::port::{Arrival, BURST};
 use af_xdp::Frame;
 use std::net::SocketAddrV4;
 
@@ -29,6 +29,7 @@ pub const PORT_FRAMES: usize = 512;
 pub(super) struct Received {
     pub(super) frame: Frame,
     pub(super) from: SocketAddrV4,
+    pub(super) arrival: Arrival,
     pub(super) payload_at: u16,
     pub(super) payload_bytes: u16,
     pub(super) queue: u8,

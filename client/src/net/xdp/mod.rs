@@ -36,7 +36,7 @@ pub use receive::Receive;
 pub use transmit::Transmit;
 
 use super::capture::CapturedPort;
-use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
+use super::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
 use super::udp::UdpPort;
 use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Frame, MacAddress, Umem};
@@ -259,7 +259,10 @@ impl XdpPort {
     }
 
     #[inline(never)]
-    fn receive_frames(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+    fn receive_frames(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         let (Some(received), Some(emptied)) = (&mut self.lanes.received, &mut self.lanes.emptied)
         else {
             return 0;
@@ -272,7 +275,7 @@ impl XdpPort {
             let bytes = self.umem.data(&datagram.frame);
             let payload = &bytes[at..at + usize::from(datagram.payload_bytes)];
             if payload.len() <= DATAGRAM_BYTES_MAX {
-                on_datagram(payload, datagram.from);
+                on_datagram(payload, datagram.from, datagram.arrival);
             }
             // Twice as many places as frames: never full.
             let _ = emptied.push((datagram.frame, datagram.queue));
@@ -342,10 +345,13 @@ impl XdpPort {
 
     /// What waits in the kernel's socket; seldom anything.
     #[cold]
-    fn receive_through_kernel(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+    fn receive_through_kernel(
+        &mut self,
+        on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         // Before the look: what comes behind it is told anew.
         self.kernel_waits.swap(false, Ordering::AcqRel);
-        let received = self.kernel.receive(on_datagram);
+        let received = self.kernel.receive_timed(on_datagram);
         if !self.kernel.is_drained() {
             // Of what stays there nobody tells a second time.
             self.kernel_waits.store(true, Ordering::Release);
@@ -357,6 +363,14 @@ impl XdpPort {
 impl Port for XdpPort {
     #[inline(always)]
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.receive_timed(|payload, from, _| on_datagram(payload, from))
+    }
+
+    #[inline(always)]
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         use crate::agent::Agent;
         if let Some(duties) = &mut self.duties {
             duties.0.duty_cycle(crate::types::Nanos(0));

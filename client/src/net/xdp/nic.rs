@@ -120,7 +120,7 @@ impl Nic {
         kept: &mut Option<Link>,
         tell: &mut dyn FnMut(LinkState),
     ) -> Result<Nic, XdpError> {
-        let filter = Filter::new(&config.destinations, None)?;
+        let filter = Filter::new(&config.destinations, None)?.timed();
         let sockets_config = Config {
             queues: config.queues.clone(),
             frame_size: CHUNK_BYTES,
@@ -150,20 +150,32 @@ impl Nic {
         destinations: &[SocketAddrV4],
         peer: (Ipv4Addr, MacAddress),
     ) -> Result<(Nic, MemoryCard), XdpError> {
+        let (nic, mut cards) = Nic::in_memory_with(1, own, destinations, peer)?;
+        Ok((nic, cards.remove(0)))
+    }
+
+    /// The same with so many queues, and a card for each.
+    pub(super) fn in_memory_with(
+        queues: u32,
+        own: MacAddress,
+        destinations: &[SocketAddrV4],
+        peer: (Ipv4Addr, MacAddress),
+    ) -> Result<(Nic, Vec<MemoryCard>), XdpError> {
         let interface = Interface { mac: own, mtu: 1_500, ..Interface::named("lo")? };
         let umem = Umem::new(&UmemConfig {
             frame_size: CHUNK_BYTES,
-            frame_count: RECEIVE_FRAMES + TRANSMIT_FRAMES,
+            frame_count: queues * (RECEIVE_FRAMES + TRANSMIT_FRAMES),
             huge_pages: HugePages::Never,
         })?;
         let (receive_frames, transmit_frames) = (RECEIVE_FRAMES, TRANSMIT_FRAMES);
         let config = SocketConfig { receive_frames, transmit_frames, ..SocketConfig::default() };
-        let (socket, card) = Socket::in_memory(&interface, &umem, &config)?;
-        let nic = Nic::over(vec![socket], interface, Mode::NativeZeroCopy, destinations)?;
+        let pairs = (0..queues).map(|_| Socket::in_memory(&interface, &umem, &config));
+        let (sockets, cards) = pairs.collect::<Result<_, _>>()?;
+        let nic = Nic::over(sockets, interface, Mode::NativeZeroCopy, destinations)?;
         nic.shared.table.know(peer.0, peer.1);
         // Nothing comes through the kernel, so no errand need run, and no duty looks in its place.
         nic.shared.looked.store(u64::MAX, Ordering::Relaxed);
-        Ok((nic, card))
+        Ok((nic, cards))
     }
 
     /// A NIC of these sockets, without a program. The first socket transmits.
@@ -239,7 +251,8 @@ impl Nic {
     /// by frames of their own. Its address is bound in the kernel
     /// too: nobody else can take it, and what does not come by the queues comes through there.
     pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
-        self.port(address, self.socket(*address.ip(), || UdpPort::bind(address))?, true, 64)
+        let socket = self.socket(*address.ip(), || UdpPort::bind(address))?;
+        self.port(address, socket.timed(), true, 64)
     }
 
     /// A port at the address of `socket`, which must be one of the destinations, for datagrams that the first port's
@@ -344,6 +357,7 @@ impl Nic {
         let (received, sent) = (tap(), tap());
         let receive = Receive {
             rx,
+            turn: 0,
             endpoints,
             burst,
             parser,

@@ -1,0 +1,185 @@
+//! `race`: first come, first sequenced, also for brokers whose datagrams reach different receive queues.
+//!
+//! One thread makes the venue busy, and then sends an order for each of two brokers, one directly after the other.
+//! Produces, for each queue, how often the earlier order on it got the lower reference number.
+
+use af_xdp::packet::{Address, Template, UdpChecksum};
+use af_xdp::{Copying, HugePages, Interface, Socket, SocketConfig, Umem, UmemConfig};
+use clap::Args;
+use rialto::clock::{Clock, SystemClock};
+use rialto::host::wire::Wire;
+use rialto::net::{Port, UdpPort};
+use rialto::wire::mold::{self, Packet, PacketBuilder};
+use rialto::wire::ouch::{Accepted, Outbound};
+use serde_json::json;
+use std::error::Error;
+use std::net::SocketAddrV4;
+
+use super::args::CommonArgs;
+use super::client::{PATIENCE_NS, Seat, session_of};
+use super::flow::{Flow, Message};
+use super::place::{Place, check_interrupt, take_cpu};
+use super::rows::{enter, gateway, setting};
+use super::venue::{Setting, Venue};
+use super::{login, write_json};
+
+/// Before each race, two other brokers send so many messages each.
+const BUSY_MESSAGES: usize = 21;
+/// The share of its races that the earlier broker must win, on each queue.
+const AIM_PERCENT: u32 = 99;
+
+#[derive(Args)]
+pub struct RaceArgs {
+    /// Races; the queues take turns in being the earlier one
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
+    races: u32,
+    #[command(flatten)]
+    common: CommonArgs,
+}
+
+/// The races in which one queue had the earlier order.
+#[derive(Clone, Copy, Default)]
+struct Score {
+    races: u32,
+    won: u32,
+    /// One poll took both orders, so the venue had to choose.
+    in_one_poll: u32,
+}
+
+pub fn run(args: &RaceArgs) -> Result<(), String> {
+    let plan = args.common.plan(Vec::new())?;
+    let place = Place::around(Wire::with_queues(2).map_err(|e| format!("no veth pair: {e}"))?)?;
+    let venue = Venue::start(
+        &place,
+        &Setting { queues: 2, sessions: 4, ..setting(&place, &plan, plan.path) },
+    )?;
+    let scores = std::thread::scope(|scope| {
+        let client = scope.spawn(|| {
+            enter(&place.wire.clients)?;
+            take_cpu(plan.cpus.client, plan.cpus.fifo)?;
+            race(&place, args.races).map_err(|error| error.to_string())
+        });
+        client.join().unwrap_or_else(|_| Err("the client panicked".into()))
+    })?;
+    let (path, mut queues) = (venue.path.clone(), Vec::new());
+    venue.stop()?;
+    eprintln!("{} races over {path}", args.races);
+    for (queue, Score { races, won, in_one_poll }) in scores.into_iter().enumerate() {
+        let percent = 100.0 * f64::from(won) / f64::from(races);
+        eprintln!(
+            "earlier on queue {queue}: won {won} of {races} ({percent:.2}%); one poll took both orders in {in_one_poll}"
+        );
+        queues.push(json!({ "races": races, "won": won, "in_one_poll": in_one_poll }));
+    }
+    write_json(args.common.json.as_deref(), &json!({ "path": path, "queues": queues }))?;
+    match scores.iter().all(|score| 100 * score.won >= AIM_PERCENT * score.races) {
+        true => Ok(()),
+        false => {
+            Err(format!("the earlier order won less than {AIM_PERCENT}% of the races on a queue"))
+        }
+    }
+}
+
+fn race(place: &Place, races: u32) -> Result<[Score; 2], Box<dyn Error>> {
+    let clock = SystemClock::new();
+    let mut port = UdpPort::bind(SocketAddrV4::new(place.client(), 0))?;
+    let mut seats = login::seats(&mut port, gateway(place), &clock, 4, || {})?;
+    let mut queues = Queues::open(place, port.local())?;
+    let mut scores = [Score::default(); 2];
+    for race in 0..races as usize {
+        check_interrupt()?;
+        let (early, late) = (race % 2, 1 - race % 2);
+        for queue in [early, late] {
+            queues.send(queue, &mut seats[2 + queue], BUSY_MESSAGES, Flow::next);
+        }
+        for queue in [early, late] {
+            queues.send(queue, &mut seats[queue], 1, Flow::deep);
+        }
+        let accepted = answers(&mut port, &clock)?;
+        let score = &mut scores[early];
+        score.races += 1;
+        score.won += u32::from(accepted[early].order_ref < accepted[late].order_ref);
+        score.in_one_poll += u32::from(accepted[early].timestamp == accepted[late].timestamp);
+    }
+    Ok(scores)
+}
+
+/// Waits until an order of each of the first two sessions is accepted.
+fn answers(port: &mut UdpPort, clock: &SystemClock) -> Result<[Accepted; 2], &'static str> {
+    let (begun, mut found) = (clock.now(), [None, None]);
+    while clock.now().since(begun) < PATIENCE_NS {
+        port.receive(|bytes, _| {
+            let Ok((head, Packet::Messages(blocks))) = mold::parse(bytes) else { return };
+            let Some(found) =
+                found.get_mut(session_of(&head.session)).filter(|_| head.sequence > 0)
+            else {
+                return;
+            };
+            for block in blocks {
+                if let Ok(Outbound::Accepted(accepted)) = Outbound::decode(block) {
+                    *found = Some(accepted);
+                }
+            }
+        });
+        if let [Some(first), Some(second)] = found {
+            return Ok([first, second]);
+        }
+    }
+    Err("an order of a race was not accepted")
+}
+
+/// Sends on a chosen queue. An ordinary socket would leave that choice to the kernel's hash.
+struct Queues {
+    sockets: Vec<Socket>,
+    headers: Template,
+}
+
+impl Queues {
+    fn open(place: &Place, source: SocketAddrV4) -> Result<Queues, Box<dyn Error>> {
+        let own = Interface::with_address(place.client())?;
+        let other = place.wire.exchange.run(|| Interface::with_address(place.server()))??;
+        let config = SocketConfig {
+            receive_frames: 1,
+            transmit_frames: 64,
+            copying: Copying::Copy,
+            ..Default::default()
+        };
+        let memory =
+            UmemConfig { frame_size: 2_048, frame_count: 128, huge_pages: HugePages::Never };
+        let sockets = (0..2).map(|queue| Socket::bind(&own, queue, &Umem::new(&memory)?, &config));
+        let address = Address {
+            source_mac: own.mac,
+            destination_mac: other.mac,
+            source,
+            destination: gateway(place),
+            vlan: None,
+            ttl: 64,
+            traffic_class: 0,
+        };
+        Ok(Queues {
+            sockets: sockets.collect::<Result<_, _>>()?,
+            headers: Template::new(&address, UdpChecksum::Full),
+        })
+    }
+
+    /// Sends one datagram with `count` messages of `seat`.
+    fn send(
+        &mut self,
+        queue: usize,
+        seat: &mut Seat,
+        count: usize,
+        next: fn(&mut Flow) -> Message,
+    ) {
+        let (tx, headers) = (&mut self.sockets[queue].tx, &self.headers);
+        tx.send(|frame| {
+            let mut packet =
+                PacketBuilder::new(&mut frame[headers.payload_at()..], seat.token, seat.sequence);
+            (0..count).for_each(|_| next(&mut seat.flow).push(&mut packet));
+            seat.sequence += u64::from(packet.count());
+            let length = packet.finish();
+            headers.finish(frame, length).unwrap_or(0)
+        });
+        tx.kick();
+        tx.complete();
+    }
+}
