@@ -43,6 +43,9 @@ pub const CAP_BPF: u32 = 39;
 
 pub const SIOCETHTOOL: libc::c_ulong = 0x8946;
 pub const ETHTOOL_GDRVINFO: u32 = 0x0000_0003;
+pub const ETHTOOL_GFLAGS: u32 = 0x0000_0025;
+/// Among those flags: the card removes the VLAN tags of received frames.
+pub const ETH_FLAG_RXVLAN: u32 = 1 << 8;
 pub const ETHTOOL_GCHANNELS: u32 = 0x0000_003c;
 
 /// `union bpf_attr`, member of `BPF_MAP_CREATE`.

@@ -158,6 +158,15 @@ impl Interface {
         }
     }
 
+    /// Whether the card removes the VLAN tags of frames before a program sees them (`ethtool -k`, `rx-vlan-offload`). False
+    /// when the driver does not say.
+    pub fn strips_tags(&self) -> bool {
+        let mut flags = [abi::ETHTOOL_GFLAGS, 0];
+        let data = std::ptr::from_mut(&mut flags).cast();
+        Ask::new(&self.name).is_ok_and(|ask| ask.ioctl_with(abi::SIOCETHTOOL, data).is_ok())
+            && flags[1] & abi::ETH_FLAG_RXVLAN != 0
+    }
+
     /// Queues that can both receive and transmit.
     pub fn queues(&self) -> u32 {
         self.receive_queues.min(self.transmit_queues)

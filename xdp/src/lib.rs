@@ -102,6 +102,8 @@ mod ring;
 mod socket;
 mod sys;
 mod umem;
+mod vlan;
+mod watch;
 
 pub use abi::HUGE_PAGE_BYTES;
 pub use device::{Interface, InterfaceAddress, MacAddress};
@@ -114,3 +116,5 @@ pub use socket::{
     TxCounters,
 };
 pub use umem::{Frame, HugePages, Pages, Umem, UmemConfig};
+pub use vlan::Vlan;
+pub use watch::LinkWatch;

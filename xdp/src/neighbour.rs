@@ -9,7 +9,7 @@ use std::net::{Ipv4Addr, UdpSocket};
 
 use crate::device::{Interface, MacAddress};
 use crate::error::{Error, Result};
-use crate::netlink::{Answer, Netlink, Request, attribute};
+use crate::netlink::{Answer, IFINFOMSG_BYTES, Netlink, Request, attribute};
 
 /// `linux/rtnetlink.h`
 const RTA_DST: u16 = 1;
@@ -37,13 +37,9 @@ const NUD_VALID: u16 =
 const DISCARD_PORT: u16 = 9;
 /// `sizeof(struct rtmsg)`, `sizeof(struct ndmsg)`
 const FIXED_BYTES: usize = 12;
-/// `sizeof(struct ifinfomsg)`: the index is its second word, the flags (`linux/if.h`) the third.
-const IFINFOMSG_BYTES: usize = 16;
 /// `linux/if_link.h`
 const IFLA_ADDRESS: u16 = 1;
 const IFLA_STATS64: u16 = 23;
-/// The driver says that there is a carrier. `linux/if.h`
-const IFF_LOWER_UP: libc::c_int = 1 << 16;
 
 /// The way to a destination.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -131,18 +127,13 @@ impl Neighbours {
 
     /// State of the interface. Two system calls.
     pub fn link(&mut self) -> Result<LinkState> {
-        let mut fixed = [0; IFINFOMSG_BYTES];
-        fixed[4..8].copy_from_slice(&self.interface.to_ne_bytes());
-        let answer = match self.netlink.ask(Request::new(libc::RTM_GETLINK, 0, &fixed)) {
+        let answer = match self.netlink.link(self.interface) {
             Err(error) if error.raw_os_error() == Some(libc::ENODEV) => return Ok(LinkState::Gone),
             answer => answer.map_err(|error| Error::os("asking for", "the link", error))?,
         };
         self.own_mac = answer.as_ref().and_then(own_mac_of);
         self.losses = answer.as_ref().and_then(losses_of);
-        let flags = answer.as_ref().and_then(|answer| answer.body.get(8..)?.first_chunk());
-        let flags = flags.map_or(0, |bytes| i32::from_ne_bytes(*bytes));
-        let wanted = libc::IFF_UP | IFF_LOWER_UP;
-        Ok(if flags & wanted == wanted { LinkState::Up } else { LinkState::Down })
+        Ok(if answer.is_some_and(|it| it.link_is_up()) { LinkState::Up } else { LinkState::Down })
     }
 
     /// The interface's own Ethernet address when [`Neighbours::link`] asked last: bonds and virtual machines

@@ -10,6 +10,8 @@ use crate::sys;
 const HEADER_BYTES: usize = 16;
 /// Longest answer to one question: some hundred bytes; a page is plenty.
 const ANSWER_BYTES_MAX: usize = 8192;
+/// `sizeof(struct ifinfomsg)`: the index is its second word, the flags (`linux/if.h`) the third.
+pub(crate) const IFINFOMSG_BYTES: usize = 16;
 
 /// A netlink socket of the network namespace that the calling thread had when it opened it.
 #[derive(Debug)]
@@ -51,6 +53,15 @@ pub(crate) struct Answer {
     pub(crate) body: Vec<u8>,
 }
 
+impl Answer {
+    /// Of an answer to [`Netlink::link`]: the interface is up and has a carrier.
+    pub(crate) fn link_is_up(&self) -> bool {
+        const WANTED: i32 = libc::IFF_UP | libc::IFF_LOWER_UP;
+        let flags = self.body.get(8..).and_then(|rest| rest.first_chunk());
+        flags.is_some_and(|bytes| i32::from_ne_bytes(*bytes) & WANTED == WANTED)
+    }
+}
+
 impl Netlink {
     pub(crate) fn open() -> Result<Netlink> {
         let socket = sys::socket(libc::AF_NETLINK, libc::SOCK_RAW, libc::NETLINK_ROUTE)?;
@@ -58,6 +69,13 @@ impl Netlink {
         let patience = libc::timeval { tv_sec: 1, tv_usec: 0 };
         sys::set_option(socket.as_fd(), libc::SOL_SOCKET, libc::SO_RCVTIMEO, &patience)?;
         Ok(Netlink { socket, sequence: 0 })
+    }
+
+    /// What the kernel knows of the interface with this index.
+    pub(crate) fn link(&mut self, index: u32) -> Result<Option<Answer>> {
+        let mut fixed = [0; IFINFOMSG_BYTES];
+        fixed[4..8].copy_from_slice(&index.to_ne_bytes());
+        self.ask(Request::new(libc::RTM_GETLINK, 0, &fixed))
     }
 
     /// Sends the request and returns the answer to it; `Ok(None)` for an acknowledgement. An error

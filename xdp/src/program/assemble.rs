@@ -4,6 +4,7 @@
 //! r6 = context, r2 = frame (after a tag: 4 bytes on), r3 = end of frame
 //!   shorter than 42 bytes           -> PASS
 //!   ethertype 0x8100, tag = our id  -> skip 4 bytes, again 42      (only with a VLAN)
+//!   no tag                          -> PASS                        (only if a tag is required)
 //!   ethertype other than 0x0800     -> PASS
 //!   first byte of IP other than 45  -> PASS     (options, other versions)
 //!   more fragments, or an offset    -> PASS
@@ -119,7 +120,11 @@ impl Assembler {
         self.emit(op::MOVE_IMMEDIATE, 0, 0, 0, XDP_REDIRECT as i32);
     }
 
+    /// Ends the program with PASS.
     fn finish(mut self) -> Vec<u64> {
+        self.label(Label::Pass);
+        self.emit(op::MOVE_IMMEDIATE, 0, 0, 0, XDP_PASS as i32);
+        self.emit(op::EXIT, 0, 0, 0, 0);
         for &(at, label) in &self.jumps {
             let target = self.labels.iter().find(|(name, _)| *name == label);
             let target = target.expect("a label of this file").1;
@@ -140,13 +145,18 @@ fn network_u16(value: u16) -> i32 {
 /// The instructions for `filter`, redirecting through the map with descriptor `map`.
 pub(super) fn program(filter: &Filter, map: libc::c_int) -> Vec<u64> {
     let mut a = Assembler::default();
+    if filter.destinations().is_empty() {
+        return a.finish();
+    }
     a.emit(op::MOVE, 6, 1, 0, 0);
     a.emit(op::LOAD_U32, 2, 1, CONTEXT_DATA, 0);
     a.emit(op::LOAD_U32, 3, 1, CONTEXT_DATA_END, 0);
     a.need(HEADERS_BYTES);
     a.emit(op::LOAD_U16, 5, 2, 12, 0);
     if let Some(id) = filter.vlan() {
-        a.jump(op::JUMP_EQUAL_32, 5, 0, network_u16(0x0800), Label::Ipv4);
+        if filter.takes_untagged {
+            a.jump(op::JUMP_EQUAL_32, 5, 0, network_u16(0x0800), Label::Ipv4);
+        }
         a.jump(op::JUMP_NOT_EQUAL_32, 5, 0, network_u16(0x8100), Label::Pass);
         a.need(HEADERS_BYTES + 4);
         a.emit(op::LOAD_U16, 5, 2, 14, 0);
@@ -182,9 +192,6 @@ pub(super) fn program(filter: &Filter, map: libc::c_int) -> Vec<u64> {
     if filter.is_timed {
         a.note_arrival();
     }
-    a.emit(op::EXIT, 0, 0, 0, 0);
-    a.label(Label::Pass);
-    a.emit(op::MOVE_IMMEDIATE, 0, 0, 0, XDP_PASS as i32);
     a.emit(op::EXIT, 0, 0, 0, 0);
     a.finish()
 }

@@ -50,6 +50,11 @@ impl Link {
         let _ = unsafe { sys::bpf(abi::BPF_LINK_DETACH, &mut attributes) };
     }
 
+    /// Whether the program is attached to `interface`. One system call.
+    pub fn is_on(&self, interface: &Interface) -> bool {
+        self.interface_index().is_ok_and(|index| index == interface.index)
+    }
+
     /// Index of the link's interface; 0 when it was detached or the interface is gone.
     fn interface_index(&self) -> std::io::Result<u32> {
         let mut info = abi::LinkInfo::default();
@@ -101,7 +106,7 @@ impl Program {
     fn replace(&self, link: &Link, interface: &Interface) -> bool {
         let new_prog_fd = self.program.as_raw_fd() as u32;
         let mut attributes = abi::LinkUpdate { link_fd: link.raw(), new_prog_fd };
-        link.interface_index().is_ok_and(|index| index == interface.index)
+        link.is_on(interface)
             // SAFETY: no addresses in these attributes.
             && unsafe { sys::bpf(abi::BPF_LINK_UPDATE, &mut attributes) }.is_ok()
     }

@@ -26,6 +26,7 @@ pub const DESTINATIONS_MAX: usize = 16;
 pub struct Filter {
     destinations: Vec<SocketAddrV4>,
     vlan: Option<u16>,
+    takes_untagged: bool,
     is_timed: bool,
 }
 
@@ -55,7 +56,17 @@ impl Filter {
         {
             return Err(Error::config("vlan", format!("{id} is not 0..=4094")));
         }
-        Ok(Filter { destinations: destinations.to_vec(), vlan, is_timed: false })
+        Ok(Filter { destinations: destinations.to_vec(), vlan, ..Filter::nothing() })
+    }
+
+    /// Leaves every frame to the kernel. For a card that only transmits: without a copy, that needs a program too.
+    pub fn nothing() -> Filter {
+        Filter { destinations: Vec::new(), vlan: None, takes_untagged: true, is_timed: false }
+    }
+
+    /// With a VLAN, frames without a tag stay with the kernel: they belong to another network.
+    pub fn only_tagged(self) -> Filter {
+        Filter { takes_untagged: self.vlan.is_none(), ..self }
     }
 
     /// The program puts a note of 16 bytes before each frame that it takes, with the time of its arrival. Receive with
@@ -77,7 +88,8 @@ impl Filter {
     /// Whether a datagram to `destination` under `vlan` (None: no tag) is taken.
     #[inline]
     pub fn accepts(&self, destination: SocketAddrV4, vlan: Option<u16>) -> bool {
-        (vlan.is_none() || vlan == self.vlan) && self.destinations.contains(&destination)
+        (vlan.is_none() && self.takes_untagged || vlan == self.vlan)
+            && self.destinations.contains(&destination)
     }
 }
 

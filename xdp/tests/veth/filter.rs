@@ -82,6 +82,16 @@ pub fn each_branch() {
         }
         drop(socket);
     }
+    let strict = Filter::new(&[PORT], Some(0x123)).unwrap().only_tagged();
+    for (filter, taken) in [(strict, Some(Some(0x123))), (Filter::nothing().timed(), None)] {
+        let program = Program::load(&filter, 1).unwrap();
+        let _socket = program.insert_for_test().unwrap();
+        for tag in [None, Some(0), Some(0x122), Some(0x123)] {
+            let verdict = program.test(&frame(PORT, tag)).unwrap();
+            let is_taken = taken == Some(tag);
+            assert_eq!((verdict == Redirect, filter.accepts(PORT, tag)), (is_taken, is_taken));
+        }
+    }
     // The last of sixteen is compared too.
     let many: Vec<_> = (0..16).map(|i| SocketAddrV4::new(*PORT.ip(), 8000 + i)).collect();
     let program = Program::load(&Filter::new(&many, Some(1)).unwrap(), 1).unwrap();
