@@ -143,6 +143,10 @@ typedef struct rialto_config {
   const char *path;
   // `RIALTO_CANCEL_ON_DISCONNECT`, `RIALTO_PACKET_MAC`, `RIALTO_DROP_UNSETTLED`.
   uint64_t flags;
+  // This host's address on the network of line A, if that is another one. The line then uses a socket.
+  const char *interface_a;
+  // The same for line B.
+  const char *interface_b;
 } rialto_config;
 
 // The bytes of a message of the feed.

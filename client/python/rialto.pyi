@@ -110,6 +110,8 @@ class Feed:
         *,
         snapshots: str | None = None,
         interface: str | None = None,
+        interface_a: str | None = None,
+        interface_b: str | None = None,
         timeout: float | None = 10.0,
     ) -> Self: ...
     def book(self, symbol: str, depth: int | None = None) -> Book: ...

@@ -39,17 +39,19 @@ pub fn feed(
     interface: Option<&str>,
 ) -> Result<FeedAddresses, Error> {
     let repair = addresses("repair", repair)?;
-    let wrong = |text| Error::Invalid(format!("interface: {text:?} is no IPv4 address"));
-    let interface = match interface {
-        Some(text) => text.parse().map_err(|_| wrong(text))?,
-        None => facing(repair[0])?,
-    };
+    let interface = own_address("interface", interface)?.map_or_else(|| facing(repair[0]), Ok)?;
     Ok(FeedAddresses {
         group_a: address("line A", a)?,
         group_b: address("line B", b)?,
         interface,
         repair,
     })
+}
+
+/// An IPv4 address of this host, if the setting `name` has a text.
+pub fn own_address(name: &str, text: Option<&str>) -> Result<Option<std::net::Ipv4Addr>, Error> {
+    let wrong = |text| Error::Invalid(format!("{name}: {text:?} is no IPv4 address"));
+    text.map(|text| text.parse().map_err(|_| wrong(text))).transpose()
 }
 
 /// A server of snapshots: `host:port`, or with a login `user:password@host:port`.

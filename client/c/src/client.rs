@@ -6,7 +6,7 @@ use ::rialto_client::agent::{Agent, Parking};
 use ::rialto_client::broker::Sent;
 use ::rialto_client::clock::SystemClock;
 use ::rialto_client::net::xdp::{ClientPorts, Errand};
-use ::rialto_client::net::{AnyPort, Port, facing};
+use ::rialto_client::net::{AnyPort, Port, UdpPort, facing};
 use ::rialto_client::subscriber::{FeedHandler, FeedOptions};
 use ::rialto_client::wire::ouch::SelfMatch;
 use ::rialto_client::wire::session::RefusedCode;
@@ -59,9 +59,16 @@ impl rialto_client {
             it.keep_unsettled = given.flags & RIALTO_DROP_UNSETTLED == 0;
             it.check()?;
         }
-        if [given.feed_a, given.feed_b, given.repair, given.snapshots]
-            .iter()
-            .any(|it| !it.is_null())
+        if [
+            given.feed_a,
+            given.feed_b,
+            given.repair,
+            given.snapshots,
+            given.interface_a,
+            given.interface_b,
+        ]
+        .iter()
+        .any(|it| !it.is_null())
         {
             addresses = Some(settings::feed(
                 text(given.feed_a, "feed_a")?,
@@ -84,8 +91,12 @@ impl rialto_client {
             .unwrap_or("udp")
             .parse()
             .map_err(|why| invalid(format!("path: {why}")))?;
-        let groups: Vec<_> =
-            addresses.iter().flat_map(|feed| [feed.group_a, feed.group_b]).collect();
+        let apart = [
+            settings::own_address("interface_a", optional(given.interface_a, "interface_a")?)?,
+            settings::own_address("interface_b", optional(given.interface_b, "interface_b")?)?,
+        ];
+        let lines = || addresses.iter().flat_map(|feed| [feed.group_a, feed.group_b]).zip(apart);
+        let groups: Vec<_> = lines().filter(|line| line.1.is_none()).map(|line| line.0).collect();
         let ports = ClientPorts::open(
             path,
             own,
@@ -94,6 +105,11 @@ impl rialto_client {
         );
         let ClientPorts { mut unicast, mut groups, errand, .. } =
             ports.map_err(std::io::Error::other)?;
+        for (at, (group, own)) in lines().enumerate() {
+            if let Some(own) = own {
+                groups.insert(at, AnyPort::Udp(UdpPort::join(group, own)?));
+            }
+        }
         let fds: Vec<_> = unicast.iter().chain(&groups).filter_map(Port::poll_fd).collect();
         // The session gets the last port, which receives for the feed too. So it is polled first.
         let session = config

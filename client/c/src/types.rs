@@ -50,6 +50,10 @@ pub struct rialto_config {
     pub path: *const c_char,
     /// `RIALTO_CANCEL_ON_DISCONNECT`, `RIALTO_PACKET_MAC`, `RIALTO_DROP_UNSETTLED`.
     pub flags: u64,
+    /// This host's address on the network of line A, if that is another one. The line then uses a socket.
+    pub interface_a: *const c_char,
+    /// The same for line B.
+    pub interface_b: *const c_char,
 }
 
 /// The price of a market order.

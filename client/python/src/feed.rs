@@ -5,7 +5,7 @@ use crate::{Error, NotReady, duration, waiting};
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
 use rialto_client::blocking::Market;
-use rialto_client::subscriber::Top;
+use rialto_client::subscriber::{FeedHandler, FeedOptions, Top};
 use rialto_client::wire::itch::ANY_BYTES_MAX;
 use rialto_client::wire::layout::{Field, Form};
 use rialto_client::{FeedEvent, FeedUpdate, settings};
@@ -29,20 +29,28 @@ impl Feed {
 #[pymethods]
 impl Feed {
     #[new]
-    #[pyo3(signature = (a, b, repair, *, snapshots=None, interface=None, timeout=10.0))]
+    #[pyo3(signature = (a, b, repair, *, snapshots=None, interface=None, interface_a=None, interface_b=None, timeout=10.0))]
+    #[expect(clippy::too_many_arguments, reason = "keywords of Python")]
     fn new(
         a: &str,
         b: &str,
         repair: &Bound<'_, PyAny>,
         snapshots: Option<&str>,
         interface: Option<&str>,
+        interface_a: Option<&str>,
+        interface_b: Option<&str>,
         timeout: Option<f64>,
     ) -> PyResult<Feed> {
         let (list, options) = (values::addresses(repair)?, crate::options(timeout)?);
         waiting(repair.py(), || {
             let snapshots = snapshots.map(settings::snapshots).transpose()?;
-            let market =
-                Market::join(&settings::feed(a, b, &list, interface)?, snapshots, options)?;
+            let addresses = settings::feed(a, b, &list, interface)?;
+            let lines = [
+                settings::own_address("interface_a", interface_a)?,
+                settings::own_address("interface_b", interface_b)?,
+            ];
+            let handler = FeedHandler::join_lines(&addresses, lines, FeedOptions::default())?;
+            let market = Market::new(rialto_client::Feed::new(handler, snapshots), options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
     }

@@ -34,7 +34,14 @@ impl Market {
         snapshots: Option<SnapshotServer>,
         options: Options,
     ) -> Result<Market, Error> {
-        let feed = Feed::join(addresses, snapshots)?;
+        Market::new(Feed::join(addresses, snapshots)?, options)
+    }
+
+    /// As [`Market::join`], with a feed that was not polled yet: one whose lines have interfaces of their own, for example.
+    ///
+    /// # Errors
+    /// As [`Market::join`].
+    pub fn new(feed: Feed<UdpPort>, options: Options) -> Result<Market, Error> {
         let fds = feed.handler().ports().into_iter().filter_map(Port::poll_fd).collect();
         let follower = Follower { feed, clock: SystemClock::new(), unread: Unread::new() };
         let market = Market(Kept::new(follower, fds, options)?);

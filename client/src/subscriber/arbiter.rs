@@ -293,7 +293,7 @@ impl Arbiter {
         if let Some(from) = from
             && !self.is_followed(line, from, now, (&header, &packet), listener)
         {
-            self.counters.foreign += 1;
+            self.counters.foreign += u64::from(self.senders.is_foreign(line, from));
             return;
         }
         if line == Line::Repair {
@@ -359,12 +359,15 @@ impl Arbiter {
         let Arbiter { senders, delivered, next, .. } = self;
         let proof = || match packet {
             Packet::Messages(_) if delivered.is_empty() => Proof::First,
-            Packet::Messages(blocks) => delivered.compare(header.sequence, *blocks),
+            Packet::Messages(blocks) => match delivered.compare(header.sequence, *blocks) {
+                Proof::None => delivered.recall(line, from, (header.sequence, { *blocks }.next())),
+                proof => proof,
+            },
             Packet::EndOfSession if header.sequence < *next && !delivered.is_empty() => {
                 Proof::OtherVenue
             }
             _ if header.sequence < *next => Proof::Behind,
-            _ => Proof::None,
+            _ => delivered.recall(line, from, (header.sequence, None)),
         };
         match senders.judge(line, (from, header.session), (now, SESSION_SILENCE_NS), proof) {
             Verdict::Take => true,

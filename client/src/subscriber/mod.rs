@@ -47,7 +47,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 /// Bursts taken from each port in one poll: bounds a poll at 64 x 64 datagrams.
 const BURSTS_MAX: usize = 64;
 
-/// After so much silence, and then this often, the groups are joined again: five heartbeats of one second.
+/// After so much silence of a line, and then this often, its group is joined again: five heartbeats of one second.
 const JOIN_AGAIN_NS: u64 = 5_000_000_000;
 
 /// Where a feed is. What a venue tells its subscribers.
@@ -72,8 +72,8 @@ pub struct FeedHandler<P: Port> {
     servers: Vec<SocketAddrV4>,
     arbiter: Arbiter,
     strangers: u64,
-    /// When the groups were joined again, after silence.
-    renewed: Nanos,
+    /// When each line had a datagram last, or its group was joined again.
+    heard: [Nanos; 2],
     joining: Option<Joining>,
 }
 
@@ -84,8 +84,19 @@ impl FeedHandler<UdpPort> {
         addresses: &FeedAddresses,
         options: FeedOptions,
     ) -> std::io::Result<FeedHandler<UdpPort>> {
-        let line_a = UdpPort::join(addresses.group_a, addresses.interface)?;
-        let line_b = UdpPort::join(addresses.group_b, addresses.interface)?;
+        FeedHandler::join_lines(addresses, [None; 2], options)
+    }
+
+    /// The same for lines on networks of their own. `interfaces` are this host's addresses on those of lines A and B; `None`:
+    /// [`FeedAddresses::interface`], which repair uses in any case.
+    pub fn join_lines(
+        addresses: &FeedAddresses,
+        interfaces: [Option<Ipv4Addr>; 2],
+        options: FeedOptions,
+    ) -> std::io::Result<FeedHandler<UdpPort>> {
+        let [a, b] = interfaces.map(|own| own.unwrap_or(addresses.interface));
+        let line_a = UdpPort::join(addresses.group_a, a)?;
+        let line_b = UdpPort::join(addresses.group_b, b)?;
         let request = UdpPort::bind(SocketAddrV4::new(addresses.interface, 0))?;
         Ok(FeedHandler::new(line_a, line_b, request, addresses.repair.clone(), options))
     }
@@ -108,8 +119,8 @@ impl<P: Port> FeedHandler<P> {
         }
         let mut arbiter = Arbiter::new(options);
         arbiter.set_servers(servers.iter().map(|server| *server.ip()));
-        let (strangers, renewed) = (0, Nanos(0));
-        FeedHandler { line_a, line_b, request, servers, arbiter, strangers, renewed, joining: None }
+        let (strangers, heard) = (0, [Nanos(0); 2]);
+        FeedHandler { line_a, line_b, request, servers, arbiter, strangers, heard, joining: None }
     }
 
     /// Begins with a snapshot of all books instead of the messages since [`FeedOptions::from`]: for those who join
@@ -140,14 +151,16 @@ impl<P: Port> FeedHandler<P> {
     /// Returns the datagrams taken; never blocks. `now` is read once by the caller, from any clock
     /// that does not go back.
     pub fn poll(&mut self, now: Nanos, listener: &mut impl FeedListener) -> usize {
-        let FeedHandler { line_a, line_b, request, servers, arbiter, strangers, renewed, joining } =
+        let FeedHandler { line_a, line_b, request, servers, arbiter, strangers, heard, joining } =
             self;
         let mut taken = 0;
         for _ in 0..BURSTS_MAX {
             let mut burst = line_a.receive(|datagram, from| {
+                heard[0] = now;
                 arbiter.on_packet_from(Line::A, Some(from), now, datagram, listener);
             });
             burst += line_b.receive(|datagram, from| {
+                heard[1] = now;
                 arbiter.on_packet_from(Line::B, Some(from), now, datagram, listener);
             });
             burst += request.receive(|datagram, from| {
@@ -162,14 +175,14 @@ impl<P: Port> FeedHandler<P> {
                 break;
             }
         }
-        // A switch may have forgotten the groups, or the interface was removed and made again.
-        let heard = arbiter.last_heard().unwrap_or(Nanos(0)).max(*renewed);
-        if *renewed == Nanos(0) {
-            *renewed = now;
-        } else if now.since(heard) >= JOIN_AGAIN_NS {
-            *renewed = now;
-            line_a.renew();
-            line_b.renew();
+        // A switch may have forgotten a group, or the interface was removed and made again.
+        for (line, heard) in [line_a, line_b].into_iter().zip(heard) {
+            if *heard == Nanos(0) {
+                *heard = now;
+            } else if now.since(*heard) >= JOIN_AGAIN_NS {
+                *heard = now;
+                line.renew();
+            }
         }
         if let Some(joining) = joining {
             taken += joining.poll(now, arbiter, listener);

@@ -31,16 +31,18 @@ pub(super) struct Delivered {
     checksums: Box<[u32; REMEMBERED]>,
     from: u64,
     next: u64,
+    /// For each line, a message of an unknown sender that came before its turn: sender, number and checksum.
+    early: [Option<(SocketAddrV4, u64, u32)>; 2],
 }
 
 impl Delivered {
     pub(super) fn new() -> Delivered {
-        Delivered { checksums: Box::new([0; REMEMBERED]), from: 0, next: 0 }
+        Delivered { checksums: Box::new([0; REMEMBERED]), from: 0, next: 0, early: [None; 2] }
     }
 
     /// Numbers start again.
     pub(super) fn clear(&mut self) {
-        (self.from, self.next) = (0, 0);
+        (self.from, self.next, self.early) = (0, 0, [None; 2]);
     }
 
     /// Message `sequence` was delivered. Some 10 ns.
@@ -58,14 +60,36 @@ impl Delivered {
         self.next == 0
     }
 
+    /// Of message `number`, while it is remembered.
+    fn checksum(&self, number: u64) -> Option<u32> {
+        let from = self.from.max(self.next.saturating_sub(REMEMBERED as u64));
+        (from..self.next).contains(&number).then(|| self.checksums[number as usize % REMEMBERED])
+    }
+
+    /// For a packet that proves nothing, with its first message if it has one. The sender of the faster line never repeats a
+    /// message. Its proof is that an earlier message of it has been delivered from the other line since.
+    pub(super) fn recall(
+        &mut self,
+        line: Line,
+        from: SocketAddrV4,
+        (number, message): (u64, Option<&[u8]>),
+    ) -> Proof {
+        let Some(at) = index(line) else { return Proof::None };
+        match self.early[at].filter(|(sender, ..)| *sender == from) {
+            Some((_, early, sum)) if self.checksum(early) == Some(sum) => return Proof::SameVenue,
+            Some((_, early, _)) if early >= self.next => {}
+            _ => self.early[at] = message.map(|message| (from, number, crc32c::crc32c(message))),
+        }
+        Proof::None
+    }
+
     /// What the messages from number `first` on prove about their sender.
     pub(super) fn compare(&self, first: u64, blocks: Blocks<'_>) -> Proof {
-        let from = self.from.max(self.next.saturating_sub(REMEMBERED as u64));
-        let known = (first..).zip(blocks).find(|(number, _)| (from..self.next).contains(number));
+        let known = (first..).zip(blocks).find(|(number, _)| self.checksum(*number).is_some());
         match known {
             None => Proof::None,
             Some((number, message)) => {
-                match self.checksums[number as usize % REMEMBERED] == crc32c::crc32c(message) {
+                match self.checksum(number) == Some(crc32c::crc32c(message)) {
                     true => Proof::SameVenue,
                     false => Proof::OtherVenue,
                 }
@@ -98,8 +122,8 @@ pub(super) enum Verdict {
     BeginAgain,
 }
 
-/// Senders that are remembered, of either kind.
-const SENDERS: usize = 4;
+/// Senders that are remembered, of either kind: two lines of three voters, and of one restart.
+const SENDERS: usize = 8;
 
 /// Who sends the followed session.
 #[derive(Default)]
@@ -210,6 +234,11 @@ impl Senders {
         }
         self.is_other(one);
         Verdict::Drop
+    }
+
+    /// Of a sender whose packet was not taken. False where it may be the venue's own on a line that has no sender yet.
+    pub(super) fn is_foreign(&self, line: Line, from: SocketAddrV4) -> bool {
+        index(line).is_some_and(|at| self.lines[at].is_used) || self.others.contains(&Some(from))
     }
 
     /// A packet of another session on a line that the followed one uses.

@@ -68,7 +68,20 @@ impl UdpPort {
     /// A socket that sends to groups through the interface that has address `interface`, at most
     /// `ttl` routers far (1 = own network). Receivers on this host hear it too.
     pub fn multicast_sender(interface: Ipv4Addr, ttl: u32) -> Result<UdpPort> {
-        UdpPort::over(open::multicast_sender(interface, ttl)?, Multicast::Sends(interface))
+        UdpPort::over(open::multicast_sender(interface, ttl, false)?, Multicast::Sends(interface))
+    }
+
+    /// As [`UdpPort::multicast_sender`], for one of two redundant lines. It opens also while no interface has the address, and
+    /// sends as soon as one has it. [`Port::dropped`] includes what the interface's queue had no room for.
+    pub fn line(interface: Ipv4Addr, ttl: u32) -> Result<UdpPort> {
+        UdpPort::over(open::multicast_sender(interface, ttl, true)?, Multicast::Sends(interface))
+    }
+
+    /// From now on the socket uses the interface with this index, and no other.
+    #[cfg(feature = "af_xdp")]
+    pub(super) fn stay_on(&self, index: u32) {
+        let option = (libc::SOL_SOCKET, libc::SO_BINDTOIFINDEX);
+        open::set_option(self.socket.as_fd(), option, index as libc::c_int);
     }
 
     /// A socket that receives `group` on the interface that has address `interface`; any number

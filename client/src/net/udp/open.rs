@@ -21,11 +21,18 @@ pub(super) fn unicast(address: SocketAddrV4) -> Result<Socket> {
 }
 
 /// Socket that sends to groups through the interface that has address `interface`; local
-/// receivers hear it too (IP_MULTICAST_LOOP).
-pub(super) fn multicast_sender(interface: Ipv4Addr, ttl: u32) -> Result<Socket> {
+/// receivers hear it too (IP_MULTICAST_LOOP). `is_line`: see [`super::UdpPort::line`].
+pub(super) fn multicast_sender(interface: Ipv4Addr, ttl: u32, is_line: bool) -> Result<Socket> {
     let at = |error| named(error, format_args!("cannot send multicast on interface {interface}"));
     let socket = new_socket().map_err(at)?;
-    socket.set_multicast_if_v4(&interface).map_err(at)?;
+    if is_line {
+        // Bound to an address that is missing, it sends nothing. Unbound, it would send by the default route.
+        set_option(socket.as_fd(), (libc::IPPROTO_IP, libc::IP_FREEBIND), 1);
+        set_option(socket.as_fd(), (libc::IPPROTO_IP, libc::IP_RECVERR), 1);
+    }
+    socket
+        .set_multicast_if_v4(&interface)
+        .or_else(|e| if is_line { Ok(()) } else { Err(at(e)) })?;
     socket.set_multicast_loop_v4(true).map_err(at)?;
     socket.set_multicast_ttl_v4(ttl).map_err(at)?;
     socket.bind(&SocketAddrV4::new(interface, 0).into()).map_err(at)?;

@@ -22,6 +22,8 @@ const REFRESH_NS: u64 = 100_000_000;
 pub struct Errand {
     pub(super) shared: Arc<NicShared>,
     pub(super) neighbours: Neighbours,
+    /// Of the card below a VLAN interface, which counts the losses.
+    pub(super) below: Option<Neighbours>,
     pub(super) kernel: Vec<Beside>,
     /// Readable when something has come to one of them that was not told yet.
     pub(super) arrivals: OwnedFd,
@@ -42,7 +44,8 @@ impl Errand {
     }
 
     fn count_losses(&mut self) {
-        let Some(now) = self.neighbours.card_losses() else { return };
+        let below = self.below.as_mut().and_then(|card| card.link().ok().and(card.card_losses()));
+        let Some(now) = below.or(self.neighbours.card_losses()) else { return };
         // Some drivers count from 0 again after a reset.
         if let Some(before) = self.losses.replace(now) {
             self.card.frames_missed.add(now.missed.saturating_sub(before.missed));
@@ -66,6 +69,9 @@ impl Agent for Errand {
                 Ok(LinkState::Down) => 1,
                 Ok(LinkState::Gone) => LINK_GONE,
             });
+            self.shared
+                .is_gone
+                .store(self.counters.link_down.get() == LINK_GONE, Ordering::Relaxed);
             self.count_losses();
             if let Some(mac) = self.neighbours.own_mac() {
                 self.shared.own_mac.store(pack(mac), Ordering::Relaxed);

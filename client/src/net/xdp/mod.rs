@@ -8,6 +8,7 @@
 //! system call but the kick, unless something came through the kernel's socket, or must leave through
 //! it, or the thread of another port is to be woken, or the errand has no CPU.
 
+mod attachment;
 mod bell;
 mod beside;
 mod client;
@@ -20,6 +21,7 @@ mod path;
 mod receive;
 mod transmit;
 
+pub use attachment::Attachment;
 pub use client::ClientPorts;
 pub use counters::{CardCounters, LINK_GONE, NicCounters};
 pub use errand::Errand;
@@ -38,7 +40,7 @@ pub use transmit::Transmit;
 use super::capture::CapturedPort;
 use super::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
 use super::udp::UdpPort;
-use af_xdp::packet::{Address, Template, UdpChecksum};
+use af_xdp::packet::{Address, Template, UdpChecksum, VLAN_TAG_BYTES};
 use af_xdp::{Frame, MacAddress, Umem};
 use beside::{Beside, epoll};
 use lanes::Lanes;
@@ -89,6 +91,20 @@ pub enum XdpError {
         /// `feed.interface`.
         interface: Ipv4Addr,
     },
+    /// The interface is a VLAN on this card.
+    #[error(
+        "{0} removes VLAN tags, so only the generic mode works on its VLANs. `rialto configure init` \
+         or `ethtool -K {0} rxvlan off` keeps the tags"
+    )]
+    StripsTags(String),
+    /// A card has one mode, and receives for one interface.
+    #[error("its card {card} is in use already, over {path}")]
+    CardInUse {
+        /// Its name.
+        card: String,
+        /// Its mode.
+        path: Path,
+    },
     /// All frames are given away, or the duties have started.
     #[error("a NIC can have 8 ports, and all must be opened before it starts")]
     TooManyPorts,
@@ -109,10 +125,16 @@ struct Templates {
     places: Box<[Option<Headers>; TEMPLATES]>,
     own_mac: MacAddress,
     own: SocketAddrV4,
+    vlan: Option<u16>,
     ttl: u8,
 }
 
 impl Templates {
+    /// Bytes of a frame before its payload.
+    fn payload_at(&self) -> usize {
+        PAYLOAD_AT + self.vlan.map_or(0, |_| VLAN_TAG_BYTES)
+    }
+
     /// The interface has this Ethernet address now.
     #[cold]
     fn follow(&mut self, own_mac: MacAddress) {
@@ -148,12 +170,12 @@ impl Templates {
             destination_mac: MacAddress::of_group(*to.ip()).unwrap_or(unpack(mac)),
             source: self.own,
             destination: to,
-            vlan: None,
+            vlan: self.vlan,
             ttl: self.ttl,
             traffic_class: 0,
         };
         let template = Template::new(&address, UdpChecksum::Full);
-        assert_eq!(template.payload_at(), PAYLOAD_AT);
+        assert_eq!(template.payload_at(), self.payload_at());
         &self.places[at].insert(Headers { to: key, mac, template }).template
     }
 }
@@ -169,7 +191,9 @@ pub struct XdpPort {
     templates: Templates,
     /// [`NicShared::own_mac`] as `templates` know it, packed.
     own_mac: u64,
-    /// Longest payload that fits a frame, bytes.
+    /// [`Templates::payload_at`].
+    payload_at: u8,
+    /// Longest payload that fits a frame, bytes. 0: the interface is gone, and the kernel sends everything.
     payload_max: usize,
     peers: Peers,
     kernel: CapturedPort<UdpPort>,
@@ -190,7 +214,7 @@ impl XdpPort {
         local: SocketAddrV4,
         kernel: CapturedPort<UdpPort>,
         receives: bool,
-        ttl: u8,
+        (vlan, ttl): (Option<u16>, u8),
     ) -> Result<XdpPort, XdpError> {
         let kernel_waits = Arc::new(AtomicBool::new(false));
         let mut plan = shared.plan();
@@ -209,7 +233,9 @@ impl XdpPort {
         drop(plan);
         let places = Box::new([const { None }; TEMPLATES]);
         let own_mac = shared.interface.mac;
+        let templates = Templates { places, own_mac, own: local, vlan, ttl };
         Ok(XdpPort {
+            payload_at: templates.payload_at() as u8,
             umem: shared.umem.clone(),
             own_mac: pack(own_mac),
             payload_max: (shared.interface.frame_max() as usize)
@@ -219,7 +245,7 @@ impl XdpPort {
             lanes,
             lane,
             empty: Vec::with_capacity(PORT_FRAMES),
-            templates: Templates { places, own_mac, own: local, ttl },
+            templates,
             peers: Peers::Known,
             kernel,
             kernel_waits,
@@ -242,8 +268,9 @@ impl XdpPort {
     /// starts only.
     pub fn try_clone(&self) -> std::io::Result<XdpPort> {
         let kernel = self.kernel.try_clone()?;
-        let Templates { own, ttl, .. } = self.templates;
-        XdpPort::new(self.shared.clone(), own, kernel, false, ttl).map_err(std::io::Error::other)
+        let Templates { own, vlan, ttl, .. } = self.templates;
+        XdpPort::new(self.shared.clone(), own, kernel, false, (vlan, ttl))
+            .map_err(std::io::Error::other)
     }
 
     /// 0 leaves before 1, 1 before 2, whatever was written first in a cycle.
@@ -298,8 +325,9 @@ impl XdpPort {
         if self.empty.is_empty() {
             self.take_empty();
         }
+        let at = usize::from(self.payload_at);
         match self.empty.last_mut() {
-            Some(frame) => &mut self.umem.buffer(frame)[PAYLOAD_AT..][..DATAGRAM_BYTES_MAX],
+            Some(frame) => &mut self.umem.buffer(frame)[at..at + DATAGRAM_BYTES_MAX],
             None => &mut self.scratch[..],
         }
     }
@@ -333,8 +361,8 @@ impl XdpPort {
         let payload = match self.empty.last_mut() {
             _ if length == 0 => return,
             // The kernel sends a longer one in fragments, as it does for ordinary sockets.
-            Some(frame) => &self.umem.buffer(frame)[PAYLOAD_AT..][..length],
-            None if is_known => return self.dropped += 1,
+            Some(frame) => &self.umem.buffer(frame)[usize::from(self.payload_at)..][..length],
+            None if is_known && self.payload_max > 0 => return self.dropped += 1,
             None => &self.scratch[..length],
         };
         self.kernel.send(to, |out| {
@@ -431,11 +459,47 @@ impl Port for XdpPort {
     fn dropped(&self) -> u64 {
         self.dropped + self.kernel.dropped()
     }
+
+    /// An interface that was removed may come back, but not with these queues: from then on the kernel's socket sends.
+    fn renew(&mut self) {
+        if self.shared.is_gone.load(Ordering::Relaxed) {
+            self.payload_max = 0;
+            self.kernel.renew();
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::agent::Agent;
+    use af_xdp::packet::Parser;
+
+    #[test]
+    fn each_line_of_a_card_has_the_tag_of_its_own_vlan() {
+        let (own, mac) = (Ipv4Addr::new(10, 0, 0, 1), MacAddress([2, 0, 0, 0, 0, 7]));
+        let group = SocketAddrV4::new(Ipv4Addr::new(239, 1, 2, 3), 9_101);
+        let (mut nic, mut card) = Nic::in_memory(mac, &[], (own, mac)).unwrap();
+        let mut lines =
+            [Some(5), None, Some(6)].map(|vlan| (vlan, nic.line(own, vlan, 1).unwrap()));
+        let mut transmit = nic.start().unwrap().transmit;
+        for (vlan, line) in &mut lines {
+            line.send(group, |out| {
+                out.fill(7);
+                out.len()
+            });
+            transmit.duty_cycle(crate::types::Nanos(0));
+            let parser = Parser { vlan: *vlan, verify_udp_checksum: true };
+            let sent = card.collect(|frame| {
+                let datagram = parser.parse(frame).unwrap();
+                assert_eq!(
+                    (datagram.vlan, datagram.payload),
+                    (*vlan, &[7; DATAGRAM_BYTES_MAX][..])
+                );
+            });
+            assert_eq!(sent, 1);
+        }
+    }
 
     #[test]
     fn headers_have_the_ethernet_address_that_the_interface_has_now() {
@@ -443,7 +507,7 @@ mod tests {
         let group = SocketAddrV4::new(Ipv4Addr::new(239, 1, 2, 3), 9_101);
         let [before, after] = [7, 8].map(|last| MacAddress([2, 0, 0, 0, 0, last]));
         let places = Box::new([const { None }; TEMPLATES]);
-        let mut templates = Templates { places, own_mac: before, own, ttl: 1 };
+        let mut templates = Templates { places, own_mac: before, own, vlan: None, ttl: 1 };
         let neighbours = NeighbourTable::new(1_500);
         for mac in [before, after, before] {
             templates.follow(mac);

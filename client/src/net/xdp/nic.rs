@@ -17,7 +17,7 @@ use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES};
 use super::neighbours::{NeighbourTable, pack, unpack};
 use super::receive::Receive;
 use super::transmit::Transmit;
-use super::{Path, XdpError, XdpPort};
+use super::{Attachment, Path, XdpError, XdpPort};
 use crate::counters::CounterSet;
 use crate::net::UdpPort;
 use crate::net::capture::{Capture, CapturedPort};
@@ -31,7 +31,7 @@ use af_xdp::{
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -44,14 +44,14 @@ pub const LINK_AWAY: Duration = Duration::from_secs(60);
 /// What a NIC is opened for.
 #[derive(Clone, Debug)]
 pub struct NicConfig {
-    /// Its interface.
+    /// Its interface. For a VLAN interface, see [`Attachment`].
     pub interface: String,
     /// Queues to receive on; the first one transmits. A datagram on another queue reaches us through
     /// the kernel.
     pub queues: Vec<u32>,
     /// Rungs of the ladder that may be taken, in this order.
     pub modes: Vec<Mode>,
-    /// Datagrams to these addresses are taken from the kernel's path, at most 16.
+    /// Datagrams to these addresses are taken from the kernel's path, at most 16. None: the NIC only transmits.
     pub destinations: Vec<SocketAddrV4>,
     /// Preferred busy polling: only with a thread that never parks.
     pub busy_poll: bool,
@@ -70,6 +70,8 @@ pub struct Nic {
     link: Option<Link>,
     parser: Parser,
     neighbours: Neighbours,
+    /// Of the card, if the interface is a VLAN on it.
+    below: Option<Neighbours>,
     mode: Mode,
     /// Addresses of the interface before it was opened.
     addresses: Vec<Ipv4Addr>,
@@ -90,6 +92,8 @@ pub(super) struct NicShared {
     pub(super) own_mac: AtomicU64,
     /// When the errand last looked at the kernel's sockets, ns of the runners' clock.
     pub(super) looked: AtomicU64,
+    /// The errand has seen that the interface was removed.
+    pub(super) is_gone: AtomicBool,
 }
 
 impl Nic {
@@ -120,26 +124,39 @@ impl Nic {
         kept: &mut Option<Link>,
         tell: &mut dyn FnMut(LinkState),
     ) -> Result<Nic, XdpError> {
-        let filter = Filter::new(&config.destinations, None)?.timed();
+        let interface = Interface::named(&config.interface)?;
+        let Attachment { device, vlan, stripping_card } = Attachment::of(&interface)?;
+        let stripped = stripping_card.map(XdpError::StripsTags);
+        let mut modes = config.modes.clone();
+        modes.retain(|mode| stripped.is_none() || *mode == Mode::Generic);
+        let stripped = match stripped {
+            Some(error) if modes.is_empty() => return Err(error),
+            other => other.filter(|_| modes != config.modes).map(|error| error.to_string()),
+        };
+        let filter = match &config.destinations[..] {
+            [] => Filter::nothing(),
+            destinations => Filter::new(destinations, vlan)?.only_tagged().timed(),
+        };
         let sockets_config = Config {
             queues: config.queues.clone(),
             frame_size: CHUNK_BYTES,
-            modes: config.modes.clone(),
+            modes,
             receive_frames: RECEIVE_FRAMES,
             transmit_frames: TRANSMIT_FRAMES,
             share_umem: config.queues.len() > 1,
             busy_poll: config.busy_poll.then(Default::default),
             probe: Some(PROBE),
-            ..Config::new(&config.interface, filter)
+            ..Config::new(&device.name, filter)
         };
-        let addresses = Interface::named(&config.interface)?.addresses;
         let opened = af_xdp::open_keeping(&sockets_config, kept, LINK_AWAY, tell)?;
         let refused = opened.refused.iter().map(|r| format!("{}: {}", Path::of(r.mode), r.reason));
-        let refused = refused.collect();
-        let Opened { sockets, interface, link, mode, .. } = opened;
+        let refused = stripped.into_iter().chain(refused).collect();
+        let Opened { sockets, link, mode, .. } = opened;
+        let addresses = interface.addresses.iter().map(|address| address.ip).collect();
         let nic = Nic::over(sockets, interface, mode, &config.destinations)?;
-        let addresses = addresses.iter().map(|address| address.ip).collect();
-        Ok(Nic { link: Some(link), addresses, refused, ..nic })
+        let below = vlan.map(|_| Neighbours::open(&device, 0)).transpose()?;
+        let parser = Parser { vlan, ..nic.parser };
+        Ok(Nic { link: Some(link), addresses, refused, below, parser, ..nic })
     }
 
     /// A NIC without a kernel, for benchmarks and tests: its frames come from and go to the returned card. It needs no
@@ -214,6 +231,7 @@ impl Nic {
             poll_fd: Arc::new(poll_fd),
             destinations: destinations.to_vec(),
             looked: AtomicU64::new(0),
+            is_gone: AtomicBool::new(false),
         };
         Ok(Nic {
             shared: Arc::new(shared),
@@ -224,6 +242,7 @@ impl Nic {
             link: None,
             parser: Parser { verify_udp_checksum: true, ..Parser::default() },
             neighbours,
+            below: None,
             mode,
             addresses: Vec::new(),
             capture: None,
@@ -252,7 +271,7 @@ impl Nic {
     /// too: nobody else can take it, and what does not come by the queues comes through there.
     pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
         let socket = self.socket(*address.ip(), || UdpPort::bind(address))?;
-        self.port(address, socket.timed(), true, 64)
+        self.port(address, socket.timed(), true, (self.parser.vlan, 64))
     }
 
     /// A port at the address of `socket`, which must be one of the destinations, for datagrams that the first port's
@@ -260,7 +279,7 @@ impl Nic {
     /// while the first port is flooded or does not read. `is_woken`: its frames wake its thread, for two system calls.
     /// A thread that never sleeps, or that has the first port, does not need that.
     pub fn adopt(&mut self, socket: UdpPort, is_woken: bool) -> Result<XdpPort, XdpError> {
-        let mut port = self.port(socket.local(), socket, true, 64)?;
+        let mut port = self.port(socket.local(), socket, true, (self.parser.vlan, 64))?;
         port.urgency(0);
         self.shared.plan().protect_last(is_woken);
         Ok(port)
@@ -269,14 +288,31 @@ impl Nic {
     /// A port that receives `group`, which must be one of the destinations. The kernel's socket
     /// beside it holds the membership.
     pub fn join(&mut self, group: SocketAddrV4, own: Ipv4Addr) -> Result<XdpPort, XdpError> {
-        self.port(group, self.socket(own, || UdpPort::join(group, own))?, true, 1)
+        let socket = self.socket(own, || UdpPort::join(group, own))?;
+        self.port(group, socket, true, (self.parser.vlan, 1))
     }
 
     /// A port that sends to groups from `own` address, at most `ttl` routers far.
     pub fn multicast_sender(&mut self, own: Ipv4Addr, ttl: u8) -> Result<XdpPort, XdpError> {
         let socket = self.socket(own, || UdpPort::multicast_sender(own, u32::from(ttl)))?;
+        self.sender(own, socket, (self.parser.vlan, ttl))
+    }
+
+    /// The same from an address of any VLAN of the card, or of none: see [`Attachment::vlan`]. The kernel's socket beside it is
+    /// a [`UdpPort::line`].
+    pub fn line(&mut self, own: Ipv4Addr, vlan: Option<u16>, ttl: u8) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(own, || UdpPort::line(own, u32::from(ttl)))?;
+        self.sender(own, socket, (vlan, ttl))
+    }
+
+    fn sender(
+        &mut self,
+        own: Ipv4Addr,
+        socket: UdpPort,
+        headers: (Option<u16>, u8),
+    ) -> Result<XdpPort, XdpError> {
         let local = SocketAddrV4::new(own, socket.local().port());
-        let mut port = self.port(local, socket, false, ttl)?;
+        let mut port = self.port(local, socket, false, headers)?;
         port.urgency(0);
         Ok(port)
     }
@@ -314,17 +350,21 @@ impl Nic {
         local: SocketAddrV4,
         socket: UdpPort,
         receives: bool,
-        ttl: u8,
+        (vlan, ttl): (Option<u16>, u8),
     ) -> Result<XdpPort, XdpError> {
         if receives && !self.shared.destinations.contains(&local) {
             return Err(XdpError::NotADestination(local));
+        }
+        if receives && vlan.is_some() {
+            // The kernel would give the socket what comes for its address on any other VLAN.
+            socket.stay_on(self.shared.interface.index);
         }
         let tap = self.capture.as_ref().map(|capture| {
             let name = format!("{}-kernel", self.shared.interface.name);
             capture.tap(&name, "kernel's sockets beside the queues; headers made up")
         });
         let socket = CapturedPort::new(socket, tap);
-        XdpPort::new(self.shared.clone(), local, socket, receives, ttl)
+        XdpPort::new(self.shared.clone(), local, socket, receives, (vlan, ttl))
     }
 
     /// The duties: receive before the agents that read, transmit behind those that write, and one for
@@ -377,6 +417,7 @@ impl Nic {
         let errand = Errand {
             shared,
             neighbours,
+            below: self.below,
             kernel,
             arrivals,
             sockets,

@@ -87,6 +87,12 @@ impl PathWish {
         }
     }
 
+    /// Whether `path` will do.
+    pub fn allows(self, path: Path) -> bool {
+        path == Path::Udp && self.allows_udp()
+            || self.modes().into_iter().any(|m| Path::of(m) == path)
+    }
+
     /// Whether ordinary sockets will do.
     pub fn allows_udp(self) -> bool {
         matches!(self, PathWish::Auto | PathWish::Udp)

@@ -22,6 +22,12 @@ pub struct Transmit {
 }
 
 impl Transmit {
+    /// Whether a port has written frames since the last duty cycle.
+    #[inline(always)]
+    pub fn has_frames(&self) -> bool {
+        self.lanes.iter().any(|lane| !lane.written.is_empty())
+    }
+
     /// Sends what is in the lanes, and then gives the ports an empty frame for each.
     #[inline(never)]
     fn send(&mut self, now: Nanos) -> usize {
@@ -64,7 +70,7 @@ impl Agent for Transmit {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        if self.owes || self.lanes.iter().any(|lane| !lane.written.is_empty()) {
+        if self.owes || self.has_frames() {
             return self.send(now);
         }
         self.tx.kick();

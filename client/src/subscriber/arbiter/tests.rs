@@ -383,6 +383,25 @@ fn a_venue_of_another_name_on_the_group_is_told_and_yesterdays_end_is_not() {
 }
 
 #[test]
+fn a_line_with_its_own_sender_is_followed_although_it_is_always_the_first() {
+    for (is_same_venue, next) in [(true, 12), (false, 9)] {
+        let mut feed = TwoVenues::new();
+        let mut tell = |line, from, datagram: &[u8]| {
+            feed.arbiter.on_packet_from(line, Some(from), Nanos(1), datagram, &mut feed.heard);
+        };
+        let of_b =
+            |from, to| if is_same_venue { packet(DAY_1, from, to) } else { others(from, to) };
+        tell(Line::A, FIRST, &packet(DAY_1, 1, 5));
+        tell(Line::B, SECOND, &of_b(5, 7));
+        tell(Line::B, SECOND, &of_b(7, 9));
+        tell(Line::A, FIRST, &packet(DAY_1, 5, 9));
+        tell(Line::B, SECOND, &of_b(9, 12));
+        assert_eq!(feed.arbiter.counters().foreign, 0);
+        feed.heard.check(1, next);
+    }
+}
+
+#[test]
 fn a_restarted_venue_goes_on_at_once_from_another_port() {
     let restarted = SocketAddrV4::new(*FIRST.ip(), 40_001);
     let mut feed = TwoVenues::new();
