@@ -122,11 +122,11 @@ fn run_init(o: &Options, best_effort: bool) -> anyhow::Result<ExitCode> {
     root_only(machine.user)?;
     let state = o.state.as_ref().unwrap_or(&config.host.state);
     let keeper = FileKeeper::open(state)?;
-    let card = Card::that_is_up(o);
+    let cards = Card::those_that_are_up(o);
     let outcomes = init(&Host::new(&surface, &machine, &needs), &keeper, &o.stages())?;
     outcomes.iter().for_each(|outcome| tell(outcome, "changed"));
     tell_state(&keeper, state)?;
-    card.iter().for_each(Card::await_link);
+    cards.iter().for_each(Card::await_link);
     let code = verdict(&outcomes, "was not applied");
     Ok(if best_effort { ExitCode::SUCCESS } else { code })
 }
@@ -154,7 +154,7 @@ fn run_fini(o: &Options) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let keeper = FileKeeper::open(&state)?;
-    let card = Card::that_is_up(o);
+    let cards = Card::those_that_are_up(o);
     let outcomes = fini(&Live::host(), &keeper, |stage| o.has(stage))?;
     if outcomes.is_empty() {
         say!(
@@ -164,7 +164,7 @@ fn run_fini(o: &Options) -> anyhow::Result<ExitCode> {
     }
     outcomes.iter().for_each(|outcome| tell(outcome, "restored"));
     tell_state(&keeper, &state)?;
-    card.iter().for_each(Card::await_link);
+    cards.iter().for_each(Card::await_link);
     Ok(verdict(&outcomes, "was not restored"))
 }
 
@@ -176,7 +176,7 @@ fn run_boot(host: &HostArguments) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The venue's card as it was before a change. The next command finds the card by its address, which a network manager
+/// A card of the venue as it was before a change. The next command finds the card by its address, which a network manager
 /// removes while the link is down.
 struct Card {
     name: String,
@@ -186,10 +186,12 @@ struct Card {
 impl Card {
     const WAIT_S: u32 = 60;
 
-    fn that_is_up(o: &Options) -> Option<Card> {
-        let address = o.host.needs().ok()?.1.listen;
-        Some(Card { name: Interface::with_address(address).ok()?.name, address })
-            .filter(Card::is_up)
+    fn those_that_are_up(o: &Options) -> Vec<Card> {
+        let Ok((_, needs)) = o.host.needs() else { return Vec::new() };
+        let addresses = [&needs].into_iter().chain(&needs.others).map(|needs| needs.listen);
+        let card =
+            |address| Some(Card { name: Interface::with_address(address).ok()?.name, address });
+        addresses.filter_map(card).filter(Card::is_up).collect()
     }
 
     fn is_up(&self) -> bool {

@@ -72,6 +72,8 @@ pub struct Arguments {
     /// Address of the network interface on which the groups are joined
     #[arg(long, value_name = "ADDRESS")]
     interface: Option<Ipv4Addr>,
+    #[command(flatten)]
+    lines: LineInterfaces,
     /// Follow only this session (10 characters) [default: the first one received]
     #[arg(long)]
     session: Option<String>,
@@ -113,6 +115,27 @@ pub struct Arguments {
     loss: f64,
 }
 
+/// The interfaces of a subscriber whose lines come over separate networks.
+#[derive(Args, Debug)]
+pub(super) struct LineInterfaces {
+    /// This host's address on the network of line A, if that is not the one of --interface
+    #[arg(long, value_name = "ADDRESS")]
+    interface_a: Option<Ipv4Addr>,
+    /// The same for line B
+    #[arg(long, value_name = "ADDRESS")]
+    interface_b: Option<Ipv4Addr>,
+}
+
+impl LineInterfaces {
+    /// Those of lines A and B. For a line without its option, the venue's own, if this host has that address.
+    pub(super) fn or_of(&self, venue: Option<&Config>) -> [Option<Ipv4Addr>; 2] {
+        let [a, b] = venue.map_or([None; 2], |config| config.later().line_interfaces);
+        let here =
+            |own: Option<Ipv4Addr>| own.filter(|own| af_xdp::Interface::with_address(*own).is_ok());
+        [self.interface_a.or(here(a)), self.interface_b.or(here(b))]
+    }
+}
+
 /// Runs the command. Exit code 1 when messages were lost or contradict each other, no session was heard, it does not
 /// have the wanted symbol, or two venues send to the groups.
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -126,7 +149,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     };
     let options = options(&a)?;
     let drop_per_million = per_million(a.loss)?;
-    let mut handler = join(&addresses, options, drop_per_million)?;
+    let venue =
+        config.as_ref().filter(|_| a.level.beside().is_none()).map(|config| &config.exchange);
+    let lines = a.lines.or_of(venue).map(|own| own.unwrap_or(addresses.interface));
+    let mut handler = join(&addresses, lines, options, drop_per_million)?;
     if let Some(config) = &config {
         handler.set_repair_rate(config.repair_rate);
     }
@@ -161,7 +187,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             "feed {} and {} on {}, repair {}",
             addresses.group_a,
             addresses.group_b,
-            addresses.interface,
+            if lines[0] == lines[1] {
+                lines[0].to_string()
+            } else {
+                format!("{} and {}", lines[0], lines[1])
+            },
             match addresses.repair.as_slice() {
                 [] => "none".to_string(),
                 servers => servers.iter().map(|s| s.to_string()).collect::<Vec<_>>().join(", "),
@@ -287,15 +317,17 @@ type TestPort = LossyPort<UdpPort>;
 
 fn join(
     addresses: &FeedAddresses,
+    lines: [Ipv4Addr; 2],
     options: FeedOptions,
     drop_per_million: u32,
 ) -> anyhow::Result<FeedHandler<TestPort>> {
     let FeedAddresses { group_a, group_b, interface, repair } = addresses.clone();
     let lossy = |port: UdpPort, seed| LossyPort::new(port, seed, drop_per_million);
-    let line_a = UdpPort::join(group_a, interface).with_context(
-        || "--interface must be the address of an interface of this host that faces the venue",
-    )?;
-    let line_b = UdpPort::join(group_b, interface)?;
-    let request = UdpPort::bind(SocketAddrV4::new(interface, 0))?;
+    let needs = |option: &str| {
+        format!("{option} must be the address of an interface of this host that faces the venue")
+    };
+    let request = UdpPort::bind(SocketAddrV4::new(interface, 0)).context(needs("--interface"))?;
+    let line_a = UdpPort::join(group_a, lines[0]).context(needs("--interface-a"))?;
+    let line_b = UdpPort::join(group_b, lines[1]).context(needs("--interface-b"))?;
     Ok(FeedHandler::new(lossy(line_a, 1), lossy(line_b, 2), lossy(request, 3), repair, options))
 }

@@ -4,6 +4,8 @@
 //! one part of it that has private fields. Every copy of a configuration therefore has them.
 
 use super::Config;
+use crate::net::xdp::PathWish;
+use std::net::Ipv4Addr;
 
 /// Values for which the released types have no field. Each default is what a file without the key means.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -15,6 +17,12 @@ pub struct Later {
     pub second_key: Option<[u8; 32]>,
     /// `storage.pack`: the venue packs archived segments that are full.
     pub pack: bool,
+    /// `feed.interface_a` and `feed.interface_b`. [`Config::lines`] adds their defaults.
+    pub line_interfaces: [Option<Ipv4Addr>; 2],
+    /// `network.path_a` and `network.path_b`.
+    pub line_paths: [Option<PathWish>; 2],
+    /// `network.path_raft`. `None`: the path of the orders if Raft is on their interface, and sockets otherwise.
+    pub raft_path: Option<PathWish>,
 }
 
 /// Shows no value, as some are secrets.

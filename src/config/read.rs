@@ -112,7 +112,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         let allowed = "must differ from gateway.key, which the services must not know".into();
         faults.push(Fault { key: "gateway.services_key".into(), value: None, allowed });
     }
-    let feed = if reads_feed { read_feed(feed, faults) } else { Some(EXAMPLE_FEED) };
+    let mut later = Later::default();
+    let feed = if reads_feed { read_feed(feed, &mut later, faults) } else { Some(EXAMPLE_FEED) };
     if let (Some(gateway), Some(feed)) = (&gateway, &feed)
         && overlap(gateway.listen, feed.repair)
     {
@@ -122,7 +123,6 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
             allowed: format!("needs another port than gateway.listen, {}", gateway.listen),
         });
     }
-    let mut later = Later::default();
     let ports = || feed.as_ref().filter(|_| reads_feed).map(|f| UsedPorts::new(&addresses, f));
     let cluster = has_cluster.then_some(cluster).and_then(|cluster| {
         let node = Node {
@@ -133,7 +133,11 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         };
         read_cluster(cluster, &node, &mut later, faults)
     });
-    let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), faults);
+    let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut later, faults);
+    if let Some(path) = later.raft_path.filter(|_| !has_cluster) {
+        let (key, value) = ("network.path_raft".into(), Some(path.text().into()));
+        faults.push(Fault { key, value, allowed: "needs [cluster]".into() });
+    }
     let capture = read_capture(base, capture, faults);
     let snapshot_every_seconds = read_snapshot(snapshot, faults);
     later.pack = read_storage(storage, faults);
@@ -344,7 +348,7 @@ fn read_gateway(table: Table, faults: &mut Faults) -> Option<GatewayConfig> {
     Some(GatewayConfig { listen: listen?, public: public?, key })
 }
 
-fn read_feed(table: Table, faults: &mut Faults) -> Option<FeedConfig> {
+fn read_feed(table: Table, later: &mut Later, faults: &mut Faults) -> Option<FeedConfig> {
     let mut s = Section::new("feed", table);
     let interface = s.parse(
         "interface",
@@ -352,6 +356,7 @@ fn read_feed(table: Table, faults: &mut Faults) -> Option<FeedConfig> {
         "must be the IPv4 address of the interface that sends the feed (`ip -br address` lists \
          them)",
     );
+    lines::read_interfaces(&mut s, later);
     let a = s.group("a");
     let b = s.group("b");
     let repair = s.address("repair", None, |address| match address.ip() {
@@ -425,12 +430,16 @@ pub const HOST_STATE: &str = "/run/rialto/configure.json";
 fn read_network(
     table: Table,
     addresses: Option<(&GatewayConfig, &FeedConfig)>,
+    later: &mut Later,
     faults: &mut Faults,
 ) -> Option<NetworkConfig> {
     let mut s = Section::new("network", table);
     let names = PathWish::ALL.map(|(name, _)| name).join(", ");
     let allowed = format!("must be one of {names}");
     let path = s.text_with("path", Some(PathWish::Udp), &allowed, |t| t.parse().ok());
+    let wish = path.unwrap_or_default();
+    lines::read_paths(&mut s, &allowed, (wish, addresses.map(|(_, feed)| feed.interface)), later);
+    later.raft_path = s.optional("path_raft", &allowed, |t| t.parse().ok());
     let allowed = "must name a network interface";
     let interface = s.text_with("interface", Some(None), allowed, |t| {
         (!t.is_empty() && t.len() < 16).then(|| Some(t.to_string()))
@@ -442,7 +451,6 @@ fn read_network(
             .then(|| queues.into_iter().map(|q| q as u32).collect())
     });
     let busy_poll = s.flag("busy_poll", false);
-    let wish = path.unwrap_or_default();
     if let Some((gateway, feed)) = addresses
         && !wish.allows_udp()
     {

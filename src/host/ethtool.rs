@@ -63,6 +63,7 @@ fn feature(item: NicItem) -> Option<&'static str> {
         NicItem::Lro => Some("rx-lro"),
         NicItem::UdpGroForwarding => Some("rx-udp-gro-forwarding"),
         NicItem::RxChecksum => Some("rx-checksum"),
+        NicItem::RxVlanOffload => Some("rx-vlan-hw-parse"),
         _ => None,
     }
 }

@@ -73,6 +73,12 @@ pub struct Needs {
     pub table_pages: u64,
     /// UDP ports that the venue receives on.
     pub ports: Vec<u16>,
+    /// The key that has `listen`.
+    pub key: &'static str,
+    /// The doctor's group for the rows of its card.
+    pub group: &'static str,
+    /// The same demands with the address, path and ports of Raft and of each line, where these have keys of their own.
+    pub others: Vec<Needs>,
 }
 
 /// Memory of the frames of a queue.
@@ -95,11 +101,15 @@ impl Needs {
         let interface = options.interface.clone().or_else(|| config.network.interface.clone());
         let path = options.path.unwrap_or(config.network.path);
         let queues = config.network.queues.len() as u32;
-        let umem_bytes = if path == PathWish::Udp { 0 } else { UMEM_BYTES * u64::from(queues) };
+        let others = other_interfaces(config);
+        // At most: interfaces on one card share its memory.
+        let bypassed = others.iter().filter(|other| other.path != PathWish::Udp).count() as u64;
+        let umem_bytes =
+            UMEM_BYTES * (bypassed + if path == PathWish::Udp { 0 } else { queues.into() });
         let mut ports = vec![config.gateway.listen.port(), config.feed.repair.port()];
         let raft = config.cluster.as_ref().map(|cluster| cluster.own().raft);
         ports.extend(raft.filter(|raft| raft.ip() == config.gateway.listen.ip()).map(|r| r.port()));
-        Needs {
+        let needs = Needs {
             application,
             housekeeping: config.host.housekeeping.clone(),
             polls_card: path != PathWish::Udp && config.network.busy_poll,
@@ -129,7 +139,28 @@ impl Needs {
             huge_pages: config.host.huge_pages.max(umem_bytes.div_ceil(2 << 20)),
             table_pages: 2 * (large_pages(sizing.tables) + large_pages(sizing.accounts)),
             ports,
-        }
+            key: "gateway.listen",
+            group: "card",
+            others: Vec::new(),
+        };
+        let other = |Other { key, group, address, path, port }| Needs {
+            key,
+            group,
+            listen: address,
+            path,
+            ports: Option::into_iter(port).collect(),
+            interface: None,
+            queues: 1,
+            polls_card: false,
+            ..needs.clone()
+        };
+        Needs { others: others.into_iter().map(other).collect(), ..needs }
+    }
+
+    /// The path that asks most of the host, among those of all interfaces.
+    pub fn strictest_path(&self) -> PathWish {
+        let paths = self.others.iter().map(|other| other.path).chain([self.path]);
+        paths.max_by_key(|path| (!path.allows_udp(), *path != PathWish::Udp)).unwrap_or(self.path)
     }
 
     /// CPUs for everything that is not the venue's order path, of those that are online.
@@ -139,6 +170,33 @@ impl Needs {
             None => cpus::without(online, &self.application),
         }
     }
+}
+
+/// An interface beside that of the orders. The fields are those of [`Needs`].
+struct Other {
+    key: &'static str,
+    group: &'static str,
+    address: std::net::Ipv4Addr,
+    path: PathWish,
+    port: Option<u16>,
+}
+
+/// In the order in which a start opens them. Without `network.path_raft`, Raft's card may be the one for SSH: it is left alone.
+fn other_interfaces(config: &Config) -> Vec<Other> {
+    let raft = config.cluster.as_ref().zip(config.later().raft_path).map(|(cluster, path)| {
+        let (key, group, raft) = ("cluster.member.raft", "card of Raft", cluster.own().raft);
+        Other { key, group, address: *raft.ip(), path, port: Some(raft.port()) }
+    });
+    let names = [("feed.interface_a", "card of line A"), ("feed.interface_b", "card of line B")];
+    let lines = config.lines().into_iter().zip(names).filter(|(line, _)| line.is_apart);
+    let lines = lines.map(|(line, (key, group))| Other {
+        key,
+        group,
+        address: line.interface,
+        path: line.path,
+        port: None,
+    });
+    raft.into_iter().chain(lines).collect()
 }
 
 /// Memory that must be free for the hot tier before a start, bytes.

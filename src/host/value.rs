@@ -39,6 +39,8 @@ pub enum NicItem {
     UdpGroForwarding,
     /// 1 = the card checks received checksums (`rx-checksum`).
     RxChecksum,
+    /// 1 = the card removes the VLAN tags of received frames (`rx-vlan-hw-parse`).
+    RxVlanOffload,
     /// 1 = it sends pause frames when its ring is full (GPAUSEPARAM, rx_pause and tx_pause).
     PauseRx,
     /// 1 = it obeys pause frames.

@@ -80,6 +80,8 @@ counters! {
         heartbeats: "heartbeats and ends of session, counted once for both lines",
         last_message: "number of the last feed message sent",
         datagrams_dropped: "datagrams of either line that the host did not take",
+        dropped_a: "of these, those of line A, where the lines have ports of their own",
+        dropped_b: "the same of line B",
     }
 }
 
@@ -192,6 +194,11 @@ impl<P: Port> Publisher<P> {
             recent: None,
             counters: Arc::default(),
         })
+    }
+
+    /// From now on line B leaves by `port`.
+    pub fn set_port_b(&mut self, port: P) {
+        self.lines.port_b = Some(port);
     }
 
     /// After a restart, once the event log is recovered and its committed mark stands where it did:
@@ -433,6 +440,8 @@ impl<P: Port> Agent for Publisher<P> {
         port_a.renew();
         if let Some(port_b) = port_b {
             port_b.renew();
+            self.counters.dropped_a.set(port_a.dropped());
+            self.counters.dropped_b.set(port_b.dropped());
         }
         let dropped = port_a.dropped() + port_b.as_ref().map_or(0, |port| port.dropped());
         self.counters.datagrams_dropped.set(dropped);

@@ -30,6 +30,9 @@ pub struct Status {
     /// How Raft's datagrams travel. Only on a node of a cluster. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raft_path: Option<String>,
+    /// The feed's lines `a` and `b`. Empty unless one of them has an interface or a path of its own. Since 0.4.0.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lines: BTreeMap<String, Line>,
     /// `None` with sockets. Since 0.2.0.
     pub packets_on_huge_pages: Option<bool>,
     pub scheduling: String,
@@ -82,6 +85,17 @@ pub struct Status {
     /// Only with an admin port. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<Admin>,
+}
+
+/// A line of the feed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Line {
+    /// The address that it is sent from.
+    pub interface: std::net::Ipv4Addr,
+    /// How its datagrams travel.
+    pub path: String,
+    /// An interface has the address, is up, and has a carrier. What it loses all the same, the publisher counts.
+    pub is_up: bool,
 }
 
 impl Status {

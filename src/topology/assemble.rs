@@ -204,14 +204,18 @@ pub fn assemble_behind<C: Clock + Clone + Send + 'static>(
     switch: &Switch,
 ) -> Result<Assembly, StartError> {
     let Surroundings { clock, storage, hot, ports, entropy } = surroundings;
-    assemble_late(config, clock, (storage, &hot), LatePorts::Open(ports), entropy, switch, None)
+    let ports = LatePorts::Open((ports, None));
+    assemble_late(config, clock, (storage, &hot), ports, entropy, switch, None)
 }
+
+/// [`Ports`], and the port of line B if [`Ports::feed`] sends only line A.
+pub(super) type AllPorts = (Ports, Option<AnyPort>);
 
 /// Ports that are opened when the day's data has been accepted: opening a card can take its link down.
 pub(super) enum LatePorts<'a> {
     /// The function gets the port `raft` of a cluster's node, and may replace it.
-    Closed(&'a mut dyn FnMut(Option<&mut AnyPort>) -> Result<Ports, StartError>),
-    Open(Ports),
+    Closed(&'a mut dyn FnMut(Option<&mut AnyPort>) -> Result<AllPorts, StartError>),
+    Open(AllPorts),
 }
 
 impl LatePorts<'_> {
@@ -232,7 +236,7 @@ impl LatePorts<'_> {
         mut self,
         joined: &mut Option<Joining>,
         times: &mut StartTimes<C>,
-    ) -> Result<Ports, StartError> {
+    ) -> Result<AllPorts, StartError> {
         self.open(joined, times)?;
         let LatePorts::Open(ports) = self else { unreachable!("opened above") };
         Ok(ports)
@@ -315,7 +319,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if let Some(minutes) = passed_minutes.filter(|_| !status.day_ended()) {
         return Err(StartError::EndPassed { day: day.dir().to_path_buf(), minutes });
     }
-    let ports = front_ports(ports.take(&mut joined, &mut times)?)?;
+    let (ports, line_b) = ports.take(&mut joined, &mut times)?;
+    let ports = front_ports(ports)?;
     // A restart just after the end does not take the closing auctions away.
     let wait_ns =
         genesis.trading.auctions.filter(|_| status.has_calls()).map_or(0, timer::end_wait_ns);
@@ -343,7 +348,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
     let admin = super::admin::Parts::of(config, &mut inbound, &links)?;
     let in_order = config.threads.iter().any(|thread| runs_in_order(&thread.agents));
-    let wiring = Wiring { options, ports, switch, in_order };
+    let wiring = Wiring { options, ports, line_b, switch, in_order };
     let (front, cluster) = match joined {
         None => (wiring.place(inbound, links, &mut times)?, None),
         Some(Joining { mut member, mut peer, .. }) => {
@@ -424,6 +429,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
 struct Wiring<'a> {
     options: FrontOptions,
     ports: FrontPorts<AnyPort>,
+    line_b: Option<AnyPort>,
     switch: &'a Switch,
     /// See [`runs_in_order`].
     in_order: bool,
@@ -452,7 +458,8 @@ impl Wiring<'_> {
         links: NodeLinks,
         times: &mut StartTimes<C>,
     ) -> Result<PlacedFront, StartError> {
-        let front = Front::open(self.options, self.ports, commands, links, self.switch, times)?;
+        let mut front = Front::open(self.options, self.ports, commands, links, self.switch, times)?;
+        self.line_b.into_iter().for_each(|port| front.publisher.set_port_b(port));
         Ok(if self.in_order { front } else { front.public_first() }.place(self.switch))
     }
 }

@@ -36,8 +36,10 @@ pub enum StartError {
         who: String,
     },
     /// The way that datagrams shall take is not to be had.
-    #[error("network.path is {path:?}: {cause}")]
+    #[error("network.{key} is {path:?}: {cause}")]
     Path {
+        /// `path`, `path_a`, `path_b` or `path_raft`.
+        key: &'static str,
         /// Value of the key.
         path: &'static str,
         /// What the host lacks, and what mends it.

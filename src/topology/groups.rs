@@ -8,7 +8,7 @@
 use super::StartError;
 use crate::clock::{Clock, SystemClock};
 use crate::cluster::home::Identity;
-use crate::config::{ClusterConfig, Config, FeedConfig};
+use crate::config::{ClusterConfig, Config, FeedConfig, LineConfig};
 use crate::net::{Port, UdpPort};
 use crate::store::FileStorage;
 use crate::types::Nanos;
@@ -77,7 +77,7 @@ pub(super) fn refuse_taken(config: &Config) -> Result<(), StartError> {
     let is_new = Identity::read(&FileStorage, &config.data)?.is_none();
     let Some(cluster) = config.cluster.as_ref().filter(|_| is_new) else { return Ok(()) };
     GroupClaim::new(&config.feed, Some(cluster.node))?;
-    Listening::begin(&config.feed).map_or(Ok(()), |mut listening| {
+    Listening::begin(config).map_or(Ok(()), |mut listening| {
         listening.set_members(cluster);
         listening.wait()
     })
@@ -89,7 +89,7 @@ pub(super) struct Listening {
     clock: SystemClock,
     since: Nanos,
     /// What this venue sends itself.
-    own: Option<SocketAddrV4>,
+    own: Vec<SocketAddrV4>,
     /// The nodes of its cluster.
     members: Vec<Ipv4Addr>,
 }
@@ -97,13 +97,19 @@ pub(super) struct Listening {
 impl Listening {
     /// Begins; `None` on loopback, where nobody but this host sends. A host that permits no membership hears
     /// nothing: that is a log line and no reason not to start.
-    pub(super) fn begin(feed: &FeedConfig) -> Option<Listening> {
-        if feed.interface.is_loopback() {
+    pub(super) fn begin(config: &Config) -> Option<Listening> {
+        if config.lines().iter().all(|line| line.interface.is_loopback()) {
             return None;
         }
         let mut lines = Vec::new();
-        for (key, group) in [("feed.a", feed.a), ("feed.b", feed.b)] {
-            match UdpPort::join(group, feed.interface) {
+        for (key, LineConfig { group, interface, .. }) in
+            ["feed.a", "feed.b"].into_iter().zip(config.lines())
+        {
+            // The members' addresses on a line's own network are not known, so their feed would look like another venue's.
+            if config.cluster.is_some() && interface != config.feed.interface {
+                continue;
+            }
+            match UdpPort::join(group, interface) {
                 Ok(port) => lines.push((key, group, port)),
                 Err(error) => {
                     tracing::warn!("cannot check whether another venue sends to {key}: {error}");
@@ -111,12 +117,12 @@ impl Listening {
             }
         }
         let clock = SystemClock::new();
-        Some(Listening { lines, since: clock.now(), clock, own: None, members: Vec::new() })
+        Some(Listening { lines, since: clock.now(), clock, own: Vec::new(), members: Vec::new() })
     }
 
-    /// Packets from this address are the venue's own.
-    pub(super) fn set_own(&mut self, own: SocketAddrV4) {
-        self.own = Some(own);
+    /// Packets from these addresses are the venue's own.
+    pub(super) fn set_own(&mut self, own: Vec<SocketAddrV4>) {
+        self.own = own;
     }
 
     /// So are packets from the hosts of its cluster.
@@ -144,7 +150,7 @@ impl Listening {
             let mut heard = None;
             port.receive(|datagram, from| {
                 // With an interface of 0.0.0.0 the own address is not known, but the port is.
-                let is_own = self.own.is_some_and(|own| {
+                let is_own = self.own.iter().any(|own| {
                     own.port() == from.port()
                         && (own.ip() == from.ip() || own.ip().is_unspecified())
                 });

@@ -1,28 +1,27 @@
 //! What a real host gives: sockets, a place for the hot tier, random numbers.
 
 use super::assemble::{LatePorts, assemble_late};
-use super::{Assembly, Joining, Ports, StartError, Switch, groups};
+use super::way::{self, Way};
+use super::{Assembly, Joining, StartError, Switch, groups};
 use crate::clock::SystemClock;
 use crate::cluster;
-use crate::config::{AgentName, Config, HotTier, Idle};
+use crate::config::{Config, HotTier};
 use crate::gateway::Entropy;
 use crate::host::doctor::size;
 use crate::host::needs::hot_bytes_min;
 use crate::net::capture::Capture;
-use crate::net::xdp::{LINK_AWAY, Nic, NicConfig, Path as NetworkPath, XdpError};
-use crate::net::{AnyPort, CapturedPort, LossyPort, Port, UdpPort, XdpPort};
+use crate::net::{AnyPort, UdpPort};
 use crate::store::{files, memory_free_bytes};
-use af_xdp::{Link, LinkState};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use af_xdp::Link;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Assembles a venue on this host, and says which way its datagrams take. `kept`: see [`Nic::open_keeping`].
+/// Assembles a venue on this host, and says which way its datagrams take. `kept`: see [`way::open`].
 pub(super) fn assemble_here(
     config: &Config,
     clock: SystemClock,
     capture: Option<&Capture>,
-    kept: &mut Option<Link>,
+    kept: &mut Vec<Link>,
     joined: Option<Joining>,
 ) -> Result<(Assembly, Way), StartError> {
     check_memory(config)?;
@@ -30,14 +29,14 @@ pub(super) fn assemble_here(
         .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
     let mut way = None;
     let mut open = |raft: Option<&mut AnyPort>| {
-        let (ports, taken) = Ports::open(config, capture, kept, raft)?;
+        let (ports, taken) = way::open(config, capture, kept, raft)?;
         way = Some(taken);
         Ok(ports)
     };
-    let ports = match config.network.path.modes().is_empty() {
+    let ports = match way::may_bypass(config) {
         // Sockets disturb nobody, and keep what arrives during the recovery.
-        true => LatePorts::Open(open(None)?),
-        false => LatePorts::Closed(&mut open),
+        false => LatePorts::Open(open(None)?),
+        true => LatePorts::Closed(&mut open),
     };
     let hot = hot_tier(config);
     let switch = if joined.is_some() { Switch::silent() } else { Switch::on() };
@@ -86,20 +85,6 @@ fn watch_link(config: &Config) -> Option<impl FnMut() -> bool + Send + use<>> {
     })
 }
 
-/// The way that datagrams take.
-pub(super) struct Way {
-    /// Its name.
-    pub(super) path: NetworkPath,
-    /// That of Raft's datagrams, on a node of a cluster.
-    pub(super) raft: NetworkPath,
-    /// Why none of the better ones, one line each.
-    pub(super) why: Vec<String>,
-    /// The NIC, if there is one.
-    pub(super) nic: Option<Nic>,
-    /// Where the feed is sent from.
-    pub(super) feed: SocketAddrV4,
-}
-
 /// Root of the hot tier of a day that begins.
 pub(super) fn hot_tier(config: &Config) -> PathBuf {
     // Made first: the hot tier's name comes from where it really is.
@@ -118,160 +103,12 @@ pub fn hot_place(config: &Config) -> PathBuf {
     }
 }
 
-/// The one address of the NIC that AF_XDP takes.
-pub(super) fn nic_address(config: &Config) -> Result<Ipv4Addr, XdpError> {
-    let listen = *config.gateway.listen.ip();
-    let (repair, interface) = (*config.feed.repair.ip(), config.feed.interface);
-    if listen.is_loopback() || listen != repair || listen != interface {
-        return Err(XdpError::NotOneAddress { listen, repair, interface });
-    }
-    Ok(listen)
-}
-
-impl Ports {
-    /// Ports by the best way that the configuration allows and the host can. `raft` is the socket with which a node
-    /// has joined its cluster. It becomes a port of the NIC if its address is on that interface.
-    fn open(
-        config: &Config,
-        capture: Option<&Capture>,
-        kept: &mut Option<Link>,
-        raft: Option<&mut AnyPort>,
-    ) -> Result<(Ports, Way), StartError> {
-        let wish = config.network.path;
-        let mut why = Vec::new();
-        if !wish.modes().is_empty() {
-            match Ports::on_nic(config, capture, kept, raft) {
-                Ok(opened) => return Ok(opened),
-                Err(cause) if !wish.allows_udp() => {
-                    return Err(StartError::Path { path: wish.text(), cause });
-                }
-                Err(cause) => why.push(format!("AF_XDP is not available: {cause}")),
-            }
-        }
-        let ports = Ports::bind(config, capture)?;
-        // After the sockets have their address: the card may lose it with the program.
-        kept.take().into_iter().for_each(Link::detach);
-        let feed = ports.feed.local();
-        Ok((ports, Way { path: NetworkPath::Udp, raft: NetworkPath::Udp, why, nic: None, feed }))
-    }
-
-    fn on_nic(
-        config: &Config,
-        capture: Option<&Capture>,
-        kept: &mut Option<Link>,
-        raft: Option<&mut AnyPort>,
-    ) -> Result<(Ports, Way), XdpError> {
-        let (network, feed) = (&config.network, &config.feed);
-        let listen = nic_address(config)?;
-        let interface = match &network.interface {
-            Some(name) => af_xdp::Interface::named(name).map_err(|error| match error {
-                af_xdp::Error::NoSuchInterface { .. } => XdpError::NoInterface(name.clone()),
-                error => error.into(),
-            }),
-            None => af_xdp::Interface::with_address(listen).map_err(|error| match error {
-                af_xdp::Error::NoSuchInterface { .. } => XdpError::NoAddress(listen),
-                error => error.into(),
-            }),
-        };
-        let interface = interface?;
-        let raft =
-            raft.filter(|port| interface.addresses.iter().any(|own| own.ip == *port.local().ip()));
-        let mut destinations = vec![config.gateway.listen, feed.repair];
-        destinations.extend(raft.as_ref().map(|port| port.local()));
-        let nic_config = NicConfig {
-            interface: interface.name,
-            queues: network.queues.clone(),
-            modes: network.path.modes(),
-            destinations,
-            busy_poll: network.busy_poll,
-        };
-        let mut nic = Nic::open_keeping(&nic_config, kept, &mut |state| {
-            tell_link(&nic_config.interface, state)
-        })?;
-        if let Some(capture) = capture {
-            nic.set_capture(capture.clone());
-        }
-        let lossy = |port: XdpPort, seed: u64| match config.loss_ppm {
-            0 => AnyPort::Xdp(Box::new(port)),
-            ppm => AnyPort::LossyXdp(Box::new(LossyPort::new(port, seed, ppm))),
-        };
-        let gateway = lossy(nic.bind(config.gateway.listen)?.for_strangers(), 11);
-        let lines = AnyPort::Xdp(Box::new(nic.multicast_sender(feed.interface, feed.ttl)?));
-        let repair = lossy(nic.bind(feed.repair)?.for_strangers(), 12);
-        let (path, mut raft_path) = (nic.path(), NetworkPath::Udp);
-        // Last, and with a second handle: after an error the node still has its socket, and can go on without AF_XDP.
-        if let Some(port) = raft
-            && let AnyPort::Udp(socket) = port.try_clone()?
-        {
-            *port = AnyPort::Xdp(Box::new(nic.adopt(socket, sequencer_sleeps_apart(config))?));
-            raft_path = path;
-        }
-        let (why, feed) = (nic.refused.clone(), lines.local());
-        let way = Way { path, raft: raft_path, why, nic: Some(nic), feed };
-        Ok((Ports { gateway, feed: lines, repair }, way))
-    }
-
-    /// Sockets at the addresses that the configuration names.
-    fn bind(config: &Config, capture: Option<&Capture>) -> Result<Ports, StartError> {
-        let captured = |port: UdpPort, name: &str, seed: Option<u64>| {
-            let loss = seed.map(|seed| (seed, config.loss_ppm)).filter(|(_, ppm)| *ppm > 0);
-            let tap = capture.map(|capture| capture.tap(name, "kernel's socket; headers made up"));
-            match (tap, loss) {
-                (None, None) => AnyPort::Udp(port),
-                (None, Some((seed, ppm))) => AnyPort::Lossy(LossyPort::new(port, seed, ppm)),
-                (tap, None) => AnyPort::Captured(Box::new(CapturedPort::new(port, tap))),
-                (tap, Some((seed, ppm))) => {
-                    let port = CapturedPort::new(port, tap);
-                    AnyPort::LossyCaptured(Box::new(LossyPort::new(port, seed, ppm)))
-                }
-            }
-        };
-        let bind = |what, address| {
-            UdpPort::bind(address).map_err(|cause| StartError::Address { what, address, cause })
-        };
-        let feed = &config.feed;
-        let multicast =
-            UdpPort::multicast_sender(feed.interface, feed.ttl as u32).map_err(|cause| {
-                let address = SocketAddrV4::new(feed.interface, 0);
-                StartError::Address { what: "feed.interface", address, cause }
-            })?;
-        Ok(Ports {
-            gateway: captured(
-                bind("gateway.listen", config.gateway.listen)?.timed(),
-                "gateway",
-                Some(11),
-            ),
-            feed: captured(multicast, "feed", None),
-            repair: captured(bind("feed.repair", feed.repair)?, "repair", Some(12)),
-        })
-    }
-}
-
-/// True if the sequencer's thread sleeps without work, and is not that of ingress, which any frame wakes.
-fn sequencer_sleeps_apart(config: &Config) -> bool {
-    config.threads.iter().any(|thread| {
-        let has = |name| thread.agents.contains(&name);
-        thread.idle == Idle::Park && has(AgentName::Sequencer) && !has(AgentName::Ingress)
-    })
-}
-
 /// The error of a start whose port for orders another process has.
 pub(super) fn port_in_use(config: &Config) -> Option<StartError> {
     let address = config.gateway.listen;
     let cause = UdpPort::bind(address).err()?;
     let in_use = cause.kind() == std::io::ErrorKind::AddrInUse;
     in_use.then_some(StartError::Address { what: "gateway.listen", address, cause })
-}
-
-fn tell_link(interface: &str, state: LinkState) {
-    match state {
-        LinkState::Up => tracing::warn!("the link of {interface} is back"),
-        LinkState::Down | LinkState::Gone => tracing::warn!(
-            "the link of {interface} went down when the XDP program was loaded, which is normal with \
-             some drivers. Waiting up to {} s for the link, then as long for its address",
-            LINK_AWAY.as_secs()
-        ),
-    }
 }
 
 /// Memory that is a file system.

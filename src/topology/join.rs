@@ -188,7 +188,7 @@ impl Joining {
         surroundings: Surroundings<C>,
     ) -> Result<Assembly, StartError> {
         let Surroundings { clock, storage, hot, ports, entropy } = surroundings;
-        let ports = LatePorts::Open(ports);
+        let ports = LatePorts::Open((ports, None));
         assemble_late(config, clock, (storage, &hot), ports, entropy, &Switch::silent(), Some(self))
     }
 }

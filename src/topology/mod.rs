@@ -10,6 +10,7 @@ mod admin;
 mod assemble;
 mod budgets;
 mod capture;
+mod cards;
 mod day;
 mod error;
 mod fill;
@@ -18,6 +19,7 @@ mod groups;
 mod host;
 mod join;
 mod keys;
+mod lines;
 mod node;
 mod notes;
 mod place;
@@ -26,11 +28,13 @@ mod supervisor;
 mod switch;
 #[cfg(test)]
 mod tests;
+mod way;
 
 pub use assemble::{
     Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble, assemble_as_run,
 };
 pub use budgets::{BUDGETS_US, budget_ns};
+pub use cards::CARD_COUNTERS;
 pub use day::acts::ActNotes;
 pub use day::calendar::{DayPlan, Next, next_day, taken_back};
 pub use day::carry::CarryError;
@@ -72,14 +76,17 @@ use crate::host::realtime::{Locked, isolated, lock_memory};
 use crate::host::sandbox::Sandbox;
 use crate::net::Port;
 use crate::net::capture::{CaptureCounters, CycleStart};
-use crate::net::xdp::{Duties, Nic, Path};
+use crate::net::xdp::Path;
 use crate::publisher::Released;
 use crate::store::{Control, Day, FileStorage, Packer, give_back_unwritten};
 use crate::types::Nanos;
 use capture::Recorder;
+use cards::{At, CardDuties};
 use groups::{GroupClaim, Listening};
+use lines::Lines;
 use place::{COLD_PARK_NS, PATIENT, Placement, Waiting, thread_name};
 use resting::Resting;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -120,6 +127,7 @@ pub struct Venue {
     pub cluster: Option<Arc<Shared>>,
     /// With an admin port.
     pub admin: Option<crate::admin::Summary>,
+    lines: Option<Lines>,
     recorder: Option<Recorder>,
     sealer: Option<SharedSealer>,
     /// No other venue of this host can have the feed's groups.
@@ -213,17 +221,17 @@ impl Venue {
         clock: SystemClock,
         sandbox: &mut Sandbox,
     ) -> Result<Venue, StartError> {
-        Venue::start_joined(config, clock, sandbox, &mut None, None)
+        Venue::start_joined(config, clock, sandbox, &mut Vec::new(), None)
     }
 
-    /// As [`Venue::start_in`], without a reset of the card if `kept` holds the XDP program of an earlier start: see
+    /// As [`Venue::start_in`], without a reset of the cards whose XDP programs `kept` holds from an earlier start: see
     /// [`af_xdp::open_keeping`].
     /// `joined`: the node of a cluster that has an open day; it serves when it leads.
     pub fn start_joined(
         config: &Config,
         clock: SystemClock,
         sandbox: &mut Sandbox,
-        kept: &mut Option<af_xdp::Link>,
+        kept: &mut Vec<af_xdp::Link>,
         joined: Option<Joining>,
     ) -> Result<Venue, StartError> {
         Venue::open(config, clock, sandbox, kept, joined).inspect_err(|_| {
@@ -236,7 +244,7 @@ impl Venue {
         config: &Config,
         clock: SystemClock,
         sandbox: &mut Sandbox,
-        kept: &mut Option<af_xdp::Link>,
+        kept: &mut Vec<af_xdp::Link>,
         joined: Option<Joining>,
     ) -> Result<Venue, StartError> {
         let goes_on = day::goes_on(config);
@@ -253,7 +261,7 @@ impl Venue {
                 }
             },
         };
-        let mut listening = Listening::begin(&config.feed);
+        let mut listening = Listening::begin(config);
         if let Some(listening) = &mut listening
             && !goes_on
         {
@@ -266,15 +274,17 @@ impl Venue {
         let (mut assembly, way) =
             host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
         if let Some(listening) = &mut listening {
-            listening.set_own(way.feed);
+            listening.set_own(way.senders);
             members.into_iter().for_each(|cluster| listening.set_members(cluster));
         }
         let clock = clock.ahead_by(assembly.facts.clock_ahead_ns);
         // Behind the assembly: each of its ports has its lanes by now.
-        let packets_on_huge_pages = way.nic.as_ref().map(Nic::on_huge_pages);
-        let duties = way.nic.map(Nic::start).transpose();
-        let mut duties =
-            duties.map_err(|cause| StartError::Path { path: config.network.path.text(), cause })?;
+        let packets_on_huge_pages = way.cards.iter().map(|card| card.nic.on_huge_pages()).min();
+        let mut duties = CardDuties::start(way.cards).map_err(|cause| StartError::Host {
+            what: "cannot start AF_XDP",
+            cause: std::io::Error::other(cause),
+        })?;
+        let lines = Lines::watch(way.lines, &duties.nics)?;
         let writer = capture::writer(config, capture)?;
         let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
         let mut placement = Placement::of(config, &usable, &isolated(&Live::host()));
@@ -348,17 +358,13 @@ impl Venue {
         if let Some(recorder) = &runners.recorder {
             assembly.counters.push(recorder.counters.clone());
         }
-        let (mut receive, mut transmit) = (None, None);
-        if let Some(Duties { receive: r, transmit: t, errand, park_fds, counters }) = duties.take()
-        {
-            let card = errand.card_counters();
-            let options = RunnerOptions { park_fds, ..plain() };
-            let handle = spawn("rialto-nic", vec![Box::new(errand)], options)
+        if !duties.errands.is_empty() {
+            let options =
+                RunnerOptions { park_fds: std::mem::take(&mut duties.park_fds), ..plain() };
+            let handle = spawn("rialto-nic", std::mem::take(&mut duties.errands), options)
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
-            assembly.counters.push(counters);
-            assembly.counters.push(card);
-            (receive, transmit) = (Some(r), Some(t));
+            assembly.counters.append(&mut duties.counters);
         }
         for (thread, scheduling) in config.threads.iter().zip(&placement.scheduling) {
             let waiting = Waiting::of(thread, config.durability);
@@ -377,20 +383,16 @@ impl Venue {
             }
             let has = |name| thread.agents.contains(&name);
             options.park_fds.extend(raft_fd.filter(|_| has(AgentName::Sequencer)));
-            // Frames come in before the first who reads them, and leave behind the last who writes.
-            if let Some(receive) = receive.take_if(|_| has(AgentName::Ingress)) {
-                placed.push(Box::new(receive));
-            }
+            placed.extend(duties.take(At::Start, &thread.agents));
             for found in assembly.take(&thread.agents) {
                 options.park_fds.extend(found.poll_fd);
                 // Nobody waits for the archive at level `memory`: it writes in pieces, and rests between them.
                 let rests =
                     found.name == AgentName::Archiver && config.durability == Durability::Memory;
                 placed.push(if rests { Box::new(Resting::new(found.agent)) } else { found.agent });
+                placed.extend(duties.take(At::After, &[found.name]));
             }
-            if let Some(transmit) = transmit.take_if(|_| has(AgentName::Egress)) {
-                placed.push(Box::new(transmit));
-            }
+            placed.extend(duties.take(At::End, &thread.agents));
             let handle = spawn(thread_name(thread), placed, options)
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
@@ -420,6 +422,7 @@ impl Venue {
             memory_locked,
             cluster,
             admin: summary,
+            lines,
             recorder,
             sealer,
             _groups: groups,
@@ -454,6 +457,11 @@ impl Venue {
             *listening = None;
         }
         found
+    }
+
+    /// How the feed's lines are now, as in `status.json`. Some system calls, if a line has a way of its own.
+    pub fn lines(&self) -> BTreeMap<String, crate::status::Line> {
+        self.lines.as_ref().map(Lines::status).unwrap_or_default()
     }
 
     /// Threads, for their counters.

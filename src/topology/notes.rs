@@ -89,6 +89,14 @@ fn way(config: &Config, host: &dyn Interfaces) -> Vec<String> {
             ));
         }
     }
+    for line in config.lines().into_iter().filter(|line| line.interface != config.feed.interface) {
+        if !line.interface.is_loopback() && !host.has_address(line.interface) {
+            let (name, error) = (line.name, XdpError::NoAddress(line.interface));
+            notes.push(format!(
+                "feed.interface_{name}: {error}. The venue would run without this line"
+            ));
+        }
+    }
     let wish = config.network.path;
     if wish.modes().is_empty() {
         return notes;
@@ -98,7 +106,7 @@ fn way(config: &Config, host: &dyn Interfaces) -> Vec<String> {
     } else {
         "`rialto run` would fail"
     };
-    if let Err(error) = super::host::nic_address(config) {
+    if let Err(error) = super::way::nic_address(config) {
         notes.push(format!("network.path {wish}: {error}. {then}"));
     } else if let Some(name) = config.network.interface.as_ref().filter(|n| !host.has_name(n)) {
         notes.push(format!("network.path {wish}: {}. {then}", XdpError::NoInterface(name.clone())));

@@ -82,13 +82,20 @@ groups:
             Nothing to repair now. Find the cause in `journalctl -u rialto` before the next day.
       - alert: RialtoFramesLost
         expr: >-
-          increase(rialto_agent_events_total{agent=~"nic|card",
+          increase(rialto_agent_events_total{agent=~"(nic|card).*",
           what=~"frames_(refused|crowded_out|too_long|missed|damaged)|kernel_lost"}[1m]) > 0
         labels: { severity: warning }
         annotations:
           summary: Frames were refused or lost on their way through the card
           description: >-
             Brokers send lost orders again, which takes time. `journalctl -u rialto | grep "frames were"` names the cause.
+      - alert: RialtoLineDown
+        expr: rialto_line_up == 0 or increase(rialto_agent_events_total{agent="publisher",what=~"dropped_[ab]"}[1m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A line of the feed has no link, or loses packets
+          description: >-
+            Subscribers depend on the other line. `journalctl -u rialto | grep "of the feed"` names the line and its address.
       - alert: RialtoSlow
         # Set the limit that your brokers expect. In a cluster it must be above the round trip between the voters.
         expr: rialto_inside_recent_seconds{percentile="99"} > 0.01

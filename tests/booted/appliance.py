@@ -82,6 +82,19 @@ class Appliance:
             self.config["session"][-1] |= {"allow": [self.card.outside], "rate": 100_000, "burst": 100_000}
             self.config["session"][-1]["key"] = secrets.token_hex(32)
 
+    def add_vlans(self, vlans: list[Card]) -> None:
+        """Gives the card these VLAN interfaces, as an operator does with systemd-networkd."""
+        files = {
+            f"10-{self.card.name}.network.d/vlans.conf": "[Network]\n" + "".join(f"VLAN={v.name}\n" for v in vlans)
+        }
+        for vlan in vlans:
+            files[f"20-{vlan.name}.netdev"] = f"[NetDev]\nName={vlan.name}\nKind=vlan\n[VLAN]\nId={vlan.number}\n"
+            files[f"20-{vlan.name}.network"] = f"[Match]\nName={vlan.name}\n[Network]\nAddress={vlan.address}/24\n"
+        for name, text in files.items():
+            self.guest.run(f"printf %s {shlex.quote(text)} | install -D -m 644 /dev/stdin /etc/systemd/network/{name}")
+        self.guest.run("networkctl reload")
+        until("the VLANs have their addresses", lambda: all(v.address in self.guest.run("ip -br a") for v in vlans))
+
     def save(self) -> None:
         self.guest.run(f"printf %s {shlex.quote(tomli_w.dumps(self.config))} >{FILE}; sync")
 

@@ -1,4 +1,4 @@
-"""A guest in QEMU, emulated without KVM: an Intel igb, a virtio-net card, and a third card for SSH.
+"""A guest in QEMU, emulated without KVM: two Intel igb, a virtio-net card, and a card for SSH.
 
 The other end of each cable is a tap device in this process's network namespace.
 """
@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from image import CARDS, CONTROL, IGB, VIRTIO, Card, Image
+from image import CARDS, CONTROL, IGB, SECOND_IGB, VIRTIO, Card, Image
 
 T = TypeVar("T")
 
@@ -75,6 +75,9 @@ class Guest:
             ("-device", "pcie-root-port,id=slot1,chassis=1"),
             ("-netdev", cable(IGB)),
             ("-device", f"igb,bus=slot1,{plug(IGB)}"),
+            ("-device", "pcie-root-port,id=slot2,chassis=2"),
+            ("-netdev", cable(SECOND_IGB)),
+            ("-device", f"igb,bus=slot2,{plug(SECOND_IGB)}"),
             ("-netdev", cable(VIRTIO, ",queues=2")),
             ("-device", f"virtio-net-pci,{plug(VIRTIO)},mq=on,vectors=6,disable-legacy=on,iommu_platform=on"),
             ("-netdev", cable(CONTROL)),

@@ -46,9 +46,10 @@ class Card:
 
 IGB = Card("igb0", 1)
 VIRTIO = Card("virtio0", 2)
+SECOND_IGB = Card("igb1", 3)
 # SSH has a card of its own, which stays up while the others restart.
 CONTROL = Card("control0", 9)
-CARDS = (IGB, VIRTIO, CONTROL)
+CARDS = (IGB, VIRTIO, SECOND_IGB, CONTROL)
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ guest mean nothing.
 """
 
 import copy
+import itertools
 import json
 import os
 import signal
@@ -14,10 +15,11 @@ import time
 from pathlib import Path
 
 import pytest
-from appliance import BROKERS, GRUB_FILE, PAGE, Appliance, block, step
+from appliance import BROKERS, FILE, GRUB_FILE, PAGE, Appliance, block, step
 from guest import Guest, lay_cables, until
 from harness import REPOSITORY, Host, Venue, Witnesses, program, rialto, run
-from image import IGB, VIRTIO, image
+from image import IGB, SECOND_IGB, VIRTIO, image
+from trunk import tagged, vlan
 
 import flow
 
@@ -246,6 +248,91 @@ def test_a_power_cut_at_level_disk_loses_nothing(host):
         assert_healthy(host)
         host.guest.run("systemctl stop rialto")
         day.audit()
+
+
+def send_stray_frames(host, address, tags):
+    """Datagrams to the gateway's address and port on other VLANs of its cable; None is the one without a tag."""
+    header = (
+        struct.pack(">HHIBBH", 0x4500, 29, 0, 64, 17, 0) + socket.inet_aton(IGB.outside) + socket.inet_aton(address)
+    )
+    header = header[:10] + struct.pack(">H", -int.from_bytes(header) % 0xFFFF) + header[12:]
+    ethernet = bytes.fromhex(host.card.mac.replace(":", "")) + bytes([2] * 6) + b"\x08\x00"
+    frame = ethernet + header + struct.pack(">HHHH", 7000, 9001, 9, 0) + b"x"
+    with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as cable:
+        for tag in tags:
+            cable.sendto(frame if tag is None else tagged(frame, tag), (host.card.tap, 0))
+
+
+@pytest.mark.parametrize("host", [IGB], ids=["igb"], indirect=True)
+def test_two_cards_and_vlans(host):
+    """Orders on VLAN 5 and line A on VLAN 6 of one card, and line B on a second card."""
+    guest, feed = host.guest, host.config["feed"]
+
+    def restart(command):
+        starts = host.starts()
+        guest.run(command)
+        return host.ready(starts + 1)
+
+    def datagrams():
+        time.sleep(2)  # status.json is some time old
+        return host.status()["agents"]["gateway_ingress"]["datagrams"]
+
+    def paths():
+        return [host.status()["path"], *(line["path"] for line in host.status()["lines"].values())]
+
+    with vlan(IGB, 5) as orders, vlan(IGB, 6) as line_a, Venue() as outside:
+        guest.run("systemctl stop rialto rialto-configure")
+        host.add_vlans([orders, line_a])
+        host.config["gateway"]["listen"] = f"{orders.address}:9001"
+        feed |= {"interface": orders.address, "repair": f"{orders.address}:9103"}
+        feed |= {"interface_a": line_a.address, "interface_b": SECOND_IGB.address}
+        for each in host.config["session"]:
+            each["allow"] = [orders.outside, orders.address]
+        host.save()
+        assert host.path in restart("systemctl start rialto-configure rialto")
+        until("all three are without a copy", lambda: paths() == [host.path.strip("()")] * 3, 20)
+        rows = json.loads(guest.run(f"{step(6)} --json --seconds 0"))["rows"]
+        assert [row for row in rows if row["state"] == "warn" and "configure init" in row["mend"]] == []
+        assert {row["seen"] for row in rows if row["name"] == "VLAN tags"} == {"stay"}
+        assert {row["group"] for row in rows if row["name"] == "VLAN tags"} == {"card", "card of line B"}
+
+        before = datagrams()
+        send_stray_frames(host, orders.address, [None, 6, 7, 5])
+        assert datagrams() == before + 1, "only the one of VLAN 5 is ours"
+
+        def trades_without_repair(lines):
+            options = "--group-a", feed["a"], "--group-b", feed["b"], "--request", feed["repair"], "--quiet", "--json"
+            own = "--interface", orders.outside, "--interface-a", line_a.outside, "--interface-b", SECOND_IGB.outside
+            subscriber = outside.spawn("subscriber", [program("rialto"), "feed", *options, *own, "--count", 200])
+            key = next(each["key"] for each in host.config["session"] if each["user"] == "HOUR01")
+            broker = flow.Session((orders.address, 9001), "HOUR01", key)
+            numbers = itertools.count(broker.client.next_urn)
+            while subscriber.alive():
+                broker.send([flow.client.order(next(numbers), b"B", 1, "AAPL", 10_000, False)])
+            broker.client.logoff()
+            subscriber.wait()
+            figures = json.loads(subscriber.output())
+            assert figures["repaired"] == 0 and [name for name in "ab" if figures[f"packets_{name}"]] == list(lines)
+
+        trades_without_repair("ab")
+        guest.run(f"rialto order buy ALPH 1 1.00 --user ALFA01 --config {FILE}")  # as the services on this host do
+        assert host.status()["agents"]["gateway_ingress"]["without_arrival"] == 0
+        guest.set_cable(SECOND_IGB, plugged=False)
+        until("the alarm", lambda: "line B of the feed is down" in host.journal())
+        trades_without_repair("a")
+        guest.set_cable(SECOND_IGB, plugged=True)
+        until("the end of the alarm", lambda: "line B of the feed works again" in host.journal())
+        trades_without_repair("ab")
+
+        count = "cat /sys/class/net/igb?/carrier_down_count"
+        downs = guest.run(count)
+        assert host.path in restart("kill -9 $(systemctl show rialto -P MainPID)")
+        trades_without_repair("ab")
+        assert guest.run(count) == downs and paths() == [host.path.strip("()")] * 3
+
+        assert "(af_xdp:generic)" in restart(f"ethtool -K {IGB.name} rxvlan on; systemctl restart rialto")
+        assert f"{IGB.name} removes VLAN tags" in host.journal()
+        trades_without_repair("ab")
 
 
 def test_stopping_the_units_gives_the_host_back(host):

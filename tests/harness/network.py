@@ -3,7 +3,7 @@
 import ctypes
 import os
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -69,7 +69,31 @@ def _bring_up(host: Host) -> None:
     host.ip("link", "set", "lo", "up")
     host.ip("address", "add", f"{host.address}/24", "dev", host.interface)
     host.ip("link", "set", host.interface, "up")
-    host.ip("route", "add", "224.0.0.0/4", "dev", host.interface)
+
+
+def _first_network(hosts: Sequence[Host]) -> None:
+    for host in hosts:
+        host.ip("route", "add", "224.0.0.0/4", "dev", host.interface)
+
+
+def _pair(a: Host, b: Host) -> None:
+    a.ip("link", "add", a.interface, "type", "veth", "peer", "name", b.interface, "netns", str(b.namespace))
+    for host in (a, b):
+        _bring_up(host)
+
+
+def _bridge(name: str, hosts: Sequence[Host], undo: ExitStack) -> None:
+    bridge = Host("0.0.0.0", "bridge0", _add_namespace(name, undo))
+    bridge.ip("link", "add", bridge.interface, "up", "type", "bridge", "mcast_snooping", 0)
+    for n, host in enumerate(hosts, 1):
+        port = f"port{n}"
+        bridge.ip("link", "add", port, "type", "veth", "peer", "name", host.interface, "netns", str(host.namespace))
+        bridge.ip("link", "set", port, "master", bridge.interface, "up")
+        _bring_up(host)
+
+
+def _on_network(number: int, hosts: Sequence[Host]) -> list[Host]:
+    return [Host(f"10.80.{number}.{n}", f"net{number}", host.namespace) for n, host in enumerate(hosts, 1)]
 
 
 @contextmanager
@@ -78,9 +102,8 @@ def veth_pair() -> Iterator[tuple[Host, Host]]:
     with ExitStack() as undo:
         names = _add_namespace("a", undo), _add_namespace("b", undo)
         a, b = Host("10.79.0.2", "w0", names[0]), Host("10.79.0.1", "w1", names[1])
-        a.ip("link", "add", a.interface, "type", "veth", "peer", "name", b.interface, "netns", names[1])
-        for host in (a, b):
-            _bring_up(host)
+        _pair(a, b)
+        _first_network([a, b])
         yield a, b
 
 
@@ -88,13 +111,23 @@ def veth_pair() -> Iterator[tuple[Host, Host]]:
 def bridged(count: int) -> Iterator[list[Host]]:
     """Hosts 10.79.1.1 and up, on a bridge that passes multicast to all of them."""
     with ExitStack() as undo:
-        bridge = Host("0.0.0.0", "bridge0", _add_namespace("bridge", undo))
-        bridge.ip("link", "add", bridge.interface, "up", "type", "bridge", "mcast_snooping", 0)
-        hosts = []
-        for n in range(1, count + 1):
-            namespace, port = _add_namespace(str(n), undo), f"port{n}"
-            hosts.append(Host(f"10.79.1.{n}", "w0", namespace))
-            bridge.ip("link", "add", port, "type", "veth", "peer", "name", "w0", "netns", namespace)
-            bridge.ip("link", "set", port, "master", bridge.interface, "up")
-            _bring_up(hosts[-1])
+        hosts = [Host(f"10.79.1.{n}", "w0", _add_namespace(str(n), undo)) for n in range(1, count + 1)]
+        _bridge("bridge", hosts, undo)
+        _first_network(hosts)
+        yield hosts
+
+
+def another_pair(number: int, a: Host, b: Host) -> list[Host]:
+    """Joins two hosts by one more veth pair, 10.80.NUMBER.0/24. Returns them with their addresses there."""
+    hosts = _on_network(number, [a, b])
+    _pair(*hosts)
+    return hosts
+
+
+@contextmanager
+def another_bridge(number: int, hosts: Sequence[Host]) -> Iterator[list[Host]]:
+    """The same for any number of hosts."""
+    with ExitStack() as undo:
+        hosts = _on_network(number, hosts)
+        _bridge(f"bridge{number}", hosts, undo)
         yield hosts

@@ -27,6 +27,8 @@ class Venue:
         self.kills = self.directory / "kills"
         """When nodes were killed or frozen, for `rialto audit`."""
         self.kills.touch()
+        self.line_options: list[Word] = []
+        """`--interface-a` and `--interface-b` for subscribers, if the lines have networks of their own."""
         self._processes: list[Process] = []
         for config in nodes:
             self.add(config)

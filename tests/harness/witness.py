@@ -42,7 +42,9 @@ class Witnesses:
 
     def subscriber(self, name: str, *arguments: Word) -> None:
         """Starts a subscriber, with further arguments of `rialto witness feed`."""
-        self._start(name, "feed", "--name", name, "--interface", self._host.address, *arguments)
+        self._start(
+            name, "feed", "--name", name, "--interface", self._host.address, *self._venue.line_options, *arguments
+        )
         until(f"subscriber {name} records", (self._evidence / f"{name}.evidence").exists)
 
     def stop(self) -> None:

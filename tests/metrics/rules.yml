@@ -55,6 +55,16 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoSlow"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="b"}', value: 1 }]
+  - name: a line of host a has no link, one of host b is slow, host c has mended its line
+    interval: 5s
+    input_series:
+      - { series: 'rialto_line_up{job="rialto",instance="a",line="b"}', values: "1x9 0x14" }
+      - { series: 'rialto_agent_events_total{job="rialto",instance="b",agent="publisher",what="dropped_a"}', values: "0+5x24" }
+      - { series: 'rialto_agent_events_total{job="rialto",instance="c",agent="publisher",what="dropped_a"}', values: "0 9x23" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoLineDown"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }, { labels: '{instance="b"}', value: 1 }]
   - name: voter 3 and copy 4 are lost, copy 5 is behind, a clock is wrong, host b is cut off; later nobody leads
     interval: 5s
     input_series:

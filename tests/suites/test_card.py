@@ -81,7 +81,7 @@ class ServiceManager:
             if "FDSTOREREMOVE=1" in lines:
                 self.forget()
             elif "FDSTORE=1" in lines:
-                assert self.stored is None, "the unit has room for one"
+                assert self.stored is None, "one card has one link"
                 [self.stored] = fds
 
     def forget(self):

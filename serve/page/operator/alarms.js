@@ -33,6 +33,7 @@ export function alarms({ seen, silent }) {
     status && backlog(status) > BACKLOG_PERCENT && `${backlog(status)}% of the hot tier is not archived.`,
     status?.snapshot.diverged && "The shadow computed other events than the exchange.",
     status?.agents.nic?.link_down && "The network card has no link.",
+    ...Object.entries(status?.lines ?? {}).map(([name, line]) => !line.is_up && `Line ${name.toUpperCase()} of the feed is down.`),
     status?.disk?.full_in_hours != null && status.disk.full_in_hours < DISK_HOURS && `The disk is full in ${timeLeft(status.disk)}.`,
     seen.fault && `The log cannot be read, so tables and record are old: ${seen.fault}`,
     seen.behind_ms > BEHIND_MS && `Tables and record are ${Math.round(seen.behind_ms / 1000)} s old.`,

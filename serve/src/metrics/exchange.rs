@@ -35,8 +35,13 @@ fn single(status: &Status) -> Vec<Family> {
     let mut facts =
         Family::gauge("rialto_exchange_info", "How the exchange sends, and its locked memory");
     facts.put(&[("path", &status.path), ("memory_locked", &status.memory_locked)], Some(1.0));
+    let mut lines = Family::gauge("rialto_line_up", "1 while this line of the feed has a link");
+    for (name, line) in &status.lines {
+        lines.put(&[("line", name)], flag(line.is_up));
+    }
     vec![
         mode,
+        lines,
         sandbox,
         facts,
         counter("rialto_commands", "Commands applied today", number(status.commands_applied)),

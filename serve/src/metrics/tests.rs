@@ -38,6 +38,7 @@ fn the_status_file_in_numbers() {
     let changes = json!({
         "mode": "cancel_only",
         "feed_next": 12,
+        "lines": { "b": { "interface": "10.3.0.1", "path": "udp", "is_up": false } },
         "halted_before": null,
         "archive_waits": 28,
         "command_log": { "written": 5, "committed": 4, "archived": 3, "backlog_percent": 25 },
@@ -55,6 +56,7 @@ fn the_status_file_in_numbers() {
         "rialto_mode{mode=\"normal\"} 0.0",
         "rialto_mode{mode=\"cancel_only\"} 1.0",
         "rialto_feed_messages_total 11.0",
+        "rialto_line_up{line=\"b\"} 0.0",
         "rialto_waits_for_operators 0.0",
         "rialto_archive_waits 1.0",
         "rialto_log_records_total{log=\"command\",mark=\"written\"} 5.0",

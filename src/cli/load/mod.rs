@@ -84,6 +84,8 @@ pub struct Arguments {
     /// This host's address that faces the venue [default: the one that leads to the gateway]
     #[arg(long, value_name = "IP")]
     interface: Option<Ipv4Addr>,
+    #[command(flatten)]
+    lines: super::feed::LineInterfaces,
     /// How orders and reports travel: udp, or af_xdp with its modes as in network.path. The feed always uses sockets
     #[arg(long, default_value = "udp")]
     path: PathWish,

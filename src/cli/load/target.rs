@@ -16,7 +16,7 @@ use rialto::net::xdp::ClientPorts;
 use rialto::store::{DayView, FileStorage, newest_days};
 use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 use rialto::types::*;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Sessions that are chosen at most: as many ports as AF_XDP takes.
 const SESSIONS_MAX: usize = 16;
@@ -36,6 +36,8 @@ pub struct Target {
     gateways: Vec<SocketAddrV4>,
     /// Lines A and B, and the repair servers.
     feed: Option<([SocketAddrV4; 2], Vec<SocketAddrV4>)>,
+    /// Where each line is joined, if not on the interface of the orders.
+    lines: [Option<Ipv4Addr>; 2],
     repair_rate: Option<u64>,
 }
 
@@ -73,6 +75,7 @@ impl Target {
                 sessions: named,
                 gateways: a.gateway.clone(),
                 feed: a.group_a.zip(a.group_b).map(|groups| (groups.into(), a.request.clone())),
+                lines: a.lines.or_of(None),
                 repair_rate: None,
             });
         }
@@ -94,6 +97,7 @@ impl Target {
             sessions,
             gateways: config.gateways(),
             feed,
+            lines: a.lines.or_of(Some(&config)),
             repair_rate,
         })
     }
@@ -124,8 +128,11 @@ impl Target {
         errand.into_iter().for_each(|errand| driver.set_errand(errand));
         if let Some(([group_a, group_b], repair)) = self.feed.clone() {
             let addresses = FeedAddresses { group_a, group_b, interface, repair };
-            let mut feed =
-                FeedHandler::join(&addresses, FeedOptions { from: 0, ..FeedOptions::default() })?;
+            let mut feed = FeedHandler::join_lines(
+                &addresses,
+                self.lines,
+                FeedOptions { from: 0, ..FeedOptions::default() },
+            )?;
             self.repair_rate.into_iter().for_each(|rate| feed.set_repair_rate(rate));
             driver.listen(feed);
         }

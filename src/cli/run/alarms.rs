@@ -5,10 +5,12 @@
 
 mod acts;
 pub(super) mod disk;
+mod feed;
 mod frames;
 mod slow;
 
 use crate::cli::text::{grouped, with_causes};
+use feed::FeedAlarms;
 use frames::LostFrames;
 use rialto::clock::Clock;
 use rialto::config::Config;
@@ -41,7 +43,7 @@ pub(super) struct Alarms {
     link: bool,
     /// The interface of AF_XDP was removed.
     gone: bool,
-    feed: FeedAlarm,
+    feed: FeedAlarms,
     capture_lacks: bool,
     /// Refused logins told of, and when.
     refusals: (u64, Option<Nanos>),
@@ -93,6 +95,7 @@ impl Alarms {
                 _ => {}
             });
         }
+        gone |= count(counters, "nic_raft", "link_down") == LINK_GONE;
         if begins(&mut self.gone, gone) {
             tracing::error!(
                 "the network interface of this venue was removed, and its AF_XDP sockets no \
@@ -223,16 +226,7 @@ impl Alarms {
                 tracing::warn!("{line}");
             }
         }
-        let dropped = count(&venue.counters, "publisher", "datagrams_dropped");
-        match self.feed.look(dropped, venue.clock().now()) {
-            Some(true) => tracing::error!(
-                "this host does not send the feed. Check that the interface of feed.interface is \
-                 up and has this address (`ip -br address`). The venue keeps trying; orders are \
-                 not affected"
-            ),
-            Some(false) => tracing::warn!("this host sends the feed again"),
-            None => {}
-        }
+        self.feed.look(&venue.lines(), |name| counted("publisher", name), venue.clock().now());
         if self.unfair(count(&venue.counters, "gateway_egress", "ahead_of_feed")) {
             tracing::error!(
                 "the publisher's thread stands still: reports waited 100 ms for the feed, and now leave before their \
@@ -255,34 +249,6 @@ impl Alarms {
                      the venue"
                 );
             }
-        }
-    }
-}
-
-/// Packets of the feed that the host does not take.
-#[derive(Default)]
-struct FeedAlarm {
-    dropped: u64,
-    /// When the last one was dropped, while that is told.
-    since: Option<Nanos>,
-}
-
-/// The feed leaves again when nothing was dropped for so long: three heartbeats.
-const FEED_TAKEN_NS: u64 = 3_000_000_000;
-
-impl FeedAlarm {
-    /// True when the host begins to drop packets, false when it takes them again.
-    fn look(&mut self, dropped: u64, now: Nanos) -> Option<bool> {
-        // Another day's count begins anew.
-        let more = dropped > std::mem::replace(&mut self.dropped, dropped);
-        match self.since {
-            _ if more => self.since.replace(now).is_none().then_some(true),
-            // Another day's clock may be behind the last one's.
-            Some(at) if now < at || now.since(at) >= FEED_TAKEN_NS => {
-                self.since = None;
-                Some(false)
-            }
-            _ => None,
         }
     }
 }
@@ -371,23 +337,6 @@ mod tests {
             nic.link_down.set(down);
             alarms.nic(&sets);
             assert_eq!(alarms.link, down > 0);
-        }
-    }
-
-    #[test]
-    fn a_feed_that_the_host_does_not_take_is_told_once_until_it_leaves_again() {
-        let mut feed = FeedAlarm::default();
-        for (seconds, dropped, told) in [
-            (1, 0, None),
-            (2, 2, Some(true)),
-            (3, 4, None),
-            (5, 4, None),
-            (6, 4, Some(false)),
-            (9, 4, None),
-            (10, 5, Some(true)),
-            (1, 0, Some(false)),
-        ] {
-            assert_eq!(feed.look(dropped, Nanos(seconds * 1_000_000_000)), told, "{seconds} s");
         }
     }
 

@@ -121,7 +121,7 @@ pub(super) fn open(
         }
         let clock =
             joined.as_ref().map_or(clock, |node| SystemClock::near(node.keeper.read().time));
-        let started = Venue::start_joined(config, clock, sandbox, &mut link.link, joined);
+        let started = Venue::start_joined(config, clock, sandbox, &mut link.links, joined);
         link.save();
         match started {
             Ok(venue) => {

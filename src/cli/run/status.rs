@@ -137,6 +137,7 @@ pub(super) fn status(
         pid: std::process::id(),
         path: venue.path.to_string(),
         raft_path: venue.raft_path.map(|path| path.to_string()),
+        lines: venue.lines(),
         packets_on_huge_pages: venue.packets_on_huge_pages,
         scheduling: scheduling.into(),
         commands_applied: venue.status.applied().0,

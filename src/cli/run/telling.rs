@@ -98,6 +98,9 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     if let Some(admin) = venue.admin.as_ref().map(|summary| summary.get()) {
         say!("admin: acts on {}", admin.listen);
     }
+    for (name, line) in venue.lines() {
+        say!("line {}: from {} ({})", name.to_uppercase(), line.interface, line.path);
+    }
     let raft = venue.raft_path.map_or(String::new(), |path| format!(", Raft over {path}"));
     say!(
         "ready: orders on {} ({}), feed {} and {}, repair {}{raft}, durability {}, hot tier {:?}, {} commands recovered in {} ms ({} of a snapshot), hours: {}{next}",

@@ -35,6 +35,8 @@ pub struct Arguments {
     /// Address of the interface on which to join [default: feed.interface]
     #[arg(long, value_name = "IP")]
     interface: Option<Ipv4Addr>,
+    #[command(flatten)]
+    lines: crate::cli::feed::LineInterfaces,
 }
 
 struct Keeper {
@@ -87,9 +89,10 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
         TapPort::new(port, copies.clone())
     };
     let interface = a.interface.unwrap_or(config.feed.interface);
+    let lines = a.lines.or_of(Some(&config)).map(|own| own.unwrap_or(interface));
     let mut feed = FeedHandler::new(
-        port(UdpPort::join(config.feed.a, interface)?, 1),
-        port(UdpPort::join(config.feed.b, interface)?, 2),
+        port(UdpPort::join(config.feed.a, lines[0])?, 1),
+        port(UdpPort::join(config.feed.b, lines[1])?, 2),
         port(UdpPort::bind(SocketAddrV4::new(interface, 0))?, 3),
         config.repair_servers(),
         // An exchange that recovers is silent: nothing is given up meanwhile.

@@ -26,12 +26,36 @@ impl std::fmt::Debug for Stage {
 /// which `irq-affinity` then moves. Flow control is the very first: a link that comes back after the change of queues or
 /// rings negotiates what was set before it went down.
 pub const STAGES: [Stage; 14] = [
-    Stage { name: "pause", what: "no flow control, no sleeping link", plan: pause },
-    Stage { name: "channels", what: "as many queues as the venue reads", plan: channels },
-    Stage { name: "rings", what: "rings long enough for a burst", plan: rings },
-    Stage { name: "coalescing", what: "the card tells of each frame at once", plan: coalescing },
-    Stage { name: "offloads", what: "frames are not merged; the card checks sums", plan: offloads },
-    Stage { name: "napi", what: "deferred interrupts with busy polling, else none", plan: napi },
+    Stage {
+        name: "pause",
+        what: "no flow control, no sleeping link",
+        plan: |p, h| p.each_card(h, pause),
+    },
+    Stage {
+        name: "channels",
+        what: "as many queues as the venue reads",
+        plan: |p, h| p.each_card(h, channels),
+    },
+    Stage {
+        name: "rings",
+        what: "rings long enough for a burst",
+        plan: |p, h| p.each_card(h, rings),
+    },
+    Stage {
+        name: "coalescing",
+        what: "the card tells of each frame at once",
+        plan: |p, h| p.each_card(h, coalescing),
+    },
+    Stage {
+        name: "offloads",
+        what: "frames are not merged and keep their tags; the card checks sums",
+        plan: |p, h| p.each_card(h, offloads),
+    },
+    Stage {
+        name: "napi",
+        what: "deferred interrupts with busy polling, else none",
+        plan: |p, h| p.each_card(h, napi),
+    },
     Stage { name: "irq-affinity", what: "interrupts on housekeeping CPUs", plan: interrupts },
     Stage {
         name: "work-queues",
@@ -134,6 +158,15 @@ impl Plan {
         self.value(host, key, Kind::Number, wanted.to_string(), fine);
     }
 
+    /// Plans `stage` once for each card of the venue.
+    fn each_card(&mut self, host: &Host, stage: fn(&mut Plan, &Host)) {
+        stage(self, host);
+        host.others()
+            .iter()
+            .filter(|(_, is_new)| *is_new)
+            .for_each(|(other, _)| stage(self, other));
+    }
+
     /// A number of the card.
     fn card(&mut self, host: &Host, item: NicItem, wanted: u64, rule: Rule) {
         match &host.interface {
@@ -167,6 +200,9 @@ fn channels(plan: &mut Plan, host: &Host) {
     if host.needs.path == PathWish::Udp {
         return plan.unavailable("channels", "the configured path is UDP sockets");
     }
+    if host.needs.ports.is_empty() {
+        return; // it only sends
+    }
     let most = host.card(NicItem::ChannelsMax).ok().and_then(|text| text.parse::<u64>().ok());
     let wanted = u64::from(host.needs.queues).min(most.unwrap_or(u64::MAX));
     plan.card(host, NicItem::Channels, wanted, Rule::Exact);
@@ -192,6 +228,9 @@ fn offloads(plan: &mut Plan, host: &Host) {
         plan.card(host, item, 0, Rule::Exact);
     }
     plan.card(host, NicItem::RxChecksum, 1, Rule::Exact);
+    if host.needs.umem_bytes > 0 {
+        plan.card(host, NicItem::RxVlanOffload, 0, Rule::Exact);
+    }
 }
 
 /// Negotiation first: while it is on, igb, igc and ixgbe ignore the two directions. `fini` restores it last.

@@ -117,7 +117,7 @@ fn balancer(host: &Host) -> Row {
     }
 }
 
-fn card(host: &Host) -> Row {
+pub(super) fn card(host: &Host) -> Row {
     let ask = ask(
         "interrupts of the card",
         "CPUs of its memory node, not application",

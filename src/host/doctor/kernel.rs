@@ -42,7 +42,7 @@ fn bypass(host: &Host) -> Row {
         "without it, the venue uses UDP sockets: 12 us for a round trip instead of 4 to 7",
         "use Linux 5.11 or later with CONFIG_XDP_SOCKETS, and grant CAP_NET_RAW and CAP_NET_ADMIN",
     );
-    match (&host.machine.xdp_socket, host.needs.path) {
+    match (&host.machine.xdp_socket, host.needs.strictest_path()) {
         (_, PathWish::Udp) => ask.none("the configured path is UDP sockets"),
         (Ok(()), _) => ask.ok(format!("Linux {}: works", host.machine.kernel)),
         (Err(why), PathWish::Auto) => ask.warn(why),

@@ -142,7 +142,7 @@ fn locked(host: &Host) -> Row {
         bytes => size(bytes),
     };
     let unlimited = host.machine.memlock == u64::MAX;
-    match needs.path {
+    match needs.strictest_path() {
         PathWish::Udp if !needs.locks_memory => {
             ask.none("UDP sockets and no thread that spins: nothing is locked")
         }
@@ -163,7 +163,7 @@ fn capabilities(host: &Host) -> Row {
         "without them the venue cannot use AF_XDP, thread priorities or locked memory",
         "start the venue with rialto.service, or grant the AmbientCapabilities= of that unit",
     );
-    let (path, priority) = (host.needs.path, host.needs.has_priority);
+    let (path, priority) = (host.needs.strictest_path(), host.needs.has_priority);
     if path == PathWish::Udp && !priority {
         return ask.none("UDP sockets and no [[thread]] priority: none is needed");
     }

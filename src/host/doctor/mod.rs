@@ -34,8 +34,10 @@ pub struct Host<'a> {
     pub(super) needs: &'a Needs,
     /// CPUs online, ascending; empty when the host does not say.
     pub(super) online: Vec<usize>,
-    /// Interface of orders and feed, or why there is none to look at.
+    /// The card of [`Needs::listen`], or why there is none to look at.
     pub(super) interface: Result<String, String>,
+    /// The interface that has the address: the card, or a VLAN on it.
+    pub(super) addressed: Result<String, String>,
 }
 
 impl<'a> Host<'a> {
@@ -43,9 +45,40 @@ impl<'a> Host<'a> {
     pub fn new(surface: &'a dyn Surface, machine: &'a Machine, needs: &'a Needs) -> Host<'a> {
         let online = surface.text("/sys/devices/system/cpu/online").ok();
         let online = online.and_then(|text| cpus::parse_list(&text)).unwrap_or_default();
-        let mut host = Host { surface, machine, needs, online, interface: Err(String::new()) };
-        host.interface = host.find_interface();
+        let (interface, addressed) = (Err(String::new()), Err(String::new()));
+        let mut host = Host { surface, machine, needs, online, interface, addressed };
+        host.addressed = host.find_interface();
+        host.interface =
+            host.addressed.clone().map(|name| host.card_of_vlan(&name).unwrap_or(name));
         host
+    }
+
+    /// The host as seen for each of [`Needs::others`]. True: its card is not that of the orders, nor that of an earlier one.
+    pub(super) fn others(&self) -> Vec<(Host<'a>, bool)> {
+        let mut all: Vec<(Host, bool)> = Vec::new();
+        for needs in &self.needs.others {
+            let other = Host::new(self.surface, self.machine, needs);
+            let differs = |host: &Host| host.interface != other.interface;
+            let is_new = other.interface.is_ok()
+                && differs(self)
+                && all.iter().all(|(host, _)| differs(host));
+            all.push((other, is_new));
+        }
+        all
+    }
+
+    /// Source: Documentation/ABI/testing/sysfs-class-net.
+    fn card_of_vlan(&self, name: &str) -> Option<String> {
+        let dir = format!("/sys/class/net/{name}");
+        self.surface
+            .text(&format!("{dir}/uevent"))
+            .ok()?
+            .lines()
+            .find(|line| *line == "DEVTYPE=vlan")?;
+        self.surface
+            .names(dir.as_ref())
+            .iter()
+            .find_map(|name| Some(name.strip_prefix("lower_")?.into()))
     }
 
     /// Huge pages of 2 MiB that the host has to keep ready: with transparent ones switched off, also those of
@@ -72,10 +105,10 @@ impl<'a> Host<'a> {
             (Some(name), _) => name.clone(),
             (None, Some(name)) => name.to_string(),
             (None, None) => {
-                return Err(format!(
-                    "no interface has the address {} of gateway.listen; name one with --interface",
-                    self.needs.listen
-                ));
+                let Needs { listen, key, .. } = self.needs;
+                let remedy =
+                    if *key == "gateway.listen" { "; name one with --interface" } else { "" };
+                return Err(format!("no interface has the address {listen} of {key}{remedy}"));
             }
         };
         // ARPHRD_LOOPBACK, linux/if_arp.h.
@@ -142,7 +175,13 @@ pub fn examine(surface: &dyn Surface, machine: &Machine, needs: &Needs, measure_
     report.group("interrupts", interrupts::rows(&host));
     report.group("memory", memory::rows(&host));
     report.group("network", network::rows(&host));
-    report.group("card", nic::rows(&host));
+    report.group(needs.group, nic::rows(&host));
+    for (other, is_new) in host.others() {
+        let mut rows = if is_new { nic::rows(&other) } else { vec![nic::link(&other)] };
+        rows.extend(is_new.then(|| interrupts::card(&other)));
+        rows.extend(other.needs.ports.is_empty().then(|| network::multicast(&other)));
+        report.group(other.needs.group, rows);
+    }
     report.group("time", time::rows(&host));
     let (rows, hiccups) = load::rows(&host, measure_ns);
     report.group("interference now", rows);

@@ -63,7 +63,7 @@ fn reverse_path(host: &Host) -> Row {
          interface",
         "sysctl -w net.ipv4.conf.INTERFACE.rp_filter=2",
     );
-    let name = match &host.interface {
+    let name = match &host.addressed {
         Ok(name) => name,
         Err(reason) => return ask.none(reason),
     };
@@ -77,7 +77,7 @@ fn reverse_path(host: &Host) -> Row {
     ask.warn_unless_read(seen.map(|value| (value != 1, value.to_string())))
 }
 
-fn multicast(host: &Host) -> Row {
+pub(super) fn multicast(host: &Host) -> Row {
     let ask = ask(
         "multicast",
         "on",
@@ -85,7 +85,7 @@ fn multicast(host: &Host) -> Row {
         "ip link set dev INTERFACE multicast on",
     );
     const IFF_MULTICAST: u64 = 0x1000; // linux/if.h
-    let name = match &host.interface {
+    let name = match &host.addressed {
         Ok(name) => name,
         Err(reason) => return ask.none(reason),
     };

@@ -24,6 +24,7 @@ pub(super) fn rows(host: &Host) -> Vec<Row> {
         deferred(host),
         offloads(host),
         checksum(host),
+        tags(host),
         pause(host),
         energy(host),
         timestamps(host),
@@ -41,15 +42,21 @@ fn file(host: &Host, name: &str) -> Result<String, String> {
     host.surface.text(&path).map_err(|reason| reason.to_string())
 }
 
-fn link(host: &Host) -> Row {
+pub(super) fn link(host: &Host) -> Row {
     let ask = ask(
         "link",
         "the interface exists and is up",
         "nothing is received or sent",
-        "gateway.listen or --interface names the card (ip -br address lists them); ip link set dev NAME up",
+        format!(
+            "{} names the card (ip -br address lists them); ip link set dev NAME up",
+            host.needs.key
+        ),
     );
-    let name = match &host.interface {
+    // The venue runs without a line.
+    let is_line = host.needs.ports.is_empty() && !host.needs.listen.is_loopback();
+    let name = match &host.addressed {
         Ok(name) => name,
+        Err(reason) if is_line => return ask.warn(reason),
         Err(reason) if !host.needs.path.allows_udp() => return ask.fail(reason),
         Err(reason) => return ask.none(reason),
     };
@@ -57,12 +64,15 @@ fn link(host: &Host) -> Row {
         return ask.fail(format!("there is no interface {name}"));
     }
     let driver = host.card(NicItem::Driver).map_or(String::new(), |d| format!(", driver {d}"));
-    match file(host, "operstate") {
+    let card = host.interface.as_ref().ok().filter(|card| *card != name);
+    let driver = card.map_or(String::new(), |card| format!(", a VLAN of {card}")) + &driver;
+    match host.surface.text(&format!("/sys/class/net/{name}/operstate")) {
         Ok(state) if state == "up" || state == "unknown" => {
             ask.ok(format!("{name} {state}{driver}"))
         }
+        Ok(state) if is_line => ask.warn(format!("{name} is {state}{driver}")),
         Ok(state) => ask.fail(format!("{name} is {state}{driver}")),
-        Err(reason) => ask.none(reason),
+        Err(reason) => ask.none(reason.to_string()),
     }
 }
 
@@ -145,6 +155,9 @@ fn channels(host: &Host) -> Row {
     if host.needs.path == PathWish::Udp {
         return ask.none("the configured path is UDP sockets: the kernel reads all queues");
     }
+    if host.needs.ports.is_empty() {
+        return ask.none("this card only sends");
+    }
     let seen = value(host, NicItem::Channels).map(|n| {
         let ruled = !steered(host).unwrap_or_default().is_empty();
         (n == queues || n > queues && ruled, n.to_string())
@@ -170,11 +183,14 @@ fn steering(host: &Host) -> Row {
         "without rules, the card spreads orders over all queues",
         format!(
             "ethtool -N INTERFACE flow-type udp4 dst-port {} action 0, before the start",
-            ports[0]
+            ports.first().map_or("PORT", String::as_str)
         ),
     );
     if host.needs.path == PathWish::Udp {
         return ask.none("the configured path is UDP sockets");
+    }
+    if ports.is_empty() {
+        return ask.none("this card only sends");
     }
     if value(host, NicItem::Channels).is_ok_and(|n| n <= u64::from(host.needs.queues)) {
         return ask.none("not needed with one queue");
@@ -291,6 +307,21 @@ fn checksum(host: &Host) -> Row {
         stage("offloads"),
     )
     .warn_unless_read(seen)
+}
+
+fn tags(host: &Host) -> Row {
+    let ask = ask(
+        "VLAN tags",
+        "stay in the frames",
+        "if the card removes them, frames of every VLAN look untagged to AF_XDP, and an address on a VLAN \
+         gets only the generic mode",
+        stage("offloads"),
+    );
+    if host.needs.umem_bytes == 0 {
+        return ask.none("the configured path is UDP sockets");
+    }
+    let seen = |on| (on == 0, if on == 0 { "stay" } else { "are removed" }.to_string());
+    ask.warn_unless_read(value(host, NicItem::RxVlanOffload).map(seen))
 }
 
 fn pause(host: &Host) -> Row {

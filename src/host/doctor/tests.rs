@@ -56,6 +56,7 @@ pub(in crate::host) const TUNED: &[(&str, &str)] = &[
     ("/ethtool/eth1/lro", "0"),
     ("/ethtool/eth1/udp-gro-forwarding", "0"),
     ("/ethtool/eth1/rx-checksum", "1"),
+    ("/ethtool/eth1/rx-vlan-offload", "0"),
     ("/ethtool/eth1/pause-auto", "0"),
     ("/ethtool/eth1/pause-rx", "0"),
     ("/ethtool/eth1/pause-tx", "0"),
@@ -126,6 +127,7 @@ pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
     ("/ethtool/eth1/gro", "1"),
     ("/ethtool/eth1/lro", "1"),
     ("/ethtool/eth1/rx-checksum", "0"),
+    ("/ethtool/eth1/rx-vlan-offload", "1"),
     ("/ethtool/eth1/driver", "igb"),
     ("/ethtool/eth1/pause-auto", "1"),
     ("/ethtool/eth1/pause-rx", "1"),
@@ -226,7 +228,56 @@ fn a_tuned_host_has_nothing_to_mend() {
     // Nothing was measured, and one queue needs no rule.
     let measured = [("gaps", none), ("interrupts per second", none), ("stolen time", none)];
     assert_eq!(left, [&[("steering rules", none)], &measured[..]].concat());
-    assert_eq!(report.rows.len(), 63, "a row was lost, or is new: then count it here");
+    assert_eq!(report.rows.len(), 64, "a row was lost, or is new: then count it here");
+}
+
+#[test]
+fn each_card_is_examined_and_configured_once_also_below_a_vlan() {
+    use crate::host::configure::{STAGES, check};
+    use crate::testing::MustReplace;
+    let dir = tempfile::tempdir().unwrap();
+    plant(dir.path(), TUNED);
+    for (name, card) in [("eth1.5", "eth1"), ("eth2.6", "eth2")] {
+        let files =
+            [("uevent", "DEVTYPE=vlan"), (&format!("lower_{card}"), ""), ("operstate", "up")];
+        plant(&dir.path().join("sys/class/net").join(name), &files);
+    }
+    plant(dir.path(), &[("/ethtool/eth2/rx-vlan-offload", "1"), ("/ethtool/eth2/channels", "8")]);
+    let lines = "\n[feed]\ninterface_a = \"10.5.0.1\"\ninterface_b = \"10.6.0.1\"\n";
+    let text = include_str!("../../../rialto.toml").must_replace("\n[feed]", lines);
+    let config =
+        Config::parse(Path::new("x.toml"), &(text + "\n[network]\npath_b = \"af_xdp\"\n")).unwrap();
+    let options = HostOptions { interface: Some("eth1".into()), path: None };
+    let needs = Needs::of(&config, PathBuf::from("/dev/shm/rialto"), &options);
+    assert_eq!((needs.strictest_path(), needs.huge_pages), (PathWish::AfXdp, 16));
+    let interfaces =
+        vec![("eth1.5".into(), [10, 5, 0, 1].into()), ("eth2.6".into(), [10, 6, 0, 1].into())];
+    let (surface, machine) = (Live::under(dir.path()), Machine { interfaces, ..good_machine() });
+
+    let judged = |machine: &Machine| -> Vec<String> {
+        let rows = examine(&surface, machine, &needs, 0).rows.into_iter();
+        let rows = rows
+            .filter(|row| row.group.starts_with("card of") && row.state != State::NotApplicable);
+        rows.map(|row| format!("{}: {:?}: {}", row.group, row.state, row.seen)).collect()
+    };
+    let expected = [
+        "card of line A: Ok: eth1.5 up, a VLAN of eth1, driver ice",
+        "card of line B: Ok: eth2.6 up, a VLAN of eth2",
+        "card of line B: Warn: are removed",
+    ];
+    assert_eq!(judged(&machine), expected);
+    assert!(
+        judged(&good_machine())[1]
+            .ends_with("Warn: no interface has the address 10.6.0.1 of feed.interface_b")
+    );
+    let changes = check(&Host::new(&surface, &machine, &needs), &STAGES)
+        .into_iter()
+        .flat_map(|it| it.changed);
+    let of_cards = changes.filter(|change| matches!(change.key, Key::Nic(..)));
+    assert_eq!(
+        of_cards.map(|change| change.key.to_string()).collect::<Vec<_>>(),
+        ["rx-vlan-offload of eth2"]
+    );
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! one line a minute at most.
 
 use crate::cli::text::grouped;
+use rialto::topology::CARD_COUNTERS;
 use rialto::types::Nanos;
 
 /// Agent, counter, and what happened to the frames that it counts.
@@ -29,15 +30,19 @@ const CAUSES: [(&str, &str, &str); 12] = [
 /// Between two lines about one cause.
 const PAUSE_NS: u64 = 60_000_000_000;
 
-/// For each cause: the count at its last line, and when that was.
+/// For each card and cause: the count at its last line, and when that was.
 #[derive(Default)]
-pub(super) struct LostFrames([(u64, Option<Nanos>); CAUSES.len()]);
+pub(super) struct LostFrames([[(u64, Option<Nanos>); CAUSES.len()]; CARD_COUNTERS.len()]);
 
 impl LostFrames {
     /// The lines that are due. `count` gives the value of an agent's counter.
     pub(super) fn look(&mut self, count: impl Fn(&str, &str) -> u64, now: Nanos) -> Vec<String> {
         let mut lines = Vec::new();
-        for ((agent, counter, what), (told, at)) in CAUSES.iter().zip(&mut self.0) {
+        let causes = CARD_COUNTERS.into_iter().flat_map(|[nic, card]| {
+            CAUSES
+                .map(|(set, counter, what)| (if set == "nic" { nic } else { card }, counter, what))
+        });
+        for ((agent, counter, what), (told, at)) in causes.zip(self.0.as_flattened_mut()) {
             let count = count(agent, counter);
             if count < *told {
                 (*told, *at) = (0, None); // another day
@@ -72,9 +77,9 @@ mod tests {
     fn a_cause_is_told_at_once_and_then_once_a_minute_with_all_since() {
         let mut lost = LostFrames::default();
         let mut look = |refused, missed, second: u64| {
-            let count = |_: &str, counter: &str| match counter {
-                "refused_length" => refused,
-                "frames_missed" => missed,
+            let count = |agent: &str, counter: &str| match (agent, counter) {
+                ("nic", "refused_length") => refused,
+                ("card", "frames_missed") => missed,
                 _ => 0,
             };
             let lines = lost.look(count, Nanos(second * 1_000_000_000));
