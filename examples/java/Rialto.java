@@ -9,10 +9,11 @@ public final class Rialto implements AutoCloseable {
         DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_DAMAGED = 12;
     public static final int MARKET = 0x7FFFFFFF, IMMEDIATE = 1, NOT_READY = -3;
 
-    @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags"})
+    @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags",
+        "interfaceA", "interfaceB"})
     public static class Config extends Structure {
         public long size, flags;
-        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path;
+        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path, interfaceA, interfaceB;
     }
 
     @FieldOrder({"size", "symbol", "account", "id", "quantity", "price", "lifetime", "until", "peak", "stop", "flags", "side",

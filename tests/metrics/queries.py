@@ -10,8 +10,8 @@ import urllib.request
 from pathlib import Path
 
 ROOT = Path(__file__).parent.parent.parent
-# Only where trading has TLS, and only with [serve.postgres].
-OPTIONAL = {"rialto_certificate_left_seconds", "rialto_postgres_days_waiting"}
+# Only where trading has TLS, only with [serve.postgres], and only where a line has an interface of its own.
+OPTIONAL = {"rialto_certificate_left_seconds", "rialto_postgres_days_waiting", "rialto_line_up"}
 
 
 def ask(server: str, query: str) -> list[object]:
