@@ -14,6 +14,16 @@ pub struct Stage {
     /// What it does, for the help.
     pub what: &'static str,
     plan: fn(&mut Plan, &Host),
+    /// `plan` runs once for each card of the venue.
+    is_of_cards: bool,
+}
+
+const fn of_host(name: &'static str, what: &'static str, plan: fn(&mut Plan, &Host)) -> Stage {
+    Stage { name, what, plan, is_of_cards: false }
+}
+
+const fn of_cards(name: &'static str, what: &'static str, plan: fn(&mut Plan, &Host)) -> Stage {
+    Stage { name, what, plan, is_of_cards: true }
 }
 
 impl std::fmt::Debug for Stage {
@@ -26,52 +36,24 @@ impl std::fmt::Debug for Stage {
 /// which `irq-affinity` then moves. Flow control is the very first: a link that comes back after the change of queues or
 /// rings negotiates what was set before it went down.
 pub const STAGES: [Stage; 14] = [
-    Stage {
-        name: "pause",
-        what: "no flow control, no sleeping link",
-        plan: |p, h| p.each_card(h, pause),
-    },
-    Stage {
-        name: "channels",
-        what: "as many queues as the venue reads",
-        plan: |p, h| p.each_card(h, channels),
-    },
-    Stage {
-        name: "rings",
-        what: "rings long enough for a burst",
-        plan: |p, h| p.each_card(h, rings),
-    },
-    Stage {
-        name: "coalescing",
-        what: "the card tells of each frame at once",
-        plan: |p, h| p.each_card(h, coalescing),
-    },
-    Stage {
-        name: "offloads",
-        what: "frames are not merged and keep their tags; the card checks sums",
-        plan: |p, h| p.each_card(h, offloads),
-    },
-    Stage {
-        name: "napi",
-        what: "deferred interrupts with busy polling, else none",
-        plan: |p, h| p.each_card(h, napi),
-    },
-    Stage { name: "irq-affinity", what: "interrupts on housekeeping CPUs", plan: interrupts },
-    Stage {
-        name: "work-queues",
-        what: "the kernel's work on housekeeping CPUs",
-        plan: work_queues,
-    },
-    Stage { name: "governor", what: "application CPUs at full clock", plan: governor },
-    Stage { name: "idle-states", what: "application CPUs do not sleep deep", plan: idle_states },
-    Stage { name: "huge-pages", what: "pages of 2 MiB kept ready", plan: huge_pages },
-    Stage {
-        name: "huge-pages-transparent",
-        what: "huge pages only for who asks",
-        plan: transparent,
-    },
-    Stage { name: "page-merging", what: "no search for equal pages", plan: merging },
-    Stage { name: "sysctl", what: "timers, watchdogs, statistics, socket buffers", plan: sysctl },
+    of_cards("pause", "no flow control, no sleeping link", pause),
+    of_cards("channels", "as many queues as the venue reads", channels),
+    of_cards("rings", "rings long enough for a burst", rings),
+    of_cards("coalescing", "the card tells of each frame at once", coalescing),
+    of_cards(
+        "offloads",
+        "frames are not merged and keep their tags; the card checks sums",
+        offloads,
+    ),
+    of_cards("napi", "deferred interrupts with busy polling, else none", napi),
+    of_host("irq-affinity", "interrupts on housekeeping CPUs", interrupts),
+    of_host("work-queues", "the kernel's work on housekeeping CPUs", work_queues),
+    of_host("governor", "application CPUs at full clock", governor),
+    of_host("idle-states", "application CPUs do not sleep deep", idle_states),
+    of_host("huge-pages", "pages of 2 MiB kept ready", huge_pages),
+    of_host("huge-pages-transparent", "huge pages only for who asks", transparent),
+    of_host("page-merging", "no search for equal pages", merging),
+    of_host("sysctl", "timers, watchdogs, statistics, socket buffers", sysctl),
 ];
 
 /// What the stage `sysctl` sets, under /proc/sys. The same values stand in sysconfig/sysctl.d.
@@ -119,6 +101,9 @@ impl Stage {
     pub(super) fn plan(&self, host: &Host) -> Plan {
         let mut plan = Plan::default();
         (self.plan)(&mut plan, host);
+        for (other, _) in host.others().iter().filter(|(_, is_new)| self.is_of_cards && *is_new) {
+            (self.plan)(&mut plan, other);
+        }
         plan
     }
 }
@@ -156,15 +141,6 @@ impl Plan {
             rule == Rule::AtLeast && current.parse::<u64>().is_ok_and(|n| n >= wanted)
         };
         self.value(host, key, Kind::Number, wanted.to_string(), fine);
-    }
-
-    /// Plans `stage` once for each card of the venue.
-    fn each_card(&mut self, host: &Host, stage: fn(&mut Plan, &Host)) {
-        stage(self, host);
-        host.others()
-            .iter()
-            .filter(|(_, is_new)| *is_new)
-            .for_each(|(other, _)| stage(self, other));
     }
 
     /// A number of the card.
