@@ -1,7 +1,7 @@
 //! The way that datagrams take on a real host: for orders, each line and Raft, AF_XDP on a card or a socket.
 //!
 //! Consumes the configuration, and the XDP programs of an earlier start; produces ports and the cards that they are on.
-//! Purposes whose addresses are on one card share it. Must not know agents or threads.
+//! Purposes whose addresses are on one card share it. Must not know what the datagrams say.
 
 use super::assemble::AllPorts;
 use super::cards::{Card, Purpose};
@@ -56,7 +56,8 @@ pub(super) fn open(
     raft: Option<&mut AnyPort>,
 ) -> Result<(AllPorts, Way), StartError> {
     // First: while a program resets a card, a network manager may remove the addresses of all its VLANs.
-    let lines = config.lines().map(|line| (line, line.is_apart.then(|| up_with(line.interface))));
+    let lines =
+        config.lines().map(|line| (line, line.is_apart.then(|| up_with(line.interface)).flatten()));
     let raft_wish = config.later().raft_path;
     let raft = raft.filter(|_| raft_wish != Some(PathWish::Udp));
     let raft_address = raft.as_ref().map(|port| port.local());
@@ -255,25 +256,27 @@ impl Opening<'_> {
         Ok(())
     }
 
-    /// The port of a line, and which card it is on. `interface`, of a line that is apart: see [`up_with`].
+    /// The port of a line, and which card it is on. `interface` is `None` unless the line is apart and has a link.
     fn line(
         &mut self,
         line: &LineConfig,
-        interface: Option<Option<Interface>>,
+        interface: Option<Interface>,
     ) -> Result<(AnyPort, Option<usize>), StartError> {
         let (own, ttl) = (line.interface, self.config.feed.ttl);
         let purpose = if line.name == 'a' { Purpose::LineA } else { Purpose::LineB };
         let orders = self.cards.first_mut().filter(|card| card.purpose == Purpose::Orders);
         let on_card = match (interface, orders) {
-            (None, None) => None,
-            (None, Some(card)) => choose_aloud(Purpose::Orders, line.path, || {
-                Ok((card.nic.multicast_sender(own, ttl)?, 0))
-            })?,
-            (Some(Some(interface)), _) => {
+            (None, None) if !line.is_apart => None,
+            (None, Some(card)) if !line.is_apart => {
+                choose_aloud(Purpose::Orders, line.path, || {
+                    Ok((card.nic.multicast_sender(own, ttl)?, 0))
+                })?
+            }
+            (Some(interface), _) => {
                 choose_aloud(purpose, line.path, || self.line_on_card(purpose, line, &interface))?
             }
             // The other line serves, so the start must not wait for this one.
-            (Some(None), _) => {
+            (None, _) => {
                 if line.path != PathWish::Udp {
                     tracing::warn!(
                         "no interface with a link has {own}, so its line uses a socket until the next start"

@@ -67,7 +67,7 @@ impl<'a> Host<'a> {
         all
     }
 
-    /// Source: Documentation/ABI/testing/sysfs-class-net.
+    /// Asks the surface and not the kernel, so that tests can have VLANs.
     fn card_of_vlan(&self, name: &str) -> Option<String> {
         let dir = format!("/sys/class/net/{name}");
         self.surface

@@ -69,9 +69,6 @@ impl Agent for Errand {
                 Ok(LinkState::Down) => 1,
                 Ok(LinkState::Gone) => LINK_GONE,
             });
-            self.shared
-                .is_gone
-                .store(self.counters.link_down.get() == LINK_GONE, Ordering::Relaxed);
             self.count_losses();
             if let Some(mac) = self.neighbours.own_mac() {
                 self.shared.own_mac.store(pack(mac), Ordering::Relaxed);

@@ -78,7 +78,7 @@ pub enum XdpError {
     /// Nobody has the address.
     #[error("no interface of this host has {0}; `ip -br address` lists them")]
     NoAddress(Ipv4Addr),
-    /// A venue has one NIC for orders, reports, feed and repair.
+    /// Orders, reports and repair use one address, and so does a line without an interface of its own.
     #[error(
         "gateway.listen is on {listen}, feed.repair on {repair}, feed.interface is {interface}: AF_XDP \
          needs one address of a NIC for all three, and not on loopback"
@@ -191,7 +191,7 @@ pub struct XdpPort {
     templates: Templates,
     /// [`NicShared::own_mac`] as `templates` know it, packed.
     own_mac: u64,
-    /// [`Templates::payload_at`].
+    /// Bytes of a frame before its payload. Kept here, so that a send computes nothing.
     payload_at: u8,
     /// Longest payload that fits a frame, bytes. 0: the interface is gone, and the kernel sends everything.
     payload_max: usize,
@@ -462,7 +462,7 @@ impl Port for XdpPort {
 
     /// An interface that was removed may come back, but not with these queues: from then on the kernel's socket sends.
     fn renew(&mut self) {
-        if self.shared.is_gone.load(Ordering::Relaxed) {
+        if self.shared.counters.link_down.get() == LINK_GONE {
             self.payload_max = 0;
             self.kernel.renew();
         }

@@ -31,7 +31,7 @@ use af_xdp::{
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -92,8 +92,8 @@ pub(super) struct NicShared {
     pub(super) own_mac: AtomicU64,
     /// When the errand last looked at the kernel's sockets, ns of the runners' clock.
     pub(super) looked: AtomicU64,
-    /// The errand has seen that the interface was removed.
-    pub(super) is_gone: AtomicBool,
+    /// The duties write them. Ports read whether the interface was removed.
+    pub(super) counters: Arc<NicCounters>,
 }
 
 impl Nic {
@@ -231,7 +231,7 @@ impl Nic {
             poll_fd: Arc::new(poll_fd),
             destinations: destinations.to_vec(),
             looked: AtomicU64::new(0),
-            is_gone: AtomicBool::new(false),
+            counters: Arc::default(),
         };
         Ok(Nic {
             shared: Arc::new(shared),
@@ -373,7 +373,7 @@ impl Nic {
         let copying = self.tx.copying();
         let Nic { shared, rx, mut tx, others, sockets, link, parser, neighbours, capture, .. } =
             self;
-        let counters = Arc::new(NicCounters::default());
+        let counters = shared.counters.clone();
         let mut plan = shared.plan();
         plan.started = true;
         let (endpoints, burst) = (std::mem::take(&mut plan.endpoints), plan.burst);
