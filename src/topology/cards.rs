@@ -230,8 +230,11 @@ mod tests {
             assert_eq!(good.collect(|_| {}), 1);
         }
         assert_eq!((a.dropped(), b.dropped(), stuck.collect(|_| {})), (frames as u64, 0, frames));
-        duty.duty_cycle(Nanos(RETRY_NS));
-        a.send(group, |_| 1);
-        assert_eq!((duty.duty_cycle(Nanos(RETRY_NS)), a.dropped()), (1, frames as u64));
+        // The card has room again, but is not asked before it is time.
+        for (now, sent) in [(RETRY_NS - 1, 0), (RETRY_NS, 1)] {
+            duty.duty_cycle(Nanos(now));
+            a.send(group, |_| 1);
+            assert_eq!((duty.duty_cycle(Nanos(now)), a.dropped()), (sent, frames as u64 + 1));
+        }
     }
 }

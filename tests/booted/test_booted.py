@@ -303,7 +303,8 @@ def test_two_cards_and_vlans(host):
         def trades_without_repair(lines):
             options = "--group-a", feed["a"], "--group-b", feed["b"], "--request", feed["repair"], "--quiet", "--json"
             own = "--interface", orders.outside, "--interface-a", line_a.outside, "--interface-b", SECOND_IGB.outside
-            subscriber = outside.spawn("subscriber", [program("rialto"), "feed", *options, *own, "--count", 200])
+            enough = "--count", 200, "--seconds", 300
+            subscriber = outside.spawn("subscriber", [program("rialto"), "feed", *options, *own, *enough])
             key = next(each["key"] for each in host.config["session"] if each["user"] == "HOUR01")
             broker = flow.Session((orders.address, 9001), "HOUR01", key)
             numbers = itertools.count(broker.client.next_urn)
@@ -312,6 +313,7 @@ def test_two_cards_and_vlans(host):
             broker.client.logoff()
             subscriber.wait()
             figures = json.loads(subscriber.output())
+            assert figures["messages"] >= 200
             assert figures["repaired"] == 0 and [name for name in "ab" if figures[f"packets_{name}"]] == list(lines)
 
         trades_without_repair("ab")

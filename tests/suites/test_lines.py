@@ -180,5 +180,5 @@ def test_a_cluster_with_three_networks_loses_its_leader():
             assert status["raft_path"] != "udp"
             assert status["lines"]["b"]["path"] == (status["raft_path"] if node is cluster[3] else "udp")
             until("Raft's frames", lambda node=node: node.status()["agents"]["nic_raft"]["frames_sent"] > 10)
-        assert "another venue" not in "".join(node.process.output() for node in cluster.nodes)
+        assert "a venue at" not in "".join(node.process.output() for node in cluster.nodes)
         clients.judge()
