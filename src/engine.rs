@@ -11,7 +11,7 @@ use crate::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis
 use crate::board::EngineStatus;
 use crate::counters::counters;
 use crate::exchange::Exchange;
-use crate::exchange::closing::Closing;
+use crate::exchange::closing::Handover;
 use crate::exchange::command::kind;
 use crate::guard::{Guard, command_checksum};
 use crate::sequencer::outbound::{Outbound, OutboundError};
@@ -313,7 +313,7 @@ fn note_tick(exchange: &Exchange, seq: Seq, status: &EngineStatus) {
 #[cold]
 fn note_closing(exchange: &Exchange, last: Seq, status: &EngineStatus) {
     if exchange.day_over() && exchange.prices_known() {
-        status.set_closing(Closing::of(exchange, last));
+        status.set_closing(Handover::of(exchange, last));
     }
 }
 

@@ -16,7 +16,7 @@ import time
 
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ["RIALTO_PROGRAMS"]
-PAGES = sys.argv[1:] or ["README.md", "docs/connect.md"]
+PAGES = sys.argv[1:] or ["README.md", "docs/connect.md", "docs/founding.md"]
 # A line of a block is a command when it begins with one of these; a block without any is a picture or bytes.
 PROGRAMS = ("cargo ", "rialto ", "target/release/rialto ", "python3 ", "export ")
 

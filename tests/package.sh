@@ -100,7 +100,7 @@ become_unit() { # takes the place of the shell
 }
 as_unit() { (become_unit "$@"); }
 # shellcheck disable=SC2046 # a command line of several words
-as_unit $(line ExecStartPre) >"$work/check" || { cat "$work/check"; fail "ExecStartPre"; }
+as_unit $(line ExecStartPre | sed s/^-//) >"$work/check" || { cat "$work/check"; fail "ExecStartPre"; }
 # shellcheck disable=SC2046
 become_unit $(line ExecStart) >"$work/out" 2>"$work/err" &
 child=$!

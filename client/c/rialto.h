@@ -147,6 +147,9 @@ typedef struct rialto_config {
   const char *interface_a;
   // The same for line B.
   const char *interface_b;
+  // File of a member's sheet. It gives the session and the feed whose fields are NULL, and lets orders name an account by
+  // its number.
+  const char *sheet;
 } rialto_config;
 
 // The bytes of a message of the feed.

@@ -7,6 +7,7 @@ was sent can then still take effect.
 from collections.abc import Iterator, Sequence
 from datetime import date
 from decimal import Decimal
+from os import PathLike
 from typing import Any, Literal, TypeAlias, TypedDict, final
 
 from typing_extensions import Self, Unpack  # noqa: UP035 (Python 3.10)
@@ -47,6 +48,14 @@ class Broker:
         cancel_on_disconnect: bool = False,
         packet_mac: bool = False,
     ) -> Self: ...
+    @staticmethod
+    def from_sheet(
+        path: str | PathLike[str],
+        *,
+        timeout: float | None = 10.0,
+        cancel_on_disconnect: bool = False,
+        packet_mac: bool = False,
+    ) -> Broker: ...
     def buy(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...
     def sell(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...
     def cancel_all(
@@ -114,6 +123,10 @@ class Feed:
         interface_b: str | None = None,
         timeout: float | None = 10.0,
     ) -> Self: ...
+    @staticmethod
+    def from_sheet(
+        path: str | PathLike[str], *, interface: str | None = None, timeout: float | None = 10.0
+    ) -> Feed: ...
     def book(self, symbol: str, depth: int | None = None) -> Book: ...
     def messages(self, timeout: float | None = None) -> Iterator[Message]: ...
     def close(self) -> None: ...

@@ -40,11 +40,13 @@ mod error;
 mod feed;
 mod session;
 pub mod settings;
+mod sheet;
 
 pub use broker::builder::{Lifetime, Order};
 pub use error::Error;
 pub use feed::{Feed, FeedEvent, FeedUpdate};
 pub use session::{Event, Session, Summary, Update};
+pub use sheet::Sheet;
 pub use wire::itch::all::FeedMessage;
 pub use wire::ouch::report::Report;
 

@@ -1,14 +1,16 @@
 //! The venue's words as types: prices, quantities, names, numbers.
 //!
-//! Consumes nothing, names no other module. Everything here is `Copy`, has one unit, and is
+//! Consumes nothing, names no other module. Each value has one unit, and is
 //! what wire, exchange and agents speak between themselves.
 
+mod account_numbers;
 pub mod conflicts;
 pub mod gregorian;
 mod origin;
 mod spreadsheet;
 mod text;
 
+pub use account_numbers::{AccountNumber, AccountNumbers};
 pub use origin::{LongText, Origin};
 pub use spreadsheet::spreadsheet_text;
 #[doc(hidden)]
@@ -203,6 +205,8 @@ pub struct Alpha<const N: usize>(pub [u8; N]);
 impl<const N: usize> Alpha<N> {
     /// All blanks.
     pub const BLANK: Alpha<N> = Alpha([b' '; N]);
+    /// All zeros: what a stored record has in a field that its writer did not know.
+    pub const NONE: Alpha<N> = Alpha([0; N]);
 
     /// `text` padded with blanks; `None` when too long or not printable ASCII.
     pub fn new(text: &str) -> Option<Alpha<N>> {

@@ -10,10 +10,10 @@ public final class Rialto implements AutoCloseable {
     public static final int MARKET = 0x7FFFFFFF, IMMEDIATE = 1, NOT_READY = -3;
 
     @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags",
-        "interfaceA", "interfaceB"})
+        "interfaceA", "interfaceB", "sheet"})
     public static class Config extends Structure {
         public long size, flags;
-        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path, interfaceA, interfaceB;
+        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path, interfaceA, interfaceB, sheet;
     }
 
     @FieldOrder({"size", "symbol", "account", "id", "quantity", "price", "lifetime", "until", "peak", "stop", "flags", "side",

@@ -207,11 +207,11 @@ impl<'a, T: Into<Value<'a>>> From<Option<T>> for Value<'a> {
 
 /// A name of the exchange, without its padding and without an allocation. Empty = not known. Sorts as its text does.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct Name([u8; 14], u8);
+pub struct Name([u8; 20], u8);
 
 impl Name {
     /// Stands where a damaged record names nothing that exists.
-    pub const UNKNOWN: Name = Name(*b"?\0\0\0\0\0\0\0\0\0\0\0\0\0", 1);
+    pub const UNKNOWN: Name = Name(*b"?\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 1);
 
     /// Printable ASCII.
     pub fn as_str(&self) -> &str {
@@ -223,7 +223,7 @@ impl Name {
 impl<const N: usize> From<Alpha<N>> for Name {
     fn from(Alpha(padded): Alpha<N>) -> Name {
         let mut name = Name::default();
-        const { assert!(N <= 14) };
+        const { assert!(N <= 20) };
         if padded != [0; N] {
             let length = padded.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
             for (to, byte) in name.0.iter_mut().zip(&padded[..length]) {

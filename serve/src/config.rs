@@ -27,6 +27,9 @@ use rialto::config::{
     Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, Table,
     overlap,
 };
+use rialto::exchange::genesis::Register;
+use rialto::exchange::roster::Roster;
+use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -181,6 +184,34 @@ impl Config {
             false => check_mode(path).and_then(|()| serve::exchange_part(path, values))?,
         };
         Config::parse(path, exchange, &text)
+    }
+
+    /// [`Config::load`] for a running process. A file without any value is an error then: an editor may be writing it.
+    pub fn reload(path: &Path) -> Result<Config, ConfigError> {
+        match serve::read_text(path).and_then(|text| serve::values_of(path, &text)) {
+            Ok(values) if values.is_empty() => Err(ConfigError::of_file(path, "is empty".into())),
+            _ => Config::load(path),
+        }
+    }
+
+    /// Gives the accounts that have a number the letters that they have in `roster`. True if those of an API key change.
+    pub fn follow(&mut self, roster: &Roster) -> bool {
+        let mut known = Register::default();
+        known.numbers = roster.numbers.clone();
+        if let Cow::Owned(named) =
+            self.exchange.named_as(&known, |name| roster.account(name).is_some())
+        {
+            self.exchange = named;
+        }
+        let mut has_changed = false;
+        for key in &mut self.keys {
+            if let Some(name) =
+                key.number.and_then(|number| self.exchange.register().numbers.name(number))
+            {
+                has_changed |= std::mem::replace(&mut key.account, name) != name;
+            }
+        }
+        has_changed
     }
 
     /// Checks the `[serve]` of a text whose other tables are `exchange`.
@@ -393,6 +424,44 @@ mod tests {
         Config::parse(path, exchange, &text).map_err(|error| error.to_string())
     }
 
+    /// Every key that is read stands in the reference, and that has no other.
+    #[test]
+    fn the_page_has_the_keys_that_are_read() {
+        let page = include_str!("../../docs/configuration.md");
+        let mut documented = std::collections::BTreeMap::<String, Vec<&str>>::new();
+        let (mut heading, mut table) = ("", String::new());
+        for line in page.lines() {
+            if let Some(head) = line.strip_prefix("## ") {
+                (heading, table) = (head, head.into());
+            } else if let Some(inner) = line.strip_prefix("| key of `") {
+                table = heading.replace(']', &format!(".{}]", inner.split('`').next().unwrap()));
+            } else if let Some(row) = line.strip_prefix("| `").filter(|_| table.contains("[serve"))
+            {
+                documented.entry(table.clone()).or_default().extend(row.split('`').next());
+            }
+        }
+        let name = |table: &str| table.trim_matches(['[', ']']).to_string();
+        for (table, keys) in &documented {
+            // The reader lists its keys when it finds one that it does not know.
+            let told = parse(&format!("{table}\nnokey = 1")).err().unwrap();
+            let known = told
+                .split("the known keys are: ")
+                .nth(1)
+                .unwrap_or_else(|| panic!("{table}: {told}"));
+            let has_table = |key: &&str| {
+                documented.keys().any(|other| name(other) == format!("{}.{key}", name(table)))
+            };
+            let mut read = Vec::from_iter(
+                known.lines().next().unwrap().split(", ").filter(|key| !has_table(key)),
+            );
+            let mut keys = Vec::from_iter(keys.iter().copied().filter(|key| !has_table(key)));
+            read.sort_unstable();
+            keys.sort_unstable();
+            assert_eq!(read, keys, "{table}");
+        }
+        assert!(documented.contains_key("[serve]"));
+    }
+
     #[test]
     fn the_example_without_serve_has_the_defaults() {
         let config = parse("").unwrap();
@@ -447,44 +516,6 @@ mod tests {
         assert_eq!(entitled(&config), entitled(&default));
         for level in DataLevel::ALL {
             assert!(page.contains(&format!("| `{}` |", level.text())), "{level:?}");
-        }
-    }
-
-    /// Every key that the program reads stands in the manual, or in the package's file.
-    #[test]
-    fn the_manual_has_all_keys() {
-        let pages = [
-            include_str!("../../docs/api.md"),
-            include_str!("../../docs/serve.md"),
-            include_str!("../../docs/trading-api.md"),
-            include_str!("../../docs/feed.md"),
-            include_str!("../../docs/gateways.md"),
-            include_str!("../../docs/history.md"),
-            include_str!("../../docs/levels.md"),
-            include_str!("../../docs/monitor.md"),
-            include_str!("../../docs/reports.md"),
-            include_str!("../../docs/surveillance.md"),
-            include_str!("../../sysconfig/serve/serve.toml"),
-        ];
-        // As a key: words such as "data" stand on every page.
-        let has = |page: &str, key: &str| {
-            let forms = [
-                format!("`{key}`"),
-                format!("`{key} = "),
-                format!("\n{key} = "),
-                format!("\n#  {key} = "),
-                format!("[serve.{key}"),
-            ];
-            forms.iter().any(|form| page.contains(form))
-        };
-        let table = "[[serve.key]]\nid = \"a\"\naccount = \"A001\"\nrole = \"read\"\n\
-                     secret = \"MDEyMzQ1Njc4OWFiY2RlZg==\"\ncolour = 1";
-        for unknown in ["[serve]\ncolour = 1", table] {
-            let faults = parse(unknown).err().unwrap();
-            let (_, known) = faults.split_once("the known keys are: ").unwrap();
-            for key in known.lines().next().unwrap().split(", ") {
-                assert!(pages.iter().any(|page| has(page, key)), "{key}");
-            }
         }
     }
 

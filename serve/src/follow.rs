@@ -123,6 +123,7 @@ impl Service for Following {
         let watch = self.live.watch();
         let new = Records::new(&place.day, genesis, &closes)
             .continuing(stored.identities())
+            .named(stored.register().clone())
             .watching(&watch);
         self.unseen = match saved {
             // The delay may have been shorter when they were saved.

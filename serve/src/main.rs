@@ -115,7 +115,7 @@ fn run(a: Arguments) -> anyhow::Result<()> {
         println!("practice: no {DEFAULT_PATH}, so rialto-serve uses the built-in example");
     }
     // In another directory than the exchange, nothing else would say why there is no market.
-    let days = std::path::absolute(&config.exchange.data).unwrap_or(config.exchange.data);
+    let days = std::path::absolute(&config.exchange.data).unwrap_or(config.exchange.data.clone());
     if !days.exists() {
         println!("waiting for an exchange with its days in {} (venue.data)", days.display());
     }
@@ -144,13 +144,21 @@ fn run(a: Arguments) -> anyhow::Result<()> {
         println!("snapshots for late joiners: {snapshots}");
     }
     println!("ready");
+    let (mut config, mut seen) = (config, None);
     runtime.block_on(async {
         loop {
+            let has_numbers = config.keys.iter().any(|key| key.number.is_some());
             tokio::select! {
                 _ = terminate.recv() => break,
                 _ = interrupt.recv() => break,
-                _ = hang_up.recv() => match Config::load(&a.config) {
-                    Ok(config) => running.reload(&config),
+                _ = tokio::time::sleep(std::time::Duration::from_millis(200)), if has_numbers => {
+                    running.follow_numbers(&mut config, &mut seen);
+                }
+                _ = hang_up.recv() => match Config::reload(&a.config) {
+                    Ok(read) => {
+                        (config, seen) = (read, None);
+                        running.reload(&config);
+                    }
                     Err(error) => tracing::warn!("reload: the old API keys and certificate stay: {error}"),
                 },
             }

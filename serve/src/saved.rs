@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "9";
+const VERSION: &str = "10";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -183,8 +183,11 @@ pub(crate) mod tests {
 
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
-        let known =
-            [("9", "records", 0xe59eff97), ("9", "books", 0x37096d7b), ("9", "feeds", 0xd8a40fff)];
+        let known = [
+            ("10", "records", 0x5294f3e5),
+            ("10", "books", 0x37096d7b),
+            ("10", "feeds", 0xd8a40fff),
+        ];
         let sum = crc32c::crc32c(state);
         assert!(
             known.contains(&(VERSION, service, sum)),

@@ -355,6 +355,18 @@ impl Running {
         Ok(())
     }
 
+    /// Gives the API keys of `config` the letters that their accounts' numbers have today. `seen`: the day, and how many
+    /// numbers it had, at the last call for this `config`. O(1) unless that has changed.
+    pub fn follow_numbers(&self, config: &mut Config, seen: &mut Option<(Arc<str>, usize)>) {
+        let roster = self.live.read(|records| {
+            let now = Some((records.day().clone(), records.roster().numbers.all().len()));
+            (std::mem::replace(seen, now) != *seen).then(|| records.roster().clone())
+        });
+        if roster.flatten().is_some_and(|roster| config.follow(&roster)) {
+            self.reload(config);
+        }
+    }
+
     /// Takes the API keys, the gateways' logins, the sessions for orders and the certificate of `config`, and logs the result.
     /// A certificate that cannot be used leaves the one before. Open connections stay, unless their login has changed.
     pub fn reload(&self, config: &Config) {

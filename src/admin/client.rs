@@ -5,8 +5,8 @@
 
 use super::bust::Match;
 use super::line::{Error, Failure, Line, Socket, Transport};
-use super::rows::{self, AccountRow, FirmRow, Row, SessionRow, SymbolRow, Venue};
-use super::wire::{Head, Sequel, Settled, Topic, Wish, mask};
+use super::rows::{self, AccountRow, FirmRow, NumberRow, Row, SessionRow, SymbolRow, Venue};
+use super::wire::{Denial, Head, Sequel, Settled, Topic, Wish, mask};
 use crate::config::Config;
 use crate::exchange::act::open::{
     Deed, MatchRange, Operator, Outcome, Record, Refusal, Standing, Target, Why,
@@ -186,6 +186,30 @@ impl<T: Transport> Client<T> {
         self.list(Topic::Accounts)
     }
 
+    /// The numbers of the accounts. A venue of an older release has none.
+    pub fn numbers(&mut self) -> Result<AccountNumbers, Error> {
+        match self.list::<NumberRow>(Topic::Numbers) {
+            Err(Error::Denied(Denial::Unreadable)) => Ok(AccountNumbers::default()),
+            rows => Ok(rows?.into_iter().map(|row| (row.account, row.number)).collect()),
+        }
+    }
+
+    /// After [`Denial::DayEnded`]: gives a `Deed::Block` to each node for the next day. Returns those that have not stored
+    /// it, and how many have. The client then knows only the last node.
+    pub fn block_next_day(
+        &mut self,
+        deed: Deed,
+        why: Why,
+    ) -> Result<(Vec<(SocketAddrV4, Error)>, usize), Error> {
+        let (body, nodes) = (Wish { id: 0, deed: deed.pack(), why }.bytes(), self.line.nodes()?);
+        let failed = Vec::from_iter(nodes.iter().filter_map(|&node| {
+            self.line.ask_only(node);
+            Some((node, self.pages::<NumberRow>((Topic::NextDay, 0, 0), &body, |_| true).err()?))
+        }));
+        let stored = nodes.len() - failed.len();
+        Ok((failed, stored))
+    }
+
     /// All sessions: who is logged in, from where, and since when.
     pub fn sessions(&mut self) -> Result<Vec<SessionRow>, Error> {
         self.list(Topic::Sessions)
@@ -203,6 +227,9 @@ impl<T: Transport> Client<T> {
             found.extend(rows.filter(|row| row.firm == name).map(|_| Target::Firm(name)));
             let rows = self.accounts()?.into_iter();
             found.extend(rows.filter(|row| row.account == name).map(|_| Target::Account(name)));
+        }
+        if let Some(number) = AccountNumbers::parse(name) {
+            found.extend(self.numbers()?.name(number).map(Target::Account));
         }
         if let Some(name) = Alpha::new(name) {
             let rows = self.sessions()?.into_iter();

@@ -3,10 +3,11 @@
 //! Checks the form of names and values; the exchange checks everything else.
 
 use super::tape::{Selection, time_of};
-use crate::config::{self, Addition, Fault, Value};
+use crate::config::{self, Addition, Fault, Table, Value};
 use crate::exchange::act::open::{Deed, Limit, Standing, Target};
+use crate::exchange::roster::Roster;
 use crate::types::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// `act`, and the fields of that act.
@@ -48,9 +49,66 @@ impl Range {
     }
 }
 
+/// What a venue calls its accounts.
+#[derive(Default)]
+pub struct Names {
+    /// Those that have a number.
+    pub numbers: AccountNumbers,
+    /// The names of all accounts and firms. A new number gets other letters.
+    pub taken: BTreeSet<AccountName>,
+}
+
+impl Names {
+    /// Those of a day. O(accounts x log accounts).
+    pub fn of(roster: &Roster) -> Names {
+        let taken = roster
+            .accounts
+            .iter()
+            .map(|account| account.name)
+            .chain(roster.firms.iter().map(|firm| firm.name));
+        Names { numbers: roster.numbers.clone(), taken: taken.collect() }
+    }
+
+    /// The account that the field `key` names by its number or its letters.
+    pub fn account(&self, key: &str, text: &str) -> Result<AccountName, Fault> {
+        let allowed = "must be 1 to 4 characters of printable ASCII, or the number of an account";
+        self.numbers.find(text).ok_or_else(|| fault(key, Some(text), allowed))
+    }
+
+    /// As [`config::added`], where accounts may be named by their numbers.
+    pub fn added(&self, kind: Addition, name: &str, mut keys: Table) -> Result<Deed, Vec<Fault>> {
+        if let Some(Value::String(text)) =
+            keys.get_mut("account").filter(|_| kind == Addition::Session)
+        {
+            *text = self.account("account", text).map_err(|fault| vec![fault])?.text();
+        }
+        if kind != Addition::Account || name.len() <= 4 {
+            return config::added(kind, name, keys).map(Deed::from);
+        }
+        let is_taken = |name| self.taken.contains(&name) || self.numbers.number(name).is_some();
+        let letters = |number| {
+            self.numbers.name(number).or_else(|| AccountNumbers::free_name(number, is_taken))
+        };
+        let named = AccountNumbers::parse(name).and_then(|number| Some((number, letters(number)?)));
+        let wrong = || {
+            vec![fault(
+                "name",
+                Some(name),
+                &format!("must be 1 to 4 characters, or a number of {}", AccountNumbers::FORM),
+            )]
+        };
+        let (given, letters) = named.ok_or_else(wrong)?;
+        let mut deed = Deed::from(config::added(kind, &letters.text(), keys)?);
+        if let Deed::AddAccount { number, .. } = &mut deed {
+            *number = given;
+        }
+        Ok(deed)
+    }
+}
+
 /// Err: the fields that are wrong or missing, or one that the act does not have.
-pub fn read(fields: Fields) -> Result<Asked, Vec<Fault>> {
-    let mut form = Form(fields);
+pub fn read(fields: Fields, names: &Names) -> Result<Asked, Vec<Fault>> {
+    let mut form = Form(fields, names);
     let asked = match form.text("act").map_err(|fault| vec![fault])?.as_str() {
         "add" => Ok(Asked::Deed(form.addition()?)),
         "bust" => form.bust(),
@@ -66,9 +124,9 @@ fn fault(key: &str, text: Option<&str>, allowed: &str) -> Fault {
 }
 
 /// The fields that were not read yet.
-struct Form(Fields);
+struct Form<'a>(Fields, &'a Names);
 
-impl Form {
+impl Form<'_> {
     fn deed(&mut self, act: &str) -> Result<Deed, Fault> {
         Ok(match act {
             "halt" => Deed::Halt { target: self.target()?, code: self.name_or_blank("code")? },
@@ -85,11 +143,9 @@ impl Form {
                 let (price, source) = (self.price("price")?, MatchNumber(0));
                 Deed::Price { symbol: self.name("symbol")?, price, source }
             }
-            "verify" => {
-                Deed::Verify { account: self.name("account")?, verified: self.flag("verified")? }
-            }
+            "verify" => Deed::Verify { account: self.account()?, verified: self.flag("verified")? },
             "deposit" | "withdraw" => {
-                let (account, symbol) = (self.name("account")?, self.name_or_blank("symbol")?);
+                let (account, symbol) = (self.account()?, self.name_or_blank("symbol")?);
                 let (decimals, allowed) = match symbol.is_blank() {
                     true => (
                         4,
@@ -97,6 +153,13 @@ impl Form {
                     ),
                     false => (0, "a whole number above 0, without separators"),
                 };
+                if let Some(text) = self
+                    .0
+                    .get("amount")
+                    .filter(|text| decimals == 0 && config::may_be_thousands(text))
+                {
+                    return Err(fault("amount", Some(text), &format!("must be {allowed}")));
+                }
                 let amount = self.number("amount", decimals, 1..=u64::MAX, allowed)?;
                 let id = self.name("id")?;
                 match act {
@@ -132,10 +195,16 @@ impl Form {
                 Deed::Split { symbol: self.name("symbol")?, new, old }
             }
             "dividend" => {
-                let allowed = "an amount such as 0.25, with at most 4 decimals, below 200000";
-                let per_share =
-                    Price(self.number("per_share", 4, 0..=Price::MAX.0.into(), allowed)?);
-                Deed::Dividend { symbol: self.name("symbol")?, per_share }
+                Deed::Dividend { per_share: self.per_share()?, symbol: self.name("symbol")? }
+            }
+            "delist" => Deed::Delist { per_share: self.per_share()?, symbol: self.name("symbol")? },
+            "rename" => {
+                let to = self.value(
+                    "to",
+                    "a symbol of 1 to 8 characters, such as BRK.B",
+                    config::symbol_name,
+                )?;
+                Deed::Rename { symbol: self.name("symbol")?, to }
             }
             "approve" => Deed::Approve { request: self.request()?, standing: Standing::NONE },
             "decline" => Deed::Decline { request: self.request()? },
@@ -176,7 +245,7 @@ impl Form {
             };
             (key, value)
         });
-        config::added(kind, &name, keys.collect()).map(Deed::from)
+        self.1.added(kind, &name, keys.collect())
     }
 
     /// A missing name never means the market.
@@ -185,7 +254,7 @@ impl Form {
         match fields.into_iter().find(|field| self.0.contains_key(*field)) {
             Some("symbol") => self.name("symbol").map(Target::Symbol),
             Some("firm") => self.name("firm").map(Target::Firm),
-            Some("account") => self.name("account").map(Target::Account),
+            Some("account") => self.account().map(Target::Account),
             Some("user") => self.name("user").map(Target::Session),
             Some(_) if self.flag("market")? => Ok(Target::Market),
             _ => Err(fault(
@@ -213,6 +282,16 @@ impl Form {
     fn name<const N: usize>(&mut self, field: &str) -> Result<Alpha<N>, Fault> {
         let allowed = format!("1 to {N} characters of printable ASCII");
         self.value(field, &allowed, |text| Alpha::new(text).filter(|name| !name.is_blank()))
+    }
+
+    fn account(&mut self) -> Result<AccountName, Fault> {
+        let text = self.text("account")?;
+        self.1.account("account", &text)
+    }
+
+    fn per_share(&mut self) -> Result<Price, Fault> {
+        let allowed = "an amount such as 0.25, with at most 4 decimals, below 200000";
+        self.number("per_share", 4, 0..=Price::MAX.0.into(), allowed).map(Price)
     }
 
     fn name_or_blank<const N: usize>(&mut self, field: &str) -> Result<Alpha<N>, Fault> {
@@ -252,7 +331,18 @@ mod tests {
 
     #[test]
     fn each_form_is_a_deed_or_names_its_bad_field() {
+        let numbers = [(Alpha(*b"QXRT"), Alpha::new("12345").unwrap())].into_iter().collect();
+        let names = Names { numbers, ..Names::default() };
         for (fields, expected) in [
+            ("act=verify account=12345 verified=true", "Mark account QXRT as verified"),
+            ("act=verify account=12346 verified=true", "account = \"12346\": must be"),
+            ("act=add kind=account name=12345 firm=F", "Add account 12345 (letters QXRT) of F"),
+            ("act=rename symbol=S to=T", "Rename S to T on the next day"),
+            ("act=delist symbol=S per_share=12", "Delist S on the next day, and pay 12.00"),
+            (
+                "act=deposit account=A amount=1.000 symbol=S id=7",
+                "amount = \"1.000\": must be a whole",
+            ),
             ("act=halt symbol=ALPH code=T1", "Halt ALPH (T1)"),
             ("act=resume market=true", "Resume the market"),
             ("act=close market=true", "Close the market"),
@@ -303,7 +393,7 @@ mod tests {
         ] {
             let pairs = fields.split(' ').filter_map(|pair| pair.split_once('='));
             let fields_of = pairs.map(|(field, text)| (field.into(), text.into())).collect();
-            let told = match read(fields_of) {
+            let told = match read(fields_of, &names) {
                 Ok(Asked::Deed(deed)) => deed.to_string(),
                 Ok(Asked::Bust(symbol, number)) => format!("Bust({symbol}, {})", number.0),
                 Ok(Asked::Range(range)) => match range.select(Locate(1), Nanos(0)) {

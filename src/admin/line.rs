@@ -104,7 +104,7 @@ impl Transport for Socket {
     }
 }
 
-/// What `status.json` of the newest day in `data` says about the port of a venue that runs.
+/// What `status.json` of the newest day in `data` says about the port of a venue that runs, or waits for its next day.
 pub fn running(data: &Path) -> Result<status::Admin, Error> {
     let fail = |why: &str| Error::NoPort(format!("{}: {why}", data.display()));
     let (newest, _) = newest_days(&FileStorage, data).map_err(|e| Error::NoPort(e.to_string()))?;
@@ -112,7 +112,8 @@ pub fn running(data: &Path) -> Result<status::Admin, Error> {
     let status = Status::read(&day.dir.join("status.json")).map_err(|e| {
         fail(&format!("status.json, which has the admin port, cannot be read: {e}"))
     })?;
-    if !matches!(status.state, status::State::Running | status::State::Over) {
+    if !matches!(status.state, status::State::Running | status::State::Over | status::State::Ended)
+    {
         return Err(fail("the venue is not running"));
     }
     status.admin.ok_or_else(|| fail("the venue has no admin port: it was started without [admin]"))
@@ -158,7 +159,7 @@ impl<T: Transport> Line<T> {
     }
 
     /// All nodes. A venue that takes any free port has another one after each start.
-    fn nodes(&mut self) -> Result<Vec<SocketAddrV4>, Error> {
+    pub fn nodes(&mut self) -> Result<Vec<SocketAddrV4>, Error> {
         if let Some(data) = &self.data {
             self.addresses = vec![crate::config::reachable(running(data)?.listen)];
         }
@@ -166,6 +167,11 @@ impl<T: Transport> Line<T> {
             true => Err(Error::NoPort("no address of an admin port was given".into())),
             false => Ok(self.addresses.clone()),
         }
+    }
+
+    /// From now on only `node` is asked.
+    pub fn ask_only(&mut self, node: SocketAddrV4) {
+        (self.addresses, self.data, self.leader) = (vec![node], None, None);
     }
 
     /// Sends `request`, which gets the wall clock's time, until an answer with `nonce` comes: first to the last leader,

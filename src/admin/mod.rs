@@ -15,6 +15,7 @@ mod client;
 pub mod form;
 mod keys;
 mod line;
+pub mod night;
 mod relay;
 mod rows;
 mod server;

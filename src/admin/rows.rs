@@ -2,6 +2,7 @@
 //!
 //! Plain values with their bytes. Prices are in 1/10,000, and times in ns since 1970 UTC.
 
+use super::wire::{ANSWER, Denial, Head, MAC_BYTES};
 use crate::exchange::act::open::{FirmName, Operator, Prevention, Record};
 use crate::exchange::closing::CorporateAction;
 use crate::exchange::event::Shown;
@@ -61,8 +62,8 @@ layout! {
         29 call: u8,
         /// The level of the breaker that halts it; 0 if none does, or an operator has halted it too.
         30 breaker: u8,
-        /// Zero.
-        31 zero: u8,
+        /// `R`: it has another name on the next day. `D`: it is delisted then. Otherwise 0.
+        31 change: u8,
         /// Shares that `split_old` shares become on the next day.
         32 split_new: u32,
         /// Equal to `split_new` without a split.
@@ -110,6 +111,16 @@ layout! {
         32 verified: bool,
         /// Zero.
         33 zero: [u8; 7],
+    }
+}
+
+layout! {
+    /// One account that has a number.
+    pub struct NumberRow: 24 {
+        /// Its letters.
+        0 account: AccountName,
+        /// Its number.
+        4 number: AccountNumber,
     }
 }
 
@@ -174,7 +185,7 @@ macro_rules! rows {
         }
     )*};
 }
-rows!(Venue, SymbolRow, FirmRow, AccountRow, SessionRow, Shown, super::wire::Settled);
+rows!(Venue, SymbolRow, FirmRow, AccountRow, NumberRow, SessionRow, Shown, super::wire::Settled);
 
 impl Row for Record {
     const BYTES: usize = Record::SIZE;
@@ -208,6 +219,25 @@ impl Page {
             row.append(&mut page.body);
         }
         page
+    }
+}
+
+impl Head {
+    /// The answer to this request, signed with `key` at the wall clock's `time`. A denial has no body, so it is never longer
+    /// than its request.
+    pub(super) fn answered(
+        &self,
+        answer: Result<Page, Denial>,
+        key: Option<[u8; 32]>,
+        time: Nanos,
+    ) -> Vec<u8> {
+        let denial = answer.as_ref().map_or_else(|denial| *denial as u8, |_| 0);
+        let Page { body, next: cursor, refusal } = answer.unwrap_or_default();
+        let head = Head { kind: ANSWER, denial, refusal, cursor, ..*self };
+        match key {
+            Some(key) => Head { time, ..head }.signed(&body, &key),
+            None => head.with(&[0; MAC_BYTES]),
+        }
     }
 }
 

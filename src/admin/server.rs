@@ -6,6 +6,7 @@
 
 use super::access::{Access, AdminCounters, Signer, Stopped};
 use super::keys::Keys;
+use super::night;
 use super::rows::{Page, Row, Venue};
 use super::state::{Answered, State, from};
 use super::unwind::Unwinder;
@@ -265,6 +266,9 @@ impl Service {
         let is_of_today =
             request.head.day == self.links.day || request.head.topic == Topic::Venue as u8;
         let other = match (self.links.serves)() {
+            _ if request.head.topic == Topic::NextDay as u8 => {
+                (!self.links.engine.day_ended()).then_some(Denial::OtherDay)
+            }
             true => (!is_of_today).then_some(Denial::OtherDay),
             false => Some(Denial::NotLeader),
         };
@@ -294,6 +298,14 @@ impl Service {
         let member = self.access.operator(signer.index).firm;
         Ok(Some(match Topic::from_byte(request.head.topic).ok_or(Denial::Unreadable)? {
             Topic::Act => return self.act(request, signer, from, now),
+            Topic::NextDay => {
+                let options = self.links.log.options();
+                let place =
+                    (&*options.storage, options.archive.as_deref().ok_or(Denial::NotStored)?);
+                night::take(place, self.access.operator(signer.index), request, |firm| {
+                    state.roster.firm(firm).is_some()
+                })?
+            }
             _ if !request.body.is_empty() => return Err(Denial::Unreadable),
             Topic::Venue => {
                 let venue = Venue {
@@ -313,6 +325,7 @@ impl Service {
             Topic::Symbols => state.symbols(cursor),
             Topic::Firms => state.firms(member, cursor),
             Topic::Accounts => state.accounts(member, cursor),
+            Topic::Numbers => state.numbers(member, cursor),
             Topic::Sessions => state.sessions(member, cursor, &self.links.board, &self.rates),
         }))
     }
@@ -426,7 +439,7 @@ impl Service {
         Some(page)
     }
 
-    /// Queues an answer. A denial has no body, so it is never longer than its request.
+    /// Queues an answer.
     fn send(
         &mut self,
         request: &Head,
@@ -435,16 +448,15 @@ impl Service {
         key: Option<[u8; 32]>,
         now: Nanos,
     ) {
-        let denial = answer.as_ref().map_or_else(|denial| *denial as u8, |_| 0);
-        let Page { body, next: cursor, refusal } = answer.unwrap_or_default();
-        let head = Head { kind: ANSWER, denial, refusal, cursor, ..*request };
-        self.outgoing.push(match key {
-            Some(key) => {
-                (to, Head { time: self.wall(now, request.time), ..head }.signed(&body, &key))
-            }
-            None => (to, head.with(&[0; MAC_BYTES])),
-        });
+        self.outgoing.push((to, request.answered(answer, key, self.wall(now, request.time))));
     }
+}
+
+pub(super) fn send(port: &mut impl Port, to: SocketAddrV4, bytes: &[u8]) {
+    port.send(to, |out| {
+        out[..bytes.len()].copy_from_slice(bytes);
+        bytes.len()
+    });
 }
 
 /// The agent. See the module's head.
@@ -485,12 +497,7 @@ impl<P: Port> Agent for Server<P> {
             true => service.unwinder.cycle(&service.state, &mut service.links, now),
             false => 0,
         };
-        for (to, bytes) in service.outgoing.drain(..) {
-            port.send(to, |out| {
-                out[..bytes.len()].copy_from_slice(&bytes);
-                bytes.len()
-            });
-        }
+        service.outgoing.drain(..).for_each(|(to, bytes)| send(port, to, &bytes));
         port.flush();
         done + unwound
     }

@@ -3,7 +3,7 @@
 //! Consumes events; produces pages of rows. A risk officer's pages have the own firm only. Must not know keys or sockets.
 
 use super::calls::Trading;
-use super::rows::{AccountRow, FirmRow, Page, SessionRow, SymbolRow};
+use super::rows::{AccountRow, FirmRow, NumberRow, Page, SessionRow, SymbolRow};
 use crate::board::SessionBoard;
 use crate::exchange::act::open::*;
 use crate::exchange::event::{EventBody, Looked, Shown, TradingAction};
@@ -169,7 +169,11 @@ impl State {
                 halted: halt.or(breaker).is_some(),
                 call,
                 breaker: breaker.map_or(0, |reason| reason.0[3].saturating_sub(b'0')),
-                zero: 0,
+                change: match listing.next_name {
+                    Symbol::BLANK => b'D',
+                    name if name == spec.symbol => 0,
+                    _ => b'R',
+                },
                 split_new: listing.split.0,
                 split_old: listing.split.1,
                 dividend: listing.dividend,
@@ -219,6 +223,17 @@ impl State {
                 },
             )
         }))
+    }
+
+    /// An operator of the venue also gets those of removed accounts, whose letters stay taken.
+    pub(super) fn numbers(&self, member: Option<FirmName>, cursor: u64) -> Page {
+        let firm_of =
+            |account| self.roster.firm_of(self.roster.place(Target::Account(account)).ok()?);
+        let is_shown = |account| {
+            member.is_none() || firm_of(account).is_some_and(|firm| self.shows(member, firm))
+        };
+        let shown = from(cursor, self.roster.numbers.all()).filter(|(_, row)| is_shown(row.0));
+        Page::of(shown.map(|(at, &(account, number))| (at, NumberRow { account, number })))
     }
 
     /// `rates`: those of the configuration.

@@ -184,7 +184,7 @@ impl Sequel {
 /// What a request asks for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Topic {
-    /// The day and its state. The only request that needs no [`Head::day`].
+    /// The day and its state. It needs no [`Head::day`].
     Venue = 1,
     /// An act.
     Act,
@@ -202,13 +202,20 @@ pub enum Topic {
     Accounts,
     /// Sessions.
     Sessions,
+    /// The accounts that have a number.
+    Numbers,
+    /// A block for the next day, while no day is open. It needs no [`Head::day`].
+    NextDay,
 }
 
 impl Topic {
     /// From its byte.
     pub fn from_byte(byte: u8) -> Option<Topic> {
         use Topic::*;
-        let all = [Venue, Act, History, Requests, Halts, Symbols, Firms, Accounts, Sessions];
+        let all = [
+            Venue, Act, History, Requests, Halts, Symbols, Firms, Accounts, Sessions, Numbers,
+            NextDay,
+        ];
         all.into_iter().find(|topic| *topic as u8 == byte)
     }
 }
@@ -249,11 +256,16 @@ pub enum Denial {
     #[error("the venue cannot read the request: it may run an older release")]
     Unreadable,
     /// The exchange takes no act after the end of its day.
-    #[error("the day has ended: acts are possible again when the next one has begun")]
+    #[error(
+        "the day has ended: acts are possible again when the next one has begun. `rialto admin block` works now"
+    )]
     DayEnded,
     /// The act adds a session for the services.
     #[error("a session for the services needs gateway.services_key in the venue's configuration")]
     NoServicesKey,
+    /// A block for the next day could not be written.
+    #[error("the venue cannot write the file `night` in the last day's directory: check its disk")]
+    NotStored,
 }
 
 impl Denial {
@@ -273,6 +285,7 @@ impl Denial {
             Unreadable,
             DayEnded,
             NoServicesKey,
+            NotStored,
         ];
         all.into_iter().find(|denial| *denial as u8 == byte)
     }

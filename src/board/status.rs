@@ -1,6 +1,6 @@
 //! EngineStatus: where the engine stands.
 
-use crate::exchange::closing::Closing;
+use crate::exchange::closing::Handover;
 use crate::exchange::command::{Mode, Phase};
 use crate::types::*;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
@@ -26,7 +26,7 @@ pub struct EngineStatus {
     day_ended: AtomicU64,
     live: AtomicBool,
     halted_before: AtomicU64,
-    closing: OnceLock<Closing>,
+    closing: OnceLock<Handover>,
     ticks: TickHashes,
 }
 
@@ -167,7 +167,7 @@ impl EngineStatus {
     }
 
     /// What the day leaves to the next one, once it is over and the engine knows all of it.
-    pub fn closing(&self) -> Option<&Closing> {
+    pub fn closing(&self) -> Option<&Handover> {
         self.closing.get()
     }
 
@@ -240,7 +240,7 @@ impl EngineStatus {
     }
 
     /// The day is over and leaves this; once. Engine only, before [`EngineStatus::set_day_ended`].
-    pub fn set_closing(&self, closing: Closing) {
+    pub fn set_closing(&self, closing: Handover) {
         let _ = self.closing.set(closing); // a second one would say the same
     }
 

@@ -2,15 +2,17 @@
 
 mod example;
 
+use super::init::sheet;
 use super::practice;
 use super::text::{grouped, say, size, with_causes};
 use clap::{Args, Subcommand};
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::spoken as hours;
 use rialto::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
+use rialto::exchange::act::FirmName;
 use rialto::exchange::genesis::Trading;
 use rialto::retransmitter::RetransmitterConfig;
-use rialto::store::files;
+use rialto::store::{DayView, files, newest_days};
 use rialto::topology::{StartError, act_notes, host_notes, ignored_values};
 use rialto::types::{Nanos, SessionName};
 use std::path::{Path, PathBuf};
@@ -19,6 +21,7 @@ use std::process::ExitCode;
 const EXAMPLES: &str = "Examples:
   rialto config check
   rialto config check --config /etc/rialto/rialto.toml
+  rialto config sheet ALFA > ALFA.toml
   rialto config example > rialto.toml
   rialto config example --cluster 3 --node 1 > node1.toml";
 
@@ -45,6 +48,15 @@ enum Verb {
         #[arg(value_name = "FILE", conflicts_with = "config")]
         file: Option<PathBuf>,
     },
+    /// Prints a member's sheet, with the accounts that the newest day began with. It has the member's keys
+    #[command(after_help = EXAMPLES)]
+    Sheet {
+        /// The member
+        firm: FirmName,
+        /// Configuration file
+        #[arg(long, default_value = "rialto.toml")]
+        config: PathBuf,
+    },
     /// Prints the example configuration: a venue on loopback, with every table explained
     #[command(after_help = EXAMPLES)]
     Example {
@@ -60,6 +72,7 @@ enum Verb {
 pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     let text = match arguments.verb {
         Verb::Check { config, file } => return check(file.unwrap_or(config)),
+        Verb::Sheet { firm, config } => sheet_of(firm, &config)?,
         Verb::Example { cluster: None, .. } => practice::EXAMPLE.into(),
         Verb::Example { cluster: Some(voters), node } if (1..=voters).contains(&node) => {
             example::of_node(voters, node)
@@ -71,6 +84,20 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     };
     say!("{}", text.trim_end());
     Ok(ExitCode::SUCCESS)
+}
+
+fn sheet_of(firm: FirmName, path: &Path) -> anyhow::Result<String> {
+    let (config, values) = (Config::load(path)?, sheet::values(path)?);
+    let Some(day) = newest_days(&*files(), &config.data)?.0 else {
+        return sheet::of(
+            &config,
+            &values,
+            (&config.genesis(Nanos(0), b'A', 0), config.register()),
+            firm,
+        );
+    };
+    let stored = rialto::replay::stored_genesis(&DayView::open(&day.dir)?)?;
+    sheet::of(&config, &values, (stored.genesis(), stored.register()), firm)
 }
 
 fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
@@ -128,7 +155,11 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         say!("    disk    {:>9}  files of the capture, at most", size(most));
     }
     let keys = config.weak_keys().into_iter().chain(config.two_people_warning().map(Into::into));
-    for note in keys.chain(config.calendar_warnings(now)).chain(config.pages_warning()) {
+    for note in keys
+        .chain(config.doubts().iter().cloned())
+        .chain(config.calendar_warnings(now))
+        .chain(config.pages_warning())
+    {
         say!("  warning: {note}");
     }
     if let Some(note) = repair_note(&config) {

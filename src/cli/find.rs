@@ -120,7 +120,8 @@ fn find(data: &Path, a: &Arguments) -> anyhow::Result<Findings> {
         let name = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let stored = stored_genesis(&view)?;
         let (genesis, identities) = (stored.genesis().clone(), stored.identities().clone());
-        let day = Day { genesis, identities, view, name };
+        let day =
+            Day { genesis, identities, numbers: stored.register().numbers.clone(), view, name };
         // The newest day is read for the id of an earlier one only if it has that order.
         if let Some(ApiId::Order(id)) = wanted.of_day
             && wanted.day.as_ref() != Some(&day.name)
@@ -158,6 +159,7 @@ struct Day {
     name: String,
     view: DayView,
     genesis: Genesis,
+    numbers: rialto::types::AccountNumbers,
     identities: Identities,
 }
 

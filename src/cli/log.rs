@@ -10,7 +10,7 @@ use lines::{print_command, print_event};
 use rialto::exchange::command::kind;
 use rialto::exchange::event::Event;
 use rialto::exchange::genesis::Genesis;
-use rialto::replay::genesis;
+use rialto::replay::{genesis, stored_genesis};
 use rialto::store::{DayView, Followed, Follower, LogIndex, Record, UpTo, files};
 use rialto::types::{Nanos, Seq};
 use std::collections::VecDeque;
@@ -129,7 +129,7 @@ impl<W: Write> Printer<'_, W> {
 
     /// A day begins: its names are those of its Genesis.
     fn begin(&mut self, name: &str, view: Option<&DayView>) -> anyhow::Result<()> {
-        let genesis = genesis(view.context("the new day cannot be read")?)?;
+        let genesis = stored_genesis(view.context("the new day cannot be read")?)?;
         if self.day.is_some() {
             self.from = 1;
             if !self.a.csv {
@@ -142,7 +142,7 @@ impl<W: Write> Printer<'_, W> {
                 None => Trades::new(&genesis, self.a.csv, self.out)?,
             });
         }
-        self.day = Some(genesis);
+        self.day = Some(genesis.genesis().clone());
         Ok(())
     }
 

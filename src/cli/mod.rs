@@ -16,6 +16,7 @@ mod doctor;
 mod feed;
 mod fill;
 mod find;
+mod init;
 mod load;
 mod log;
 mod man;
@@ -54,6 +55,7 @@ pub struct Arguments {
 #[derive(Subcommand, Debug)]
 enum Command {
     Demo(demo::Arguments),
+    Init(init::Arguments),
     Run(run::Arguments),
     /// Checks a configuration and reports every error in it, or prints an example
     Config(config::Arguments),
@@ -98,6 +100,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     }
     match arguments.command {
         Command::Demo(a) => demo::run(a),
+        Command::Init(a) => init::run(a),
         Command::Run(a) => run::run(a),
         Command::Config(a) => config::run(a),
         Command::Cluster(a) => cluster::run(a),

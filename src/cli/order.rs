@@ -15,6 +15,7 @@ use anyhow::Context;
 use clap::{Args, Subcommand, ValueEnum};
 use output::Output;
 use rialto::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
+use rialto::client::Sheet;
 use rialto::config::Config;
 use rialto::net::UdpPort;
 use rialto::types::*;
@@ -48,6 +49,7 @@ const KEY_VARIABLE: &str = "RIALTO_SESSION_KEY";
   rialto order cancel 1
   rialto order cancel all --symbol ALPH --side buy
   rialto order disable --account A001
+  rialto order buy ALPH 100 10.05 --sheet ALFA.toml --account 10000002
   rialto order list --gateway 10.1.0.5:9001 --user ALFA01 --key-file alfa01.key
 
 While a symbol is in a call, a market order is entered as one for the auction of that call. Reports
@@ -67,6 +69,9 @@ pub struct Arguments {
     /// members
     #[arg(long, global = true, default_value = "rialto.toml", value_name = "FILE")]
     config: PathBuf,
+    /// A member's sheet from `rialto init`, instead of the configuration
+    #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["user", "gateway"])]
+    sheet: Option<PathBuf>,
     /// User to log in as [default: the first one in the configuration]
     #[arg(long, global = true, value_parser = parse_user)]
     user: Option<User>,
@@ -146,9 +151,9 @@ struct OrderArguments {
     tif: Lifetime,
     #[command(flatten)]
     kind: kind::Kind,
-    /// Account [default: the session's]
+    /// Account, by its number or its letters [default: the session's]
     #[arg(long, value_parser = parse_account)]
-    account: Option<AccountName>,
+    account: Option<AccountNumber>,
     /// Text of up to 14 characters that the reports repeat
     #[arg(long, value_name = "TEXT", default_value = "", value_parser = parse_id)]
     id: ClOrdId,
@@ -186,7 +191,7 @@ enum Verb {
         side: Option<Side>,
         /// With `all`: cancel only orders of this account
         #[arg(long, value_parser = parse_named_account)]
-        account: Option<AccountName>,
+        account: Option<AccountNumber>,
     },
     /// Makes the exchange reject new orders and replaces until `enable` or the end of the day; open
     /// orders stay
@@ -220,7 +225,7 @@ enum Verb {
 struct Whose {
     /// For this account, in all sessions of the firm [default: for this session, all accounts]
     #[arg(long, value_parser = parse_named_account)]
-    account: Option<AccountName>,
+    account: Option<AccountNumber>,
 }
 
 /// What to cancel.
@@ -236,7 +241,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(WRONG));
     }
     let output = Output { json: a.json };
-    let Login { user, key, gateways, config } = match login(&a) {
+    let login = login(&a).and_then(|login| Ok((login.account(&a.verb)?, login)));
+    let (account, Login { user, key, gateways, config, numbers }) = match login {
         Ok(login) => login,
         Err(error) => {
             eprintln!("rialto: {}", with_causes(&error));
@@ -257,7 +263,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         if let Some(cluster) = &config.cluster {
             eprintln!("from the logs of node {}, which can be behind the leader's", cluster.node);
         }
-        list::print(&own, &logged, output);
+        list::print(&own, &logged, &numbers, output);
         return Ok(ExitCode::SUCCESS);
     }
     // Orders need no history; everything else is about orders of before.
@@ -290,19 +296,19 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(REFUSED));
     }
     let code = match a.verb {
-        Verb::Buy(order) => session.enter(Side::Buy, &order),
-        Verb::Sell(order) => session.enter(Side::Sell, &order),
+        Verb::Buy(order) => session.enter(Side::Buy, &order, account),
+        Verb::Sell(order) => session.enter(Side::Sell, &order, account),
         Verb::Cancel { which: Which::One(urn), keep, .. } => session.cancel(urn, keep),
-        Verb::Cancel { which: Which::All, symbol, side, account, .. } => {
+        Verb::Cancel { which: Which::All, symbol, side, .. } => {
             session.cancel_all(OrderFilter { account, symbol, side })
         }
-        Verb::Disable(whose) => session.switch_entry(whose.account, false),
-        Verb::Enable(whose) => session.switch_entry(whose.account, true),
+        Verb::Disable(_) => session.switch_entry(account, false),
+        Verb::Enable(_) => session.switch_entry(account, true),
         Verb::Replace { urn, quantity, price, follow } => {
             session.replace(Urn(urn), quantity, price, follow)
         }
         Verb::List { .. } => {
-            list::print(session.own(), &list::Logged::default(), output);
+            list::print(session.own(), &list::Logged::default(), &numbers, output);
             Ok(ExitCode::SUCCESS)
         }
     };
@@ -340,26 +346,67 @@ struct Login {
     gateways: Vec<SocketAddrV4>,
     /// What says so; `None` when the options did.
     config: Option<Config>,
+    /// Those of the sheet, or those with which the day on this host began.
+    numbers: AccountNumbers,
 }
 
-/// From the options or the configuration.
+impl Login {
+    fn of_sheet(sheet: Sheet) -> anyhow::Result<Login> {
+        let BrokerConfig { user, key, gateways, .. } = sheet.session()?;
+        Ok(Login { user, key, gateways, config: None, numbers: sheet.accounts })
+    }
+
+    fn of_config(user: User, key: [u8; 32], config: Config) -> Login {
+        let numbers = list::first_numbers(&config).unwrap_or_default();
+        Login { user, key, gateways: config.gateways(), config: Some(config), numbers }
+    }
+
+    /// The letters of the account that `verb` names.
+    fn account(&self, verb: &Verb) -> anyhow::Result<Option<AccountName>> {
+        let given = match verb {
+            Verb::Buy(order) | Verb::Sell(order) => order.account,
+            Verb::Cancel { account, .. }
+            | Verb::Disable(Whose { account })
+            | Verb::Enable(Whose { account }) => *account,
+            _ => None,
+        };
+        let letters = |given: AccountNumber| {
+            let added = || list::roster(self.config.as_ref()?)?.numbers.name(given);
+            Alpha::new(&given.text()).or(self.numbers.name(given)).or_else(added).with_context(|| {
+                format!("--account {given}: neither the sheet nor a day on this host has this number. Give the account's four letters")
+            })
+        };
+        given.map(letters).transpose()
+    }
+}
+
+/// From the options, a sheet or the configuration.
 fn login(a: &Arguments) -> anyhow::Result<Login> {
+    if let Some(path) = &a.sheet {
+        return Login::of_sheet(Sheet::read(path)?);
+    }
     let named = a.user.zip(given_key(a)?);
     if !a.gateway.is_empty() {
         let (user, key) = named.with_context(|| {
             format!("--gateway needs the user's key: --key-file, or {KEY_VARIABLE}")
         })?;
-        return Ok(Login { user, key, gateways: a.gateway.clone(), config: None });
+        return Ok(Login {
+            user,
+            key,
+            gateways: a.gateway.clone(),
+            config: None,
+            numbers: AccountNumbers::default(),
+        });
     }
     let config = practice::load(&a.config).with_context(|| {
         format!(
-            "no gateway and key from {}; name another file with --config, or use --gateway with \
+            "no gateway and key from {}; name another file with --config, a member's sheet with --sheet, or use --gateway with \
              --user and --key-file",
             a.config.display()
         )
     })?;
     if let Some((user, key)) = named {
-        return Ok(Login { user, key, gateways: config.gateways(), config: Some(config) });
+        return Ok(Login::of_config(user, key, config));
     }
     let users = || {
         let names: Vec<String> = config.sessions.iter().map(|s| s.spec.user.text()).collect();
@@ -376,8 +423,7 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
             )
         })?,
     };
-    let key = session.key;
-    Ok(Login { user: session.spec.user, key, gateways: config.gateways(), config: Some(config) })
+    Ok(Login::of_config(session.spec.user, session.key, config))
 }
 
 /// The key of `--user` from its file, or else from the environment.
@@ -396,7 +442,7 @@ fn given_key(a: &Arguments) -> anyhow::Result<Option<[u8; 32]>> {
 pub(super) fn read_key(file: &Path) -> anyhow::Result<[u8; 32]> {
     let text = std::fs::read_to_string(file)
         .with_context(|| format!("--key-file {} cannot be read", file.display()))?;
-    parse_hex(text.trim())
+    parse_hex(text.trim_start_matches('\u{feff}').trim())
         .with_context(|| format!("--key-file {}: must hold 64 hex digits", file.display()))
 }
 
@@ -405,14 +451,16 @@ pub(super) fn parse_symbol(text: &str) -> Result<Symbol, String> {
     symbol.ok_or_else(|| "must be 1 to 8 characters, such as ALPH".into())
 }
 
-fn parse_account(text: &str) -> Result<AccountName, String> {
-    AccountName::new(text).ok_or_else(|| "must be 1 to 4 characters, such as A001".into())
+fn parse_account(text: &str) -> Result<AccountNumber, String> {
+    Alpha::new(text)
+        .ok_or_else(|| "must be 1 to 4 characters, such as A001, or a number of at most 20".into())
 }
 
 /// A blank name would mean all accounts.
-fn parse_named_account(text: &str) -> Result<AccountName, String> {
-    let account = AccountName::new(text).filter(|account| !account.is_blank());
-    account.ok_or_else(|| "must be 1 to 4 characters, such as A001".into())
+fn parse_named_account(text: &str) -> Result<AccountNumber, String> {
+    let account = parse_account(text).ok().filter(|account| !account.is_blank());
+    account
+        .ok_or_else(|| "must be 1 to 4 characters, such as A001, or a number of at most 20".into())
 }
 
 fn parse_side(text: &str) -> Result<Side, String> {

@@ -214,8 +214,14 @@ fn print_order(x: &Exchange, reference: u64, history: &History) -> anyhow::Resul
 
 fn print_account(x: &Exchange, name: &str) -> anyhow::Result<()> {
     let roster = x.roster();
-    let Some(slot) = roster.accounts.iter().position(|a| a.name.text() == name) else {
-        let known: Vec<String> = roster.accounts.iter().map(|a| a.name.text()).collect();
+    let Some(slot) = roster
+        .numbers
+        .find(name)
+        .and_then(|name| roster.account(name))
+        .map(|slot| usize::from(slot.0))
+    else {
+        let known: Vec<String> =
+            roster.accounts.iter().map(|a| roster.numbers.shown(a.name).text()).collect();
         bail!("account {name} does not exist on this day; there are: {}", known.join(", "))
     };
     let Some(account) = x.account(AccountSlot(slot as u16)) else { return Ok(()) };

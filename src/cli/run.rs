@@ -29,7 +29,7 @@ use rialto::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto::host::aside::leave_order_path;
 use rialto::host::sandbox::{Sandbox, attempts};
 use rialto::status::State;
-use rialto::store::FileStorage;
+use rialto::store::{FileStorage, newest_days};
 use rialto::topology::{Next, Venue, next_day};
 use status::{scheduling, status, write_status};
 use std::path::PathBuf;
@@ -90,7 +90,7 @@ enum Outcome {
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let mut config = load(&a)?;
+    let mut config = load(&a).or_else(|error| for_open_day(&a).ok_or(error))?;
     if practice::is_built_in(&a.config) {
         say!(
             "practice: {} does not exist, so the venue uses the built-in example (loopback, \
@@ -123,6 +123,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let cpus = std::thread::available_parallelism().map_or(0, |n| n.get());
     leave_order_path(&config);
     voice::begin();
+    if first
+        && config.is_partial()
+        && let Err(error) = load(&a)
+    {
+        tracing::error!(
+            "{error}\nThe open day continues, but a session with an error cannot log in. The next day does not begin until this is corrected"
+        );
+    }
     if a.probe_sandbox {
         return probe(&config);
     }
@@ -177,7 +185,16 @@ fn needs_parent(a: &Arguments, config: &Config) -> bool {
 
 /// The configuration, with what the command line says otherwise.
 fn load(a: &Arguments) -> Result<Config, ConfigError> {
-    let mut config = practice::load(&a.config)?;
+    practice::load(&a.config).map(|config| with_arguments(a, config))
+}
+
+/// What is left of a file with errors, if that continues an open day.
+fn for_open_day(a: &Arguments) -> Option<Config> {
+    let is_open = |config: &Config| matches!(newest_days(&FileStorage, &config.data), Ok((Some(day), _)) if day.ended.is_none());
+    Config::load_for_open_day(&a.config).filter(is_open).map(|config| with_arguments(a, config))
+}
+
+fn with_arguments(a: &Arguments, mut config: Config) -> Config {
     // Without a service manager a process that has dropped its privileges is the only one: its day goes on.
     config.day.ends_unasked = a.one_day || config.host.sandbox != SandboxPolicy::Auto;
     config.day.ends_unasked |= config.cluster.is_some();
@@ -187,7 +204,7 @@ fn load(a: &Arguments) -> Result<Config, ConfigError> {
         let known = config.capture.take().unwrap_or(CaptureConfig::new(PathBuf::new()));
         config.capture = Some(CaptureConfig { directory: dir.clone(), on: true, ..known });
     }
-    Ok(config)
+    config
 }
 
 /// What lasts longer than a day.

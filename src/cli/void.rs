@@ -8,7 +8,7 @@ use rialto::cluster::home::Mark;
 use rialto::cluster::view::NoVoid;
 use rialto::config::Config;
 use rialto::guard::void::{found, good_name};
-use rialto::guard::{DEATHS_MAX, Operator, Place, Void, crash, parse_hex};
+use rialto::guard::{DEATHS_MAX, Operator, Place, Void, crash};
 use rialto::replay::voids;
 use rialto::store::{DayView, LogIndex};
 use rialto::types::Seq;
@@ -125,11 +125,9 @@ fn check_majority(path: &Path, place: &Place, command: Seq) -> anyhow::Result<()
 
 /// An operator's key, from a file that only its owner may read.
 pub(super) fn read_key(path: &Path) -> anyhow::Result<[u8; 32]> {
-    let text = std::fs::read_to_string(path)
-        .with_context(|| format!("--key-file {} cannot be read", path.display()))?;
+    let key = super::order::read_key(path)?;
     if std::fs::metadata(path)?.mode() & 0o077 != 0 {
         bail!("{} must not be readable by others: chmod 600 {0}", path.display());
     }
-    parse_hex(text.trim())
-        .with_context(|| format!("{} does not contain 64 hex digits", path.display()))
+    Ok(key)
 }

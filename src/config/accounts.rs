@@ -6,9 +6,10 @@
 
 use super::SessionConfig;
 use super::controls::{deeds_of, read_bounds, read_prevention, read_restricted};
+use super::later::Annex;
 use super::symbols::symbol_name;
-use super::table::{Fault, Section, at_most, decimal, money_text, name};
-use super::value::Table;
+use super::table::{Fault, Section, at_most, decimal, may_be_thousands, money_text, name};
+use super::value::{Table, Value};
 use crate::exchange::act::{Bounds, Deed, Prevention, Target};
 use crate::exchange::genesis::{
     ACCOUNTS_MAX, AccountSpec, Limits, Opening, POSITIONS_MAX, SESSIONS_MAX, SessionSpec,
@@ -60,12 +61,13 @@ pub(super) fn read_firms(
     firms
 }
 
-/// What [`AccountSpec`] has no field for is added to `standing`.
+/// What [`AccountSpec`] has no field for is added to `standing` and `annex`.
 pub(super) fn read_accounts(
     tables: Vec<Table>,
     symbols: &[SymbolSpec],
     firms: &Firms,
     standing: &mut Vec<Deed>,
+    annex: &mut Annex,
     faults: &mut Faults,
 ) -> (Vec<AccountSpec>, Vec<Opening>) {
     let (mut accounts, mut openings): (Vec<AccountSpec>, Vec<Opening>) = Default::default();
@@ -85,9 +87,28 @@ pub(super) fn read_accounts(
     let locates = locates(symbols);
     let mut taken = BTreeSet::new();
     let mut totals = Totals { cash: 0, shares: vec![0; symbols.len()] };
+    // OUCH takes a firm's name for "no account".
+    let given = tables.iter().filter_map(|table| name(table.get("name")?.as_str()?));
+    let mut used: BTreeSet<AccountName> = given.chain(firms.indexes.keys().copied()).collect();
+    let mut numbers = BTreeMap::new();
+    annex.doubts.extend(dotted_shares(&tables));
     for (i, table) in tables.into_iter().enumerate() {
         let mut s = Section::new(format!("account[{i}]"), table);
-        let account: Option<AccountName> = s.alpha("name", None, "the account");
+        let (is_made, allowed) =
+            (s.has("number") && !s.has("name"), format!("must be {}", AccountNumbers::FORM));
+        let number = s.optional("number", &allowed, AccountNumbers::parse);
+        let account = match is_made {
+            true => number
+                .and_then(|number| AccountNumbers::free_name(number, |name| used.contains(&name))),
+            false => s.alpha("name", None, "the account"),
+        };
+        used.extend(account);
+        annex.made.extend(account.filter(|_| is_made));
+        if let Some((number, account)) = number.zip(account)
+            && numbers.insert(number, account).is_some()
+        {
+            s.fault("number", Some(number.text()), "is already the number of an earlier account");
+        }
         let firm = firms.read(&mut s);
         let cash = s.money("cash", Some(0), 0..=1 << 62);
         let every = s.number("shares", Some(0), 0..=1 << 40, "shares of every symbol");
@@ -128,7 +149,28 @@ pub(super) fn read_accounts(
         }
         s.finish(faults);
     }
+    annex.register.numbers = numbers.into_iter().map(|(number, name)| (name, number)).collect();
     (accounts, openings)
+}
+
+/// A sentence if accounts open with shares such as `5.000`.
+fn dotted_shares(tables: &[Table]) -> Option<String> {
+    let mut all = tables.iter().enumerate().flat_map(|(i, table)| {
+        let held =
+            if let Some(Value::Table(held)) = table.get("positions") { Some(held) } else { None };
+        let values =
+            table.get("shares").into_iter().chain(held.into_iter().flat_map(Table::values));
+        values.filter_map(move |value| match value {
+            Value::String(text) | Value::Other(text) if may_be_thousands(text) => Some((i, text)),
+            _ => None,
+        })
+    });
+    let (i, text) = all.next()?;
+    Some(format!(
+        "account[{i}] opens with {text} shares, which is read as {}. Write thousands without a separator (such values: {})",
+        text.trim_end_matches(".000"),
+        1 + all.count()
+    ))
 }
 
 /// Shares by locate: `every` of each symbol, but what `positions` says of some. And a checksum of both, which a new
@@ -234,6 +276,7 @@ pub(super) fn read_sessions(
     tables: Vec<Table>,
     firms: &Firms,
     accounts: &[AccountSpec],
+    numbers: &AccountNumbers,
     services_key: Option<Option<Key>>,
     faults: &mut Faults,
 ) -> Vec<SessionConfig> {
@@ -258,11 +301,12 @@ pub(super) fn read_sessions(
         let own = firm.and_then(|firm| names_of.get(&firm)).map_or(&[][..], |names| names);
         let known = match own {
             [] => "it has none, or only accounts with errors".to_string(),
-            own => listed(own.iter().map(|a| a.text())),
+            own => listed(own.iter().map(|a| numbers.shown(*a).text())),
         };
         let allowed = format!("must be an account of the firm: {known}");
-        let account =
-            s.text_with("account", None, &allowed, |t| slots.get(&(firm?, name(t)?)).copied());
+        let account = s.text_with("account", None, &allowed, |t| {
+            slots.get(&(firm?, numbers.find(t)?)).copied()
+        });
         let services = s.flag("services", false);
         let mut key = s.secret("key", !services);
         if services {
@@ -283,9 +327,11 @@ pub(super) fn read_sessions(
         let allow = s.networks("allow");
         let rate = s.number("rate", Some(RATE_DEFAULT), 1..=10_000_000, "messages per second");
         let burst = s.number("burst", Some(BURST_DEFAULT), 1..=10_000_000, "messages");
+        // An open day has the account in its Genesis, and needs only the key.
+        let default_account = account.unwrap_or(AccountSlot(u16::MAX));
         let read = || {
             Some(SessionConfig {
-                spec: SessionSpec { user: user?, firm: firm?, default_account: account? },
+                spec: SessionSpec { user: user?, firm: firm?, default_account },
                 key: key?,
                 services,
                 allow,

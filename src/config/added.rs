@@ -6,7 +6,7 @@
 use super::accounts::{BURST_DEFAULT, RATE_DEFAULT};
 use super::controls::{read_bounds, read_prevention};
 use super::symbols::read_symbol;
-use super::table::{Fault, Section};
+use super::table::{Fault, Section, may_be_thousands};
 use super::value::Table;
 use crate::exchange::act::{Allow, Deed, Limit, Prevention, SERVICES_KEY_NUMBER, WHOLE};
 use crate::types::*;
@@ -26,7 +26,11 @@ pub enum Addition {
 }
 
 /// Keys of the configuration that no deed has, and what to do instead.
-const ELSEWHERE: [(&str, &str); 6] = [
+const ELSEWHERE: [(&str, &str); 7] = [
+    (
+        "company",
+        "cannot be set here. Add the symbol, then put it into the configuration for the next day",
+    ),
     (
         "cash",
         "an added account begins without cash. Add it, then use `rialto admin deposit ACCOUNT --cash AMOUNT`",
@@ -114,7 +118,7 @@ fn session(s: &mut Section) -> Option<Deed> {
 }
 
 fn symbol(s: &mut Section) -> Option<Deed> {
-    let (spec, _, band) = read_symbol(s, Locate(1), false)?;
+    let (spec, _, band) = read_symbol(s, Locate(1), true)?;
     let (band, reference) = band.map_or((0, Price(0)), |band| (band.percent, band.reference));
     if band > WHOLE {
         s.fault("band_percent", None, "must be at most 100 for an added symbol");
@@ -163,6 +167,7 @@ pub fn limit_value(limit: Limit, text: &str) -> Result<u64, Fault> {
     };
     let digits = text.strip_suffix('%').filter(|_| matches!(limit, Collar | Band)).unwrap_or(text);
     let read = match parse_decimal(digits, decimals) {
+        _ if decimals == 0 && may_be_thousands(digits) => None,
         Some(0) => return Err(zero(limit, text, "write none")),
         read => read.or((text == "none").then_some(0)),
     };

@@ -11,7 +11,7 @@ use crate::exchange::genesis::*;
 use crate::types::*;
 use std::collections::BTreeMap;
 
-/// The room of a venue with an admin port, where nothing else is said.
+/// The room of a small venue with an admin port, where nothing else is said. A larger one has a tenth of each list.
 const ROOM_DEFAULT: Room = Room { symbols: 16, accounts: 16, sessions: 16, acts: 10_000 };
 
 /// The keys of `[capacity]` that make a [`Room`]; `None` = the default.
@@ -102,12 +102,17 @@ impl Config {
     pub fn room(&self) -> Room {
         let default = if self.admin.is_some() { ROOM_DEFAULT } else { Room::default() };
         let Spare { symbols, accounts, sessions, acts } = self.spare;
-        let open = |given: Option<u16>, default| if given.is_some() { 0 } else { default };
+        let open = |given: Option<u16>, default: u16, count: usize| match given.is_some()
+            || default == 0
+        {
+            true => 0,
+            false => default.max((count / 10) as u16),
+        };
         let with = |count: usize, given: Option<u16>| count + usize::from(given.unwrap_or(0));
         let defaults = Room {
-            symbols: open(symbols, default.symbols),
-            accounts: open(accounts, default.accounts),
-            sessions: open(sessions, default.sessions),
+            symbols: open(symbols, default.symbols, self.symbols.len()),
+            accounts: open(accounts, default.accounts, self.accounts.len()),
+            sessions: open(sessions, default.sessions, self.sessions.len()),
             ..default
         };
         let defaults = defaults.beside([

@@ -26,6 +26,7 @@ pub struct Tiers {
     firms: BTreeMap<FirmName, usize>,
     /// No part of the tiers: `later.rs` says why it is kept here.
     pub(super) later: super::Later,
+    pub(super) annex: super::later::Annex,
 }
 
 impl Tiers {
@@ -61,12 +62,13 @@ struct Lowest {
 pub(super) fn read_fees(
     table: Table,
     (firms, accounts): (&[FirmName], &[AccountSpec]),
+    numbers: &AccountNumbers,
     faults: &mut Vec<Fault>,
 ) -> Option<(Fees, Tiers)> {
     let mut s = Section::new("fees", table);
     let allowed = "must be the name of an [[account]] of this file, which gets the fees";
     let account = s.text_with("account", None, allowed, |text| {
-        let wanted: AccountName = name(text)?;
+        let wanted = numbers.find(text)?;
         accounts.iter().position(|account| account.name == wanted)
     });
     let allowed =

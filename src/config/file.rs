@@ -1,11 +1,14 @@
-//! The text of `rialto.toml` -> its values, and who may read the file.
+//! The text of `rialto.toml` and of the files that it includes -> its values, and who may read these files.
 //!
-//! Consumes a file or its text; produces a [`Config`]. Must not know keys, except `test_keys`: [`Config::of_values`]
-//! checks them.
+//! Consumes a file or its text; produces a [`Config`]. Must not know keys, except those that name files:
+//! [`Config::of_values`] checks them.
 
-use super::value::{self, Table};
+use super::read::{Purpose, read_partly};
+use super::table::directory;
+use super::value::{self, Table, Value};
 use super::{Config, ConfigError, Fault};
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
 /// The text of a file. Err: what is wrong, with the line: editors also save Latin-1 and UTF-16.
 fn text_of(bytes: Vec<u8>) -> Result<String, String> {
@@ -28,8 +31,80 @@ pub fn read_text(path: &Path) -> Result<String, ConfigError> {
     bytes.and_then(text_of).map_err(|why| ConfigError::of_file(path, why))
 }
 
-/// The values of a text; `path` is only named in faults.
+/// The values of a text, with those of the files in its `include`. `path` is named in faults, and anchors these files.
 pub fn values_of(path: &Path, text: &str) -> Result<Table, ConfigError> {
+    let mut values = own_values(path, text)?;
+    for file in included(path, &mut values)? {
+        let wrong = |why| ConfigError::of_file(&file, why);
+        file.metadata().map_err(|error| {
+            wrong(format!("cannot be read: {error}. {} includes it", path.display()))
+        })?;
+        // Its group may read it, as it may read a file for the services.
+        check_mode(&file, 0o027)?;
+        let more = own_values(&file, &read_text(&file)?)?;
+        merge(&mut values, more)
+            .map_err(|key| wrong(format!("has {key}, which an earlier file has too")))?;
+    }
+    Ok(values)
+}
+
+/// Takes the key `include` out of `values`.
+fn included(path: &Path, values: &mut Table) -> Result<Vec<PathBuf>, ConfigError> {
+    let files = match values.remove("include") {
+        None => Some(Vec::new()),
+        Some(Value::Array(names)) => names.iter().map(|name| beside(path, name)).collect(),
+        Some(_) => None,
+    };
+    files.ok_or_else(|| {
+        ConfigError::of_file(
+            path,
+            "include must be a list of files such as [\"secrets.toml\"]".into(),
+        )
+    })
+}
+
+fn beside(path: &Path, name: &Value) -> Option<PathBuf> {
+    directory(path.parent()?, name.as_str()?)
+}
+
+/// Joins tables, and lists of tables. Err: a key that both have.
+fn merge(values: &mut Table, more: Table) -> Result<(), String> {
+    for (key, value) in more {
+        match (values.get_mut(&key), value) {
+            (None, value) => _ = values.insert(key, value),
+            (Some(Value::Table(own)), Value::Table(more)) => {
+                merge(own, more).map_err(|inner| format!("{key}.{inner}"))?
+            }
+            (Some(Value::Array(own)), Value::Array(more))
+                if matches!(more.first(), Some(Value::Table(_))) =>
+            {
+                own.extend(more)
+            }
+            _ => return Err(key),
+        }
+    }
+    Ok(())
+}
+
+/// The files that the configuration at `path` names, as far as it can be read: included ones, tables and the calendar. Each
+/// comes with a name for its part, such as `include-1` or `accounts`.
+pub fn files_named_by(path: &Path) -> Vec<(String, PathBuf)> {
+    let text = read_text(path).unwrap_or_default();
+    let mut own = own_values(path, &text).unwrap_or_default();
+    let included = included(path, &mut own).unwrap_or_default();
+    let values = if included.is_empty() { own } else { values_of(path, &text).unwrap_or(own) };
+    let keys = super::lists::LISTS
+        .map(|list| ("tables", list.key))
+        .into_iter()
+        .chain([("venue", "calendar")]);
+    let named = keys.filter_map(|(table, key)| {
+        let Value::Table(table) = values.get(table)? else { return None };
+        Some((key.to_string(), beside(path, table.get(key)?)?))
+    });
+    (1..).map(|number| format!("include-{number}")).zip(included).chain(named).collect()
+}
+
+fn own_values(path: &Path, text: &str) -> Result<Table, ConfigError> {
     value::parse(text).map_err(|e| {
         // The error's own text shows the line, which may have a key.
         let before = e.span().and_then(|span| text.get(..span.start)).unwrap_or(text);
@@ -44,36 +119,36 @@ pub fn values_of(path: &Path, text: &str) -> Result<Table, ConfigError> {
 impl Config {
     /// Reads and checks a file.
     pub fn load(path: &Path) -> Result<Config, ConfigError> {
-        let text = read_text(path)?;
-        let config = Config::parse(path, &text)?;
-        config.check_mode(&text).map_err(|why| ConfigError::of_file(path, why))?;
-        Ok(config)
+        Config::parse(path, &read_text(path)?)?.if_private()
     }
 
-    /// Checks a text; `path` is only named in faults and anchors relative paths.
+    /// For a file that [`Config::load`] refuses: the [partial](Config::is_partial) configuration, if all errors are in lists
+    /// that an open day does not take from the file.
+    pub fn load_for_open_day(path: &Path) -> Option<Config> {
+        let values = values_of(path, &read_text(path).ok()?).ok()?;
+        read_partly(path, values, Purpose::Exchange).0?.if_private().ok()
+    }
+
+    /// Checks a text; `path` is named in faults, and anchors relative paths.
     pub fn parse(path: &Path, text: &str) -> Result<Config, ConfigError> {
         Config::of_values(path, values_of(path, text)?)
     }
 
     /// Keys are secrets: the file must not be readable by others (session.md, Words), except that
     /// a venue of test keys says so itself.
-    fn check_mode(&self, text: &str) -> Result<(), String> {
-        use std::os::unix::fs::MetadataExt;
-        let test_keys = text.lines().any(|l| {
-            let l: String = l.chars().filter(|c| !c.is_whitespace()).collect();
-            l.starts_with("test_keys=true")
-        });
-        if test_keys {
-            return Ok(());
-        }
-        match std::fs::metadata(&self.path) {
-            Ok(meta) if meta.mode() & 0o077 != 0 => Err(format!(
-                "must not be readable by other users, because it has keys (its mode is {:03o}). \
-                 Run: chmod 600 {}",
-                meta.mode() & 0o777,
-                self.path.display()
-            )),
-            _ => Ok(()),
-        }
+    fn if_private(self) -> Result<Config, ConfigError> {
+        check_mode(&self.path, if self.test_keys { 0 } else { 0o077 }).map(|()| self)
     }
+}
+
+/// Err if the file has one of the permissions `forbidden`.
+fn check_mode(path: &Path, forbidden: u32) -> Result<(), ConfigError> {
+    let mode = path.metadata().map_or(0, |meta| meta.mode() & 0o777);
+    let why = || {
+        format!(
+            "must not be readable by other users, because it has keys (its mode is {mode:03o}). Run: chmod 600 {}",
+            path.display()
+        )
+    };
+    if mode & forbidden == 0 { Ok(()) } else { Err(ConfigError::of_file(path, why())) }
 }

@@ -4,7 +4,10 @@
 //! one part of it that has private fields. Every copy of a configuration therefore has them.
 
 use super::Config;
+use crate::exchange::genesis::Register;
 use crate::net::xdp::PathWish;
+use crate::types::AccountName;
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 /// Values for which the released types have no field. Each default is what a file without the key means.
@@ -32,7 +35,31 @@ impl std::fmt::Debug for Later {
     }
 }
 
+/// What the lists of a file say beyond the released types.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Annex {
+    pub register: Register,
+    /// The accounts whose letters the file does not give.
+    pub made: BTreeSet<AccountName>,
+    pub doubts: Vec<String>,
+    pub is_partial: bool,
+}
+
 impl Config {
+    pub(super) fn annex(&self) -> &Annex {
+        &self.trading.tiers.annex
+    }
+
+    /// A sentence for each value that is valid and probably not meant.
+    pub fn doubts(&self) -> &[String] {
+        &self.annex().doubts
+    }
+
+    /// True if its lists lack entries that have errors. It can continue an open day, and must not begin one.
+    pub fn is_partial(&self) -> bool {
+        self.annex().is_partial
+    }
+
     /// The keys of the file that came after 0.3.0.
     pub fn later(&self) -> &Later {
         &self.trading.tiers.later

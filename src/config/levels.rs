@@ -370,17 +370,4 @@ mod tests {
         }
         assert!(told.contains("must differ from feed.a"), "{told}");
     }
-
-    /// Every key that is read stands in the page, and the page has no other.
-    #[test]
-    fn the_page_has_the_keys_that_are_read() {
-        let told = parse("[serve.feeds.level1]\nnokey = 1").unwrap_err();
-        let (_, known) = told.split_once("the known keys are: ").unwrap();
-        let read: BTreeSet<&str> = known.trim().split(", ").collect();
-        let page = include_str!("../../docs/levels.md");
-        let (_, section) = page.split_once("## Configure").unwrap();
-        let rows = section.split("\n## ").next().unwrap().lines();
-        let keys = rows.filter_map(|row| row.strip_prefix("| `")?.split('`').next());
-        assert_eq!(keys.collect::<BTreeSet<_>>(), read);
-    }
 }

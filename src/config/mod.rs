@@ -24,10 +24,17 @@ mod keys;
 mod later;
 mod levels;
 mod lines;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod lists;
+mod names;
 mod network;
 mod placement;
 mod ports;
 mod read;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod rows;
 #[doc(hidden)]
 pub mod serve;
 mod sizing;
@@ -53,6 +60,9 @@ pub use cluster::{
 pub use controls::Spare;
 pub use dates::{civil_date, date_days, date_text};
 pub use fees::Tiers;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub use file::files_named_by;
 pub use hours::DayTimes;
 pub(crate) use keys::key_mark;
 pub use later::Later;
@@ -64,6 +74,10 @@ pub use read::HOST_STATE;
 pub use sizing::Sizing;
 pub use snapshots::{SnapshotUser, SnapshotsConfig};
 pub use symbols::BandConfig;
+#[doc(hidden)]
+pub use symbols::symbol_name;
+#[doc(hidden)]
+pub use table::may_be_thousands;
 pub use table::{Fault, parse_money};
 #[cfg(feature = "cli")]
 pub use timetable::HOURS_FILE;

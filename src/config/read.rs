@@ -48,15 +48,48 @@ pub(super) enum Purpose {
 }
 
 pub(super) fn read(path: &Path, values: Table, purpose: Purpose) -> Result<Config, ConfigError> {
-    let mut faults = Vec::new();
-    let config = read_root(path, values, purpose, &mut faults);
-    let Some(mut config) = config.filter(|_| faults.is_empty()) else {
-        return Err(ConfigError { path: path.to_path_buf(), faults });
-    };
-    if purpose == Purpose::Exchange {
-        config.check_genesis().map_err(|error| ConfigError::of_file(path, error.to_string()))?;
+    match read_partly(path, values, purpose) {
+        (Some(config), faults) if faults.is_empty() => Ok(config),
+        (_, faults) => Err(ConfigError { path: path.to_path_buf(), faults }),
     }
-    Ok(config)
+}
+
+/// Tables that only the next day reads. An open day needs the keys of sessions too: one with a fault cannot log in.
+const FOR_THE_NEXT_DAY: [&str; 7] =
+    ["symbol", "firm", "account", "session", "fees", "breakers", "tables"];
+
+/// All faults, and the configuration unless one of them is outside [`FOR_THE_NEXT_DAY`].
+pub(super) fn read_partly(
+    path: &Path,
+    values: Table,
+    purpose: Purpose,
+) -> (Option<Config>, Faults) {
+    #[cfg(feature = "cli")]
+    let (config, (mut faults, others)) = {
+        let (mut values, mut faults) = (values, Vec::new());
+        let origins =
+            lists::expand(path.parent().unwrap_or(Path::new("")), &mut values, &mut faults);
+        (read_root(path, values, purpose, &mut faults), origins.place(faults))
+    };
+    #[cfg(not(feature = "cli"))]
+    let (config, (mut faults, others)) = {
+        let mut faults = Vec::new();
+        (read_root(path, values, purpose, &mut faults), (Vec::new(), faults))
+    };
+    let can_wait = |fault: &Fault| {
+        fault.key.split(['[', '.']).next().is_some_and(|table| FOR_THE_NEXT_DAY.contains(&table))
+    };
+    let config = config.filter(|_| others.iter().all(can_wait));
+    faults.extend(others);
+    let Some(mut config) = config else { return (None, faults) };
+    if faults.is_empty()
+        && purpose == Purpose::Exchange
+        && let Err(error) = config.check_genesis()
+    {
+        faults = ConfigError::of_file(path, error.to_string()).faults;
+    }
+    config.trading.tiers.annex.is_partial = !faults.is_empty();
+    (Some(config), faults)
 }
 
 fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -> Option<Config> {
@@ -92,6 +125,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         ["orders", "auctions", "breakers", "fees"].map(|key| root.table(key));
     // Of the program rialto-serve, which checks it: `rialto serve --check`.
     root.table("serve");
+    // `lists` has taken its keys. A build without that module knows none.
+    Section::new("tables", root.table("tables")).finish(faults);
     root.finish(faults);
 
     let base = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -183,21 +218,30 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let mut standing: Vec<Deed> = venue.iter().flat_map(|venue| venue.market.clone()).collect();
     let firms = read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
-    let Symbols { specs: symbols, ranges: tick_ranges, bands, .. } = symbols;
+    let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, .. } = symbols;
+    let mut annex = later::Annex::default();
+    annex.register.companies = companies;
     let (accounts, openings) = match reads_accounts {
-        true => read_accounts(accounts, &symbols, &by_name, &mut standing, faults),
+        true => read_accounts(accounts, &symbols, &by_name, &mut standing, &mut annex, faults),
         false => Default::default(),
     };
-    if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), faults) {
+    let numbers = &annex.register.numbers;
+    if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), numbers, faults) {
         (trading.rules.fees, trading.tiers) = (Some(fees), tiers);
     }
-    let sessions = read_sessions(sessions, &by_name, &accounts, services_key, faults);
+    let sessions = read_sessions(sessions, &by_name, &accounts, numbers, services_key, faults);
     let signers = read_operators(operators, faults);
+    let strangers = signers
+        .iter()
+        .filter_map(|one| Some((one.name, one.firm.filter(|firm| !firms.contains(firm))?)));
+    annex.doubts.extend(strangers.map(|(name, firm)| {
+        format!("operator {name} is the risk officer of {firm}, which is no firm of this file. That is right only if an act has added it")
+    }));
     let operators = of_venue(&signers);
     let beside = (purpose == Purpose::Exchange)
         .then(|| Beside { cluster: cluster.as_ref(), ports: ports() });
     let admin = read_admin(has_admin.then_some(admin), signers, beside, &mut later, faults);
-    trading.tiers.later = later;
+    (trading.tiers.later, trading.tiers.annex) = (later, annex);
     let (venue, capacity) = (venue?, capacity?);
     Some(Config {
         path: path.to_path_buf(),

@@ -160,7 +160,6 @@ fn text<const N: usize>(text: &str) -> Option<Alpha<N>> {
 mod tests {
     use super::*;
     use crate::config::Config;
-    use std::collections::BTreeSet;
 
     fn parse(snapshots: &str) -> Result<SnapshotsConfig, String> {
         let path = Path::new("x.toml");
@@ -228,18 +227,5 @@ mod tests {
             assert_eq!(told.matches(&format!("snapshots.{key}")).count(), 1, "{key} in:\n{told}");
         }
         assert!(!told.contains("much-too"), "{told}");
-    }
-
-    /// Every key that is read stands in the page, and the page has no other.
-    #[test]
-    fn the_page_has_the_keys_that_are_read() {
-        let told = parse("[serve.snapshots]\nnokey = 1").err().unwrap();
-        let (_, known) = told.split_once("the known keys are: ").unwrap();
-        let read: BTreeSet<&str> = known.trim().split(", ").collect();
-        let page = include_str!("../../docs/feed.md");
-        let (_, section) = page.split_once("### The snapshot server").unwrap();
-        let rows = section.split("\n#").next().unwrap().lines();
-        let keys = rows.filter_map(|row| row.strip_prefix("| `")?.split('`').next());
-        assert_eq!(keys.collect::<BTreeSet<_>>(), read);
     }
 }

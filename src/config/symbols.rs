@@ -7,10 +7,12 @@ use super::auctions::read_pause;
 use super::table::{Fault, Section, at_most};
 use super::value::Table;
 use crate::exchange::act::WHOLE;
-use crate::exchange::genesis::{Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders};
+use crate::exchange::genesis::{
+    COMPANY_BYTES_MAX, Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders,
+};
 use crate::exchange::ticks::{LEVELS_MAX, Ladder, RANGES_MAX, TickRange};
 use crate::types::*;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Highest limit price where nothing else is said: 2,000.00.
 const PRICE_MAX: u32 = 20_000_000;
@@ -38,10 +40,11 @@ pub(super) struct Symbols {
     pub(super) bands: Vec<BandConfig>,
     /// Their own `pause_percent`.
     pub(super) pauses: Vec<(Locate, u32)>,
+    pub(super) companies: BTreeMap<Symbol, String>,
 }
 
 /// A symbol as markets write it: `BRK.B`, `BF/B`, `BAC-L`. 1 to 8 characters: A-Z, 0-9, and signs behind the first.
-pub(super) fn symbol_name(text: &str) -> Option<Symbol> {
+pub fn symbol_name(text: &str) -> Option<Symbol> {
     let letter = |b: &u8| b.is_ascii_uppercase() || b.is_ascii_digit();
     let bytes = text.as_bytes();
     let good =
@@ -69,6 +72,14 @@ pub(super) fn read_symbols(
         // Faulty ones are not counted: then nothing comes of the file.
         let locate = Locate(symbols.specs.len() as u16 + 1);
         let read = read_symbol(&mut s, locate, has_auctions || has_breakers);
+        let company = s.optional(
+            "company",
+            "must be the company's name: one line of at most 120 bytes",
+            |text| {
+                (text.len() <= COMPANY_BYTES_MAX && !text.contains(char::is_control))
+                    .then(|| text.to_string())
+            },
+        );
         let pause = read_pause(&mut s);
         if pause.is_some() && !has_auctions {
             s.fault(
@@ -86,6 +97,7 @@ pub(super) fn read_symbols(
                 );
             }
             symbols.specs.push(spec);
+            symbols.companies.extend(company.map(|company| (spec.symbol, company)));
             symbols.ranges.extend(ranges);
             symbols.bands.extend(band);
             symbols.pauses.extend(pause.map(|percent| (locate, percent)));
@@ -126,7 +138,8 @@ pub(super) fn read_symbol(
             let from = ranges.as_ref().and_then(|ranges| ranges.first()).map_or(0, |r| r.from.0);
             // With a band around a reference, these only bound it.
             let banded = percent.is_some_and(|percent| percent > 0);
-            let top = if banded { Price::MAX } else { Price(PRICE_MAX) };
+            let is_high = reference.is_some_and(|reference| reference > u64::from(PRICE_MAX / 2));
+            let top = if banded || is_high { Price::MAX } else { Price(PRICE_MAX) };
             (from.max(*first), ladder.price(ladder.floor(top).min(LEVELS_MAX)).0)
         }
     };

@@ -509,6 +509,13 @@ pub fn parse_money(text: &str) -> Option<u64> {
     parse_decimal(text, 4)
 }
 
+/// True for a text such as `5.000`: five, or five thousand where a point separates thousands.
+pub fn may_be_thousands(text: &str) -> bool {
+    let is_short =
+        |(whole, rest): (&str, &str)| whole.len() <= 3 && rest == "000" && !whole.starts_with('0');
+    text.split_once('.').is_some_and(is_short)
+}
+
 /// A number that is not below 0, in units of 10^-`decimals`. In quotes or without, as programs print it.
 pub(super) fn decimal(value: &Value, decimals: u8) -> Option<u64> {
     match value {

@@ -467,7 +467,7 @@ fn keys_read() -> BTreeMap<String, BTreeSet<String>> {
     note(&format!("nokey = 1\n{GOOD}"));
     let root: Vec<&str> = vec![
         "venue", "capacity", "gateway", "feed", "network", "capture", "snapshot", "host",
-        "observe", "admin", "orders", "auctions", "breakers", "fees", "audit", "storage",
+        "observe", "admin", "orders", "auctions", "breakers", "fees", "audit", "storage", "tables",
     ];
     let mut text = GOOD.to_string();
     for table in root {
@@ -506,8 +506,9 @@ fn the_page_has_the_keys_that_are_read() {
     }
     let mut read = keys_read();
     let mut tables = read.remove("").unwrap();
-    // rialto-serve reads it, and docs/api.md has its keys.
+    // rialto-serve reads it, and has the same test.
     assert!(tables.remove("serve"));
+    documented.retain(|table, _| !table.starts_with("serve"));
     let top = documented.keys().filter(|table| !table.contains('.'));
     assert_eq!(tables, top.cloned().collect());
     assert_eq!(read, documented);

@@ -7,11 +7,14 @@
 
 mod acts;
 mod corporate;
+mod handover;
 mod orders;
 mod volumes;
 
 pub use acts::{Configured, Lasting, Setting};
 pub use corporate::{Adjustment, CorporateAction};
+#[doc(hidden)]
+pub use handover::Handover;
 pub use orders::OpenOrder;
 
 use super::Exchange;
@@ -172,6 +175,11 @@ impl Closing {
 
     /// The lines of the file, fields separated by tabs: a name may hold a blank.
     pub fn encode(&self) -> Vec<u8> {
+        self.encode_with("")
+    }
+
+    /// The same with `more` lines before the checksum.
+    fn encode_with(&self, more: &str) -> Vec<u8> {
         let close = match self.close {
             Close::Over => "over",
             Close::GivenUp => "given up",
@@ -213,6 +221,7 @@ impl Closing {
         for Volume { firm, date, shares } in &self.volumes {
             let _ = writeln!(out, "volume\t{firm}\t{date}\t{shares}");
         }
+        out += more;
         let sum = crc32c::crc32c(out.as_bytes());
         let _ = writeln!(out, "checksum\t{sum:08x}");
         out.into_bytes()

@@ -57,7 +57,7 @@ impl Exchange {
         let genesis = stored.genesis();
         let capacities = genesis.capacities;
         let orders_max = capacities.orders_max;
-        let market = Market::new(genesis);
+        let market = Market::new(stored);
         let widest = market.roster.symbols.iter().map(|listing| SymbolSpec {
             price_min: listing.book.0,
             price_max: listing.book.1,

@@ -7,6 +7,7 @@
 mod admin;
 mod calls;
 mod lasting;
+mod register;
 mod stored;
 mod trading;
 
@@ -17,6 +18,7 @@ pub use admin::{
 pub(crate) use calls::FAILOVER_NS;
 pub use calls::{Auctions, Breakers, Pauses};
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
+pub use register::{COMPANY_BYTES_MAX, Register};
 pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};
 pub use trading::{Trading, Volume};
 

@@ -12,7 +12,7 @@ pub(super) use call::{Call, HELD, LAPSED, NO_END, Stage};
 use super::command::{Mode, Phase};
 use super::deeds::{ShortTest, WHOLE};
 use super::event::TradingAction;
-use super::genesis::{Genesis, SymbolSpec};
+use super::genesis::{StoredGenesis, SymbolSpec};
 use super::roster::Roster;
 use crate::types::*;
 
@@ -81,7 +81,8 @@ pub(super) struct Market {
 
 impl Market {
     /// The market before Genesis is applied. Allocates.
-    pub(super) fn new(genesis: &Genesis) -> Market {
+    pub(super) fn new(stored: &StoredGenesis) -> Market {
+        let genesis = stored.genesis();
         let mut market = Market {
             day: Day::Before,
             phase: Phase::PreOpen,
@@ -90,7 +91,7 @@ impl Market {
             closed: false,
             second: 0,
             symbols: Vec::with_capacity(genesis.symbols_max()),
-            roster: Roster::of(genesis),
+            roster: Roster::of_day(stored),
             breaker: Breaker::NONE,
             starts_test: false,
         };
@@ -211,7 +212,7 @@ mod tests {
     #[test]
     fn names_are_found() {
         let genesis = fixture::genesis();
-        let market = Market::new(&genesis);
+        let market = Market::new(&StoredGenesis::new(&genesis).unwrap());
         for (i, spec) in genesis.symbols.iter().enumerate() {
             assert_eq!(market.locate(spec.symbol), Some(Locate(i as u16 + 1)));
         }

@@ -159,7 +159,7 @@ impl<const N: usize> Table<N> {
             return Err(self.fault(format!("{has} fields, must be {width}")));
         }
         if self.row.iter().any(|field| std::str::from_utf8(field).is_err()) {
-            return Err(self.fault("not UTF-8 text".to_owned()));
+            return Err(self.fault("not UTF-8 text: save the file as UTF-8".to_owned()));
         }
         Ok(Some(self.places.map(|at| std::str::from_utf8(&self.row[at]).unwrap_or_default())))
     }
@@ -185,6 +185,19 @@ impl<const N: usize> Table<N> {
     pub(crate) fn other(&self, name: &str) -> Option<&str> {
         let at = self.header.iter().position(|found| found == name)?;
         std::str::from_utf8(self.row.get(at)?).ok()
+    }
+
+    /// The names of all columns, in small letters.
+    pub(crate) fn header(&self) -> &[String] {
+        &self.header
+    }
+
+    /// The line of the row read last, and all its cells.
+    pub(crate) fn cells(&self) -> (u64, Vec<String>) {
+        (
+            self.line,
+            self.row.iter().map(|cell| String::from_utf8_lossy(cell).trim().into()).collect(),
+        )
     }
 
     /// An error at the line read last.

@@ -277,11 +277,11 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let (trusted, clock) = (clock, times.clock.clone());
     let seed = draw(&mut entropy)?;
     let (stored, configuration_differs) = opened.begin(config, clock.now(), seed)?;
-    let changes = match configuration_differs {
-        true => changes::since(stored.genesis(), config),
-        false => Vec::new(),
+    let (changes, ignored) = {
+        let config = super::day::genesis::as_of_day(config, &stored);
+        let changes = configuration_differs.then(|| changes::since(stored.genesis(), &config));
+        (changes.unwrap_or_default(), ignored::of_day(&config, stored.genesis()))
     };
-    let ignored = ignored::of_day(config, stored.genesis());
     opened.plan.keep_date(config, stored.genesis(), trusted.now());
     let link = stored.link();
     drop(stored); // of a large venue, hundreds of MB

@@ -116,6 +116,9 @@ pub enum StartError {
         /// Why.
         cause: ReplayError,
     },
+    /// The configuration is [partial](crate::config::Config::is_partial).
+    #[error("the configuration has errors, which `rialto config check` lists")]
+    Partial,
     /// The last ended day left what the configuration has no place for.
     #[error("cash and shares cannot be carried from {day}: {cause}")]
     Carry {

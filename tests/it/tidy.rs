@@ -89,6 +89,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("subscriber", &["types", "agent", "clock", "net", "wire"]),
     ("error", &["types", "wire", "broker"]),
     ("settings", &["types", "net", "broker", "subscriber"]),
+    ("sheet", &["types", "broker", "subscriber", "settings"]),
     ("session", &["types", "net", "wire", "broker"]),
     ("feed", &["types", "net", "subscriber"]),
     ("blocking", &["types", "agent", "clock", "net", "wire", "broker", "subscriber", "settings"]),

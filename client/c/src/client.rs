@@ -10,7 +10,7 @@ use ::rialto_client::net::{AnyPort, Port, UdpPort, facing};
 use ::rialto_client::subscriber::{FeedHandler, FeedOptions};
 use ::rialto_client::wire::ouch::SelfMatch;
 use ::rialto_client::wire::session::RefusedCode;
-use ::rialto_client::{Event, Feed, Lifetime, Order, Session, settings};
+use ::rialto_client::{Event, Feed, Lifetime, Order, Session, Sheet, settings};
 use std::collections::VecDeque;
 
 /// Events for which memory is reserved. One poll can bring more, during a replay or a repair.
@@ -32,6 +32,8 @@ pub struct rialto_client {
     events: VecDeque<Item>,
     pub(crate) last: Option<Item>,
     pub(crate) has_panicked: bool,
+    /// Those of the sheet.
+    pub(crate) accounts: AccountNumbers,
 }
 
 impl rialto_client {
@@ -46,13 +48,18 @@ impl rialto_client {
         }
         let (mut config, mut addresses, interface) =
             (None, None, optional(given.interface_address, "interface_address")?);
-        if [given.gateways, given.user, given.key].iter().any(|it| !it.is_null())
+        let sheet = optional(given.sheet, "sheet")?.map(Sheet::read).transpose()?;
+        let setting = |it: *const c_char, what| match &sheet {
+            Some(sheet) if it.is_null() => sheet.value(what),
+            _ => text(it, what),
+        };
+        if [given.gateways, given.user, given.key, given.sheet].iter().any(|it| !it.is_null())
             || given.flags != 0
         {
             let it = config.insert(settings::session(
-                text(given.gateways, "gateways")?,
-                text(given.user, "user")?,
-                text(given.key, "key")?,
+                setting(given.gateways, "gateways")?,
+                setting(given.user, "user")?,
+                setting(given.key, "key")?,
             )?);
             it.cancel_on_disconnect = given.flags & RIALTO_CANCEL_ON_DISCONNECT != 0;
             it.packet_mac = given.flags & RIALTO_PACKET_MAC != 0;
@@ -66,14 +73,15 @@ impl rialto_client {
             given.snapshots,
             given.interface_a,
             given.interface_b,
+            given.sheet,
         ]
         .iter()
         .any(|it| !it.is_null())
         {
             addresses = Some(settings::feed(
-                text(given.feed_a, "feed_a")?,
-                text(given.feed_b, "feed_b")?,
-                text(given.repair, "repair")?,
+                setting(given.feed_a, "feed_a")?,
+                setting(given.feed_b, "feed_b")?,
+                setting(given.repair, "repair")?,
                 interface,
             )?);
         }
@@ -140,6 +148,7 @@ impl rialto_client {
             events,
             last: None,
             has_panicked: false,
+            accounts: sheet.map(|sheet| sheet.accounts).unwrap_or_default(),
         })
     }
 
@@ -216,7 +225,7 @@ impl rialto_client {
 }
 
 impl rialto_order {
-    pub(crate) unsafe fn order(&self) -> Result<Order, Error> {
+    pub(crate) unsafe fn order(&self, accounts: &AccountNumbers) -> Result<Order, Error> {
         let side = Side::of_order(self.side as u8)
             .ok_or_else(|| invalid("side: must be 'B', 'S', 'T' or 'E'"))?;
         if self.flags & !(RIALTO_HIDDEN | RIALTO_POST_ONLY | RIALTO_MORE) != 0 || self.reserved != 0
@@ -230,7 +239,8 @@ impl rialto_order {
             let order = if self.account.is_null() {
                 order
             } else {
-                order.account(name(self.account, "account")?)
+                let found = accounts.find(text(self.account, "account")?);
+                order.account(found.map_or_else(|| name(self.account, "account"), Ok)?)
             };
             if self.id.is_null() { order } else { order.id(name(self.id, "id")?) }
         };

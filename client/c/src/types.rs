@@ -54,6 +54,9 @@ pub struct rialto_config {
     pub interface_a: *const c_char,
     /// The same for line B.
     pub interface_b: *const c_char,
+    /// File of a member's sheet. It gives the session and the feed whose fields are NULL, and lets orders name an account by
+    /// its number.
+    pub sheet: *const c_char,
 }
 
 /// The price of a market order.

@@ -6,8 +6,8 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
 use rialto_client::blocking::{self, Ticket};
 use rialto_client::broker::{OrderFilter, OrderState};
-use rialto_client::types::Side;
-use rialto_client::{Report as Kind, Summary, Update, settings};
+use rialto_client::types::{AccountNumbers, Side};
+use rialto_client::{Report as Kind, Sheet, Summary, Update, settings};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ type Value<'py> = Bound<'py, PyAny>;
 
 /// A session at the exchange. It logs in at once, stays logged in between calls, and logs off at the end of `with`.
 #[pyclass(frozen, module = "rialto")]
-pub struct Broker(Arc<blocking::Broker>);
+pub struct Broker(Arc<blocking::Broker>, AccountNumbers);
 
 impl Broker {
     fn enter(
@@ -30,7 +30,8 @@ impl Broker {
         let order =
             rialto_client::Order::new(side, name("symbol", symbol)?, values::shares(shares)?);
         let order = price.map(values::price).transpose()?.map_or(order, |price| order.limit(price));
-        let order = options.map_or(Ok(order), |options| values::with_options(order, options))?;
+        let order =
+            options.map_or(Ok(order), |options| values::with_options(order, options, &self.1))?;
         Ok(Order(waiting(shares.py(), || self.0.enter(&order))?, self.0.clone()))
     }
 }
@@ -51,7 +52,29 @@ impl Broker {
         waiting(gateways.py(), || {
             let mut config = settings::session(&list, user, key)?;
             (config.cancel_on_disconnect, config.packet_mac) = (cancel_on_disconnect, packet_mac);
-            Ok(Broker(Arc::new(blocking::Broker::connect_with(config, options)?)))
+            Ok(Broker(
+                Arc::new(blocking::Broker::connect_with(config, options)?),
+                AccountNumbers::default(),
+            ))
+        })
+    }
+
+    /// Logs in with a member's sheet. Orders can then name an account by its number.
+    #[staticmethod]
+    #[pyo3(signature = (path, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false))]
+    fn from_sheet(
+        py: Python<'_>,
+        path: std::path::PathBuf,
+        timeout: Option<f64>,
+        cancel_on_disconnect: bool,
+        packet_mac: bool,
+    ) -> PyResult<Broker> {
+        let options = crate::options(timeout)?;
+        waiting(py, || {
+            let sheet = Sheet::read(path)?;
+            let mut config = sheet.session()?;
+            (config.cancel_on_disconnect, config.packet_mac) = (cancel_on_disconnect, packet_mac);
+            Ok(Broker(Arc::new(blocking::Broker::connect_with(config, options)?), sheet.accounts))
         })
     }
 
@@ -93,7 +116,7 @@ impl Broker {
         let filter = OrderFilter {
             symbol: symbol.map(|text| name("symbol", text)).transpose()?,
             side: side.map(|text| values::word("side", text, &values::SIDES)).transpose()?,
-            account: account.map(|text| name("account", text)).transpose()?,
+            account: account.map(|text| values::account(text, &self.1)).transpose()?,
         };
         waiting(py, || self.0.cancel_all(&filter))
     }

@@ -8,7 +8,7 @@ use rialto_client::blocking::Market;
 use rialto_client::subscriber::{FeedHandler, FeedOptions, Top};
 use rialto_client::wire::itch::ANY_BYTES_MAX;
 use rialto_client::wire::layout::{Field, Form};
-use rialto_client::{FeedEvent, FeedUpdate, settings};
+use rialto_client::{FeedEvent, FeedUpdate, Sheet, settings};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -51,6 +51,24 @@ impl Feed {
             ];
             let handler = FeedHandler::join_lines(&addresses, lines, FeedOptions::default())?;
             let market = Market::new(rialto_client::Feed::new(handler, snapshots), options)?;
+            Ok(Feed(Mutex::new(Some(Arc::new(market)))))
+        })
+    }
+
+    /// Joins the feed that a member's sheet names.
+    #[staticmethod]
+    #[pyo3(signature = (path, *, interface=None, timeout=10.0))]
+    fn from_sheet(
+        py: Python<'_>,
+        path: std::path::PathBuf,
+        interface: Option<&str>,
+        timeout: Option<f64>,
+    ) -> PyResult<Feed> {
+        let options = crate::options(timeout)?;
+        waiting(py, || {
+            let handler =
+                FeedHandler::join(&Sheet::read(path)?.feed(interface)?, FeedOptions::default())?;
+            let market = Market::new(rialto_client::Feed::new(handler, None), options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
     }

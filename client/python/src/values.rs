@@ -88,6 +88,15 @@ pub fn name<const N: usize>(what: &str, text: &str) -> PyResult<Alpha<N>> {
     })
 }
 
+/// The account with this name, or with this number in the member's sheet.
+pub fn account(text: &str, accounts: &AccountNumbers) -> PyResult<AccountName> {
+    accounts.find(text).ok_or_else(|| {
+        PyValueError::new_err(format!(
+            "account: {text:?} must have 1 to 4 printable ASCII characters, or be a number in the member's sheet"
+        ))
+    })
+}
+
 /// One text with commas, from that or from a list.
 pub fn addresses(value: &Bound<'_, PyAny>) -> PyResult<String> {
     value.extract().or_else(|_| value.extract::<Vec<String>>().map(|all| all.join(",")))
@@ -142,7 +151,11 @@ fn good_till(value: &Bound<'_, PyAny>) -> PyResult<Lifetime> {
 }
 
 /// `order` with the keyword arguments of `buy` and `sell`.
-pub fn with_options(mut order: Order, options: &Bound<'_, PyDict>) -> PyResult<Order> {
+pub fn with_options(
+    mut order: Order,
+    options: &Bound<'_, PyDict>,
+    accounts: &AccountNumbers,
+) -> PyResult<Order> {
     let (mut tif, mut end) = (None, None);
     for (key, value) in options {
         let key = key.extract::<&str>()?;
@@ -163,7 +176,7 @@ pub fn with_options(mut order: Order, options: &Bound<'_, PyDict>) -> PyResult<O
             ("post_only", _) => order = order.post_only(flag()?),
             ("self_match", _) => order = order.self_match(word(key, text()?, &SELF_MATCHES)?),
             ("short", _) => order = order.short(word(key, text()?, &SHORTS)?),
-            ("account", _) => order = order.account(name(key, text()?)?),
+            ("account", _) => order = order.account(account(text()?, accounts)?),
             ("id", _) => order = order.id(name(key, text()?)?),
             ("capacity", _) => order = order.capacity(word(key, text()?, &CAPACITIES)?),
             _ => return Err(PyTypeError::new_err(format!("an order has no option '{key}'"))),

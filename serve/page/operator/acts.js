@@ -75,6 +75,10 @@ export const ACTS = {
       says: (it, v) => [`On the next day, holders of ${it} have ${v.new || "…"} shares for every ${v.old || "…"}.`, "Holdings and the reference price change. It replaces an earlier split of today."] },
     { label: "Dividend", title: "Pay a dividend on", act: "dividend", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share" }],
       says: (it, v) => [`Who holds ${it} at the close gets ${v.per_share || "…"} for each share on the next day.`, "It replaces an earlier dividend of today."] },
+    { label: "Rename", act: "rename", second: true, typed: true, fields: [{ name: "to", label: "New symbol" }],
+      says: (it, v) => [`From the next day on, ${it} is called ${v.to || "…"}.`, "Holdings, price and limits follow it. Orders that last several days end."] },
+    { label: "Delist", act: "delist", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share, or 0" }],
+      says: (it, v) => [`From the next day on, ${it} does not exist, and nobody has shares of it.`, `Who holds it at the close gets ${v.per_share || "…"} for each share.`] },
     add("It trades at once. Nobody has shares of it until they are deposited.",
       ...optional("default", "tick", "lot", "price_min", "price_max", "protection"), ...optional("none", "reference", "band_percent"))],
   firm: [

@@ -3,7 +3,7 @@
 import { shares } from "../state/numbers.js";
 import { set } from "../state/store.js";
 import { clock, dated } from "../state/times.js";
-import { html } from "../vendor/htm-preact.js";
+import { html, useState } from "../vendor/htm-preact.js";
 import { focusDrawn, moveFocus } from "../views/parts.js";
 import { Table } from "../views/table.js";
 import { indicative } from "./acts.js";
@@ -27,7 +27,7 @@ const LISTS = {
     figure("open_percent", "Of limit", (row) => row.open_percent != null && marked(row.open_percent >= NEAR_PERCENT, `${row.open_percent}%`)), REJECTS]],
   user: ["Sessions", "sessions", "rejects", [title("User"), text("firm", "Firm"),
     text("logged_in", "Logged in", (row) => (!row.logged_in ? "no" : row.from ? `${row.from}, ${clock(row.since)}` : "yes")), ...FLOW, REJECTS]],
-  account: ["Accounts", "accounts", "firm", [title("Account"), text("firm", "Firm"),
+  account: ["Accounts", "accounts", "firm", [title("Account"), text("firm", "Firm"), price("cash", "Cash"),
     text("verified", "Verified", (row) => marked(!row.verified, row.verified ? "yes" : "no")), text("limits", "Limits")]],
   symbol: ["Symbols", "symbols", "volume", [title("Symbol"), text("state", "State", (row) => marked(["halted", "pause"].includes(row.state), row.state + (row.call ? `: ${indicative(row.call)}` : ""))),
     price("last", "Last"), figure("volume", "Volume"), price("price_min", "Band from"), price("price_max", "to"), text("next_day", "Next day")]],
@@ -40,7 +40,10 @@ function show(tab) {
 
 export function Lists({ state: { seen, who, tab, draft } }) {
   const [name, list, first, columns] = LISTS[tab];
-  const rows = (seen[list] ?? []).map((row) => ({ ...(tab === "user" && who.get(row.name)), ...row, id: row.name }));
+  const [typed, setTyped] = useState({ tab, text: "" });
+  const wanted = typed.tab === tab ? typed.text : "";
+  const has = (row) => [row.name, row.letters, row.firm].some((name) => name?.includes(wanted.trim().toUpperCase()));
+  const rows = (seen[list] ?? []).filter(has).map((row) => ({ ...(tab === "user" && who.get(row.name)), ...row, id: row.name }));
   const onKey = (event, row) => {
     if (event.key !== "Enter") return;
     event.preventDefault();
@@ -49,7 +52,9 @@ export function Lists({ state: { seen, who, tab, draft } }) {
   };
   return html`<section class="lists" aria-label="Members and symbols">
     <div class="tabs"><div role="tablist" onKeyDown=${moveFocus}>${Object.entries(LISTS).map(([kind, [name, list]]) => html`<button role="tab" data-stop
-      aria-selected=${String(kind === tab)} tabindex=${kind === tab ? 0 : -1} onClick=${() => show(kind)}>${name} ${shares(seen[`${list}_total`] ?? seen[list]?.length)}</button>`)}</div></div>
+      aria-selected=${String(kind === tab)} tabindex=${kind === tab ? 0 : -1} onClick=${() => show(kind)}>${name} ${shares(seen[`${list}_total`] ?? seen[list]?.length)}</button>`)}</div>
+      <label class="find"><input type="text" placeholder="Find" aria-label="Find in the list" autocomplete="off" spellcheck=${false} size="12"
+        value=${wanted} onInput=${(event) => setTyped({ tab, text: event.target.value })} /></label></div>
     <div class="panel"><${Table} key=${tab} label=${name} columns=${columns} rows=${rows} first=${first} empty=${seen[list] ? "None." : seen.day ? "Loading…" : "No trading day has been read."}
       chosen=${(row) => draft.kind === tab && draft.target === row.name} onKey=${onKey} onPick=${(row) => chooseTarget(tab, row.name)} /></div>
   </section>`;

@@ -11,7 +11,7 @@ const SHOWN_MAX = 300; // rows that are drawn; the others are found by typing
 
 const Row = memo(({ symbol, places, statistics: s = {}, chosen, stop }) => {
   const halted = s.state === "halted";
-  const change = halted ? "Halted" : s.call ? "Call" : s.last == null && s.previous != null ? "Close" : percent(s.percent);
+  const change = halted ? "Halted" : s.call ? "Call" : s.last == null && s.previous != null ? "No trade" : percent(s.percent);
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
     <span>${symbol}</span><span class="last">${decimal(s.price, places)}</span>

@@ -9,8 +9,8 @@ use base64::engine::general_purpose::STANDARD;
 use rialto::config::Config as ExchangeConfig;
 use rialto::config::serve::Section;
 use rialto::exchange::act::FirmName;
-use rialto::types::{AccountName, Alpha, User};
-use std::collections::BTreeSet;
+use rialto::types::{AccountName, AccountNumber, AccountNumbers, Alpha, User};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a key may do.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -94,8 +94,10 @@ pub struct KeyConfig {
     pub id: String,
     /// What requests are signed with.
     pub secret: Vec<u8>,
-    /// The account that it acts for.
+    /// The account that it acts for. For a `number` these letters are a guess until `Config::follow`.
     pub account: AccountName,
+    /// How the file names the account, if by its number.
+    pub number: Option<AccountNumber>,
     /// The firm of that account.
     pub firm: FirmName,
     /// What it may do.
@@ -170,6 +172,8 @@ pub(super) fn read_keys(
     everybody: Entitlement,
 ) -> Vec<KeyConfig> {
     let mut keys = Vec::new();
+    let firms =
+        BTreeMap::from_iter(exchange.accounts.iter().map(|account| (account.name, account.firm)));
     let mut seen = BTreeSet::new();
     for (index, table) in serve.tables("key").into_iter().enumerate() {
         let mut s = serve.inner("key", index, table);
@@ -189,9 +193,26 @@ pub(super) fn read_keys(
             STANDARD.decode(text).ok().filter(|secret| secret.len() >= 16)
         });
         let allowed = "must be an [[account]] of this file";
-        let account = name_and_firm(&mut s, exchange, ("account", allowed), |name| {
-            Some(exchange.accounts.iter().find(|account| account.name == name)?.firm)
+        let letters = |given: AccountNumber| {
+            let unlisted = || {
+                AccountNumbers::free_name(AccountNumbers::parse(&given.text())?, |name| {
+                    firms.contains_key(&name)
+                })
+            };
+            exchange.register().numbers.find(&given.text()).or_else(unlisted)
+        };
+        let given = name_and_firm(&mut s, exchange, ("account", allowed), |given| {
+            firms.get(&letters(given)?).copied()
         });
+        let account = given.and_then(|(given, firm)| Some((letters(given)?, firm)));
+        let number = given.and_then(|(given, _)| AccountNumbers::parse(&given.text()));
+        if let (Some((given, _)), None) = (given, account) {
+            s.fault(
+                "account",
+                Some(format!("{given:?}")),
+                format!("must be 1 to 4 characters, or {}", AccountNumbers::FORM),
+            );
+        }
         let allowed = "must be \"market\", \"read\" or \"trade\"";
         let role = s.text_with("role", None, allowed, Role::of);
         let capacity = s.optional("capacity", Capacity::ALLOWED, Capacity::of).unwrap_or_default();
@@ -209,6 +230,7 @@ pub(super) fn read_keys(
                 id,
                 secret,
                 account,
+                number,
                 firm,
                 role,
                 entitled,
@@ -227,7 +249,8 @@ pub(super) fn check_sessions(s: &mut Section, firms: &[FirmConfig], keys: &[KeyC
         if !firms.iter().any(|firm| firm.firm == key.firm) {
             let allowed = format!(
                 "is missing for the firm of account {}: key {:?} may trade, and its orders need a session",
-                key.account, key.id
+                key.number.map_or(key.account.text(), |number| number.text()),
+                key.id
             );
             s.fault("firm", None, allowed);
         }

@@ -5,7 +5,7 @@
 
 use rialto::config::serve::Section;
 use rialto::config::{Calendar, Value, date_days};
-use rialto::types::{AccountName, Symbol};
+use rialto::types::{AccountNumber, Symbol};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The terms of settlement, and who owns which account.
@@ -103,7 +103,7 @@ fn read_owners(serve: &mut Section) -> BTreeMap<String, String> {
         });
         let allowed = "must be a list of accounts such as [\"A001\", \"B007\"]";
         let accounts = s.list("accounts", allowed, |text| {
-            AccountName::new(text).filter(|name| !name.is_blank())
+            AccountNumber::new(text).filter(|name| !name.is_blank())
         });
         if accounts.is_empty() {
             s.fault("accounts", None, "must name at least one account");

@@ -46,9 +46,9 @@ impl Venue {
     pub fn new(day: &str, stored: &StoredGenesis, changes: Changes) -> Option<Venue> {
         let genesis = stored.genesis().clone();
         let steps = Steps::new(DayCode::new(day, genesis.incarnation), stored.identities().clone());
-        let mut roster = Roster::of(&genesis);
+        let mut roster = Roster::of_day(stored);
         for deed in changes.deeds.as_chunks().0 {
-            roster.apply(&Packed(*deed).deed()?);
+            roster.apply(&Packed(*deed).open()?);
         }
         let is_over = changes.phase == b'C';
         Some(Venue { day: day.replace('-', ""), genesis, roster, steps, changes, is_over })
@@ -60,7 +60,7 @@ impl Venue {
         let changes = &mut self.changes;
         match &event.body {
             EventBody::Enacted(m) => {
-                let Some(deed) = m.deed.deed() else { return };
+                let Some(deed) = m.deed.open() else { return };
                 self.roster.apply(&deed);
                 changes.deeds.extend(m.deed.0);
             }

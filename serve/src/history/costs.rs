@@ -11,7 +11,7 @@ use crate::values::Day;
 use anyhow::Context;
 use rialto::exchange::act::Deed;
 use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::{Genesis, StoredGenesis};
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::de::DeserializeOwned;
@@ -33,6 +33,9 @@ struct Written {
     prices: BTreeMap<String, u32>,
     /// Every account of the day, with the symbols that it has traded or transferred.
     accounts: BTreeMap<String, BTreeMap<String, Basis>>,
+    /// The symbols that have another name on the next day; empty = delisted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    next_names: BTreeMap<String, String>,
 }
 
 /// Makes the file of one day from its events.
@@ -48,11 +51,12 @@ pub struct CostsOfDay {
 
 impl CostsOfDay {
     /// Before the day's first event.
-    pub fn new(genesis: &Genesis) -> CostsOfDay {
+    pub fn new(stored: &StoredGenesis) -> CostsOfDay {
+        let genesis = stored.genesis();
         let prices = genesis.references.iter().map(|known| (known.locate, known.price)).collect();
         CostsOfDay {
             genesis: genesis.clone(),
-            roster: Roster::of(genesis),
+            roster: Roster::of_day(stored),
             prices,
             last: BTreeMap::new(),
             traded: BTreeMap::new(),
@@ -71,10 +75,8 @@ impl CostsOfDay {
                 }
             }
             EventBody::Enacted(e) => {
-                if let Some(deed) = e.deed.deed() {
-                    self.enact(deed);
-                    self.roster.apply(&deed);
-                }
+                e.deed.deed().and_then(|deed| self.enact(deed));
+                e.deed.open().iter().for_each(|deed| self.roster.apply(deed));
             }
             _ => {}
         }
@@ -121,7 +123,12 @@ impl CostsOfDay {
             let own = own.filter_map(|((_, locate), of)| Some((name(*locate)?, of.basis)));
             (spec.name.text(), own.collect())
         });
-        let written = Written { prices: prices.collect(), accounts: accounts.collect() };
+        let renamed =
+            roster.symbols.iter().filter(|listing| listing.next_name != listing.spec.symbol);
+        let next_names =
+            renamed.map(|listing| (listing.spec.symbol.text(), listing.next_name.text())).collect();
+        let written =
+            Written { prices: prices.collect(), accounts: accounts.collect(), next_names };
         let mut file = std::fs::File::create(dir.join(FILE))?;
         file.write_all(&serde_json::to_vec(&written)?)?;
         Ok(file.sync_all()?)
@@ -167,9 +174,13 @@ impl Costs {
         }
         let mut averages = Averages::new();
         for ((day, _), (next, _)) in days.iter().zip(&days[1..]) {
-            self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
+            let next_names = self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
             if day.date() != next.date() {
                 self.split(*day, &mut averages).map_err(unreadable(*day))?;
+                for (old, new) in next_names {
+                    let average = averages.remove(&old).filter(|_| !new.is_empty());
+                    averages.extend(average.map(|average| (new, average)));
+                }
             }
         }
         let averages = Arc::new(averages);
@@ -181,17 +192,23 @@ impl Costs {
         self.data.join(format!("private/days/{day}/{FILE}"))
     }
 
-    fn add(&self, day: Day, account: AccountName, averages: &mut Averages) -> anyhow::Result<()> {
+    /// Returns the day's [`Written::next_names`].
+    fn add(
+        &self,
+        day: Day,
+        account: AccountName,
+        averages: &mut Averages,
+    ) -> anyhow::Result<BTreeMap<String, String>> {
         let Some(mut written) = read::<Written>(&self.path(day))? else {
             // Release 0.2.0 wrote no such file: all shares count at that day's last prices.
             let path = self.data.join(format!("public/days/{day}/statistics.json"));
             let closes = read::<Vec<Close>>(&path)?.unwrap_or_default().into_iter();
             averages.extend(closes.filter_map(|c| Some((c.symbol, parse_price(&c.close)?.into()))));
-            return Ok(());
+            return Ok(BTreeMap::new());
         };
         let Some(traded) = written.accounts.remove(&account.text()) else {
             averages.clear(); // the account is newer than this day
-            return Ok(());
+            return Ok(BTreeMap::new());
         };
         for (symbol, price) in written.prices {
             averages.entry(symbol).or_insert(Price(price).into());
@@ -200,7 +217,7 @@ impl Costs {
             let evening = basis.average(averages.get(&symbol).copied());
             averages.extend(evening.map(|average| (symbol, average)));
         }
-        Ok(())
+        Ok(written.next_names)
     }
 
     fn split(&self, day: Day, averages: &mut Averages) -> anyhow::Result<()> {

@@ -134,6 +134,8 @@ pub struct Symbols {
 pub struct SymbolInfo {
     /// Name.
     pub symbol: String,
+    /// The company's name; null if the venue has given none. Plain text: escape it before you put it into HTML.
+    pub company: Option<String>,
     /// Orders have a multiple of so many shares.
     pub lot: u32,
     /// Lowest limit price.
@@ -148,6 +150,33 @@ pub struct SymbolInfo {
     pub state: &'static str,
     /// While an operator has halted the symbol, or else the whole market; else null.
     pub halt: Option<HaltInfo>,
+    /// What operators have announced for the next trading day; null if nothing changes.
+    pub next_day: Option<NextDay>,
+}
+
+/// What happens to a symbol when the next trading day begins.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct NextDay {
+    /// Its name from then on; null if it is delisted.
+    pub symbol: Option<String>,
+    /// Shares that `split_old` shares become.
+    pub split_new: u32,
+    /// Equal to `split_new` without a split.
+    pub split_old: u32,
+    /// Cash for each share that is held at the close: a dividend, and the payment of a delisting.
+    pub per_share: Money,
+}
+
+impl NextDay {
+    /// `None` if nothing changes.
+    pub fn of(listing: &rialto::exchange::roster::Listing) -> Option<NextDay> {
+        listing.next_day_text().map(|_| NextDay {
+            symbol: (!listing.next_name.is_blank()).then(|| listing.next_name.text()),
+            split_new: listing.split.0,
+            split_old: listing.split.1,
+            per_share: Money((listing.dividend.0 + listing.payout.0).into()),
+        })
+    }
 }
 
 /// A price step.
@@ -470,6 +499,8 @@ impl SymbolInfo {
         let one = || vec![Tick { from: Money(0), tick: Money(spec.tick.into()) }];
         SymbolInfo {
             symbol: spec.symbol.text(),
+            company: None,
+            next_day: None,
             lot: spec.lot,
             price_min: spec.price_min.into(),
             price_max: spec.price_max.into(),

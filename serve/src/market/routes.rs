@@ -135,14 +135,17 @@ pub async fn symbols(
     State(data): State<MarketData>,
     _: Strict<NoParams>,
 ) -> Result<Fresh<Symbols>, Problem> {
-    let (genesis, states, changed, (day, seq)) = data.read(|records| {
+    let (genesis, register, states, changed, (day, seq)) = data.read(|records| {
         let all = records.market.symbols();
-        let states: Vec<_> = all.iter().map(|of| (of.spec, of.state, of.halt.clone())).collect();
-        let changed = all.iter().map(|symbol| symbol.stated).max().unwrap_or_default();
-        (records.genesis().clone(), states, changed, stand(records))
+        let states: Vec<_> = (all.iter().zip(&records.roster().symbols))
+            .map(|(of, listing)| (of.spec, of.state, of.halt.clone(), NextDay::of(listing)))
+            .collect();
+        let changed =
+            all.iter().map(|symbol| symbol.stated).fold(records.tally.announced, Seq::max);
+        (records.genesis().clone(), records.register().clone(), states, changed, stand(records))
     })?;
     let mut rest = genesis.tick_ranges.as_slice();
-    let symbols = states.into_iter().zip(1u16..).map(|((spec, state, halt), locate)| {
+    let symbols = states.into_iter().zip(1u16..).map(|((spec, state, halt, next_day), locate)| {
         let own = rest.iter().take_while(|range| range.locate == Locate(locate)).count();
         let (ranges, others) = rest.split_at(own);
         rest = others;
@@ -150,7 +153,12 @@ pub async fn symbols(
             from: range.from.into(),
             tick: crate::values::Money(range.tick.into()),
         };
-        SymbolInfo::new(&spec, state, halt, ranges.iter().map(tick).collect())
+        let company = register.companies.get(&spec.symbol).cloned();
+        SymbolInfo {
+            company,
+            next_day,
+            ..SymbolInfo::new(&spec, state, halt, ranges.iter().map(tick).collect())
+        }
     });
     let symbols = symbols.collect();
     Ok(Fresh::since(changed, &day.clone(), Symbols { day, seq, symbols }))

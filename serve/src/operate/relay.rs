@@ -129,7 +129,9 @@ fn deed_of(desk: &Desk, fields: form::Fields) -> Result<Deed, String> {
             desk.live.read(|records| (records.roster().clone(), records.genesis().midnight));
         Ok::<_, String>((known.ok_or(UNREAD)?, tape(desk)?))
     };
-    let (deed, tape) = match form::read(fields).map_err(told)? {
+    let roster = desk.live.read(|records| records.roster().clone());
+    let names = roster.map(|roster| form::Names::of(&roster)).unwrap_or_default();
+    let (deed, tape) = match form::read(fields, &names).map_err(told)? {
         Asked::Deed(deed @ Deed::Approve { request, .. }) => {
             return Ok(approval(desk, request).unwrap_or(deed));
         }
@@ -233,13 +235,15 @@ fn ask(
         }
         Topic::Act => {
             let answer = relay.act(request, signature).map_err(problem)?;
+            let numbers =
+                desk.live.read(|records| records.roster().numbers.clone()).unwrap_or_default();
             json!({
-                "record": record(&answer.record),
+                "record": record(&answer.record, &numbers),
                 "canceled": match answer.sweep {
                     Sweep::Canceled(count) => Some(count),
                     _ => None,
                 },
-                "sequel": answer.outcome_text(),
+                "sequel": answer.outcome_text().map(|text| numbers.in_text(&text)),
                 "is_canceling": answer.sweep == Sweep::Running,
                 "key": answer.key.map(|masked| json!({"masked": hex(&masked), "mask_of": hex(&request.key_mask)})),
             })

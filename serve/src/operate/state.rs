@@ -26,7 +26,7 @@ pub fn status(live: &Live, data: &Path) -> Option<(Status, u64)> {
 }
 
 /// One act. Texts are plain: the page never makes markup of them.
-pub fn record(Record { acted, deed, why, .. }: &Record) -> Value {
+pub fn record(Record { acted, deed, why, .. }: &Record, numbers: &AccountNumbers) -> Value {
     let (outcome, refusal) = match acted.outcome() {
         Outcome::Done => ("done", None),
         Outcome::Requested => ("requested", None),
@@ -40,7 +40,7 @@ pub fn record(Record { acted, deed, why, .. }: &Record) -> Value {
         "by": acted.by.text(),
         "asked_by": named(acted.asked_by),
         "member": named(acted.member),
-        "deed": deed.to_string(),
+        "deed": numbers.in_text(&deed.to_string()),
         "why": why.to_string(),
         "outcome": outcome,
         "refusal": refusal,
@@ -66,12 +66,11 @@ pub struct Wanted {
 
 /// O(names + acts).
 pub fn all(live: &Live, data: &Path, trends: &Trends, wanted: Wanted, now: Nanos) -> Value {
-    let acts = wanted.acts.unwrap_or(usize::MAX);
     let standing = live.standing();
     // Who is behind does not know what has happened since.
     let is_current = standing.behind_records == 0;
-    let day =
-        live.read(|records| Day::of(records, acts, if is_current { now } else { records.time() }));
+    let day = live
+        .read(|records| Day::of(records, wanted, if is_current { now } else { records.time() }));
     let mut state = day.map_or(json!({}), |day| day.json(trends, wanted));
     let (status, age) = status(live, data).unzip();
     let reason = |(count, (code, barred))| {
@@ -110,16 +109,29 @@ struct Day {
     /// By slot.
     logged_in: Vec<bool>,
     open_orders: Vec<u32>,
+    /// By slot of the account; empty if the accounts are not wanted.
+    cash: Vec<i64>,
     acts_total: usize,
     acts: Vec<Record>,
     requests: Vec<Record>,
 }
 
 impl Day {
-    fn of(records: &Records, acts: usize, now: Nanos) -> Day {
+    fn of(records: &Records, wanted: Wanted, now: Nanos) -> Day {
         let (tally, journal, symbols) =
             (&records.tally, records.journal(), records.market.symbols());
+        let mut cash = if wanted.accounts == Some(false) { Vec::new() } else { tally.cash.clone() };
+        if let Some(venue) = records
+            .genesis()
+            .trading
+            .fees
+            .as_ref()
+            .and_then(|fees| cash.get_mut(usize::from(fees.account.0)))
+        {
+            *venue += tally.fees;
+        }
         Day {
+            cash,
             name: records.day().clone(),
             market: records.state(),
             unserved_ns: tally.knows_outages().then(|| tally.unserved_ns(now)),
@@ -133,7 +145,13 @@ impl Day {
             logged_in: tally.logged_in().to_vec(),
             open_orders: records.market.open_orders().to_vec(),
             acts_total: journal.records().len(),
-            acts: journal.records().iter().rev().take(acts).copied().collect(),
+            acts: journal
+                .records()
+                .iter()
+                .rev()
+                .take(wanted.acts.unwrap_or(usize::MAX))
+                .copied()
+                .collect(),
             requests: journal.waiting(now).copied().collect(),
         }
     }
@@ -159,8 +177,8 @@ impl Day {
             "accounts": (wanted.accounts != Some(false)).then(|| self.accounts()),
             "symbols": self.symbols(),
             "acts_total": self.acts_total,
-            "acts": self.acts.iter().map(record).collect::<Value>(),
-            "requests": self.requests.iter().map(record).collect::<Value>(),
+            "acts": self.acts.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
+            "requests": self.requests.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
         })
     }
 
@@ -210,7 +228,9 @@ impl Day {
                 limits += &format!(", no {}", roster.listing(locate).spec.symbol);
             }
             json!({
-                "name": account.name.text(),
+                "name": roster.numbers.shown(account.name).text(),
+                "letters": account.name.text(),
+                "cash": self.cash.get(usize::from(slot)).map(|cash| Money(cash.cast_unsigned())),
                 "firm": roster.firms[usize::from(account.firm)].name.text(),
                 "verified": account.verified,
                 "limits": limits.trim_start_matches(", "),
@@ -241,7 +261,7 @@ impl Day {
                     "call": call.map(|call| json!({"price": call.price.map(Money::from), "volume": call.paired})),
                     "price_min": Money::from(listing.spec.price_min),
                     "price_max": Money::from(listing.spec.price_max),
-                    "next_day": next_day.text().unwrap_or_default(),
+                    "next_day": listing.next_day_text().unwrap_or_default(),
                     "warning": price.and_then(|price| next_day.warning(next_day.adjusted(price), listing.outermost)),
                 })
             },

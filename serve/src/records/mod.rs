@@ -19,7 +19,7 @@ use acts::Acts;
 use market::{Listing, Market};
 use rialto::exchange::act::open::Journal;
 use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::{Genesis, Register};
 use rialto::exchange::identity::Identities;
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
@@ -50,6 +50,8 @@ pub struct Records {
     day: Arc<str>,
     #[serde(skip)]
     genesis: Arc<Genesis>,
+    #[serde(skip)]
+    register: Arc<Register>,
     seq: Seq,
     time: Nanos,
     open: bool,
@@ -79,6 +81,7 @@ impl Records {
             acts: Acts::new(&genesis),
             tally: Tally::new(&genesis),
             genesis,
+            register: Arc::default(),
             seq: Seq(0),
             time: Nanos(0),
             open: false,
@@ -94,10 +97,22 @@ impl Records {
         self
     }
 
+    /// The same with the day's account numbers and companies. Before the first event.
+    pub fn named(mut self, register: Arc<Register>) -> Records {
+        self.accounts.set_numbers(&register.numbers);
+        Records { register, ..self }
+    }
+
+    /// The day's companies. [`Records::roster`] has the account numbers of now.
+    pub fn register(&self) -> &Arc<Register> {
+        &self.register
+    }
+
     /// The same with records of accounts. Before the first event.
     pub fn watching(mut self, watch: &Watch) -> Records {
         let before =
             std::mem::replace(&mut self.accounts, Accounts::new(&self.genesis, &self.day, watch));
+        self.accounts.set_numbers(&self.register.numbers);
         self.continuing(before.identities())
     }
 
@@ -131,6 +146,7 @@ impl Records {
         if let Some(record) = self.acts.take(&event.body).filter(|record| record.is_done()) {
             let last = |locate| self.market.symbol(locate)?.auctions.last_match;
             self.accounts.enact(seq, &record.deed, last);
+            self.tally.enact(seq, &record.deed, self.accounts.roster());
             self.market.enact(seq, &record, self.accounts.roster());
         }
         match &event.body {

@@ -2,9 +2,10 @@
 //!
 //! Made from the event log alone, so that a restart of the services loses nothing. Knows sums and no account.
 
-use rialto::exchange::act::Deed;
+use rialto::exchange::act::{Deed, open};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
+use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -68,6 +69,10 @@ pub struct Tally {
     unserved_ns: u64,
     /// Fees less rebates, without those of busted matches; 1/10,000 of the currency.
     pub fees: i64,
+    /// Cash of each account by slot, with what its orders hold; 1/10,000. That of the venue's account lacks `fees`.
+    pub cash: Vec<i64>,
+    /// The last event that has announced a split, a dividend, a new name or a delisting.
+    pub announced: Seq,
     /// By session and by reason.
     #[serde(skip)]
     pub details: Details,
@@ -85,6 +90,8 @@ impl Tally {
             over: false,
             unserved_ns: 0,
             fees: 0,
+            cash: genesis.accounts.iter().map(|account| account.cash.0.cast_signed()).collect(),
+            announced: Seq(0),
             details: Details::default(),
         }
     }
@@ -106,13 +113,50 @@ impl Tally {
             EventBody::Enacted(e) if matches!(e.deed.deed(), Some(Deed::AddSession { .. })) => {
                 self.logged_in.push(false)
             }
-            EventBody::Executed(e) => self.fees = self.fees.saturating_add(e.fee),
-            EventBody::Broken(e) => self.fees = self.fees.saturating_sub(e.fee),
+            EventBody::Executed(e) => {
+                self.settle(e.account, (e.side, e.price.times(e.quantity)), e.fee)
+            }
+            EventBody::Broken(e) => self.settle(
+                e.account,
+                (e.side.opposite(), e.price.times(e.quantity)),
+                e.fee.saturating_neg(),
+            ),
             EventBody::LoggedIn(_) => self.log_in(event, true),
             EventBody::SessionEnded(_) => self.log_in(event, false),
             EventBody::TradingAction(e) if e.state != b'H' => self.halted = false,
             EventBody::TradingAction(e) if e.reason == OPERATIONS => self.halted = true,
             EventBody::System(e) if e.code == b'C' => self.over = true,
+            _ => {}
+        }
+    }
+
+    fn settle(&mut self, account: AccountSlot, (side, amount): (Side, Notional), fee: i64) {
+        let amount = amount.0.cast_signed();
+        self.fees = self.fees.saturating_add(fee);
+        self.credit(
+            Some(account),
+            if side == Side::Buy { -amount } else { amount }.saturating_sub(fee),
+        );
+    }
+
+    fn credit(&mut self, account: Option<AccountSlot>, amount: i64) {
+        if let Some(cash) = account.and_then(|slot| self.cash.get_mut(usize::from(slot.0))) {
+            *cash = cash.saturating_add(amount);
+        }
+    }
+
+    /// Follows a deed that took effect with the event `seq`, and that `roster` has.
+    pub fn enact(&mut self, seq: Seq, deed: &open::Deed, roster: &Roster) {
+        use open::Deed::*;
+        match *deed {
+            AddAccount { .. } => self.cash.push(0),
+            Deposit { account, symbol: Symbol::BLANK, amount, .. } => {
+                self.credit(roster.account(account), amount.cast_signed())
+            }
+            Withdraw { account, symbol: Symbol::BLANK, amount, .. } => {
+                self.credit(roster.account(account), -amount.cast_signed())
+            }
+            Split { .. } | Dividend { .. } | Rename { .. } | Delist { .. } => self.announced = seq,
             _ => {}
         }
     }

@@ -8,7 +8,7 @@ use crate::columns::{Name, columns, some};
 use rialto::exchange::act::open::{Deed, Outcome, Record, Recorder, Target};
 use rialto::exchange::closing::{Close, Closing};
 use rialto::exchange::event::EventBody;
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::StoredGenesis;
 use rialto::exchange::roster::Roster;
 use rialto::types::*;
 use std::path::Path;
@@ -33,6 +33,8 @@ pub struct Act {
     pub record: Record,
     /// Orders that it canceled; `None` = it cancels none, or the day ended first.
     pub canceled: Option<u32>,
+    /// What it is about, and its deed in words.
+    words: (Option<String>, String),
 }
 
 impl Act {
@@ -55,14 +57,15 @@ impl Act {
             Outcome::Refused(refusal) => ("refused", Some(refusal.text())),
         }
     }
+}
 
-    fn target(&self) -> Option<String> {
-        self.record.deed.subject().1.map(|target| match target {
-            Target::Market => "market".into(),
-            Target::Symbol(symbol) => format!("symbol {symbol}"),
-            other => other.to_string(),
-        })
-    }
+fn words(deed: &Deed, numbers: &AccountNumbers) -> (Option<String>, String) {
+    let target = deed.subject().1.map(|target| match target {
+        Target::Market => "market".into(),
+        Target::Symbol(symbol) => format!("symbol {symbol}"),
+        other => numbers.in_text(&other.to_string()),
+    });
+    (target, numbers.in_text(&deed.to_string()))
 }
 
 columns!(Act, "acts" by "number", |it|
@@ -74,8 +77,8 @@ columns!(Act, "acts" by "number", |it|
         member: Word = &name(&it.record.acted.member),
         request: Number = some(it.record.acted.request.0),
         kind: Word required = it.record.deed.subject().0,
-        target: Text = it.target().as_ref(),
-        deed: Text required = Value::Text(&it.record.deed.to_string()),
+        target: Text = it.words.0.as_ref(),
+        deed: Text required = Value::Text(&it.words.1),
         why: Text = &it.record.why.to_string(),
         outcome: Word required = it.outcome().0,
         refusal: Word = it.outcome().1,
@@ -130,8 +133,12 @@ pub struct Acts {
 
 impl Acts {
     /// Before the day's first event.
-    pub fn new(genesis: &Genesis) -> Acts {
-        Acts { roster: Roster::of(genesis), canceling: Vec::new(), recorder: Recorder::default() }
+    pub fn new(stored: &StoredGenesis) -> Acts {
+        Acts {
+            roster: Roster::of_day(stored),
+            canceling: Vec::new(),
+            recorder: Recorder::default(),
+        }
     }
 
     /// Takes the next event, of any kind.
@@ -149,7 +156,7 @@ impl Acts {
                 rows = &mut self.canceling;
             }
         }
-        rows.push(Act { record, canceled: None });
+        rows.push(Act { record, canceled: None, words: words(&record.deed, &self.roster.numbers) });
     }
 
     fn transfer(&self, record: &Record) -> Option<Transfer> {
@@ -163,7 +170,7 @@ impl Acts {
             number: record.acted.number,
             time: record.acted.time,
             firm: firm.unwrap_or(Name::UNKNOWN),
-            account: account.into(),
+            account: self.roster.numbers.shown(account).into(),
             deposits: matches!(record.deed, Deed::Deposit { .. }),
             symbol: (!symbol.is_blank()).then(|| symbol.into()),
             amount,
@@ -189,6 +196,7 @@ pub fn write_adjustments(
     dir: &Path,
     day: &str,
     balances: &Balances,
+    numbers: &AccountNumbers,
     closing: Option<&Closing>,
 ) -> std::io::Result<()> {
     let (name, head) = FILES[2];
@@ -196,7 +204,7 @@ pub fn write_adjustments(
     // If the next day has the same date, it ignores these and lists them again.
     let provisional = [closing.is_some_and(|closing| closing.close == Close::GivenUp).to_string()];
     for moved in closing.into_iter().flat_map(|closing| &closing.adjustments) {
-        let account = moved.account.text();
+        let account = numbers.shown(moved.account).text();
         let firm = balances.firms.get(&account).cloned().unwrap_or_default();
         let names = [day.into(), firm, account, moved.symbol.text()];
         let shares = [moved.shares_before, moved.shares_after].map(|shares| shares.to_string());

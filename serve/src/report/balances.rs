@@ -11,7 +11,7 @@ use rialto::exchange::closing::Closing;
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
 use rialto::tracker::liquidity_text;
-use rialto::types::{AccountSlot, Price, Quantity, Side};
+use rialto::types::{AccountNumbers, AccountSlot, Price, Quantity, Side};
 use std::collections::BTreeMap;
 
 /// Cash or shares of one account over the day; cash in 1/10,000 of the currency.
@@ -158,9 +158,10 @@ impl Balances {
         let venue = genesis.trading.fees.as_ref().map(|rates| usize::from(rates.account.0));
         if let Some(venue) = venue.and_then(|slot| roster.accounts.get(slot)) {
             let Sums { fees, rebates, .. } = totals.all();
-            all.cash.entry(venue.name.text()).or_default().fees -= fees - rebates;
+            all.cash.entry(roster.numbers.shown(venue.name).text()).or_default().fees -=
+                fees - rebates;
         }
-        closing.iter().for_each(|closing| all.close(closing));
+        closing.iter().for_each(|closing| all.close(closing, &roster.numbers));
         all
     }
 
@@ -168,11 +169,12 @@ impl Balances {
     fn opening(genesis: &Genesis, roster: &Roster) -> Balances {
         let mut all = Balances::default();
         for (account, slot) in roster.accounts.iter().zip((0..).map(AccountSlot)) {
-            all.firms.insert(account.name.text(), firm_of(roster, slot).as_str().into());
-            all.cash.insert(account.name.text(), Balance::default());
+            let name = roster.numbers.shown(account.name).text();
+            all.firms.insert(name.clone(), firm_of(roster, slot).as_str().into());
+            all.cash.insert(name, Balance::default());
         }
         for account in &genesis.accounts {
-            let name = account.name.text();
+            let name = roster.numbers.shown(account.name).text();
             all.cash.entry(name.clone()).or_default().opening = account.cash.0.into();
             for (locate, shares) in &account.positions {
                 let symbol = genesis.symbols.get(usize::from(locate.0).wrapping_sub(1));
@@ -203,10 +205,10 @@ impl Balances {
     }
 
     /// Sets beside them what the exchange closed with. A holding of nothing does not stand there.
-    fn close(&mut self, closing: &Closing) {
+    fn close(&mut self, closing: &Closing, numbers: &AccountNumbers) {
         self.shares.values_mut().for_each(|held| held.closing = Some(0));
         for account in &closing.accounts {
-            let name = account.name.text();
+            let name = numbers.shown(account.name).text();
             self.cash.entry(name.clone()).or_default().closing = Some(account.cash.0.into());
             for (symbol, shares) in &account.shares {
                 let held = self.shares.entry((name.clone(), symbol.text())).or_default();

@@ -204,7 +204,7 @@ fn write_sums(
 ) -> io::Result<Outcome> {
     let genesis = reading.genesis();
     let balances = Balances::new(genesis, reading.roster(), totals, closing);
-    acts::write_adjustments(dir, day, &balances, closing)?;
+    acts::write_adjustments(dir, day, &balances, &reading.roster().numbers, closing)?;
     trading::write_fees(dir, day, reading, totals, &balances)?;
     let known = |balance: &Balance, value: String| match balance.closing {
         Some(_) => value,

@@ -30,7 +30,7 @@ impl Maker {
     pub fn new(day: &str, stored: &StoredGenesis) -> Maker {
         Maker {
             finished: Batch::default(),
-            acts: Acts::new(stored.genesis()),
+            acts: Acts::new(stored),
             day: DayCode::new(day, stored.genesis().incarnation),
             tracker: Tracker::new(day, stored),
             first_side: None,
@@ -63,7 +63,7 @@ impl Maker {
                     (names.firm_of(order.key.session), if is_limit { m.price } else { 0 });
                 finished.orders.push(Order {
                     firm,
-                    account: m.account.into(),
+                    account: names.0.numbers.shown(m.account).into(),
                     price,
                     ..names.order(order)
                 });
@@ -141,7 +141,7 @@ impl Names<'_> {
     }
 
     fn account(&self, slot: AccountSlot) -> Name {
-        self.0.accounts.get(usize::from(slot.0)).map_or(Name::UNKNOWN, |of| of.name.into())
+        self.0.shown_account(slot).map_or(Name::UNKNOWN, Name::from)
     }
 
     fn session(&self, slot: SessionSlot) -> Name {

@@ -31,7 +31,9 @@ pub fn write_fees(
     let mut out = Draft::new(dir, FILES[0].0, FILES[0].1)?;
     if let Some(rates) = &reading.genesis().trading.fees {
         let accounts = reading.roster().accounts.iter();
-        let schedules = accounts.map(|of| (of.name.text(), rates.of_firm(of.firm).name));
+        let schedules = accounts.map(|of| {
+            (reading.roster().numbers.shown(of.name).text(), rates.of_firm(of.firm).name)
+        });
         let schedules: BTreeMap<_, _> = schedules.collect();
         let mut fees = BTreeMap::<_, Sums>::new();
         for (of, sums) in &totals.traded {

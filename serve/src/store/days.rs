@@ -207,7 +207,7 @@ impl Days {
         let mut tape = Tape::create(&public.path, day, genesis)?;
         let mut mbo = Mbo::create(&public.path, genesis, times)?;
         let mut orders = Orders::create(&private.path, day, &stored)?;
-        let (mut costs, mut busted) = (CostsOfDay::new(genesis), BTreeSet::new());
+        let (mut costs, mut busted) = (CostsOfDay::new(&stored), BTreeSet::new());
         let work = self.health.begin(format!("day {day}"), follower.lag()?.records);
         read(&mut follower, &public.path, work, stop, |seq, time, event| {
             busted.extend(bust_of(event).map(|(_, number)| number.0));
@@ -219,7 +219,7 @@ impl Days {
         // A bust comes after its trade was written.
         if !busted.is_empty() {
             drop(tape);
-            (tape, costs) = (Tape::create(&public.path, day, genesis)?, CostsOfDay::new(genesis));
+            (tape, costs) = (Tape::create(&public.path, day, genesis)?, CostsOfDay::new(&stored));
             let mut follower = self.begin(day)?;
             let work = self.health.begin(format!("busts of day {day}"), follower.lag()?.records);
             read(&mut follower, &public.path, work, stop, |seq, time, event| {

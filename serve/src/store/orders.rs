@@ -153,11 +153,7 @@ impl Orders {
             event: "triggered",
             id: OrderId { day: self.day, key: OrderKey { session, urn } },
             sender: self.senders.get(usize::from(session.0)).unwrap_or(&unknown),
-            account: roster
-                .accounts
-                .get(usize::from(account.0))
-                .map(|of| of.name.into())
-                .unwrap_or_default(),
+            account: roster.shown_account(account).map(Name::from).unwrap_or_default(),
             symbol: symbol.map(|of| of.spec.symbol.into()).unwrap_or_default(),
             order,
             made: None,
@@ -179,7 +175,8 @@ impl Orders {
             }
             EventBody::Replaced(_) => OrderRow { event: "replaced", made: order, ..row },
             EventBody::Rejected(e) => {
-                let (account, symbol, shares) = (e.account.into(), e.symbol.into(), e.quantity);
+                let (account, symbol, shares) =
+                    (roster.numbers.shown(e.account).into(), e.symbol.into(), e.quantity);
                 OrderRow {
                     event: "rejected",
                     made: order,

@@ -91,7 +91,7 @@ async fn account(
         records.roster().firms.get(usize::from(account.firm)).map(|firm| firm.name.text())
     })?;
     Ok(Json(AccountAnswer {
-        account: caller.account.text(),
+        account: trading.read(|records| records.roster().numbers.shown(caller.account).text())?,
         firm,
         role: caller.role.text(),
         key: caller.key.to_string(),

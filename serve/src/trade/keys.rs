@@ -3,13 +3,15 @@
 //! Consumes the configuration's keys and signed requests; produces a [`Caller`], or the problem to answer with. Secrets
 //! stay here. Must not know orders.
 
+use super::refusals::not_yet_an_account;
 use super::signature::{Signed, is_secret};
 use crate::config::{Capacity, KeyConfig, Role};
+use crate::follow::Live;
 use crate::http::{Allowance, Problem};
 use crate::pace::Pace;
 use axum::http::{HeaderMap, StatusCode};
 use rialto::exchange::act::FirmName;
-use rialto::types::{AccountName, Nanos};
+use rialto::types::{AccountName, AccountNumber, Nanos};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -27,6 +29,8 @@ pub struct Caller {
     pub key: Arc<str>,
     /// The account that it acts for, and no other.
     pub account: AccountName,
+    /// The number of that account, if the key's table names it so.
+    pub number: Option<AccountNumber>,
     /// The firm of that account, as the configuration says.
     pub firm: FirmName,
     /// What it may do.
@@ -42,6 +46,11 @@ pub struct Caller {
 }
 
 impl Caller {
+    /// Its account as people call it.
+    pub fn shown_account(&self) -> String {
+        self.number.map_or(self.account.text(), |number| number.text())
+    }
+
     /// Refuses who may not do what `role` may.
     pub fn needs(&self, role: Role) -> Result<(), Problem> {
         if self.role >= role {
@@ -74,6 +83,7 @@ impl Caller {
         Caller {
             key: "a".into(),
             account,
+            number: None,
             firm: FirmName::BLANK,
             role,
             capacity,
@@ -97,12 +107,14 @@ struct Key {
 impl Key {
     fn new(key: &KeyConfig) -> Key {
         let (sender, valid) = watch::channel(());
-        let KeyConfig { account, firm, role, capacity, firm_statements, gtc_lasts, .. } = *key;
+        let KeyConfig { account, number, firm, role, capacity, firm_statements, gtc_lasts, .. } =
+            *key;
         Key {
             secret: key.secret.clone(),
             caller: Caller {
                 key: key.id.as_str().into(),
                 account,
+                number,
                 firm,
                 role,
                 capacity,
@@ -119,14 +131,15 @@ impl Key {
     /// True when `key` gives the same access.
     fn is(&self, key: &KeyConfig) -> bool {
         self.secret == key.secret
+            && self.caller.number == key.number
             && (self.caller.account, self.caller.firm, self.caller.role)
                 == (key.account, key.firm, key.role)
     }
 }
 
-/// All keys, by name.
+/// All keys by name, and the day that has the letters of their accounts.
 #[derive(Default)]
-pub struct Keys(Mutex<BTreeMap<String, Key>>);
+pub struct Keys(Mutex<BTreeMap<String, Key>>, Arc<Live>);
 
 /// The headers of a signed request; the second names are those of stock clients for Coinbase Exchange.
 const HEADERS: [[&str; 3]; 2] = [
@@ -183,6 +196,23 @@ impl Keys {
         new
     }
 
+    /// The same, where `live` says which account has a number.
+    pub fn following(self, live: Arc<Live>) -> Keys {
+        Keys(self.0, live)
+    }
+
+    /// `caller` with the letters that its account's number has today. Those of the configuration may be another account's.
+    fn identified(&self, caller: Caller) -> Result<Caller, Problem> {
+        let Some(number) = caller.number.filter(|_| caller.role > Role::Market) else {
+            return Ok(caller);
+        };
+        let known = self
+            .1
+            .read(|records| records.roster().numbers.name(number))
+            .ok_or_else(Problem::no_day)?;
+        Ok(Caller { account: known.ok_or_else(not_yet_an_account)?, ..caller })
+    }
+
     fn all(&self) -> MutexGuard<'_, BTreeMap<String, Key>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -227,7 +257,7 @@ impl Keys {
             ));
         };
         signed.check_time(now).map_err(|detail| unauthorised("bad_timestamp", &detail))?;
-        Ok(caller)
+        self.identified(caller)
     }
 
     /// Who sent a key and its secret in the headers of stock clients for Alpaca. An unknown key and a wrong secret get
@@ -247,7 +277,7 @@ impl Keys {
             let detail = "the key is unknown, or the secret is not its own: send both in the headers APCA-API-KEY-ID and \
                           APCA-API-SECRET-KEY";
             unauthorised("bad_secret", detail)
-        })
+        }).and_then(|caller| self.identified(caller))
     }
 
     /// True once for each key: a fault of its table is told once, however often its client asks.
@@ -287,6 +317,7 @@ mod tests {
             id: id.into(),
             secret: id.repeat(16).into_bytes(),
             account: AccountName::new(account).unwrap(),
+            number: None,
             firm: FirmName::BLANK,
             role,
             entitled: Default::default(),

@@ -300,7 +300,13 @@ impl Trading {
             let firm =
                 records.roster().firms.get(usize::from(account.firm)).map(|firm| firm.name.text());
             let (firm, services) = (firm.unwrap_or_default(), self.live.watch().services.clone());
-            Owner { account: account.name, firm, services, genesis }
+            Owner {
+                account: account.name,
+                number: records.roster().numbers.number(account.name),
+                firm,
+                services,
+                genesis,
+            }
         })
     }
 }

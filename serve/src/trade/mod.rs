@@ -124,7 +124,7 @@ pub fn start(
         history: History::new(config),
         ends: ticks::Ends::default(),
         clock: SystemClock::new(),
-        keys: Keys::new(&config.keys),
+        keys: Keys::new(&config.keys).following(live.clone()),
         firms,
         ids: ClientIds::new(data),
         lasting: Lasting::new(data, config.store),

@@ -104,11 +104,18 @@ pub fn conflict() -> Problem {
     Problem::new(StatusCode::CONFLICT, CLIENT_ID_USED, detail)
 }
 
+/// The day does not have the caller's account.
+pub fn not_yet_an_account() -> Problem {
+    Problem::not_found(
+        "no_account",
+        "your account begins with the next trading day, or when an operator adds it",
+    )
+}
+
 /// The records lack the account: the day has none of this name, or its first API key is new.
 pub fn no_account(records: &Records, account: AccountName) -> Problem {
     if records.roster().account(account).is_none() {
-        let detail = "your account begins with the next trading day, or when an operator adds it";
-        return Problem::not_found("no_account", detail);
+        return not_yet_an_account();
     }
     let detail = "your API key is new, and the service is still reading today's orders of your account. Nothing was \
                   sent: send the same request again";

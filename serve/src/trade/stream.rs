@@ -95,7 +95,7 @@ impl Client {
         let signed = ("GET", "/v1/stream", &b""[..]);
         let caller = self.trading.keys.check(credentials, signed, self.trading.clock.wall())?;
         caller.needs(Role::Read)?;
-        let (account, role) = (caller.account.text(), caller.role.text());
+        let (account, role) = (caller.shown_account(), caller.role.text());
         let answer = json!({ "type": "login", "account": account, "role": role });
         self.outbox.keep(answer.to_string().into());
         self.caller = Some(caller);
@@ -266,6 +266,7 @@ mod tests {
             id: "a".into(),
             secret: SECRET.into(),
             account: AccountName::new("A001").unwrap(),
+            number: None,
             firm: Alpha::BLANK,
             role: Role::Read,
             entitled: Default::default(),

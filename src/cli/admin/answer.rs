@@ -3,7 +3,7 @@
 use super::{Console, notes};
 use crate::cli::text::{counted, money, say, with_causes};
 use crate::cli::voice::complain;
-use rialto::admin::{self, Answer, Sequel, Sweep};
+use rialto::admin::{self, Answer, Denial, Sequel, Sweep};
 use rialto::exchange::act::open::{Deed, Outcome, Record, Refusal};
 use rialto::types::{Alpha, Nanos};
 use serde_json::{Value, json};
@@ -29,7 +29,13 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
                         text += &format!("\n{}", notes.join("\n"));
                         object["notes"] = notes.into();
                     }
-                    (object, text)
+                    object["deed"] = console.with_numbers(answer.record.deed.to_string()).into();
+                    (object, console.with_numbers(text))
+                }
+                Err(error) if matches!(deed, Deed::Block { .. }) && has_day_ended(&error) => {
+                    let outcome = block_next_day(console, *deed)?;
+                    failed = outcome.0["outcome"] != "done";
+                    outcome
                 }
                 Err(error) => {
                     failed = true;
@@ -69,6 +75,34 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
     Ok(ExitCode::from(u8::from(failed)))
 }
 
+fn has_day_ended(error: &admin::Error) -> bool {
+    match error {
+        admin::Error::Unknown { why, .. } => has_day_ended(why),
+        error => matches!(error, admin::Error::Denied(Denial::DayEnded)),
+    }
+}
+
+/// The answer as JSON and as sentences.
+fn block_next_day(console: &mut Console, deed: Deed) -> anyhow::Result<(Value, String)> {
+    let (mut failed, stored) = console.client.block_next_day(deed, console.why)?;
+    if stored == 0 {
+        return Err(failed.remove(0).1.into());
+    }
+    let fault = |(node, error)| {
+        format!(
+            "The node at {node} lacks it: {error}. If that node begins the day, the firm is not blocked: ask again."
+        )
+    };
+    let notes = Vec::from_iter(
+        ["The day has ended, so it holds from the start of the next one.".into()]
+            .into_iter()
+            .chain(failed.into_iter().map(fault)),
+    );
+    let outcome = if notes.len() == 1 { "done" } else { "unknown" };
+    let text = format!("{outcome}: {deed}\n{}", notes.join("\n"));
+    Ok((json!({ "outcome": outcome, "deed": deed.to_string(), "notes": notes }), text))
+}
+
 /// Outcome and reason of what has no record. After `unknown` the act may have happened; after `failed` it has not.
 pub fn failure(error: &anyhow::Error) -> (&'static str, String) {
     let outcome = match error.downcast_ref() {
@@ -79,7 +113,7 @@ pub fn failure(error: &anyhow::Error) -> (&'static str, String) {
     (outcome, with_causes(error).lines().map(plain).collect::<Vec<_>>().join("\n"))
 }
 
-fn sentences(answer: &Answer) -> String {
+pub fn sentences(answer: &Answer) -> String {
     let Record { acted, deed, .. } = &answer.record;
     let (number, request) = (acted.number.0, acted.request.0);
     let mut text = match acted.outcome() {

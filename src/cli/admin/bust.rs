@@ -41,7 +41,9 @@ pub fn run(bust: &Bust, console: &mut Console) -> anyhow::Result<ExitCode> {
 }
 
 fn of_range(bust: &Bust, console: &mut Console) -> anyhow::Result<ExitCode> {
-    let Asked::Range(range) = form::read(fields(bust)).map_err(|faults| refusal(&faults))? else {
+    let Asked::Range(range) =
+        form::read(fields(bust), &console.names).map_err(|faults| refusal(&faults))?
+    else {
         unreachable!("--symbol requires --from")
     };
     let ((tape, venue), symbol) = (tape(console)?, range.symbol);

@@ -4,19 +4,21 @@ use super::verbs::{Act, Add, Flags};
 use super::{Console, bust};
 use anyhow::{Context, anyhow};
 use rialto::admin::form::{self, Asked, Fields};
-use rialto::config::{self, Addition, Fault, Table, Value};
+use rialto::config::{Addition, Fault, Table, Value};
 use rialto::exchange::act::open::{Deed, Target};
 use rialto::types::*;
 use serde::Serialize;
 
-/// The deed of a command. Only an approval asks the port.
+/// The deed of a command. Only an approval and an account's number ask the port.
 pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
     let mut more: Vec<(&str, String)> = Vec::new();
     // The fields that have another name on the command line.
     let mut options =
         vec![("code", "--code"), ("per_share", "dividend"), ("new", "NEW"), ("old", "OLD")];
     match act {
-        Act::Add(add) => return addition(add),
+        Act::Add(add) => return addition(add, console),
+        Act::Delist { .. } => options.insert(0, ("per_share", "AMOUNT")),
+        Act::Rename { .. } => options.push(("to", "NEW")),
         Act::Close | Act::Breaker { .. } => more.push(("market", "true".into())),
         Act::Cancel(_) => options.extend([
             ("firm", "--firm"),
@@ -42,7 +44,10 @@ pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
     let mut fields = fields(act);
     fields.extend(more.into_iter().map(|(key, text)| (key.into(), text)));
     let option = |key: &str| options.iter().find(|it| it.0 == key).map(|it| it.1.into());
-    match form::read(fields).map_err(|faults| refusal_with(&faults, option))? {
+    if fields.get("account").is_some_and(|text| is_number(text)) {
+        console.read_numbers()?;
+    }
+    match form::read(fields, &console.names).map_err(|faults| refusal_with(&faults, option))? {
         Asked::Deed(Deed::Approve { request, .. }) => Ok(bust::approval(request, console)),
         Asked::Deed(deed) => Ok(deed),
         Asked::Bust(..) | Asked::Range(_) => unreachable!("a bust is a verb of its own"),
@@ -64,11 +69,22 @@ pub fn name<const N: usize>(what: &str, text: &str) -> anyhow::Result<Alpha<N>> 
     name.with_context(|| format!("{what} {text:?}: must be 1 to {N} characters of printable ASCII"))
 }
 
+fn is_number(text: &str) -> bool {
+    AccountNumbers::parse(text).is_some()
+}
+
 impl Flags {
-    pub fn target(&self) -> anyhow::Result<Option<Target>> {
+    pub fn target(&self, console: &mut Console) -> anyhow::Result<Option<Target>> {
         Ok(Some(match self {
             Flags { firm: Some(firm), .. } => Target::Firm(name("--firm", firm)?),
-            Flags { account: Some(account), .. } => Target::Account(name("--account", account)?),
+            Flags { account: Some(account), .. } => {
+                if is_number(account) {
+                    console.read_numbers()?;
+                }
+                Target::Account(
+                    console.names.account("account", account).map_err(|fault| refusal(&[fault]))?,
+                )
+            }
             Flags { user: Some(user), .. } => Target::Session(name("--user", user)?),
             Flags { symbol: Some(symbol), .. } => Target::Symbol(name("--symbol", symbol)?),
             Flags { market: true, .. } => Target::Market,
@@ -77,7 +93,7 @@ impl Flags {
     }
 }
 
-fn addition(add: &Add) -> anyhow::Result<Deed> {
+fn addition(add: &Add, console: &mut Console) -> anyhow::Result<Deed> {
     let (kind, name, mut keys) = match add {
         Add::Firm(new) => (Addition::Firm, &new.name, keys(new)),
         Add::Account(new) => (Addition::Account, &new.name, keys(new)),
@@ -87,7 +103,12 @@ fn addition(add: &Add) -> anyhow::Result<Deed> {
     if matches!(add, Add::Account(new) if new.unverified) {
         keys.insert("verified".into(), false.into());
     }
-    config::added(kind, name, keys).map(Deed::from).map_err(|faults| refusal(&faults))
+    if kind == Addition::Account && is_number(name) {
+        console.read_names()?;
+    } else if matches!(keys.get("account"), Some(Value::String(text)) if is_number(text)) {
+        console.read_numbers()?;
+    }
+    console.names.added(kind, name, keys).map_err(|faults| refusal(&faults))
 }
 
 /// The options that were given, by their keys in the configuration.

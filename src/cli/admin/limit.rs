@@ -116,7 +116,7 @@ impl LimitArguments {
 
     fn target(&self, console: &mut Console) -> anyhow::Result<Target> {
         let Some(name) = &self.name else {
-            return Ok(match self.flags.target()? {
+            return Ok(match self.flags.target(console)? {
                 Some(target) => target,
                 None => match console.client.venue()?.member {
                     firm if firm.is_blank() => Target::Market,
@@ -217,14 +217,15 @@ fn show(console: &mut Console, target: Target) -> anyhow::Result<()> {
         let mode = firm.prevention.text();
         rows.push(json!({ "limit": "self_match", "venue": mode, "own": null, "used": null, "symbol": null }));
     }
+    let shown = console.with_numbers(target.to_string());
     if console.json {
-        let mut all = json!({ "target": target.to_string(), "limits": rows });
+        let mut all = json!({ "target": shown, "limits": rows });
         if !balances.is_empty() {
             all["balances"] = balances.into();
         }
         say!("{all:#}");
     } else {
-        say!("limits of {target}");
+        say!("limits of {shown}");
         let columns: &[&str] = match target {
             Target::Firm(_) | Target::Account(_) => &["limit", "venue", "own", "used", "symbol"],
             Target::Symbol(_) => &["limit", "venue", "used"],

@@ -11,8 +11,9 @@ use anyhow::{Context, anyhow};
 use rialto::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
 use rialto::exchange::act::open::{Outcome, Record, Recorder};
 use rialto::exchange::event::Event;
+use rialto::exchange::roster::Roster;
 use rialto::store::{DayView, LogIndex};
-use rialto::types::{Nanos, Seq};
+use rialto::types::{AccountNumbers, Nanos, Seq};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -25,11 +26,13 @@ const SESSIONS: &[&str] =
 const SYMBOLS: &[&str] =
     &["symbol", "state", "price_min", "price_max", "reference", "lot", "next_day"];
 const FIRMS: &[&str] = &["firm", "blocked_by_venue", "blocked_by_itself", "self_match"];
-const ACCOUNTS: &[&str] = &["account", "firm", "verified", "verified_by", "verified_at"];
+/// The last one is shown only if accounts have numbers.
+const ACCOUNTS: &[&str] = &["account", "firm", "verified", "verified_by", "verified_at", "letters"];
 
 /// JSON has times in UTC. People get the venue's time of day, as in `rialto log`.
 #[derive(Clone, Copy)]
-struct Form {
+struct Form<'a> {
+    numbers: &'a AccountNumbers,
     json: bool,
     midnight: Nanos,
     /// Times up to this one are of earlier days. Midnight does not tell: a day may begin at any hour.
@@ -44,8 +47,15 @@ pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
         }
         (_, error) => error.into(),
     })?;
-    let form =
-        Form { json: console.json, midnight: venue.midnight, carried_until: venue.carried_until };
+    let names_accounts =
+        !matches!(look, Look::List { what: Listed::Symbols | Listed::Firms | Listed::Halts });
+    let numbers = &if names_accounts { client.numbers()? } else { AccountNumbers::default() };
+    let form = Form {
+        numbers,
+        json: console.json,
+        midnight: venue.midnight,
+        carried_until: venue.carried_until,
+    };
     match look {
         Look::History { last, .. } => {
             form.print("acts", ACTS, client.history(Seq(0), last.unwrap_or(usize::MAX))?, Form::act)
@@ -60,7 +70,12 @@ pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
             }
             Listed::Symbols => form.print("symbols", SYMBOLS, client.symbols()?, Form::symbol),
             Listed::Firms => form.print("firms", FIRMS, client.firms()?, Form::firm),
-            Listed::Accounts => form.print("accounts", ACCOUNTS, client.accounts()?, Form::account),
+            Listed::Accounts => form.print(
+                "accounts",
+                &ACCOUNTS[..ACCOUNTS.len() - usize::from(numbers.all().is_empty())],
+                client.accounts()?,
+                Form::account,
+            ),
         },
     }
     Ok(ExitCode::SUCCESS)
@@ -78,15 +93,17 @@ pub fn stored_history(
     let view = DayView::open(&dir).with_context(|| {
         format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())
     })?;
-    let midnight = rialto::replay::genesis(&view)?.midnight;
-    let form = Form { json, midnight, carried_until: Nanos(0) };
+    let stored = rialto::replay::stored_genesis(&view)?;
+    let (midnight, mut roster) = (stored.genesis().midnight, Roster::of_day(&stored));
     let (mut events, mut recorder) = (view.log(LogIndex::Event).reader()?, Recorder::default());
-    let mut records = Vec::new();
+    let mut records = Vec::<Record>::new();
     while let Some(stored) = events.next()? {
         records.extend(
             Event::decode(stored.kind, stored.payload).and_then(|event| recorder.take(&event.body)),
         );
     }
+    records.iter().filter(|record| record.is_done()).for_each(|record| roster.apply(&record.deed));
+    let form = Form { numbers: &roster.numbers, json, midnight, carried_until: Nanos(0) };
     records.drain(..records.len().saturating_sub(last.unwrap_or(usize::MAX)));
     form.print("acts", ACTS, records, Form::act);
     Ok(ExitCode::SUCCESS)
@@ -115,8 +132,8 @@ fn state(row: &SymbolRow) -> &'static str {
     }
 }
 
-impl Form {
-    fn print<T>(self, what: &str, columns: &[&str], items: Vec<T>, row: fn(Form, T) -> Value) {
+impl Form<'_> {
+    fn print<T>(self, what: &str, columns: &[&str], items: Vec<T>, row: fn(Self, T) -> Value) {
         let rows = Vec::from_iter(items.into_iter().map(|item| row(self, item)));
         match (self.json, rows.is_empty()) {
             (true, _) => say!("{:#}", json!({ what: rows })),
@@ -140,6 +157,8 @@ impl Form {
         let (mut row, Record { acted, deed, .. }) = (record_json(&record), record);
         (row["time"], row["expires"]) =
             (self.time(acted.time).into(), self.time(acted.lapses).into());
+        let deed = self.numbers.in_text(&deed.to_string());
+        row["deed"] = deed.as_str().into();
         if self.json {
             return row;
         }
@@ -148,7 +167,7 @@ impl Form {
         }
         row["deed"] = match (acted.outcome(), acted.request.0) {
             (Outcome::Refused(refusal), _) => format!("{deed}: {}", refusal.text()),
-            (_, 0) => deed.to_string(),
+            (_, 0) => deed,
             (Outcome::Repeated, earlier) => format!("{deed} (as act {earlier})"),
             (_, request) => format!("{deed} (request {request} of {})", acted.asked_by),
         }
@@ -165,7 +184,7 @@ impl Form {
         json!({
             "user": row.user.text(),
             "firm": row.firm.text(),
-            "account": row.account.text(),
+            "account": self.numbers.shown(row.account).text(),
             "state": state,
             "logged_in": row.logged_in,
             "address": row.address().map(|address| address.to_string()),
@@ -177,6 +196,11 @@ impl Form {
     }
 
     fn symbol(self, row: SymbolRow) -> Value {
+        let change = [(b'R', "renamed"), (b'D', "delisted")]
+            .into_iter()
+            .find(|change| change.0 == row.change);
+        let next_day =
+            row.next_day().text().into_iter().chain(change.map(|change| change.1.into()));
         json!({
             "symbol": row.symbol.text(),
             "state": state(&row),
@@ -185,7 +209,7 @@ impl Form {
             "price_max": money(row.price_max.0.into()),
             "reference": (row.reference.0 != 0).then(|| money(row.reference.0.into())),
             "lot": row.lot,
-            "next_day": row.next_day().text(),
+            "next_day": next_day.reduce(|action, change| format!("{action}, {change}")),
         })
     }
 
@@ -200,7 +224,8 @@ impl Form {
 
     fn account(self, row: AccountRow) -> Value {
         json!({
-            "account": row.account.text(),
+            "account": self.numbers.shown(row.account).text(),
+            "letters": row.account.text(),
             "firm": row.firm.text(),
             "verified": row.verified,
             "verified_by": name(row.verified_by),

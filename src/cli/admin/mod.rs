@@ -1,11 +1,12 @@
 //! `rialto admin`: an operator, or a member's risk officer, changes and inspects a running venue.
 //!
-//! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds`, `bust` and `limit` make deeds
+//! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds`, `bust`, `limit` and `file` make deeds
 //! of them, `answer` prints what became of an act with its `notes`, and `look` prints lists.
 
 mod answer;
 mod bust;
 mod deeds;
+mod file;
 mod limit;
 mod look;
 mod notes;
@@ -15,6 +16,7 @@ use super::text::{say, with_causes};
 use super::{find, practice, void};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use rialto::admin::form::Names;
 use rialto::admin::{self, Client};
 use rialto::config::{Config, parse_address};
 use rialto::exchange::act::{Operator, Why};
@@ -43,6 +45,8 @@ use verbs::Verb;
   rialto admin deposit B001 --shares 100 --symbol NEWC
   rialto admin block ALFA --cancel
   rialto admin limit A001 --order-quantity-max 5000
+  rialto admin rename ALPH ALFX
+  rialto admin apply acts.csv
   rialto admin history
   rialto admin who --address 10.1.0.5:9002 --operator ANNA --key-file anna.key
 
@@ -97,6 +101,9 @@ struct Console {
     config: PathBuf,
     /// The matches of a range, for the answer as JSON.
     matches: Option<serde_json::Value>,
+    /// Empty until [`Console::read_numbers`].
+    names: Names,
+    has_numbers: bool,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -126,6 +133,7 @@ fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
         }
         Verb::Look(look) => look::run(look, &mut Console::open(common)?),
         Verb::Limit(arguments) => limit::run(&arguments, &mut Console::open(common)?),
+        Verb::Apply(arguments) => file::run(&arguments, common.act_id, &mut Console::open(common)?),
         Verb::Bust(bust) => bust::run(&bust, &mut Console::open(common)?),
         Verb::Act(act) => {
             let mut console = Console::open(common)?;
@@ -152,7 +160,32 @@ impl Console {
             id,
             config: common.config.clone(),
             matches: None,
+            names: Names::default(),
+            has_numbers: false,
         })
+    }
+
+    /// Asks the port for the accounts' numbers, once.
+    fn read_numbers(&mut self) -> Result<(), admin::Error> {
+        if !self.has_numbers {
+            (self.names.numbers, self.has_numbers) = (self.client.numbers()?, true);
+        }
+        Ok(())
+    }
+
+    /// The same, and for the names that a new account's letters must differ from.
+    fn read_names(&mut self) -> Result<(), admin::Error> {
+        self.names.taken.extend(self.client.accounts()?.iter().map(|row| row.account));
+        self.names.taken.extend(self.client.firms()?.iter().map(|row| row.firm));
+        self.read_numbers()
+    }
+
+    /// `text` with the accounts' numbers. It keeps their letters if the port does not answer.
+    fn with_numbers(&mut self, text: String) -> String {
+        match text.contains("ccount ") && self.read_numbers().is_ok() {
+            true => self.names.numbers.in_text(&text),
+            false => text,
+        }
     }
 }
 

@@ -29,6 +29,12 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
             Deed::Split { symbol, .. } | Deed::Dividend { symbol, .. },
             Outcome::Done | Outcome::Requested,
         ) => next_day(client, symbol, record.deed)?,
+        (Deed::Rename { symbol, to }, Outcome::Done) if symbol != to => vec![format!(
+            "The configuration may go on calling it {symbol}. Orders in {symbol} that last several days end with this day."
+        )],
+        (Deed::Delist { .. }, Outcome::Refused(Refusal::BadValue)) => {
+            vec!["A venue keeps at least one symbol.".into()]
+        }
         (Deed::Withdraw { account, .. }, Outcome::Refused(Refusal::NotEnough)) => {
             vec![format!("`rialto admin limit --account {account}` shows what is free.")]
         }

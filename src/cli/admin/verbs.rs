@@ -15,6 +15,7 @@ pub enum Verb {
     /// Takes matches of today back: shares, cash and fees. Reads the logs on this host
     Bust(Bust),
     Limit(Box<LimitArguments>),
+    Apply(super::file::Arguments),
     #[command(flatten)]
     Look(Look),
     Find(find::Arguments),
@@ -90,7 +91,7 @@ pub enum Act {
     Deposit(Transfer),
     /// Takes cash or shares from an account, except what its open orders hold
     Withdraw(Transfer),
-    /// The kill switch: ends all sessions of a firm, and refuses its logins
+    /// The kill switch: ends all sessions of a firm, and refuses its logins; between two days, those of the next one
     Block {
         /// The firm
         firm: String,
@@ -135,6 +136,22 @@ pub enum Act {
         #[arg(allow_negative_numbers = true)]
         #[serde(rename = "per_share")]
         amount: String,
+    },
+    /// Gives a symbol another name from the next day on: holdings, price and limits follow it
+    Rename {
+        /// The symbol
+        symbol: String,
+        /// Its new name; its present one withdraws today's rename or delist
+        #[arg(value_name = "NEW")]
+        to: String,
+    },
+    /// Removes a symbol and all its shares from the next day on, and pays its holders
+    Delist {
+        /// The symbol
+        symbol: String,
+        /// Cash for each share that is held at the close, such as 12.50; 0 if the shares have no value
+        #[arg(allow_negative_numbers = true, value_name = "AMOUNT")]
+        per_share: String,
     },
     /// Agrees to the request of another operator, which then takes effect
     Approve {
@@ -352,7 +369,7 @@ pub struct NewFirm {
 #[derive(Args, Debug, Serialize)]
 #[command(mut_args = with_key_alias, allow_negative_numbers = true)]
 pub struct NewAccount {
-    /// 1 to 4 characters of A-Z and 0-9
+    /// 1 to 4 characters of A-Z and 0-9, or its number of up to 20
     pub name: String,
     /// Its firm (required)
     #[arg(long)]

@@ -12,7 +12,7 @@ use clap::Args;
 use manifest::{Entry, Manifest, changed, draft_of, transfer};
 use rialto::clock::{Clock, SystemClock};
 use rialto::cluster::{Place, day_name, day_number};
-use rialto::config::{Config, Value, serve};
+use rialto::config::{Config, files_named_by};
 use rialto::store::{DayView, FileStorage, FoundDay, LogIndex, all_days, files};
 use rialto::topology::{Joining, last_time};
 use rialto::types::{Nanos, Seq};
@@ -237,16 +237,12 @@ fn end_of(dir: &Path, name: &str) -> anyhow::Result<String> {
 }
 
 /// The files that go with the configuration at `path`, by their names in the backup.
-fn beside_config(path: &Path) -> Vec<(&'static str, PathBuf)> {
-    let calendar = || {
-        let values = serve::values_of(path, &serve::read_text(path).ok()?).ok()?;
-        let Value::Table(venue) = values.get("venue")? else { return None };
-        let Value::String(text) = venue.get("calendar")? else { return None };
-        Some(("config/calendar", serve::path(path, text)?))
-    };
-    [("config/serve.toml", path.with_file_name("serve.toml"))]
+fn beside_config(path: &Path) -> Vec<(String, PathBuf)> {
+    let named =
+        files_named_by(path).into_iter().map(|(part, file)| (format!("config/{part}"), file));
+    [("config/serve.toml".into(), path.with_file_name("serve.toml"))]
         .into_iter()
-        .chain(calendar())
+        .chain(named)
         .collect()
 }
 

@@ -85,7 +85,12 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Ok(true)
     };
     if put("config/rialto.toml", &a.config)? {
-        beside_config(&a.config).iter().try_for_each(|(name, path)| put(name, path).map(drop))?;
+        // An included file may name further ones.
+        for _ in 0..2 {
+            beside_config(&a.config)
+                .iter()
+                .try_for_each(|(name, path)| put(name, path).map(drop))?;
+        }
         say!("{} was missing, and is now that of the backup", a.config.display());
     }
     let config = practice::load(&a.config)?;

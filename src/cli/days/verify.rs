@@ -9,7 +9,7 @@ use crate::cli::text::grouped;
 use anyhow::{Context, bail, ensure};
 use rialto::exchange::Exchange;
 use rialto::exchange::act::Deed;
-use rialto::exchange::closing::Closing;
+use rialto::exchange::closing::{Closing, Handover};
 use rialto::replay::{Until, replay, stored_genesis};
 use rialto::store::{DayView, LogIndex};
 use rialto::topology::{IDENTITIES_FILE, identities_bytes};
@@ -61,8 +61,8 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
     let path = day.dir.join("closing");
     let balances = match std::fs::read(&path) {
         Ok(bytes) => {
-            let closing = Closing::decode(&bytes).context("the file `closing` is damaged")?;
-            let made = Closing::of(&done.exchange, done.seq);
+            let closing = Handover::decode(&bytes).context("the file `closing` is damaged")?;
+            let made = Handover::of(&done.exchange, done.seq);
             ensure!(
                 (&closing.accounts, &closing.symbols) == (&made.accounts, &made.symbols),
                 "the file `closing` has other balances than the logs"
@@ -80,9 +80,13 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
                 (&closing.references, &closing.openings) == (&made.references, &made.openings),
                 "the file `closing` has other reference prices or opening values than the logs"
             );
+            ensure!(
+                (&closing.register, &closing.next_names) == (&made.register, &made.next_names),
+                "the file `closing` has other account numbers or symbols' names than the logs"
+            );
             // The venue may note a later command: those after the day's end change nothing.
             ensure!(
-                Closing { command: made.command, ..closing } == made,
+                Closing { command: made.command, ..closing.closing } == made.closing,
                 "the file `closing` has another end of the day than the logs"
             );
             "closing balances"

@@ -73,7 +73,8 @@ pub(super) fn follow(day: &Day, hits: &[Hit]) -> anyhow::Result<Vec<Found>> {
         steps: Vec::new(),
     };
     let mut ways: Vec<Way> = hits.iter().map(way).collect();
-    let (mut roster, mut recorder) = (Roster::of(&day.genesis), Recorder::default());
+    let (mut roster, mut recorder) =
+        (Roster::of(&day.genesis).numbered(&day.numbers), Recorder::default());
     let mut acts: BTreeMap<Seq, Record> = BTreeMap::new();
     day.read(|logged| match logged {
         Logged::Command(seq, _, Command::Genesis(_)) => {
@@ -210,8 +211,8 @@ impl Way {
             }
             EventBody::Accepted(m) if answers || is_carried(m.urn) => {
                 self.reference = Some(m.order_ref);
-                let account = roster.accounts.get(usize::from(m.account.0));
-                let account = account.map_or("?".into(), |account| account.name.text());
+                let account =
+                    roster.shown_account(m.account).map_or("?".into(), |account| account.text());
                 let rests = if m.on_book == 1 { ", rests in the book" } else { "" };
                 ("accepted", format!("reference {}, account {account}{rests}", m.order_ref.0))
             }

@@ -6,7 +6,7 @@
 
 use crate::cli::text::{grouped, money, signed_money, time_of_day, utc_text};
 use rialto::exchange::event::{Broken, Event, EventBody, Executed};
-use rialto::exchange::genesis::Genesis;
+use rialto::exchange::genesis::StoredGenesis;
 use rialto::exchange::roster::Roster;
 use rialto::store::Record;
 use rialto::types::*;
@@ -62,16 +62,26 @@ impl Half {
 
 impl Trades {
     /// Of `day`. Writes the head of a CSV file.
-    pub fn new(day: &Genesis, csv: bool, out: &mut impl Write) -> io::Result<Trades> {
+    pub fn new(day: &StoredGenesis, csv: bool, out: &mut impl Write) -> io::Result<Trades> {
         if csv {
             writeln!(out, "{HEAD}")?;
         }
-        Ok(Trades { midnight: day.midnight, roster: Roster::of(day), csv, first: None })
+        Ok(Trades {
+            midnight: day.genesis().midnight,
+            roster: Roster::of_day(day),
+            csv,
+            first: None,
+        })
     }
 
     /// The same for another day.
-    pub fn next_day(self, day: &Genesis) -> Trades {
-        Trades { midnight: day.midnight, roster: Roster::of(day), first: None, ..self }
+    pub fn next_day(self, day: &StoredGenesis) -> Trades {
+        Trades {
+            midnight: day.genesis().midnight,
+            roster: Roster::of_day(day),
+            first: None,
+            ..self
+        }
     }
 
     /// Takes a record before the first one that is printed: an act may add a name.
@@ -81,7 +91,7 @@ impl Trades {
 
     fn follow(&mut self, event: &Event) {
         if let EventBody::Enacted(enacted) = &event.body
-            && let Some(deed) = enacted.deed.deed()
+            && let Some(deed) = enacted.deed.open()
         {
             self.roster.apply(&deed);
         }
@@ -126,8 +136,7 @@ impl Trades {
         let symbol = self.roster.symbols.get((first.locate.0 as usize).wrapping_sub(1));
         let symbol = symbol.map_or("?".into(), |listing| listing.spec.symbol.text());
         let name = |side: &Half| {
-            let account = self.roster.accounts.get(side.account.0 as usize);
-            account.map_or("?".into(), |account| account.name.text())
+            self.roster.shown_account(side.account).map_or("?".into(), |account| account.text())
         };
         let price = money(first.price.0.into());
         let number = first.number.0;

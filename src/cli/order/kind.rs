@@ -92,14 +92,19 @@ impl OrderArguments {
 
 impl Session {
     /// Enters the order, and prints what becomes of it.
-    pub(super) fn enter(&mut self, side: Side, a: &OrderArguments) -> anyhow::Result<ExitCode> {
+    pub(super) fn enter(
+        &mut self,
+        side: Side,
+        a: &OrderArguments,
+        account: Option<AccountName>,
+    ) -> anyhow::Result<ExitCode> {
         let Kind { peak, hidden, stop, good_till, short, exempt } = a.kind;
         let mut order = Order::new(side, a.symbol, a.quantity)
             .limit(a.price)
             .id(a.id)
             .hidden(hidden)
             .post_only(a.post_only);
-        order = a.account.map_or(order, |account| order.account(account));
+        order = account.map_or(order, |account| order.account(account));
         order = a.prevention.map_or(order, |mode| order.self_match(mode.into()));
         order = peak.map_or(order, |peak| order.peak(peak.0));
         order = stop.map_or(order, |stop| order.stop(stop));

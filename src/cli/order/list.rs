@@ -12,7 +12,7 @@ use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::exchange::roster::Roster;
 use rialto::gateway::write_report;
-use rialto::replay::genesis;
+use rialto::replay::{genesis, stored_genesis};
 use rialto::store::{DayView, LogIndex, files, newest_days};
 use rialto::types::*;
 use rialto::wire::ouch::{GoodTill, REPORT_BYTES_MAX};
@@ -46,12 +46,12 @@ fn read_day(
     mut look: impl FnMut(&Roster, &Event, Nanos, Nanos),
 ) -> Option<Roster> {
     let (view, day) = running_day(config)?;
-    let mut roster = Roster::of(&day);
+    let mut roster = Roster::of(&day).numbered(&stored_genesis(&view).ok()?.register().numbers);
     let mut events = view.log(LogIndex::Event).reader().ok()?;
     while let Some(record) = events.next().ok()? {
         let Some(event) = Event::decode(record.kind, record.payload) else { continue };
         if let EventBody::Enacted(enacted) = &event.body {
-            roster.apply(&enacted.deed.deed()?);
+            roster.apply(&enacted.deed.open()?);
         }
         look(&roster, &event, record.time, day.midnight);
     }
@@ -90,15 +90,27 @@ pub(super) fn from_logs(config: &Config, user: User) -> Option<(OwnOrders, Logge
     roster.session(user).map(|_| (own, logged))
 }
 
-/// True when the logs can be read, and the day has no such symbol. Cost: reads the event log of the day.
-pub(super) fn lacks_symbol(config: &Config, symbol: Symbol) -> bool {
-    read_day(config, |_, _, _, _| {}).is_some_and(|roster| roster.locate(symbol).is_none())
+/// The account numbers with which the running day began. Cost: reads its Genesis, unless `config` has no number.
+pub(super) fn first_numbers(config: &Config) -> Option<AccountNumbers> {
+    config.register().numbers.all().first()?;
+    Some(stored_genesis(&running_day(config)?.0).ok()?.register().numbers.clone())
 }
 
-pub(super) fn print(own: &OwnOrders, logged: &Logged, output: Output) {
+/// The names of now. Cost: reads the event log of the day.
+pub(super) fn roster(config: &Config) -> Option<Roster> {
+    read_day(config, |_, _, _, _| {})
+}
+
+/// True when the logs can be read, and the day has no such symbol. Cost: reads the event log of the day.
+pub(super) fn lacks_symbol(config: &Config, symbol: Symbol) -> bool {
+    roster(config).is_some_and(|roster| roster.locate(symbol).is_none())
+}
+
+pub(super) fn print(own: &OwnOrders, logged: &Logged, numbers: &AccountNumbers, output: Output) {
     for o in own.live() {
         let (side, price) = (side_text(o.side), price_text(o.price));
-        let account = o.account.map_or(String::new(), |a| format!(", account {a}"));
+        let shown = o.account.map(|name| numbers.shown(name));
+        let account = shown.map_or(String::new(), |a| format!(", account {a}"));
         let (urn, open, executed) = (o.urn.0, o.open.0, o.executed.0);
         let mut instructions = own.instructions(o.urn);
         instructions.good_till =
@@ -106,7 +118,7 @@ pub(super) fn print(own: &OwnOrders, logged: &Logged, output: Output) {
         let expires = logged.expiries.get(&o.urn).copied().or(own.expires(o.urn)).map(time_of_day);
         let mut fields = json!({
             "type": "order", "order": urn, "symbol": o.symbol.text(), "side": side, "open": open, "price": price,
-            "executed": executed, "account": o.account.map(|account| account.text()),
+            "executed": executed, "account": shown.map(|account| account.text()),
         });
         add_kind(&mut fields, &instructions);
         let mut till = String::new();

@@ -12,7 +12,7 @@ use anyhow::Context;
 use clap::Args;
 use rialto::clock::{Clock, SystemClock};
 use rialto::cluster::Edit;
-use rialto::config::Config;
+use rialto::config::{Config, files_named_by};
 use rialto::host::sandbox;
 use rialto::snapshot;
 use rialto::status;
@@ -64,9 +64,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     });
     let mut keeper: Option<Keeper> = None;
     let mut told = String::new();
-    let mut stamps = [None; 2];
+    let mut watched = a.config.map(Watched::new);
     while !orphaned(Some(a.parent)) {
-        if let Some(edit) = a.config.as_ref().and_then(|path| edited(path, &mut stamps)) {
+        if let Some(edit) = watched.as_mut().and_then(Watched::edited) {
             let _ = writeln!(std::io::stdout(), "edit {}", serde_json::to_string(&edit)?);
         }
         match lines.recv_timeout(LOOK) {
@@ -101,16 +101,40 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The file at `path`, if it has changed and has then stood for one look: an editor may be writing it. `stamps` are its
-/// inode and time at the last look, and when it was read.
-fn edited(path: &Path, [seen, read]: &mut [Option<(u64, i64)>; 2]) -> Option<Edit> {
-    let stamp =
-        path.metadata().ok().map(|meta| (meta.ino(), meta.ctime() ^ meta.ctime_nsec() << 32));
-    if std::mem::replace(seen, stamp) != stamp || std::mem::replace(read, stamp) == stamp {
-        return None;
+/// A node's configuration, with the files that it names.
+struct Watched {
+    /// The configuration comes first.
+    files: Vec<PathBuf>,
+    /// Inode and time of each file, at the last look and when they were read.
+    seen: Vec<Option<(u64, i64)>>,
+    read: Vec<Option<(u64, i64)>>,
+}
+
+impl Watched {
+    fn new(config: PathBuf) -> Watched {
+        let named = files_named_by(&config).into_iter().map(|(_, file)| file);
+        Watched {
+            files: [config].into_iter().chain(named).collect(),
+            seen: Vec::new(),
+            read: Vec::new(),
+        }
     }
-    let warn = |error: &_| tracing::warn!("the running node cannot take its changed file: {error}");
-    Edit::of(&Config::load(path).inspect_err(warn).ok()?)
+
+    /// What the files say, if one has changed and has then stood for one look: an editor may be writing it.
+    fn edited(&mut self) -> Option<Edit> {
+        let stamp = |path: &PathBuf| {
+            path.metadata().ok().map(|meta| (meta.ino(), meta.ctime() ^ meta.ctime_nsec() << 32))
+        };
+        let stamps = Vec::from_iter(self.files.iter().map(stamp));
+        if std::mem::replace(&mut self.seen, stamps) != self.seen || self.read == self.seen {
+            return None;
+        }
+        self.read.clone_from(&self.seen);
+        self.files = Watched::new(self.files[0].clone()).files;
+        let warn =
+            |error: &_| tracing::warn!("the running node cannot take its changed file: {error}");
+        Edit::of(&Config::load(&self.files[0]).inspect_err(warn).ok()?)
+    }
 }
 
 /// The venue's end of it.

@@ -1,6 +1,6 @@
 //! The supervisor's part of a cluster's node: joins the cluster, reports what changes, and ends the day with the others.
 
-use super::opening::{RETRY, not_as_it_is, not_now, publish_hours, time_left};
+use super::opening::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
 use super::{Arguments, STATUS_INTERVAL, load};
 use crate::cli::text::say;
 use anyhow::Context;
@@ -52,6 +52,7 @@ pub(super) fn join(
     let (opened, mut joining) = (settings(config), Joining::open_here(config, clock)?);
     let mut node = Node::new(joining.shared().clone());
     let (mut looked, mut loaded, mut announced) = (Nanos(0), clock.now(), String::new());
+    let (mut night, mut begins, mut is_read) = (None, None, true);
     loop {
         let is_due = |last: &mut Nanos, interval: Duration| {
             let is_due = clock.now().0.abs_diff(last.0) >= interval.as_nanos() as u64;
@@ -63,6 +64,7 @@ pub(super) fn join(
             Ok(Joined::NotYet(0)) => std::thread::sleep(PAUSE),
             Ok(Joined::NotYet(_)) => {}
             Ok(Joined::Waits { until, day }) => {
+                begins = Some(until);
                 let next = format!("day {day}, which begins {}", hours::at(config, until));
                 if std::mem::replace(&mut announced, next) != announced {
                     let clock = SystemClock::near(joining.keeper.read().time);
@@ -80,11 +82,18 @@ pub(super) fn join(
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
             publish_hours(config, tell);
+            is_read = true;
             // For the market's digest. Any other change opens the node again.
             let _ = Edit::of(config).map(|edit| node.shared.reload(config, &edit));
         }
         if is_due(&mut looked, STATUS_INTERVAL) {
             node.tell("joining: ");
+            serve_night(
+                &mut night,
+                config,
+                (joining.keeper.read().time, begins),
+                std::mem::take(&mut is_read),
+            );
             if stop.load(Ordering::Acquire) || node.must_leave(config) || settings(config) != opened
             {
                 drop(joining);

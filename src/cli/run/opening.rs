@@ -3,6 +3,7 @@
 use super::link::KeptLink;
 use super::{Arguments, STATUS_INTERVAL, load, node};
 use crate::cli::text::{say, with_causes};
+use rialto::admin::night::Night;
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::spoken as hours;
 use rialto::config::{Config, HOURS_FILE};
@@ -40,7 +41,7 @@ pub(super) fn open(
         }
     };
     let (mut waiting, mut announced, mut looked) = (!first, String::new(), Nanos(0));
-    let mut keeper = None;
+    let (mut keeper, mut night) = (None, None);
     while !stop.load(Ordering::Acquire) {
         let mut clock = SystemClock::new();
         let now = clock.now();
@@ -87,9 +88,11 @@ pub(super) fn open(
                 }
             }
             publish_hours(config, &mut tell);
+            serve_night(&mut night, config, (clock.now(), Some(until)), looked == now);
             std::thread::sleep(STATUS_INTERVAL);
             continue;
         }
+        night = None;
         if await_address(config, stop) {
             continue; // that took a while: the day may be another one
         }
@@ -144,6 +147,20 @@ pub(super) fn open(
         }
     }
     Ok(None)
+}
+
+/// Answers at the admin port. `times`: as in [`Night::serve`]. `is_new`: `config` was just read, and may have other operators.
+pub(super) fn serve_night(
+    night: &mut Option<Night>,
+    config: &Config,
+    (now, begins): (Nanos, Option<Nanos>),
+    is_new: bool,
+) {
+    if is_new && night.as_ref().is_none_or(|night| !night.is_of(config)) {
+        *night = None;
+        *night = Night::open(config);
+    }
+    night.iter_mut().for_each(|night| night.serve(now, begins));
 }
 
 /// Leaves the hours and the calendar for the services, if they have changed. A fault goes to `tell`, and stops nothing.

@@ -82,7 +82,7 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
             crash.why
         );
     }
-    for note in facts.changes.iter().chain(&facts.ignored) {
+    for note in facts.changes.iter().chain(&facts.ignored).chain(config.doubts()) {
         tracing::warn!("{note}");
     }
     for fault in config.weak_keys().iter().filter(|_| !config.test_keys) {

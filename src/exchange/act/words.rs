@@ -80,9 +80,15 @@ impl Display for Deed {
             Deed::AddFirm { firm, bounds, prevention } => {
                 write!(f, "Add firm {firm}{bounds}, self_match {}", prevention.text())
             }
-            Deed::AddAccount { account, firm, bounds, verified } => {
+            Deed::AddAccount { account, firm, bounds, verified, number } => {
                 let state = when(!verified, ", not verified");
-                write!(f, "Add account {account} of {firm}{bounds}{state}")
+                match number {
+                    Alpha::NONE => write!(f, "Add account {account} of {firm}{bounds}{state}"),
+                    _ => write!(
+                        f,
+                        "Add account {number} (letters {account}) of {firm}{bounds}{state}"
+                    ),
+                }
             }
             Deed::AddSession { user, firm, account, rate, burst, allow, .. } => write!(
                 f,
@@ -157,6 +163,17 @@ impl Display for Deed {
             Deed::Dividend { symbol, per_share } => {
                 write!(f, "Pay {} for each share of {symbol} on the next day", price(per_share))
             }
+            Deed::Rename { symbol, to } if to == symbol => {
+                write!(f, "Keep {symbol} listed under its name")
+            }
+            Deed::Rename { symbol, to } => write!(f, "Rename {symbol} to {to} on the next day"),
+            Deed::Delist { symbol, per_share } => {
+                write!(
+                    f,
+                    "Delist {symbol} on the next day, and pay {} for each share",
+                    price(per_share)
+                )
+            }
             Deed::Call { symbol } => write!(f, "Begin a call in {symbol}"),
             Deed::Uncross { symbol } => write!(f, "End the call in {symbol} with its auction"),
             Deed::Breaker { level } => write!(f, "Halt the market at breaker level {level}"),
@@ -229,6 +246,8 @@ impl Deed {
             Deed::SetPrevention { firm, .. } => ("self-match", Target::Firm(firm)),
             Deed::Split { symbol, .. } => ("split", Target::Symbol(symbol)),
             Deed::Dividend { symbol, .. } => ("dividend", Target::Symbol(symbol)),
+            Deed::Rename { symbol, .. } => ("rename", Target::Symbol(symbol)),
+            Deed::Delist { symbol, .. } => ("delist", Target::Symbol(symbol)),
             Deed::Call { symbol } => ("call", Target::Symbol(symbol)),
             Deed::Uncross { symbol } => ("uncross", Target::Symbol(symbol)),
             Deed::Breaker { .. } => ("breaker", Target::Market),

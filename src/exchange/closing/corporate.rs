@@ -1,4 +1,4 @@
-//! Splits and dividends: what they make of the closing balances before the next day.
+//! Splits, dividends and delistings: what they make of the closing balances before the next day.
 //!
 //! Consumes balances and prices at the close; produces an [`Adjustment`] for each holder. Whatever is rounded is rounded
 //! in the holder's favour. Must not know the next day.
@@ -6,7 +6,7 @@
 use super::{Closing, read_money};
 use crate::exchange::act::Limit;
 use crate::exchange::genesis::TOTAL_MAX;
-use crate::exchange::roster::Roster;
+use crate::exchange::roster::{Listing, Roster};
 use crate::types::*;
 
 /// The split and the dividend of one symbol.
@@ -124,6 +124,19 @@ impl CorporateAction {
     }
 }
 
+impl Listing {
+    /// What changes on the next day, such as `split 2 for 1, becomes NEWN`; `None` if nothing does.
+    pub fn next_day_text(&self) -> Option<String> {
+        let name = match self.next_name {
+            Symbol::BLANK if self.payout.0 == 0 => Some("delisted".into()),
+            Symbol::BLANK => Some(format!("delisted, pays {}", price_text(self.payout))),
+            name => (name != self.spec.symbol).then(|| format!("becomes {name}")),
+        };
+        let action = CorporateAction::waiting(self.spec.symbol, self.split, self.dividend);
+        action.text().into_iter().chain(name).reduce(|action, name| format!("{action}, {name}"))
+    }
+}
+
 impl Adjustment {
     /// All cash that the holder gets, in 1/10,000.
     pub fn cash(&self) -> u64 {
@@ -150,20 +163,24 @@ impl Adjustment {
 }
 
 impl Closing {
-    /// Adds the splits and dividends that wait in `roster`. O(such symbols x accounts).
+    /// Adds the splits and dividends that wait in `roster`. A delisting is a dividend after which no shares are left. O(such symbols x accounts).
     pub(super) fn add_corporate_actions(&mut self, roster: &Roster) {
         let most = u128::from(TOTAL_MAX);
         let mut cash: u128 = self.accounts.iter().map(|account| u128::from(account.cash.0)).sum();
         for listing in &roster.symbols {
-            let (symbol, (new, old), per_share) =
-                (listing.spec.symbol, listing.split, listing.dividend);
-            if new == old && per_share.0 == 0 {
+            let (symbol, is_delisted) = (listing.spec.symbol, listing.next_name.is_blank());
+            let (new, old) = if is_delisted { (1, 1) } else { listing.split };
+            let per_share = Price(listing.dividend.0 + listing.payout.0);
+            if new == old && per_share.0 == 0 && !is_delisted {
                 continue;
             }
             let price = self.price_at_close(symbol);
             let action = CorporateAction { symbol, new, old, per_share, price, done: true };
             let holders = self.accounts.iter().filter_map(|account| {
-                Some(action.adjustment(account.name, *account.shares.get(&symbol)?))
+                let adjustment = action.adjustment(account.name, *account.shares.get(&symbol)?);
+                Some(adjustment.map(|one| {
+                    if is_delisted { Adjustment { shares_after: 0, ..one } } else { one }
+                }))
             });
             let all: Option<Vec<Adjustment>> = holders.collect();
             let sum = |of: fn(&Adjustment) -> u64| -> u128 {

@@ -143,6 +143,9 @@ deeds! {
         bounds: Bounds,
         /// False: it cannot trade before `Verify`.
         verified: bool,
+    } and {
+        /// What people call it; [`Alpha::NONE`] = it has only its name.
+        number: AccountNumber,
     }
     /// Adds a session.
     6 AddSession {
@@ -387,6 +390,21 @@ deeds! {
         /// Of the symbol, on the feed. Send 0.
         locate: Locate,
     }
+    /// From the next day on the symbol has another name. It replaces an earlier `Rename` or `Delist` of the day.
+    33 Rename {
+        /// The symbol.
+        symbol: Symbol,
+        /// Its new name; its present one changes nothing.
+        to: Symbol,
+    }
+    /// From the next day on the symbol does not exist, and nobody has shares of it. It replaces an earlier `Rename` or `Delist`
+    /// of the day.
+    34 Delist {
+        /// The symbol.
+        symbol: Symbol,
+        /// Cash for each share that is held at the close, in 1/10,000.
+        per_share: Price,
+    }
 }
 
 layout! {
@@ -437,6 +455,8 @@ impl Deed {
                 | Withdraw { .. }
                 | Split { .. }
                 | Dividend { .. }
+                | Rename { .. }
+                | Delist { .. }
                 | Bust { .. }
                 | BustRange { .. }
                 | Price { .. }

@@ -34,7 +34,7 @@ impl Link {
 impl Genesis {
     /// Bytes for the log, as this release writes them. Those of a stored day are kept, not made again.
     pub fn encode(&self) -> Vec<u8> {
-        self.encode_with(&Identities::default(), None)
+        self.encode_with(&Annex::default())
     }
 
     /// True when its bytes have a list of identities.
@@ -42,7 +42,7 @@ impl Genesis {
         core_version > 3 && !trading.lasting.carried.is_empty()
     }
 
-    fn encode_with(&self, identities: &Identities, link: Option<Link>) -> Vec<u8> {
+    fn encode_with(&self, Annex { identities, register, link }: &Annex) -> Vec<u8> {
         let mut w = Vec::new();
         w.put_u16_le(self.core_version);
         let long = self.core_version > 1;
@@ -108,7 +108,8 @@ impl Genesis {
                 w.put_u64_le(opening.cash.0);
                 w.put_u32_le(opening.shares);
             }
-            let has_trading = self.trading.any() || link.is_some();
+            let has_register = **register != Register::default();
+            let has_trading = self.trading.any() || has_register || link.is_some();
             if has_trading || self.admin != Administration::default() {
                 self.admin.encode(&mut w);
             }
@@ -117,6 +118,9 @@ impl Genesis {
             }
             if Genesis::has_identities(self.core_version, &self.trading) {
                 identities.encode(&mut w);
+            }
+            if has_register {
+                register.encode(&mut w);
             }
             if let Some(link) = link {
                 w.put_slice(&link.day.0);
@@ -133,7 +137,7 @@ impl Genesis {
         Ok(Genesis::decode_all(bytes)?.0)
     }
 
-    fn decode_all(bytes: &[u8]) -> Result<(Genesis, Identities, Option<Link>), GenesisError> {
+    fn decode_all(bytes: &[u8]) -> Result<(Genesis, Annex), GenesisError> {
         let mut r = Reader(bytes);
         let core_version = r.u16()?;
         if core_version > 1 {
@@ -217,6 +221,10 @@ impl Genesis {
             true => Identities::decode(&mut r.0).ok_or(GenesisError::Length)?,
             false => Identities::default(),
         };
+        let register = match core_version > 3 && r.0.first() == Some(&register::MARK) {
+            true => Register::decode(&mut r)?,
+            false => Register::default(),
+        };
         let link = match core_version > 2 && r.0.has_remaining() {
             true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
             false => None,
@@ -243,7 +251,7 @@ impl Genesis {
             trading,
         };
         genesis.check()?;
-        Ok((genesis, identities, link))
+        Ok((genesis, Annex { identities, register: Arc::new(register), link }))
     }
 }
 
@@ -256,7 +264,14 @@ pub struct StoredGenesis(Arc<Stored>);
 struct Stored {
     bytes: Vec<u8>,
     genesis: Genesis,
+    annex: Annex,
+}
+
+/// The parts of the bytes for which the released [`Genesis`] has no field.
+#[derive(PartialEq, Eq, Debug, Default)]
+struct Annex {
     identities: Identities,
+    register: Arc<Register>,
     link: Option<Link>,
 }
 
@@ -268,30 +283,37 @@ impl StoredGenesis {
 
     /// The same with a link, which needs core version 3.
     pub fn linked(genesis: &Genesis, link: Option<Link>) -> Result<StoredGenesis, GenesisError> {
-        StoredGenesis::continuing(genesis, Identities::default(), link)
+        StoredGenesis::continuing(genesis, Identities::default(), Register::default(), link)
     }
 
-    /// The same with the identities of its carried orders, which need core version 4.
+    /// The same with the identities of its carried orders and its register, which need core version 4.
     #[doc(hidden)]
     pub fn continuing(
         genesis: &Genesis,
         identities: Identities,
+        register: Register,
         link: Option<Link>,
     ) -> Result<StoredGenesis, GenesisError> {
         genesis.check()?;
-        let bytes = genesis.encode_with(&identities, link);
-        Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), identities, link })))
+        let annex = Annex { identities, register: Arc::new(register), link };
+        let bytes = genesis.encode_with(&annex);
+        Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), annex })))
     }
 
     /// Those of its carried orders.
     #[doc(hidden)]
     pub fn identities(&self) -> &Identities {
-        &self.0.identities
+        &self.0.annex.identities
+    }
+
+    /// The day's account numbers and companies.
+    pub fn register(&self) -> &Arc<Register> {
+        &self.0.annex.register
     }
 
     /// `None` for a day that began outside the audit chain.
     pub fn link(&self) -> Option<Link> {
-        self.0.link
+        self.0.annex.link
     }
 
     /// What it says.
@@ -331,9 +353,9 @@ impl GenesisReader {
         if self.bytes.len() < length && !newer {
             return Ok(None);
         }
-        let (genesis, identities, link) = Genesis::decode_all(&self.bytes)?;
+        let (genesis, annex) = Genesis::decode_all(&self.bytes)?;
         let bytes = std::mem::take(&mut self.bytes);
-        Ok(Some(StoredGenesis(Arc::new(Stored { bytes, genesis, identities, link }))))
+        Ok(Some(StoredGenesis(Arc::new(Stored { bytes, genesis, annex }))))
     }
 }
 
@@ -470,6 +492,22 @@ mod tests {
                 found = reader.push(payload).unwrap();
             }
             assert_eq!(found.as_ref(), Some(&stored), "records of {max} bytes");
+        }
+    }
+
+    #[test]
+    fn a_register_comes_back_with_and_without_a_link() {
+        let [old, new] = ["AAPL", "APPL"].map(|name| Symbol::new(name).unwrap());
+        let register = Register {
+            numbers: [(Alpha(*b"QXRT"), Alpha::new("0012345").unwrap())].into_iter().collect(),
+            companies: [(new, "Société A".into())].into(),
+            renamed: [(old, new)].into(),
+        };
+        for link in [None, Some(Link::NONE)] {
+            let stored =
+                StoredGenesis::continuing(&sample(), Identities::default(), register.clone(), link);
+            let stored = stored.unwrap();
+            assert_eq!(GenesisReader::default().push(stored.bytes()), Ok(Some(stored)));
         }
     }
 

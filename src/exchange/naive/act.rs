@@ -39,7 +39,8 @@ fn needs_two(deed: &Deed) -> bool {
         Close {} | Split { .. } | Dividend { .. } | Bust { .. } | BustRange { .. } | Price { .. }
     );
     let asks = matches!(deed, NewKey { key, .. } if *key >= 1 << 63);
-    adds || is_final || asks || transfer_id(deed).is_some()
+    let lists = matches!(deed, Rename { .. } | Delist { .. });
+    adds || is_final || lists || asks || transfer_id(deed).is_some()
 }
 
 impl Naive {

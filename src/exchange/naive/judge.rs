@@ -90,6 +90,25 @@ impl Naive {
         refuse_if(added == usize::from(spare), NoRoom)
     }
 
+    /// The deeds that took effect today, the newest first.
+    fn done(&self) -> impl Iterator<Item = Deed> {
+        self.records.iter().rev().filter(|record| record.is_done()).map(|record| record.deed)
+    }
+
+    /// Of each symbol but `own`: its name today, and on the next day.
+    fn other_names(&self, own: Symbol) -> impl Iterator<Item = [Symbol; 2]> {
+        let others =
+            self.today.symbols.iter().map(|spec| spec.symbol).filter(move |name| *name != own);
+        others.map(|name| {
+            let next = self.done().find_map(|deed| match deed {
+                Deed::Rename { symbol, to } if symbol == name => Some(to),
+                Deed::Delist { symbol, .. } if symbol == name => Some(Symbol::BLANK),
+                _ => None,
+            });
+            [name, next.unwrap_or(name)]
+        })
+    }
+
     /// Row 9 of an act: names, values and spare places.
     pub(super) fn check_deed(&self, deed: &Deed) -> Verdict {
         let is_halted = |target| {
@@ -114,8 +133,14 @@ impl Naive {
                 self.check_new(Target::Firm(firm))?;
                 check_bounds(bounds)
             }
-            Deed::AddAccount { account, firm, bounds, .. } => {
+            Deed::AddAccount { account, firm, bounds, number, .. } => {
                 self.check_new(Target::Account(account))?;
+                if number != Alpha::NONE {
+                    refuse_if(!is_name(number) || number.text().len() < 5, BadValue)?;
+                    let has_it =
+                        |deed| matches!(deed, Deed::AddAccount { number: of, .. } if of == number);
+                    refuse_if(self.done().any(has_it), NameTaken)?;
+                }
                 self.check_known(Target::Firm(firm))?;
                 check_bounds(bounds)
             }
@@ -137,6 +162,7 @@ impl Naive {
                 reference,
             } => {
                 self.check_new(Target::Symbol(symbol))?;
+                refuse_if(self.other_names(symbol).any(|[_, next]| next == symbol), NameTaken)?;
                 let (min, max) = (price_min.0, price_max.0);
                 let prices = [tick, min, max, protection, reference.0];
                 refuse_if(prices.iter().any(|&price| price > Price::MAX.0), BadValue)?;
@@ -193,6 +219,16 @@ impl Naive {
             Deed::ShortTest { symbol, test, .. } => {
                 self.check_known(Target::Symbol(symbol))?;
                 refuse_if(test == ShortTest::Continues, BadValue)
+            }
+            Deed::Rename { symbol, to } => {
+                self.check_known(Target::Symbol(symbol))?;
+                refuse_if(!is_name(to), BadValue)?;
+                refuse_if(self.other_names(symbol).any(|names| names.contains(&to)), NameTaken)
+            }
+            Deed::Delist { symbol, per_share } => {
+                self.check_known(Target::Symbol(symbol))?;
+                let is_last = self.other_names(symbol).all(|[_, next]| next.is_blank());
+                refuse_if(per_share > Price::MAX || is_last, BadValue)
             }
             Deed::Hold { symbol } => self.check_known(Target::Symbol(symbol)),
             Deed::Price { symbol, price: Price(price), .. } => {

@@ -1,6 +1,6 @@
 //! Whether a deed fits the roster: names, values, room, and what a member's risk officer may do.
 //!
-//! The checks and their order stand in `acts.md`. Changes nothing. O(1).
+//! The checks and their order stand in `acts.md`. Changes nothing. O(symbols) for a symbol's new name, otherwise O(log accounts).
 
 use super::super::command::QUANTITY_END;
 use super::super::ticks::LEVELS_MAX;
@@ -82,8 +82,14 @@ impl Roster {
                 self.judge_name(FIRMS, firm)?;
                 check_bounds(bounds)
             }
-            Deed::AddAccount { account, firm, bounds, .. } => {
+            Deed::AddAccount { account, firm, bounds, number, .. } => {
                 self.judge_name(ACCOUNTS, account)?;
+                if number != Alpha::NONE {
+                    ensure(is_name(number) && number.0[4] != b' ', BadValue)?;
+                    // An account that was removed can come back, with its old letters.
+                    let known = (self.numbers.name(number), self.numbers.number(account));
+                    ensure(known == (None, None) || known.0 == Some(account), NameTaken)?;
+                }
                 self.place(Target::Firm(firm))?;
                 check_bounds(bounds)
             }
@@ -104,6 +110,7 @@ impl Roster {
                 reference,
             } => {
                 self.judge_name(SYMBOLS, symbol)?;
+                ensure(self.others(symbol).all(|other| other.next_name != symbol), NameTaken)?;
                 let prices = [Price(tick), price_min, price_max, Price(protection), reference];
                 let in_range = prices.iter().all(|&price| price <= Price::MAX) && band <= WHOLE;
                 ensure(
@@ -151,6 +158,17 @@ impl Roster {
                 self.place(Target::Symbol(symbol))?;
                 ensure(per_share <= Price::MAX, BadValue)
             }
+            Deed::Rename { symbol, to } => {
+                self.place(Target::Symbol(symbol))?;
+                ensure(is_name(to), BadValue)?;
+                let has_it = |other: &Listing| other.spec.symbol == to || other.next_name == to;
+                ensure(!self.others(symbol).any(has_it), NameTaken)
+            }
+            Deed::Delist { symbol, per_share } => {
+                self.place(Target::Symbol(symbol))?;
+                let one_stays = self.others(symbol).any(|other| !other.next_name.is_blank());
+                ensure(per_share <= Price::MAX && one_stays, BadValue)
+            }
             Deed::Price { symbol, price, .. } => {
                 let listing = self.listing(self.locate(symbol).ok_or(UnknownSymbol)?);
                 ensure((listing.book.0..=listing.book.1).contains(&price), OutsideBook)?;
@@ -183,6 +201,10 @@ impl Roster {
             }
             Deed::Close {} | Deed::Approve { .. } | Deed::Decline { .. } => Ok(()),
         }
+    }
+
+    fn others(&self, symbol: Symbol) -> impl Iterator<Item = &Listing> {
+        self.symbols.iter().filter(move |listing| listing.spec.symbol != symbol)
     }
 
     fn judge_name<const N: usize>(&self, list: usize, name: Alpha<N>) -> Verdict {

@@ -8,7 +8,7 @@ mod judge;
 
 use super::act::*;
 use super::deeds::open;
-use super::genesis::{Genesis, SessionSpec, SymbolSpec, ladders};
+use super::genesis::{Genesis, SessionSpec, StoredGenesis, SymbolSpec, ladders};
 use super::names::Names;
 use super::ticks::Ladder;
 use crate::types::*;
@@ -34,6 +34,10 @@ pub struct Listing {
     pub dividend: Price,
     /// Whether short sales must be above the bid.
     pub short_test: ShortTest,
+    /// Its name on the next day; blank if it is delisted then.
+    pub next_name: Symbol,
+    /// Cash for each share when it is delisted.
+    pub payout: Price,
     ladder: Ladder,
 }
 
@@ -53,6 +57,8 @@ impl Listing {
             split,
             dividend,
             short_test,
+            next_name: spec.symbol,
+            payout: Price(0),
             ladder,
         }
     }
@@ -164,6 +170,8 @@ pub struct Roster {
     pub matches_max: u32,
     /// A match so far below the reference price starts the price test, in 1/10,000 %. 0 = none does.
     pub short_test_percent: u32,
+    /// The accounts' numbers. Those of earlier days are there only after [`Roster::numbered`].
+    pub numbers: AccountNumbers,
     /// Firm or account, symbol, and whether it is the member's own restriction; sorted.
     restrictions: Vec<(Place, Locate, bool)>,
     /// Symbols, firms, accounts, sessions: names and how many there may be.
@@ -202,6 +210,7 @@ impl Roster {
             closed: false,
             matches_max: 0,
             short_test_percent: 0,
+            numbers: AccountNumbers::default(),
             restrictions: Vec::with_capacity(admin.standing.len() + usize::from(admin.room.acts)),
             names: room.map(|count| Names::new(count, genesis.hash_seed)),
             room,
@@ -224,7 +233,24 @@ impl Roster {
         }
         genesis.sessions.iter().for_each(|&spec| roster.add_session(spec));
         admin.standing.iter().for_each(|record| roster.apply(&record.deed));
-        roster
+        roster.numbered(&AccountNumbers::default())
+    }
+
+    /// The same with the numbers of the day's register.
+    pub fn of_day(stored: &StoredGenesis) -> Roster {
+        Roster::of(stored.genesis()).numbered(&stored.register().numbers)
+    }
+
+    /// With these account numbers, and room for those that acts add. Allocates.
+    pub fn numbered(mut self, numbers: &AccountNumbers) -> Roster {
+        self.numbers = numbers.clone();
+        self.numbers.reserve(self.room[ACCOUNTS] - self.accounts.len());
+        self
+    }
+
+    /// What people call the account in this slot: its number, or else its name. O(log accounts).
+    pub fn shown_account(&self, slot: AccountSlot) -> Option<AccountNumber> {
+        self.accounts.get(usize::from(slot.0)).map(|account| self.numbers.shown(account.name))
     }
 
     /// The locate of a symbol. O(1), like the other names.
@@ -316,10 +342,25 @@ impl Roster {
     /// limits and access, and nothing else: Genesis says so what its own lists cannot hold.
     pub fn apply(&mut self, deed: &(impl Copy + Into<open::Deed>)) {
         let deed = (*deed).into();
+        if let open::Deed::AddAccount { account, number, .. } = deed
+            && number != Alpha::NONE
+        {
+            self.numbers.insert(account, number);
+        }
         match (deed, deed.released()) {
+            (open::Deed::Rename { symbol, to }, _) => self.set_next_name(symbol, to, Price(0)),
+            (open::Deed::Delist { symbol, per_share }, _) => {
+                self.set_next_name(symbol, Symbol::BLANK, per_share)
+            }
             (open::Deed::ShortTest { symbol, test, .. }, _) => self.set_short_test((symbol, test)),
             (_, released) => released.and_then(|deed| self.try_apply(&deed)),
         };
+    }
+
+    fn set_next_name(&mut self, symbol: Symbol, name: Symbol, payout: Price) -> Option<()> {
+        let listing = self.listing_mut(self.locate(symbol)?);
+        (listing.next_name, listing.payout) = (name, payout);
+        Some(())
     }
 
     fn set_short_test(&mut self, (symbol, test): (Symbol, ShortTest)) -> Option<()> {

@@ -12,7 +12,7 @@ use super::lasting;
 use crate::config::Config;
 use crate::exchange::act::Deed;
 use crate::exchange::closing::{Closing, ClosingAccount};
-use crate::exchange::genesis::{Genesis, TOTAL_MAX};
+use crate::exchange::genesis::{Genesis, Opening, TOTAL_MAX};
 use crate::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,11 +61,23 @@ pub(in crate::topology) fn carry(
         }
         account.positions.sort();
     }
+    // By new symbol: the accounts that existed, and whose entry was edited to give them shares of it.
+    let mut credited = BTreeMap::<Symbol, usize>::new();
     for (account, opening) in genesis.accounts.iter().zip(&mut genesis.openings) {
-        if let Some(first) = closing.openings.get(&account.name) {
-            *opening = *first;
-        }
+        let Some(first) = closing.openings.get(&account.name) else { continue };
+        let held = account.positions.iter().map(|(locate, _)| symbols[usize::from(locate.0) - 1]);
+        let new = Vec::from_iter(
+            held.filter(|symbol| opening.shares != first.shares && !traded.contains(symbol)),
+        );
+        *opening = Opening {
+            shares: if new.is_empty() { first.shares } else { opening.shares },
+            ..*first
+        };
+        new.into_iter().for_each(|symbol| *credited.entry(symbol).or_default() += 1);
     }
+    notes.warnings.extend(credited.iter().map(|(symbol, count)| {
+        format!("{symbol} is new, so its holders get the configured shares of it (accounts: {count}). Do not deposit them too")
+    }));
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
     acts::add_references(closing, &mut genesis);
     acts::keep(config, closing, &added, &mut genesis, notes);
@@ -74,6 +86,15 @@ pub(in crate::topology) fn carry(
     lasting::carry_orders(closing, &mut genesis, notes);
     let mut faults = without_place(closing, &genesis);
     faults.extend(too_much(&genesis));
+    let mut names = BTreeSet::new();
+    let twice =
+        genesis.accounts.iter().map(|account| account.name).filter(|name| !names.insert(*name));
+    faults.extend(twice.map(|name| {
+        format!("{name} are the letters of account {name}: give the new account another name")
+    }));
+    for notes in [&mut notes.kept, &mut notes.ended, &mut notes.orders, &mut faults] {
+        notes.iter_mut().for_each(|note| *note = config.register().numbers.in_text(note));
+    }
     if faults.is_empty() { Ok(genesis) } else { Err(CarryError::NoPlace(faults)) }
 }
 
@@ -147,7 +168,7 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
         };
         faults.push(format!(
             "symbol {} is not in the configuration, but account {} holds {shares} shares of \
-             it{others}. Put the symbol back",
+             it{others}. Put the symbol back, and use `rialto admin rename` or `delist`",
             symbol.text(),
             account.text()
         ));
@@ -215,7 +236,7 @@ mod tests {
         assert!(told[0].contains("account X000 is not in the configuration"), "{}", told[0]);
         assert!(told[NAMED_MAX].starts_with("and 10 more accounts"), "{}", told[NAMED_MAX]);
         let symbol = "symbol GONE is not in the configuration, but account A001 holds 7 shares of \
-                      it (other holders: 1). Put the symbol back";
+                      it (other holders: 1). Put the symbol back, and use `rialto admin rename` or `delist`";
         assert_eq!(told[NAMED_MAX + 1], symbol);
     }
 }

@@ -16,12 +16,18 @@ const NAMED_MAX: usize = 5;
 
 /// What has changed since `day` began, a sentence each; empty = nothing that matters. Copies the configured accounts.
 pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> {
+    if config.is_partial() {
+        return Vec::new();
+    }
     let mut now = config.genesis_of(0, Nanos(0), day.incarnation, 0);
     set_bands_of_day(config, &mut now, day);
     let standing = [day, &now].map(Standing::of);
     let symbols = Difference::of([day, &now].map(symbols), &standing, Target::Symbol);
     let firms = Difference::of([day, &now].map(firms), &standing, Target::Firm);
     let accounts = Difference::of([day, &now].map(accounts), &standing, Target::Account);
+    let shown = |names: &[AccountName]| {
+        Vec::from_iter(names.iter().map(|name| config.register().numbers.shown(*name)))
+    };
     let users = Difference::of([day, &now].map(users), &standing, Target::Session);
     // What acts of earlier days have added may have left less room than the configuration asks for.
     let (room, wanted) = (day.admin.room, now.admin.room.beside(day.counts()));
@@ -55,8 +61,8 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
         list("new firms", &firms.new),
         list("changed firms", &firms.changed),
         list("removed firms", &firms.removed),
-        list("new accounts", &accounts.new),
-        list("changed accounts", &accounts.changed),
+        list("new accounts", &shown(&accounts.new)),
+        list("changed accounts", &shown(&accounts.changed)),
         list("new users", &users.new),
         list("changed users", &users.changed),
     ];
@@ -72,10 +78,10 @@ pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> 
     let removed = [
         (
             list("removed symbols", &symbols.removed),
-            "the next day can begin only if nobody holds shares of them",
+            "the next day can begin only if nobody holds shares of them, or an act renames or delists them",
         ),
         (
-            list("removed accounts", &accounts.removed),
+            list("removed accounts", &shown(&accounts.removed)),
             "the next day can begin only if they hold no cash and no shares",
         ),
         (list("removed users", &users.removed), "they cannot log in"),

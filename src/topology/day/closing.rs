@@ -6,7 +6,7 @@
 
 use crate::applier::{Applier, NoExchange, Step, read_genesis};
 use crate::exchange::Exchange;
-use crate::exchange::closing::{Close, Closing};
+use crate::exchange::closing::{Close, Handover};
 use crate::exchange::event::{Event, EventSink};
 use crate::replay::ReplayError;
 use crate::snapshot::{self, Loaded};
@@ -23,7 +23,7 @@ const FILE: &str = "closing";
 pub(in crate::topology) fn write(
     storage: &dyn Storage,
     dir: &Path,
-    closing: &Closing,
+    closing: &Handover,
 ) -> Result<(), StoreError> {
     let path = dir.join(FILE);
     storage
@@ -40,14 +40,14 @@ pub(in crate::topology) fn is_written(storage: &dyn Storage, dir: &Path) -> bool
 pub(in crate::topology) fn read(
     storage: &dyn Storage,
     dir: &Path,
-) -> Result<Option<Closing>, StoreError> {
+) -> Result<Option<Handover>, StoreError> {
     let path = dir.join(FILE);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(StoreError::io("read", &path, error)),
     };
-    match Closing::decode(&bytes) {
+    match Handover::decode(&bytes) {
         Ok(closing) => Ok(Some(closing)),
         Err(error) => {
             tracing::warn!("{}: {error}. The day's commands are replayed instead", path.display());
@@ -62,12 +62,12 @@ pub(in crate::topology) fn of_day(
     storage: &Arc<dyn Storage>,
     day: &FoundDay,
     keep: bool,
-) -> Result<Closing, StartError> {
+) -> Result<Handover, StartError> {
     if let Some(closing) = read(&**storage, &day.dir)? {
         return Ok(closing);
     }
     let (applier, last) = applied(storage, day)?;
-    let closing = Closing::of(applier.exchange(), last);
+    let closing = Handover::of(applier.exchange(), last);
     if keep && closing.close == Close::Over {
         write(&**storage, &day.dir, &closing)?;
     }

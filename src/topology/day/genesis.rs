@@ -11,13 +11,14 @@ use super::loss::Loss;
 use super::{changes, closing, identities, key_changes};
 use crate::applier::{NoExchange, read_genesis};
 use crate::chain::{Seal, SealState};
-use crate::config::{Config, civil_date, date_days};
-use crate::exchange::closing::{Close, Closing};
-use crate::exchange::genesis::{Administration, Genesis, Link, StoredGenesis};
+use crate::config::{Config, date_days};
+use crate::exchange::closing::{Close, Closing, Handover, Lasting};
+use crate::exchange::genesis::{Administration, Genesis, Link, Register, StoredGenesis};
 use crate::store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
 use crate::topology::{CarryError, Next, StartError, keys};
 use crate::types::*;
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl OpenDay {
@@ -35,8 +36,27 @@ impl OpenDay {
             return Ok((stored, false));
         };
         key_changes::note(&*self.storage, self.recovered.day.dir(), stored.genesis(), config, now)?;
-        Ok((stored.clone(), !changes::since(stored.genesis(), config).is_empty()))
+        Ok((
+            stored.clone(),
+            !changes::since(stored.genesis(), &as_of_day(config, stored)).is_empty(),
+        ))
     }
+}
+
+/// `config` under the names of the day `stored`.
+pub(in crate::topology) fn as_of_day<'a>(
+    config: &'a Config,
+    stored: &StoredGenesis,
+) -> Cow<'a, Config> {
+    let names = BTreeSet::from_iter(stored.genesis().accounts.iter().map(|account| account.name));
+    config.named_as(stored.register(), |name| names.contains(&name))
+}
+
+/// The balances that `left` gives to the next day, and `config` under that day's names.
+pub(super) fn as_of_next_day(config: &Config, left: Handover) -> (Cow<'_, Config>, Closing) {
+    let (closing, register) = left.into_next_day();
+    let names = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
+    (config.named_as(&register, |name| names.contains(&name)), closing)
 }
 
 /// The Genesis of the new day `plan`, with what the last closed day left.
@@ -47,23 +67,29 @@ pub(in crate::topology) fn make(
     now: Nanos,
     hash_seed: u64,
 ) -> Result<StoredGenesis, StartError> {
-    let mut fresh = config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
-    if let Some(closed) = &plan.from {
+    if config.is_partial() {
+        return Err(StartError::Partial);
+    }
+    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
+    let (fresh, register) = if let Some(closed) = &plan.from {
         let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
         if plan.incarnation > b'A'
             && let Some(loss) = Loss::after(config, &**storage, closed)?
         {
-            loss.apply(storage, closed, &mut left, now)?;
+            loss.apply(storage, closed, &mut left.closing, now)?;
         }
-        fresh = continued(config, &**storage, (closed, left), fresh, &mut notes)?;
+        let next = continued(config, &**storage, (closed, left), (plan.days, of), &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
         notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
         notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-    }
+        next
+    } else {
+        (of(config), config.register().clone())
+    };
     let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
     let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
     let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
-    Ok(StoredGenesis::continuing(&fresh, identities, link.transpose()?)?)
+    Ok(StoredGenesis::continuing(&fresh, identities, register, link.transpose()?)?)
 }
 
 /// The link of the day after `closed`. A seal that is missing or wrong does not stop trading: the link records it.
@@ -91,14 +117,15 @@ pub(in crate::topology) fn set_bands_of_day(config: &Config, fresh: &mut Genesis
     config.set_bands(fresh, |symbol, _| references.get(&symbol).copied());
 }
 
-/// `fresh` with `left`, the closing balances of `closed`.
+/// The Genesis and the register of the date `days`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
+/// configuration.
 fn continued(
     config: &Config,
     storage: &dyn Storage,
-    (closed, mut left): (&FoundDay, Closing),
-    fresh: Genesis,
+    (closed, mut left): (&FoundDay, Handover),
+    (days, fresh): (u64, impl Fn(&Config) -> Genesis),
     notes: &mut ActNotes,
-) -> Result<Genesis, StartError> {
+) -> Result<(Genesis, Register), StartError> {
     let day = closed.dir.clone();
     match closed.ended {
         Some(_) if left.close != Close::Over => {
@@ -112,11 +139,30 @@ fn continued(
     }
     // A day that was given up can begin again on its own date. Then splits and dividends wait for the end of that day.
     let date = closed.date.get(..10).and_then(date_days);
-    if closed.ended.is_none() && date.is_some_and(|date| civil_date(date).3 == fresh.day_of_year) {
-        (left.actions, left.adjustments) = (Vec::new(), Vec::new());
+    if closed.ended.is_none() && date == Some(days) {
+        (left.closing.actions, left.closing.adjustments) = (Vec::new(), Vec::new());
+        let unknown = std::mem::take(&mut left.next_names).into_keys();
+        notes.ended.extend(unknown.map(|symbol| {
+            format!("the renaming or delisting of {symbol}: its day was given up. Repeat it")
+        }));
     }
-    key_changes::correct(storage, &closed.dir, &mut left)?;
-    carry(config, &left, fresh, notes).map_err(|cause| StartError::Carry { day, cause })
+    let (config, left) = with_later_acts(config, storage, closed, left)?;
+    let next = carry(&config, &left, fresh(&config), notes)
+        .map_err(|cause| StartError::Carry { day, cause })?;
+    Ok((next, config.register().clone()))
+}
+
+/// [`as_of_next_day`] with what the other files of `day` add to its acts.
+fn with_later_acts<'a>(
+    config: &'a Config,
+    storage: &dyn Storage,
+    day: &FoundDay,
+    mut left: Handover,
+) -> Result<(Cow<'a, Config>, Closing), StoreError> {
+    key_changes::correct(storage, &day.dir, &mut left.closing)?;
+    let blocks = crate::admin::night::blocks(storage, &day.dir)?;
+    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting { record, configured: 0 }));
+    Ok(as_of_next_day(config, left))
 }
 
 /// Refuses a new day whose Genesis could not be made, before anything of it is written. Where the closed day has no
@@ -127,12 +173,15 @@ pub(in crate::topology) fn accept(
     plan: &DayPlan,
     now: Nanos,
 ) -> Result<(), StartError> {
-    let mut genesis = config.genesis_of(plan.days, now, plan.incarnation, 0);
-    if let Some(closed) = &plan.from {
-        let Some(left) = closing::read(storage, &closed.dir)? else { return Ok(()) };
-        genesis = continued(config, storage, (closed, left), genesis, &mut ActNotes::default())?;
+    if config.is_partial() {
+        return Err(StartError::Partial);
     }
-    Ok(genesis.check()?)
+    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
+    let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
+    let Some(left) = closing::read(storage, &closed.dir)? else { return Ok(()) };
+    Ok(continued(config, storage, (closed, left), (plan.days, of), &mut ActNotes::default())?
+        .0
+        .check()?)
 }
 
 /// What carrying from the last closed day into a day that begins `now` would say: for whoever wants to
@@ -140,9 +189,10 @@ pub(in crate::topology) fn accept(
 pub fn rehearse(config: &Config, storage: &Arc<dyn Storage>, now: Nanos) -> Result<(), StartError> {
     let (Next::Open(plan) | Next::Wait { plan, .. }) = next_day(config, &**storage, now)?;
     let Some(closed) = &plan.from else { return Ok(()) };
-    let fresh = config.genesis_of(plan.days, now, plan.incarnation, 0);
+    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
     let left = closing::of_day(storage, closed, false)?;
-    continued(config, &**storage, (closed, left), fresh, &mut ActNotes::default()).map(drop)
+    continued(config, &**storage, (closed, left), (plan.days, of), &mut ActNotes::default())
+        .map(drop)
 }
 
 /// How the acts that are in force differ from `config`, and which of them the next day will keep. Reads the newest day.
@@ -158,8 +208,9 @@ pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes
             Err(error) => return Err(error.into()),
         }
     }
-    let mut left = closing::of_day(storage, &day, false)?;
-    key_changes::correct(&**storage, &day.dir, &mut left)?;
+    let (config, left) =
+        with_later_acts(config, &**storage, &day, closing::of_day(storage, &day, false)?)?;
+    let config = &*config;
     // `rehearse` reports balances that have no place.
     if let Ok(next) = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes) {
         notes.warnings.extend(keys::locked_out(config, &**storage, &next.admin.standing));

@@ -8,7 +8,7 @@ use super::closing;
 use super::recover::RecoveredDay;
 use crate::chain::{SealState, Sealer};
 use crate::clock::Clock;
-use crate::exchange::closing::{Close, Closing};
+use crate::exchange::closing::{Close, Handover};
 use crate::gateway::Entropy;
 use crate::store::{CommitPolicy, Day, DaySpec, LogIndex, Storage};
 use crate::topology::node::{Node, StartTimes};
@@ -33,7 +33,7 @@ pub(in crate::topology) fn note(
     let left = closing::replayed(log, log.reader_unbounded()?, recovered.snapshot.take());
     let failed = |cause| StartError::EndedDay { day: day.dir().to_path_buf(), cause };
     let (applier, last) = left.map_err(failed)?;
-    Ok(closing::write(storage, day.dir(), &Closing::of(applier.exchange(), last))?)
+    Ok(closing::write(storage, day.dir(), &Handover::of(applier.exchange(), last))?)
 }
 
 /// Completes the event log of the day, of which [`note`] was written, seals it, and gives its hot tier back. Cost: does the

@@ -5,6 +5,7 @@
 //! agents.
 
 use super::calendar::{DayPlan, Next, next_day};
+use super::genesis::{as_of_day, as_of_next_day};
 use super::{changes, closing};
 use crate::applier::{NoExchange, read_genesis};
 use crate::config::{Config, DayEnd};
@@ -12,7 +13,7 @@ use crate::exchange::genesis::{Genesis, Opening};
 use crate::store::{DayView, LogIndex, Storage};
 use crate::topology::{StartError, rehearse};
 use crate::types::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Accounts that are named at most.
@@ -28,7 +29,7 @@ fn openings(genesis: &Genesis) -> Openings {
 
 /// What a running day ignores.
 pub(in crate::topology) fn of_day(config: &Config, genesis: &Genesis) -> Vec<String> {
-    told(config, &openings(genesis))
+    told(config, &openings(genesis), &genesis.symbols.iter().map(|spec| spec.symbol).collect())
 }
 
 /// What a start at `now` would ignore, a sentence each: changes that wait for the next day, where this one has begun, and
@@ -45,6 +46,7 @@ pub fn ignored_values(
         let view = DayView::open_in(storage.clone(), &dir)?;
         match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
             Ok((stored, _)) => {
+                let config = &*as_of_day(config, &stored);
                 let mut notes = changes::since(stored.genesis(), config);
                 notes.extend(of_day(config, stored.genesis()));
                 notes.extend(end_passed(config, &plan, now));
@@ -56,8 +58,8 @@ pub fn ignored_values(
     }
     rehearse(config, storage, now)?;
     let Some(closed) = &plan.from else { return Ok(Vec::new()) };
-    let left = closing::read(&**storage, &closed.dir)?;
-    Ok(left.map_or(Vec::new(), |left| told(config, &left.openings)))
+    let next = closing::read(&**storage, &closed.dir)?.map(|left| as_of_next_day(config, left));
+    Ok(next.map_or(Vec::new(), |(config, left)| told(&config, &left.openings, &left.symbols())))
 }
 
 /// That the open day has a configured end which has passed: a start is refused if commands came after it. Does not look
@@ -75,11 +77,22 @@ fn end_passed(config: &Config, plan: &DayPlan, now: Nanos) -> Option<String> {
     ))
 }
 
-fn told(config: &Config, known: &Openings) -> Vec<String> {
+/// `listed`: the symbols that are not new. Shares of a new one are credited, and `carry` says so.
+fn told(config: &Config, known: &Openings, listed: &BTreeSet<Symbol>) -> Vec<String> {
     let mut notes = Vec::new();
     let mut more = 0;
     for (account, now) in config.accounts.iter().zip(&config.openings) {
         let Some(first) = known.get(&account.name).filter(|first| *first != now) else { continue };
+        let is_listed = |(locate, _): &(Locate, u64)| {
+            listed.contains(&config.symbols[usize::from(locate.0) - 1].symbol)
+        };
+        // A file may stop naming the holdings with which the venue began.
+        let has_other_shares = first.shares != now.shares
+            && !account.positions.is_empty()
+            && account.positions.iter().all(is_listed);
+        if first.cash == now.cash && !has_other_shares {
+            continue;
+        }
         if notes.len() == NAMED_MAX {
             more += 1;
             continue;
@@ -89,12 +102,12 @@ fn told(config: &Config, known: &Openings) -> Vec<String> {
             let [now, first] = [now, first].map(|opening| money_text(opening.cash.0));
             ignored.push(format!("cash = {now} (it opened with {first})"));
         }
-        if first.shares != now.shares {
+        if has_other_shares {
             ignored.push("the new shares and positions".to_string());
         }
         notes.push(format!(
             "account {}: {}: ignored, because an existing account keeps its cash and shares",
-            account.name.text(),
+            config.register().numbers.shown(account.name),
             ignored.join(", ")
         ));
     }

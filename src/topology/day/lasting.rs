@@ -5,6 +5,7 @@
 //! order. Must not know where a day lies.
 
 use super::acts::ActNotes;
+use crate::exchange::act::Deed;
 use crate::exchange::closing::{Closing, OpenOrder};
 use crate::exchange::genesis::{Carried, Genesis};
 use crate::types::*;
@@ -20,6 +21,12 @@ pub(super) fn carry_orders(closing: &Closing, genesis: &mut Genesis, notes: &mut
         sessions.map(|(spec, slot)| (spec.user, (slot, spec.firm))).collect();
     let firms: BTreeMap<_, _> = genesis.accounts.iter().map(|a| (a.name, a.firm)).collect();
     let repriced = repriced(closing, genesis);
+    // Only a block between the days still has this flag.
+    let cancels = genesis.admin.standing.iter().filter_map(|record| match record.deed {
+        Deed::Block { firm, cancel: true, .. } => Some(firm),
+        _ => None,
+    });
+    let canceled = BTreeSet::from_iter(cancels);
     let lasting = &mut genesis.trading.lasting;
     for open in &closing.orders {
         let OpenOrder { user, order, conditions, reference: earlier, void } = *open;
@@ -29,7 +36,8 @@ pub(super) fn carry_orders(closing: &Closing, genesis: &mut Genesis, notes: &mut
             Some((_, firm)) if firms.get(&order.account).is_some_and(|owner| owner != firm) => {
                 "session and account do not belong to the same firm any more"
             }
-            Some(&(session, _)) => {
+            Some(&(session, firm)) => {
+                let void = void || canceled.contains(&genesis.firms[usize::from(firm)]);
                 let void = void || lasting.orders_max == 0 || repriced.contains(&order.symbol);
                 lasting.carried.push(Carried { session, order, conditions, earlier, void });
                 continue;

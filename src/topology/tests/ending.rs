@@ -202,7 +202,7 @@ fn the_closing_balances_name_the_command_that_ended_the_day() {
     let replayed =
         crate::topology::day::closing::replayed(commands, commands.reader().unwrap(), None);
     let (applier, last) = replayed.unwrap();
-    assert_eq!(crate::exchange::closing::Closing::of(applier.exchange(), last), closing);
+    assert_eq!(crate::exchange::closing::Handover::of(applier.exchange(), last), closing);
 }
 
 #[test]

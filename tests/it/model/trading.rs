@@ -158,7 +158,27 @@ pub fn act(pair: &mut Pair, lapse_seconds: u32, deed: impl Into<Deed>) {
 fn deed(pair: &Pair, source: &mut impl Source) -> Deed {
     let symbol = source.pick(&pair.naive.today().symbols).symbol;
     let symbol = mostly(source, symbol, &[symbol, Alpha::BLANK]);
-    match source.below(27) {
+    match source.below(30) {
+        27 => {
+            let to = source.pick(&[
+                symbol,
+                pair.naive.today().symbols[0].symbol,
+                Alpha(*b"NEW     "),
+                Alpha::BLANK,
+            ]);
+            Deed::Rename { symbol, to }
+        }
+        28 => Deed::Delist { symbol, per_share: Price(mostly(source, 10_000, &[u32::MAX])) },
+        29 => {
+            let number = source.pick(&["12345", "123456", "1234", "12 45"]);
+            Deed::AddAccount {
+                account: Alpha(source.pick(&[*b"QQQA", *b"QQQB"])),
+                firm: pair.naive.today().firms[0],
+                bounds: Default::default(),
+                verified: true,
+                number: Alpha::new(number).unwrap(),
+            }
+        }
         25 | 26 => Deed::short_test(symbol, source.once_in(2)),
         20 => Deed::Hold { symbol },
         21 | 22 => {

@@ -86,7 +86,7 @@ fn changes_that_wait_for_the_next_day_are_named() {
         "the configuration has changed since this day began. From the next day on: \
          capacity.orders_max; new symbols NEWS; new accounts A03; changed accounts A00; new users \
          FIRM07",
-        "removed symbols MSFT: the next day can begin only if nobody holds shares of them",
+        "removed symbols MSFT: the next day can begin only if nobody holds shares of them, or an act renames or delists them",
         "removed accounts A02: the next day can begin only if they hold no cash and no shares",
         "removed users FIRM01: they cannot log in",
     ];

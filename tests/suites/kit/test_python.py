@@ -7,7 +7,7 @@ from decimal import Decimal
 
 import pytest
 import rialto
-from harness import REPOSITORY, run
+from harness import REPOSITORY, Venue, program, run, until
 
 GATEWAY, FEED = "127.0.0.1:9001", ("239.192.0.1:9101", "239.192.0.2:9102", "127.0.0.1:9103")
 
@@ -92,6 +92,19 @@ def test_after_a_timeout_the_open_orders_are_not_told_until_its_answer_has_come(
         first, *others = broker.orders()
         assert first == stop and [order.open for order in others] in ([7], [])
         assert node.rialto("order", "list", "--user", "ALFA01").count("buys 7") == len(others)
+
+
+def test_a_sheet_is_all_that_a_member_needs():
+    with Venue() as venue:
+        run(program("rialto"), "init", venue.directory)
+        file, sheet = venue.directory / "rialto.toml", venue.directory / "members/ALFA.toml"
+        file.write_text(file.read_text().replace("[venue]\n", f'[venue]\nhot = "{venue.memory}"\n'))
+        venue.spawn("exchange", [program("rialto"), "run", "--config", file]).expect("^ready")
+        with rialto.Broker.from_sheet(sheet) as broker, rialto.Feed.from_sheet(sheet) as feed:
+            assert broker.sell("BETA", 2_000, "25.00", account="10000002").quantity == 2_000
+            until("the feed has it", lambda: feed.book("BETA").asks)
+            with pytest.raises(ValueError, match="20000001"):
+                broker.sell("BETA", 1, "25.00", account="20000001")
 
 
 def test_the_stubs_fit_the_package(tmp_path):

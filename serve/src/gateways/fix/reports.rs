@@ -164,10 +164,17 @@ fn with_event(body: Body, event: Event, status: char, version: Version) -> Body 
 }
 
 /// Adds all that every execution report has of an order.
-fn with_order(body: Body, order: &Order, id: impl Value, event: Event, version: Version) -> Body {
+fn with_order(
+    body: Body,
+    order: &Order,
+    numbers: &AccountNumbers,
+    id: impl Value,
+    event: Event,
+    version: Version,
+) -> Body {
     let body = body.with(37, id_of(order)).with(11, &order.client_id).with(17, id);
     let body = with_event(body, event, status_of(order), version);
-    let body = body.with(1, order.terms.account).with(55, order.terms.symbol);
+    let body = body.with(1, numbers.shown(order.terms.account)).with(55, order.terms.symbol);
     let body = body.with_some(54, side_of(order.terms.side)).with(38, order.quantity);
     let body = match order.ended {
         Some(Ended::Rejected) => body,
@@ -191,12 +198,18 @@ fn with_fill(body: Body, fill: &Fill, version: Version) -> Body {
 }
 
 /// The message of a report of the day with this name. It is the same whenever it is made. A drop copy's names the session.
-pub fn report(report: &Report, is_drop_copy: bool, day: &str, version: Version) -> Body {
+pub fn report(
+    report: &Report,
+    is_drop_copy: bool,
+    day: &str,
+    numbers: &AccountNumbers,
+    version: Version,
+) -> Body {
     let Report { seq, time, user, kind, order } = report;
     let begin = |kind| Body::new(kind).with_some(57, is_drop_copy.then_some(user));
     let id = (day, ("-E", seq.0));
     let id_of_fill = |fill: &Fill| ((day, '-'), (fill.number.0, char::from(order.terms.side)));
-    let plain = |kind| with_order(begin('8'), order, id, Event::Plain(kind), version);
+    let plain = |kind| with_order(begin('8'), order, numbers, id, Event::Plain(kind), version);
     let body = match kind {
         Kind::Accepted => plain('0'),
         Kind::Carried => plain('D').with(378, 1),
@@ -208,6 +221,7 @@ pub fn report(report: &Report, is_drop_copy: bool, day: &str, version: Version) 
             with_order(
                 begin('8'),
                 order,
+                numbers,
                 id_of_fill(fill),
                 Event::Trade(order.leaves == 0),
                 version,
@@ -216,7 +230,7 @@ pub fn report(report: &Report, is_drop_copy: bool, day: &str, version: Version) 
             version,
         ),
         Kind::Busted(fill) => {
-            let body = with_order(begin('8'), order, id, Event::Bust, version);
+            let body = with_order(begin('8'), order, numbers, id, Event::Bust, version);
             with_fill(body.with(19, id_of_fill(fill)), fill, version)
         }
         Kind::Canceled { previous: Some(previous), .. } => plain('4').with(41, previous),
@@ -298,7 +312,14 @@ pub fn refusal(
                         client_id: message.get(11).unwrap_or_default().into(),
                         ..order.clone()
                     };
-                    with_order(Body::new('8'), &named, id, Event::Plain('8'), version)
+                    with_order(
+                        Body::new('8'),
+                        &named,
+                        &io.venue.roster.numbers,
+                        id,
+                        Event::Plain('8'),
+                        version,
+                    )
                 }
                 None => rejection(message, id, Event::Plain('8'), version),
             };
@@ -322,7 +343,9 @@ pub fn refusal(
 /// How an order stands; `None` = the request names none.
 pub fn status(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>, version: Version) -> Body {
     let body = match order {
-        Some(order) => with_order(Body::new('8'), order, 0, Event::Status, version),
+        Some(order) => {
+            with_order(Body::new('8'), order, &io.venue.roster.numbers, 0, Event::Status, version)
+        }
         None => {
             rejection(message, 0, Event::Status, version).with(103, 5).with(58, "unknown order")
         }
@@ -339,7 +362,9 @@ pub fn mass_status(
 ) -> Vec<Body> {
     let mut bodies: Vec<Body> = orders
         .iter()
-        .map(|order| with_order(Body::new('8'), order, 0, Event::Status, version))
+        .map(|order| {
+            with_order(Body::new('8'), order, &io.venue.roster.numbers, 0, Event::Status, version)
+        })
         .collect();
     if orders.is_empty() {
         bodies.push(rejection(message, 0, Event::Status, version).with(58, "no order is open"));

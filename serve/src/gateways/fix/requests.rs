@@ -140,7 +140,7 @@ impl Desk {
             }
             "H" => {
                 let order = history.find(message.get(11), message.get(37))?;
-                let order = order.filter(|order| terms::check_names(message, order).is_ok());
+                let order = order.filter(|order| terms::check_names(message, order, io).is_ok());
                 vec![reports::status(message, order.as_ref(), io, version)]
             }
             "AF" => match open_orders(message, history, io) {
@@ -313,10 +313,10 @@ impl Desk {
             (_, Some(order)) if order.leaves == 0 => {
                 Err(Refusal::of(Cause::TooLate, "the order has ended"))
             }
-            ("F", Some(order)) => terms::check_names(message, order).map(|()| cancel(order, 0)),
+            ("F", Some(order)) => terms::check_names(message, order, io).map(|()| cancel(order, 0)),
             (_, Some(order)) => {
                 descriptions::check(message, order.terms.symbol, &self.host, io)?;
-                replace(order, &terms::changed(message, order)?, urn, cl_ord_id)
+                replace(order, &terms::changed(message, order, io)?, urn, cl_ord_id)
             }
         }
     }
@@ -348,7 +348,7 @@ fn open_orders<'a>(
     io: &Io<'_>,
 ) -> Result<Vec<&'a Order>, Refusal> {
     check_offered(message)?;
-    terms::has_names(message, &Terms::default())?;
+    terms::has_names(message, &Terms::default(), io)?;
     if (message.get(585) == Some("1")) != message.get(55).is_some() {
         return Err("send a Symbol with MassStatusReqType 1, and none with 7".into());
     }
@@ -356,7 +356,7 @@ fn open_orders<'a>(
         .get(55)
         .and_then(Symbol::new)
         .map_or(Ok(()), |symbol| terms::check_symbol(symbol, io))?;
-    let is_named = |order: &&Order| matches!(terms::has_names(message, &order.terms), Ok(true));
+    let is_named = |order: &&Order| matches!(terms::has_names(message, &order.terms, io), Ok(true));
     Ok(history.today.open_orders().filter(is_named).collect())
 }
 

@@ -242,7 +242,13 @@ impl Turn<'_, '_> {
         }
         let (day, is_drop_copy) =
             (earlier.unwrap_or(&self.io.venue.day), self.s.desk.login.is_drop_copy);
-        let mut body = reports::report(&report, is_drop_copy, day, self.s.header.version);
+        let mut body = reports::report(
+            &report,
+            is_drop_copy,
+            day,
+            &self.io.venue.roster.numbers,
+            self.s.header.version,
+        );
         body.is_repeat = position <= old.0 || report.time <= old.1;
         Ok(Some(body))
     }

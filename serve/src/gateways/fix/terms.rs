@@ -52,13 +52,14 @@ fn price(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
 }
 
 /// Puts the symbol, the side and the account that a message has into `terms`.
-fn put_names(message: &Message<'_>, terms: &mut Terms) -> Result<(), Refusal> {
+fn put_names(message: &Message<'_>, terms: &mut Terms, io: &Io<'_>) -> Result<(), Refusal> {
     if let Some(symbol) = message.get(55) {
         terms.symbol = Symbol::new(symbol).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))?;
     }
     if let Some(account) = message.get(1) {
-        let account = AccountName::new(account).filter(|account| !account.is_blank());
-        terms.account = account.ok_or("Account must have 1 to 4 characters")?;
+        let account = io.venue.roster.numbers.find(account);
+        terms.account =
+            account.ok_or("Account must have 1 to 4 characters, or be the number of an account")?;
     }
     terms.side = match message.get(54) {
         None => terms.side,
@@ -72,14 +73,14 @@ fn put_names(message: &Message<'_>, terms: &mut Terms) -> Result<(), Refusal> {
 }
 
 /// True if `terms` have the symbol, the side and the account that a message names. An error if it names one that cannot be.
-pub fn has_names(message: &Message<'_>, terms: &Terms) -> Result<bool, Refusal> {
+pub fn has_names(message: &Message<'_>, terms: &Terms, io: &Io<'_>) -> Result<bool, Refusal> {
     let mut named = *terms;
-    put_names(message, &mut named).map(|()| named == *terms)
+    put_names(message, &mut named, io).map(|()| named == *terms)
 }
 
 /// An error if a request says something of an order's names that is not so.
-pub fn check_names(message: &Message<'_>, order: &Order) -> Result<(), Refusal> {
-    match has_names(message, &order.terms)? && message.get(37).is_none_or(|id| id == order.id) {
+pub fn check_names(message: &Message<'_>, order: &Order, io: &Io<'_>) -> Result<(), Refusal> {
+    match has_names(message, &order.terms, io)? && message.get(37).is_none_or(|id| id == order.id) {
         true => Ok(()),
         false => Err("OrderID, Symbol, Side or Account is not that of the order".into()),
     }
@@ -187,7 +188,7 @@ pub fn check_symbol(symbol: Symbol, io: &Io<'_>) -> Result<(), Refusal> {
 pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<(client::Order, Terms), Refusal> {
     let mut order = Order { tif: DAY, ..Order::default() };
     order.terms.capacity = b'P';
-    put_names(message, &mut order.terms)?;
+    put_names(message, &mut order.terms, io)?;
     check_symbol(order.terms.symbol, io)?;
     let Order { terms, tif, price, quantity, .. } = overlay(message, order)?;
     if quantity == 0 {
@@ -220,8 +221,8 @@ pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<(client::Order, T
 }
 
 /// `order` as a G wants it.
-pub fn changed(message: &Message<'_>, order: &Order) -> Result<Order, Refusal> {
-    check_names(message, order)?;
+pub fn changed(message: &Message<'_>, order: &Order, io: &Io<'_>) -> Result<Order, Refusal> {
+    check_names(message, order, io)?;
     let wanted = overlay(message, order.clone())?;
     let is_plain = |tif| matches!(tif, DAY | IMMEDIATE);
     match wanted.terms == order.terms
@@ -238,7 +239,7 @@ pub fn changed(message: &Message<'_>, order: &Order) -> Result<Order, Refusal> {
 /// What a q asks for, without its URN.
 pub fn mass_cancel(message: &Message<'_>, io: &Io<'_>) -> Result<ouch::MassCancel, Refusal> {
     let mut terms = Terms::default();
-    put_names(message, &mut terms)?;
+    put_names(message, &mut terms, io)?;
     match (message.get(530), message.get(55)) {
         (Some("1"), Some(_)) => check_symbol(terms.symbol, io)?,
         (Some("7"), None) => {}

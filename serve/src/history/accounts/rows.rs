@@ -20,6 +20,8 @@ use std::sync::{Arc, LazyLock};
 pub struct Owner {
     /// Account.
     pub account: AccountName,
+    /// Its number, which the files have in place of its letters from the day on which it got one.
+    pub number: Option<AccountNumber>,
     /// Name of its firm.
     pub firm: String,
     /// Users of the services' sessions.
@@ -121,7 +123,14 @@ const TEXTS: [&str; 24] = [
 
 /// The rows of a group that belong to `owner`, in their order. Blocks.
 pub(super) fn read(file: &Parquet, group: usize, owner: &Owner) -> anyhow::Result<Vec<Row>> {
-    let own = file.find(group, "account", &owner.account.text())?;
+    let mut own = file.find(
+        group,
+        "account",
+        &owner.number.map_or(owner.account.text(), |number| number.text()),
+    )?;
+    if own.is_empty() && owner.number.is_some() {
+        own = file.find(group, "account", &owner.account.text())?;
+    }
     let numbers = NUMBERS.iter().map(|column| file.numbers(group, column, &own));
     let numbers = numbers.collect::<anyhow::Result<Vec<_>>>()?;
     let texts = TEXTS.iter().map(|column| file.texts(group, column, &own));

@@ -37,8 +37,9 @@ fn stored() -> (Pair, tempfile::TempDir) {
 }
 
 fn write(dir: &Path, day: &str, genesis: &Genesis, log: &[(Seq, Nanos, Event)]) {
-    let mut orders = Orders::create(dir, day, &StoredGenesis::new(genesis).unwrap()).unwrap();
-    let mut costs = CostsOfDay::new(genesis);
+    let stored = StoredGenesis::new(genesis).unwrap();
+    let mut orders = Orders::create(dir, day, &stored).unwrap();
+    let mut costs = CostsOfDay::new(&stored);
     for (seq, time, event) in log {
         costs.take(event, &Default::default());
         orders.take(*seq, *time, event, &costs.roster).unwrap();
@@ -83,7 +84,7 @@ fn regroup(data: &Path, columns: usize) {
 
 fn owner(pair: &Pair, account: &str, firm: &str) -> Owner {
     let (account, genesis) = (AccountName::new(account).unwrap(), pair.accounts.genesis().clone());
-    Owner { account, firm: firm.into(), services: Vec::new(), genesis }
+    Owner { account, number: None, firm: firm.into(), services: Vec::new(), genesis }
 }
 
 fn day() -> Day {
@@ -136,7 +137,7 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
     };
     store(usize::MAX);
     let (account, firm) = (genesis.accounts[0].name, genesis.firms[0].text());
-    let own = Owner { account, firm, services: Vec::new(), genesis: genesis.clone() };
+    let own = Owner { account, number: None, firm, services: Vec::new(), genesis: genesis.clone() };
     let (past, account) =
         (PastAccounts::new(data.path()), random.records.accounts.account(account).unwrap());
     let (orders, expected) = (listed::<Order>(&past, &own), ended(account));

@@ -53,6 +53,11 @@ impl Accounts {
         }
     }
 
+    /// Before the first event.
+    pub(in crate::records) fn set_numbers(&mut self, numbers: &AccountNumbers) {
+        Arc::make_mut(&mut self.roster).numbers = numbers.clone();
+    }
+
     /// Applies a deed to the roster, and begins to watch what it adds.
     pub(super) fn follow_roster(&mut self, deed: &Deed) {
         Arc::make_mut(&mut self.roster).apply(deed);

@@ -302,7 +302,9 @@ fn an_order_keeps_its_identity_over_replaces_and_nights() {
     for (seed, name) in (1..).zip(["2026-03-06", "2026-03-09", "2026-03-10"]) {
         let mut day = Day::of_all_kinds(seed, carried);
         day.end();
-        let stored = StoredGenesis::continuing(day.exchange.genesis(), identities, None).unwrap();
+        let stored =
+            StoredGenesis::continuing(day.exchange.genesis(), identities, Default::default(), None)
+                .unwrap();
         let (mut tracker, mut carryover) =
             (Tracker::new(name, &stored), Carryover::new(name, &stored));
         // First id and executed shares by reference, from the events alone.

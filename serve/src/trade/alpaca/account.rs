@@ -63,7 +63,7 @@ pub async fn account(
         let (name, entry) = (account.name.text(), OrderEntry::of(records, account));
         json!({
             "id": uuid(Named::Account, &name),
-            "account_number": name,
+            "account_number": records.roster().numbers.shown(account.name).text(),
             "status": if entry.verified { "ACTIVE" } else { "APPROVAL_PENDING" },
             "currency": "USD",
             "cash": Money(cash),

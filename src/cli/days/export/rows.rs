@@ -75,7 +75,7 @@ impl<W: Write> Rows<W> {
         genesis: &StoredGenesis,
         (from, to): (Nanos, Nanos),
     ) -> anyhow::Result<()> {
-        let mut firm = Firm { name: self.firm, roster: Roster::of(genesis.genesis()) };
+        let mut firm = Firm { name: self.firm, roster: Roster::of_day(genesis) };
         let mut tracker = Tracker::new(name, genesis);
         let mut events = view.log(LogIndex::Event).reader()?;
         let mut cause =
@@ -198,7 +198,7 @@ impl Firm {
     /// Takes names that an act adds. Notes in `ahead` what an event says about the firm's next report.
     fn follow(&mut self, event: &EventBody, ahead: &mut Row) {
         match event {
-            EventBody::Enacted(e) => e.deed.deed().iter().for_each(|deed| self.roster.apply(deed)),
+            EventBody::Enacted(e) => e.deed.open().iter().for_each(|deed| self.roster.apply(deed)),
             EventBody::ClientId(e) if self.has(e.session) => {
                 ahead.client_order_id = e.text.as_str().into()
             }
@@ -225,12 +225,7 @@ impl Firm {
         let only =
             |kind, urn: Option<Urn>| Row { kind, urn: urn.map(|urn| urn.0), ..Row::default() };
         let about = |kind, urn, slot: AccountSlot, locate, side: Side, shares: Quantity| Row {
-            account: self
-                .roster
-                .accounts
-                .get(usize::from(slot.0))
-                .map(|a| a.name.text())
-                .unwrap_or_default(),
+            account: self.roster.shown_account(slot).map(|shown| shown.text()).unwrap_or_default(),
             symbol: symbol(locate),
             side: letter(side.letter()),
             shares: Some(shares.0),
@@ -269,7 +264,7 @@ impl Firm {
                 ..about("bust", e.urn, e.account, e.locate, e.side, e.quantity)
             },
             EventBody::Rejected(e) => Row {
-                account: e.account.text(),
+                account: self.roster.numbers.shown(e.account).text(),
                 symbol: e.symbol.text(),
                 side: letter(e.side),
                 client_order_id: e.cl_ord_id.text(),
@@ -318,7 +313,9 @@ impl Firm {
         }
         // The reason of such an act may name the other firm, too.
         let text = match deed {
-            _ if firms.iter().all(|firm| *firm == self.name) => format!("{deed}{}", why_text(*why)),
+            _ if firms.iter().all(|firm| *firm == self.name) => {
+                self.roster.numbers.in_text(&deed.to_string()) + &why_text(*why)
+            }
             Deed::Bust { number, .. } => format!("Bust match {}", number.0),
             _ => "An act that names another firm".into(),
         };

@@ -1,8 +1,11 @@
 //! Acts from day to day: an exchange, its closing file, and the next Genesis.
 
+use super::super::genesis::{as_of_day, as_of_next_day};
 use super::*;
 use crate::exchange::Exchange;
+use crate::exchange::act::open;
 use crate::exchange::act::{Act, Allow, Bounds, Outcome, SERVICES_KEY_NUMBER, Why};
+use crate::exchange::closing::Handover;
 use crate::exchange::command::Command;
 use crate::exchange::event::Event;
 use crate::exchange::roster::Place;
@@ -78,18 +81,26 @@ struct Day {
 
 impl Day {
     fn first(text: &str) -> Day {
-        Day::of(&config(text).genesis(Nanos(0), b'A', 1), ActNotes::default())
+        let config = config(text);
+        Day::of(&config.genesis(Nanos(0), b'A', 1), &config, ActNotes::default())
     }
 
-    fn of(genesis: &Genesis, notes: ActNotes) -> Day {
-        let bytes = genesis.encode();
-        let mut exchange = Exchange::new(genesis).unwrap();
-        exchange.apply(Seq(1), Nanos(1), &Command::Genesis(&bytes), &mut Vec::<Event>::new());
+    fn of(genesis: &Genesis, config: &Config, notes: ActNotes) -> Day {
+        let stored =
+            StoredGenesis::continuing(genesis, Default::default(), config.register().clone(), None)
+                .unwrap();
+        let mut exchange = Exchange::of_day(&stored).unwrap();
+        exchange.apply(
+            Seq(1),
+            Nanos(1),
+            &Command::Genesis(stored.bytes()),
+            &mut Vec::<Event>::new(),
+        );
         Day { exchange, seq: 1, notes }
     }
 
     /// Of the risk officer of `member`, or of an operator.
-    fn outcome(&mut self, member: &str, deed: Deed) -> Outcome {
+    fn outcome(&mut self, member: &str, deed: impl Into<open::Deed>) -> Outcome {
         self.seq += 1;
         let (by, why) = (name("ANNA"), Why::new("größer").unwrap());
         let act = Act {
@@ -97,12 +108,12 @@ impl Day {
             by,
             member: name(member),
             lapse_seconds: 0,
-            deed: deed.pack(),
+            deed: deed.into().pack(),
             why,
         };
         let (seq, time) = (Seq(self.seq), Nanos(self.seq));
         self.exchange.apply(seq, time, &Command::Act(&act.bytes()), &mut Vec::<Event>::new());
-        self.exchange.journal().records().last().unwrap().acted.outcome()
+        self.exchange.acts().records().last().unwrap().acted.outcome()
     }
 
     fn act(mut self, deeds: &[Deed]) -> Day {
@@ -113,18 +124,21 @@ impl Day {
     }
 
     /// As the next day reads it.
-    fn closing(&self) -> Closing {
-        let closing = Closing::of(&self.exchange, Seq(self.seq));
-        assert_eq!(Closing::decode(&closing.encode()).as_ref(), Ok(&closing));
+    fn closing(&self) -> Handover {
+        let closing = Handover::of(&self.exchange, Seq(self.seq));
+        assert_eq!(Handover::decode(&closing.encode()).as_ref(), Ok(&closing));
         closing
     }
 
     fn next(&self, text: &str) -> Day {
         let (config, mut notes) = (config(text), ActNotes::default());
-        let genesis = config.genesis(Nanos(0), b'A', 1);
-        let genesis = carry(&config, &self.closing(), genesis, &mut notes).unwrap();
-        assert_eq!(changes::since(&genesis, &config), [""; 0], "acts are no changes");
-        Day::of(&genesis, notes)
+        let (named, closing) = as_of_next_day(&config, self.closing());
+        let genesis =
+            carry(&named, &closing, named.genesis(Nanos(0), b'A', 1), &mut notes).unwrap();
+        let day = Day::of(&genesis, &named, notes);
+        let named = as_of_day(&config, day.exchange.stored_genesis());
+        assert_eq!(changes::since(&genesis, &named), [""; 0], "acts are no changes");
+        day
     }
 
     fn roster(&self) -> &Roster {
@@ -274,7 +288,7 @@ fn an_edit_of_one_value_ends_the_act_about_that_value() {
         assert_eq!(values("rate = 700", "rate = 800"), ([11, 12, 0, 20_0000, 1], 1));
         assert_eq!(values("percent = 10", "percent = 5"), ([11, 12, 13, 5_0000, 1], 1));
         assert_eq!(values("key = \"01", "key = \"02"), ([11, 12, 13, 20_0000, 0], 1));
-        let verified = day.next(&TEXT.must_replace("verified = false", "")).closing().acts;
+        let verified = day.next(&TEXT.must_replace("verified = false", "")).closing().closing.acts;
         let is_verify = |act: &&Lasting| matches!(act.record.deed, Deed::Verify { .. });
         assert_eq!(verified.iter().find(is_verify).unwrap().record.acted.by, name("ANNA"));
     }
@@ -377,4 +391,103 @@ fn new_keys_of_the_configuration_wait_for_the_next_day() {
     let told = "the configuration has changed since this day began. From the next day on: \
                 venue.matches_max; capacity.acts_max; changed firms ALFA; changed accounts A1";
     assert_eq!(changes::since(&day, &config(&text)), [told]);
+}
+
+fn rename(symbol: &str, to: &str) -> open::Deed {
+    open::Deed::Rename { symbol: name(symbol), to: name(to) }
+}
+
+#[test]
+fn a_renamed_symbol_takes_holdings_price_and_limits_along() {
+    let halt = Deed::Halt { target: Target::Symbol(name("BETA")), code: name("T1") };
+    let mut day = Day::first(TEXT).act(&[halt, deposit("A1", "ALPH", 7, "x")]);
+    let (holdings, band) = (day.holdings("A1"), day.band("ALPH"));
+    assert_eq!(day.outcome("", rename("ALPH", "BETA")), Outcome::Refused(Refusal::NameTaken));
+    for (symbol, to) in [("ALPH", "ALP2"), ("BETA", "BET2")] {
+        assert_eq!(day.outcome("", rename(symbol, to)), Outcome::Done);
+    }
+    // The file still has the first names, while the first one of ALPH goes to the other symbol.
+    let mut day = day.next(TEXT);
+    for (symbol, to) in [("ALP2", "ALP3"), ("BET2", "ALPH")] {
+        assert_eq!(day.outcome("", rename(symbol, to)), Outcome::Done);
+    }
+    let edited = TEXT.must_replace("\"ALPH\"", "\"ALP3\"").replace("\"BETA\"", "\"ALPH\"");
+    let unedited = day.next(TEXT).next(TEXT);
+    for day in [&unedited, &unedited.next(&edited)] {
+        let (roster, second) = (day.roster(), Locate(2));
+        assert_eq!((day.holdings("A1"), day.band("ALP3")), (holdings.clone(), band));
+        assert_eq!(
+            (roster.locate(name("ALPH")), roster.halt_of(second)),
+            (Some(second), Some(name("T1")))
+        );
+        assert!(roster.restricts(Place::Firm(0), second));
+    }
+}
+
+#[test]
+fn a_delisted_symbol_is_paid_for_and_stays_away() {
+    let delist = |symbol| open::Deed::Delist { symbol: name(symbol), per_share: Price(45_0000) };
+    let mut day =
+        Day::first(TEXT).act(&[Deed::Dividend { symbol: name("ALPH"), per_share: Price(1_0000) }]);
+    assert_eq!(day.outcome("", delist("ALPH")), Outcome::Done);
+    assert_eq!(day.outcome("", delist("BETA")), Outcome::Refused(Refusal::BadValue));
+    let next = day.next(TEXT);
+    for day in [&next, &next.next(TEXT)] {
+        assert_eq!(day.holdings("A1"), (100_0000 + 1_001 * 46_0000, vec![(1, 1_001)]));
+        assert!(
+            day.roster().symbols.len() == 1 && day.roster().restricts(Place::Firm(0), Locate(1))
+        );
+    }
+    assert_eq!(day.outcome("", rename("ALPH", "ALPH")), Outcome::Done);
+    assert_eq!(day.next(TEXT).roster().symbols.len(), 2, "it was withdrawn");
+}
+
+#[test]
+fn the_letters_of_a_number_never_change() {
+    let first_letters = |number| AccountNumbers::free_name(name(&format!("{number}")), |_| false);
+    let mut seen = BTreeMap::new();
+    // Two numbers that would get the same letters.
+    let (a, b) = (10_000..).find_map(|b| Some((seen.insert(first_letters(b), b)?, b))).unwrap();
+    let with = |numbers: &[u32]| {
+        let account = |&n: &u32| {
+            format!(
+                "[[account]]\nnumber = \"{n}\"\nfirm = \"ALFA\"\ncash = {n}\nverified = {}\n",
+                n == a
+            )
+        };
+        TEXT.to_string() + &String::from_iter(numbers.iter().map(account))
+    };
+    let account = |day: &Day, number: u32| {
+        let (roster, letters) =
+            (day.roster(), day.roster().numbers.find(&number.to_string()).unwrap());
+        let verified = roster.accounts[usize::from(roster.account(letters).unwrap().0)].verified;
+        assert_eq!(verified, number == a, "its own values follow its letters");
+        (letters, day.holdings(&letters.text()).0 / 10_000)
+    };
+    let first = Day::first(&with(&[a]));
+    let both = first.next(&with(&[b, a]));
+    assert_eq!(account(&both, a), account(&first, a));
+    assert_eq!(account(&both, b).1, u64::from(b));
+    let turned = both.next(&with(&[a, b]));
+    assert_eq!(
+        [a, b].map(|number| account(&turned, number)),
+        [a, b].map(|number| account(&both, number))
+    );
+
+    // An account that has gone keeps its letters, also against an act.
+    let mut gone = Day::first(&with(&[a]).must_replace(&format!("cash = {a}"), "")).next(TEXT);
+    let (letters, firm) = (first_letters(a).unwrap(), name("ALFA"));
+    let add = |number: u32| open::Deed::AddAccount {
+        account: letters,
+        firm,
+        bounds: Bounds::default(),
+        verified: true,
+        number: name(&number.to_string()),
+    };
+    assert_ne!(account(&gone.next(&with(&[b])), b).0, letters);
+    assert_eq!(
+        [add(b), add(a)].map(|deed| gone.outcome("", deed)),
+        [Outcome::Refused(Refusal::NameTaken), Outcome::Done]
+    );
+    assert_eq!(account(&gone.next(TEXT), a), (letters, 0));
 }

@@ -1,0 +1,102 @@
+//! A member's sheet: the file with its addresses, keys and accounts that `rialto init` writes.
+//!
+//! A sheet is TOML. This reader takes the part of TOML that sheets use, so that the library needs no parser: lines of
+//! `key = "text"`, comments, and the table `[accounts]`.
+
+use crate::broker::BrokerConfig;
+use crate::subscriber::FeedAddresses;
+use crate::types::{AccountName, AccountNumbers};
+use crate::{Error, settings};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// What a venue gives to a member. It has secrets, so it is not `Debug`.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Sheet {
+    /// The member's accounts that have a number. Orders name an account by its letters: see [`AccountNumbers::find`].
+    pub accounts: AccountNumbers,
+    path: PathBuf,
+    values: BTreeMap<String, String>,
+}
+
+/// The key and the text of a line.
+fn pair(line: &str) -> Option<(&str, &str)> {
+    let (key, rest) = line.split_once('=')?;
+    let (text, rest) = rest.trim().strip_prefix('"')?.split_once('"')?;
+    (rest.is_empty() || rest.trim().starts_with('#'))
+        .then_some((key.trim().trim_matches('"'), text))
+}
+
+impl Sheet {
+    /// Reads a file. [`Error::Invalid`] names the file and the line, and shows no value.
+    pub fn read(path: impl AsRef<Path>) -> Result<Sheet, Error> {
+        let path = path.as_ref();
+        let wrong = |why: String| Error::Invalid(format!("{}: {why}", path.display()));
+        let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
+        let (mut values, mut accounts, mut in_accounts) = (BTreeMap::new(), Vec::new(), false);
+        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim))
+        {
+            let unreadable = || wrong(format!("line {number} is no line of a member's sheet"));
+            match line {
+                _ if line.is_empty() || line.starts_with('#') => {}
+                "[accounts]" => in_accounts = true,
+                _ => match pair(line).ok_or_else(unreadable)? {
+                    (key, text) if !in_accounts => _ = values.insert(key.into(), text.into()),
+                    (account, letters) => {
+                        let name = AccountName::new(letters).ok_or_else(unreadable)?;
+                        accounts.extend(AccountNumbers::parse(account).map(|of| (name, of)));
+                    }
+                },
+            }
+        }
+        Ok(Sheet { accounts: accounts.into_iter().collect(), path: path.into(), values })
+    }
+
+    /// The text of a key, such as `fix_password`. Err: the sheet has none.
+    pub fn value(&self, key: &str) -> Result<&str, Error> {
+        let missing = || Error::Invalid(format!("{}: {key} is missing", self.path.display()));
+        self.values.get(key).map(String::as_str).ok_or_else(missing)
+    }
+
+    /// The member's session over UDP. Errors as those of [`settings::session`].
+    pub fn session(&self) -> Result<BrokerConfig, Error> {
+        settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)
+    }
+
+    /// The venue's feed. `interface` and errors as in [`settings::feed`].
+    pub fn feed(&self, interface: Option<&str>) -> Result<FeedAddresses, Error> {
+        settings::feed(
+            self.value("feed_a")?,
+            self.value("feed_b")?,
+            self.value("repair")?,
+            interface,
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Result<Sheet, Error> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text).unwrap();
+        Sheet::read(&file)
+    }
+
+    #[test]
+    fn a_sheet_gives_a_session_and_its_errors_show_no_key() {
+        let key = "7e".repeat(32);
+        let text = format!(
+            "\u{feff}# ALFA\r\nuser = \"ALFA01\" # over UDP\r\nkey = \"{key}\"\r\n\
+             gateways = \"127.0.0.1:1,127.0.0.2:1\"\r\n\r\n[accounts]\r\n\"0012345\" = \"QXRT\"\r\nA1 = \"A1\"\r\n"
+        );
+        let sheet = read(&text).unwrap();
+        assert_eq!(sheet.session().unwrap().gateways.len(), 2);
+        assert_eq!(sheet.accounts.find("0012345"), AccountName::new("QXRT"));
+        assert!(sheet.feed(None).unwrap_err().to_string().ends_with("feed_a is missing"));
+        let told = read(&format!("user = \"A\"\nkey = {key}")).err().unwrap().to_string();
+        assert!(told.contains("line 2") && !told.contains("7e7e"), "{told}");
+    }
+}

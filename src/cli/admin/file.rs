@@ -1,0 +1,215 @@
+//! `rialto admin apply`: the acts in a table, one after the other, with one command of each of the two people.
+//!
+//! The exchange sees ordinary requests and approvals. So both names are on each act, and an act may depend on the one before.
+//! The price is that both commands must run at the same time.
+
+use super::{Console, answer};
+use crate::cli::text::{counted, say};
+use anyhow::{Context, bail, ensure};
+use clap::Args;
+use rialto::admin::form::{self, Asked};
+use rialto::config::rows::{RowFaults, Rows};
+use rialto::exchange::act::open::{Deed, Limit, Outcome, Record, Standing, Why};
+use rialto::types::Alpha;
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+/// Performs the acts in a CSV file; with two people, the second one approves all with one command
+///
+/// Each row is an act. The column `act` names it, and the other columns are its fields (docs/admin.md). Nothing is sent
+/// unless all rows can be read. It stops at the first refusal: correct that row, and give the same command again.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  rialto admin apply acts.csv --operator ANNA
+  rialto admin apply acts.csv --operator BERT --approve")]
+pub struct Arguments {
+    /// The table
+    file: PathBuf,
+    /// Approve the requests that another operator makes with the same table, and no others
+    #[arg(long)]
+    approve: bool,
+}
+
+/// Time between two questions whether the other person has acted.
+const POLL: Duration = Duration::from_millis(5);
+/// An approver who has begun gives up after so long without a further request, s.
+const STOPPED_SECONDS: u64 = 15;
+
+/// Columns with a name of the exchange.
+const NAMES: [&str; 6] = ["name", "symbol", "firm", "account", "user", "to"];
+
+/// An act, and its line in the file.
+struct Row {
+    line: u64,
+    deed: Deed,
+    why: Why,
+}
+
+pub fn run(a: &Arguments, seed: Option<u64>, console: &mut Console) -> anyhow::Result<ExitCode> {
+    console.read_names()?;
+    let rows = read(&a.file, console)?;
+    let done =
+        if a.approve { approve(&rows, console) } else { ask(&rows, seed.unwrap_or(0), console) }?;
+    let (outcome, all) = (if a.approve { "approved" } else { "done" }, rows.len() as u64);
+    match console.json {
+        true => say!("{:#}", json!({ "outcome": "done", "acts": all, "now": done })),
+        false => say!("{outcome}: {} of the {} in {}", done, counted(all, "act"), a.file.display()),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn read(path: &Path, console: &mut Console) -> anyhow::Result<Vec<Row>> {
+    let (mut faults, mut acts) = (RowFaults::default(), Vec::new());
+    let mut rows = Rows::read(path, "act", &mut faults);
+    let numbers = ["amount", "per_share", "price"]
+        .into_iter()
+        .chain(Limit::ALL.iter().map(|limit| limit.text()));
+    numbers
+        .filter(|column| *column != Limit::Restricted.text())
+        .for_each(|column| rows.make_numbers(column, &mut faults));
+    for (line, cells) in &rows.rows {
+        let field = |(column, cell): (&str, &str)| match column {
+            "id" | "why" | "code" => (column.into(), cell.into()),
+            _ if NAMES.contains(&column) => (column.into(), cell.to_uppercase()),
+            _ => (column.into(), cell.to_lowercase()),
+        };
+        let mut fields = form::Fields::from_iter(rows.named(cells).map(field));
+        let why = fields.remove("why").map_or(Some(console.why), |text| Why::new(&text));
+        let mut note = |column: &str, value, allowed: &str| {
+            faults.add((&rows.file, *line, column), value, allowed)
+        };
+        match (form::read(fields, &console.names), why) {
+            (Err(all), _) => {
+                all.into_iter().for_each(|fault| note(&fault.key, fault.value, &fault.allowed))
+            }
+            (_, None) => note("why", None, "must be one line of at most 120 bytes"),
+            (Ok(Asked::Deed(deed)), Some(why)) if !needs_own_command(&deed) => {
+                if let Deed::AddAccount { account, number, .. } = deed {
+                    console.names.taken.insert(account);
+                    if number != Alpha::NONE {
+                        console.names.numbers.insert(account, number);
+                    }
+                }
+                acts.push(Row { line: *line, deed, why });
+            }
+            _ => note(
+                "act",
+                None,
+                "needs a command of its own: it shows a key or matches, or decides a request",
+            ),
+        }
+    }
+    let faults = Vec::from_iter(faults.into_faults().iter().map(ToString::to_string));
+    ensure!(faults.is_empty(), "{}\nNothing was sent", faults.join("\n"));
+    Ok(acts)
+}
+
+fn needs_own_command(deed: &Deed) -> bool {
+    use Deed::*;
+    matches!(
+        deed,
+        Approve { .. } | Decline { .. } | Show { .. } | NewKey { .. } | AddSession { .. }
+    ) && !deed.adds_services_session()
+}
+
+/// Sends each act when the one before has taken effect. Returns how many have not done so earlier.
+fn ask(rows: &[Row], mut id: u64, console: &mut Console) -> anyhow::Result<usize> {
+    let (began, mut done, mut is_told) = (console.client.venue()?.time, 0, console.json);
+    for &Row { line, deed, why } in rows {
+        // The same rows up to here give the same id. So a repeat finds what it has done, also after a later row was corrected.
+        let digest =
+            Sha256::new().chain_update(id.to_le_bytes()).chain_update(deed.pack().0).finalize();
+        id = u64::from_le_bytes(std::array::from_fn(|at| digest[at]));
+        for attempt in 0.. {
+            let mut answer = console
+                .client
+                .act(id.wrapping_add(attempt), deed, why)
+                .with_context(|| format!("line {line}"))?;
+            let asked = answer.record.acted;
+            let request =
+                if asked.outcome() == Outcome::Requested { asked.number } else { asked.request };
+            if let Some(request) = console
+                .client
+                .record(request)?
+                .filter(|found| found.acted.outcome() == Outcome::Requested)
+            {
+                answer.record = decision(request, console, &mut is_told)?;
+            }
+            let is_new = answer.record.acted.time >= began;
+            match answer.record.acted.outcome() {
+                Outcome::Done => done += usize::from(is_new),
+                Outcome::Repeated => {}
+                _ if !is_new => continue,
+                Outcome::Requested => bail!(
+                    "line {line}: nobody has approved it in time. The lines before it are done"
+                ),
+                _ => bail!(
+                    "line {line}: {}\nThe lines before it are done",
+                    console.with_numbers(answer::sentences(&answer))
+                ),
+            }
+            break;
+        }
+    }
+    Ok(done)
+}
+
+/// Waits for the record that decides `request`. Returns the request itself if it has expired.
+fn decision(request: Record, console: &mut Console, is_told: &mut bool) -> anyhow::Result<Record> {
+    let number = request.acted.number;
+    while console.client.requests()?.iter().any(|waiting| waiting.acted.number == number) {
+        if !std::mem::replace(is_told, true) {
+            say!(
+                "waiting: another operator must now run `rialto admin apply --approve` with the same table"
+            );
+        }
+        std::thread::sleep(POLL);
+    }
+    let decides = |later: &Record| {
+        later.acted.request == number && later.acted.outcome() != Outcome::Repeated
+    };
+    // The decision is nearly always the next act.
+    let newest = console.client.history(number, 4)?.into_iter().find(decides);
+    let any = || anyhow::Ok(console.client.history(number, usize::MAX)?.into_iter().find(decides));
+    Ok(newest.map_or_else(any, |found| Ok(Some(found)))?.unwrap_or(request))
+}
+
+/// Approves the requests for these rows in their order, each once, and returns their number.
+fn approve(rows: &[Row], console: &mut Console) -> anyhow::Result<usize> {
+    let mut rest = Vec::from_iter(rows.iter().filter(|row| row.deed.needs_second()));
+    let venue = console.client.venue()?;
+    ensure!(venue.two_people && !rest.is_empty(), "no act of this table needs a second person");
+    let (mut approved, mut until) =
+        (0, venue.time.plus(u64::from(venue.request_seconds) * 1_000_000_000));
+    while let Some(next) = rest.first() {
+        let now = console.client.venue()?.time;
+        let place = |request: Record| {
+            Some((rest.iter().position(|row| row.deed.as_asked() == request.deed)?, request))
+        };
+        let Some((at, request)) =
+            console.client.requests()?.into_iter().filter_map(place).min_by_key(|found| found.0)
+        else {
+            ensure!(
+                now < until,
+                "line {}: no other operator has asked for it. {approved} acts were approved",
+                next.line
+            );
+            std::thread::sleep(POLL);
+            continue;
+        };
+        let deed = Deed::Approve { request: request.acted.number, standing: Standing::NONE };
+        let answer = console.client.act(rialto::admin::new_id()?, deed, console.why)?;
+        ensure!(
+            answer.record.is_done(),
+            "line {}: {}",
+            rest[at].line,
+            console.with_numbers(answer::sentences(&answer))
+        );
+        rest.drain(..=at);
+        (approved, until) = (approved + 1, now.plus(STOPPED_SECONDS * 1_000_000_000));
+    }
+    Ok(approved)
+}

@@ -1,0 +1,321 @@
+//! `rialto init`: tables -> the directory of a new venue. `texts` has what the files say, and `sheet` what a member gets.
+
+pub(super) mod sheet;
+mod texts;
+
+use super::text::{counted, grouped, money, say};
+use anyhow::{Context, anyhow, bail, ensure};
+use clap::Args;
+use rialto::config::lists::{LISTS, List};
+use rialto::config::rows::{RowFaults, Rows};
+use rialto::config::{Config, Fault, MEMBERS_MAX, Table, Value, serve};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{DirBuilder, File};
+use std::io::{ErrorKind, Write};
+use std::net::Ipv4Addr;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+/// Founds a venue from tables: its configuration, all keys, and a sheet for each member
+///
+/// The tables are CSV files as spreadsheets save them. For one that you do not name, it writes a small
+/// one to edit. It overwrites nothing, and leaves nothing behind after an error.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  rialto init venue
+  rialto init venue --symbols s.csv --accounts a.csv --holdings h.csv
+  rialto init venue --symbols s.csv --accounts a.csv --nodes 10.1.0.5,10.1.0.6,10.1.0.7 \\
+      --zone America/New_York --hours 09:30-16:00 --operators ANNA,BERT")]
+pub struct Arguments {
+    /// Directory of the new venue
+    dir: PathBuf,
+    /// Table with the columns symbol, name, reference
+    #[arg(long, value_name = "FILE")]
+    symbols: Option<PathBuf>,
+    /// Table with the columns account, firm, cash
+    #[arg(long, value_name = "FILE")]
+    accounts: Option<PathBuf>,
+    /// Table with the columns account, symbol, shares
+    #[arg(long, value_name = "FILE")]
+    holdings: Option<PathBuf>,
+    /// Table with the columns firm, and allow for the networks that it logs in from [default: the firms of the accounts]
+    #[arg(long, value_name = "FILE")]
+    firms: Option<PathBuf>,
+    /// IPv4 address of the venue's host, or of each node of a cluster; the first three vote
+    #[arg(long, value_name = "IP", value_delimiter = ',', default_value = "127.0.0.1")]
+    nodes: Vec<Ipv4Addr>,
+    /// The venue's name on the feed and in FIX: 1 to 6 characters of A-Z and 0-9
+    #[arg(long, default_value = "RIALTO")]
+    name: String,
+    /// Time zone of the venue's hours
+    #[arg(long, default_value = "UTC")]
+    zone: String,
+    /// When the market is open, with an opening and a closing auction [default: all day]
+    #[arg(long, value_name = "OPEN-CLOSE", value_parser = parse_hours)]
+    hours: Option<(String, String)>,
+    /// The people who run the venue; at least two
+    #[arg(long, value_name = "NAME", value_delimiter = ',', default_value = "OP-1,OP-2")]
+    operators: Vec<String>,
+}
+
+fn parse_hours(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('-')
+        .map(|(open, close)| (open.into(), close.into()))
+        .ok_or("must be two times such as 09:30-16:00")
+}
+
+/// The files and directories that this command has made. They are removed unless the list is cleared.
+#[derive(Default)]
+struct Made(Vec<PathBuf>);
+
+impl Made {
+    /// Writes a new file that only its owner can read, with its directories.
+    fn write(&mut self, path: &Path, bytes: impl AsRef<[u8]>) -> anyhow::Result<()> {
+        let missing =
+            path.ancestors().skip(1).take_while(|dir| !dir.as_os_str().is_empty() && !dir.exists());
+        for dir in Vec::from_iter(missing).into_iter().rev() {
+            DirBuilder::new()
+                .mode(0o750)
+                .create(dir)
+                .with_context(|| format!("cannot create {}", dir.display()))?;
+            self.0.push(dir.into());
+        }
+        let mut file = match File::options().write(true).create_new(true).mode(0o600).open(path) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+                bail!("{} exists, and init overwrites nothing", path.display())
+            }
+            file => file.with_context(|| format!("cannot create {}", path.display()))?,
+        };
+        self.0.push(path.into());
+        file.write_all(bytes.as_ref())
+            .and_then(|()| file.sync_all())
+            .with_context(|| format!("cannot write {}", path.display()))
+    }
+
+    /// Copies a file, unless both paths are the same one.
+    fn copy(&mut self, from: &Path, to: &Path) -> anyhow::Result<()> {
+        match to.canonicalize().ok() == Some(from.canonicalize()?) {
+            true => Ok(()),
+            false => self.write(to, std::fs::read(from)?),
+        }
+    }
+}
+
+impl Drop for Made {
+    fn drop(&mut self) {
+        // The error that has ended the command is the one to report.
+        self.0
+            .iter()
+            .rev()
+            .for_each(|path| _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir(path)));
+    }
+}
+
+pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    let distinct = BTreeSet::from_iter(&a.nodes).len();
+    ensure!(
+        distinct == a.nodes.len() && distinct <= MEMBERS_MAX,
+        "--nodes: must be at most {MEMBERS_MAX} different addresses"
+    );
+    ensure!(
+        a.operators.len() > 1,
+        "--operators: must name two people or more, as what moves money needs two"
+    );
+    let homes = Vec::from_iter((1..=distinct).map(|node| match distinct {
+        1 => a.dir.clone(),
+        _ => a.dir.join(format!("node{node}")),
+    }));
+    let founded = ["rialto.toml", "node1/rialto.toml", "data"]
+        .map(|name| a.dir.join(name))
+        .into_iter()
+        .find(|path| path.exists());
+    if let Some(path) = founded {
+        bail!("{} exists, and init overwrites nothing. Name a new directory", path.display());
+    }
+    let mut made = Made::default();
+    let tables = Tables::find(&a, &homes[0], &mut made)?;
+    let market = tables.read()?;
+    let keys = texts::Keys::draw(&a, &market, &tables.networks)?;
+    for (index, home) in homes.iter().enumerate() {
+        for (list, path) in LISTS.iter().zip(&tables.paths) {
+            made.copy(path, &home.join(format!("{}.csv", list.key)))?;
+        }
+        made.write(&home.join("secrets.toml"), &keys.secrets)?;
+        made.write(
+            &home.join("rialto.toml"),
+            texts::configuration(&a, index, market.accounts.len(), &tables.ignored),
+        )?;
+    }
+    let path = homes[0].join("rialto.toml");
+    let (config, values) =
+        (Config::load(&path).map_err(|error| listed(&error.faults))?, sheet::values(&path)?);
+    for (name, key) in a.operators.iter().zip(&keys.operators) {
+        made.write(&a.dir.join(format!("operators/{name}.key")), format!("{key}\n"))?;
+    }
+    let first_day = config.genesis(rialto::types::Nanos(0), b'A', 0);
+    for firm in &keys.members {
+        let text = sheet::of(&config, &values, (&first_day, config.register()), *firm)?;
+        made.write(&a.dir.join(format!("members/{firm}.toml")), text)?;
+    }
+    made.0.clear();
+    print_totals(&config);
+    print_next_steps(&a, &homes, &tables, (&config, &keys));
+    Ok(ExitCode::SUCCESS)
+}
+
+fn listed(faults: &[Fault]) -> anyhow::Error {
+    anyhow!(
+        "{}\nNothing was written",
+        Vec::from_iter(faults.iter().map(Fault::to_string)).join("\n")
+    )
+}
+
+/// The four tables, in the order of [`LISTS`].
+struct Tables {
+    paths: Vec<PathBuf>,
+    /// Columns that the configuration does not take.
+    ignored: BTreeSet<String>,
+    /// The column `allow`, by firm.
+    networks: BTreeMap<String, String>,
+}
+
+impl Tables {
+    /// Writes those into `home` that `a` does not name.
+    fn find(a: &Arguments, home: &Path, made: &mut Made) -> anyhow::Result<Tables> {
+        let mut path = |given: &Option<PathBuf>, name: &str, text: &str| match given {
+            Some(path) => Ok(path.clone()),
+            None => made.write(&home.join(name), text).map(|()| home.join(name)),
+        };
+        // `Tables::read` reports their faults.
+        let rows =
+            |list: &List, path: &Path| Rows::read(path, list.first, &mut RowFaults::default());
+        let cell = |rows: &Rows, cells: &[String], column: &str| {
+            rows.named(cells).find(|cell| cell.0 == column).map(|cell| cell.1.to_uppercase())
+        };
+        let symbols = path(&a.symbols, "symbols.csv", texts::SYMBOLS)?;
+        let accounts = path(&a.accounts, "accounts.csv", texts::ACCOUNTS)?;
+        let is_example = a.symbols.is_none() && a.accounts.is_none();
+        let holdings = path(
+            &a.holdings,
+            "holdings.csv",
+            if is_example { texts::HOLDINGS } else { "account,symbol,shares\n" },
+        )?;
+        let of_accounts = rows(&LISTS[2], &accounts);
+        let named = of_accounts.rows.iter().filter_map(|row| cell(&of_accounts, &row.1, "firm"));
+        let named = BTreeSet::from_iter(named.filter(|name| {
+            name.len() <= 4 && name.bytes().all(|byte| byte.is_ascii_alphanumeric())
+        }));
+        let firms = path(
+            &a.firms,
+            "firms.csv",
+            &named.iter().fold("firm\n".to_string(), |text, name| text + name + "\n"),
+        )?;
+
+        let all = [
+            rows(&LISTS[0], &symbols),
+            rows(&LISTS[1], &firms),
+            of_accounts,
+            rows(&LISTS[3], &holdings),
+        ];
+        let ignored =
+            LISTS.iter().zip(&all).flat_map(|(list, rows)| list.unknown(rows).cloned()).collect();
+        let networks = all[1]
+            .rows
+            .iter()
+            .filter_map(|row| cell(&all[1], &row.1, "firm").zip(cell(&all[1], &row.1, "allow")));
+        Ok(Tables {
+            paths: vec![symbols, firms, accounts, holdings],
+            ignored,
+            networks: networks.collect(),
+        })
+    }
+
+    /// Their lists, as a configuration without anything else. Faults name the files that the user has named.
+    fn read(&self) -> anyhow::Result<Config> {
+        let paths = LISTS
+            .iter()
+            .zip(&self.paths)
+            .map(|(list, path)| (list.key.into(), Value::from(&*path.to_string_lossy())));
+        let ignore =
+            ("ignore".into(), Vec::from_iter(self.ignored.iter().map(String::as_str)).into());
+        let values = [
+            ("tables".into(), Table::from_iter(paths.chain([ignore])).into()),
+            ("auctions".into(), Table::new().into()),
+        ];
+        serve::exchange_part(Path::new("rialto.toml"), values.into())
+            .map_err(|error| listed(&error.faults))
+    }
+}
+
+fn print_totals(config: &Config) {
+    let cash: u64 = config.accounts.iter().map(|account| account.cash.0).sum();
+    let mut shares = vec![0; config.symbols.len()];
+    let holdings = config.accounts.iter().flat_map(|account| &account.positions);
+    holdings.clone().for_each(|(locate, held)| shares[usize::from(locate.0) - 1] += held);
+    let counts = [
+        (shares.len(), "symbol"),
+        (config.firms.len(), "firm"),
+        (config.accounts.len(), "account"),
+        (holdings.count(), "holding"),
+    ];
+    say!(
+        "founded {}: {}",
+        config.name,
+        counts.map(|(count, what)| counted(count as u64, what)).join(", ")
+    );
+    say!("  cash    {}{}", grouped(cash / 10_000), &money(cash % 10_000)[1..]);
+    say!("  shares  {}", grouped(shares.iter().copied().fold(0, u64::saturating_add)));
+    let each = Vec::from_iter(
+        config
+            .symbols
+            .iter()
+            .zip(shares)
+            .map(|(spec, sum)| format!("  {:>8} {:<13}", spec.symbol, grouped(sum))),
+    );
+    each.chunks(4).for_each(|line| say!("{}", line.concat().trim_end()));
+}
+
+fn print_next_steps(
+    a: &Arguments,
+    homes: &[PathBuf],
+    tables: &Tables,
+    (config, keys): (&Config, &texts::Keys),
+) {
+    let note = |what: &str, names: Vec<String>| {
+        if !names.is_empty() {
+            say!("note: {what}: {}", names.join(", "));
+        }
+    };
+    note(
+        "these columns are not used",
+        tables.ignored.iter().filter(|column| *column != "allow").cloned().collect(),
+    );
+    let firms = || config.firms.iter().map(|firm| (keys.members.contains(firm), firm.text()));
+    note(
+        "firms without an account have no session and no sheet",
+        firms().filter(|firm| !firm.0).map(|firm| firm.1).collect(),
+    );
+    if !a.nodes[0].is_loopback() {
+        let open = firms().filter(|firm| firm.0 && !tables.networks.contains_key(&firm.1));
+        note(
+            "set `allow` in secrets.toml, as these firms may log in from any address",
+            open.map(|firm| firm.1).collect(),
+        );
+        say!(
+            "note: FIX has no TLS until you set serve.tls_certificate, and the trading API is on loopback until then"
+        );
+    }
+    let dir = a.dir.display();
+    say!(
+        "Give each operator their key in {dir}/operators, and each member its sheet in {dir}/members. Both are secret."
+    );
+    if homes.len() > 1 {
+        say!("Copy each node's directory to its host.");
+    }
+    say!("Next:");
+    for (home, address) in homes.iter().zip(&a.nodes) {
+        let host = if homes.len() > 1 { format!("    # on {address}") } else { String::new() };
+        say!("  rialto run --config {}{host}", home.join("rialto.toml").display());
+    }
+}

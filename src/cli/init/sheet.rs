@@ -1,0 +1,103 @@
+//! A member's sheet: its addresses, keys and accounts, as `rialto::client::Sheet` reads them.
+
+use anyhow::Context;
+use rialto::config::{Config, Table, Value, serve};
+use rialto::exchange::act::FirmName;
+use rialto::exchange::genesis::{Genesis, Register};
+use std::net::SocketAddrV4;
+use std::path::Path;
+
+/// The table `[serve]` of the configuration at `path`, unchecked.
+pub fn values(path: &Path) -> anyhow::Result<Table> {
+    Ok(serve::table(serve::values_of(path, &serve::read_text(path)?)?))
+}
+
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn text<'a>(table: &'a Table, key: &str) -> Option<&'a str> {
+    if let Value::String(text) = table.get(key)? { Some(text) } else { None }
+}
+
+/// The tables of a list in `[serve]`.
+fn tables<'a>(serve: &'a Table, key: &str) -> impl Iterator<Item = &'a Table> + use<'a> {
+    let all = if let Some(Value::Array(all)) = serve.get(key) { &all[..] } else { &[] };
+    all.iter().filter_map(|one| if let Value::Table(table) = one { Some(table) } else { None })
+}
+
+/// The sheet of `firm`, with the accounts that it has on a day. It has the firm's first session with a key, its first login
+/// over FIX, and the API key whose id is the firm's name. Err: it has no such session. O(accounts).
+pub fn of(
+    config: &Config,
+    serve: &Table,
+    (day, register): (&Genesis, &Register),
+    firm: FirmName,
+) -> anyhow::Result<String> {
+    let sessions = || {
+        config
+            .sessions
+            .iter()
+            .filter(|session| config.firms[usize::from(session.spec.firm)] == firm)
+    };
+    let session = sessions().find(|session| !session.services);
+    let session = session.with_context(|| {
+        format!("{} has no [[session]] of {firm} with a key", config.path.display())
+    })?;
+    let list = |addresses: Vec<SocketAddrV4>| {
+        Vec::from_iter(addresses.iter().map(SocketAddrV4::to_string)).join(",")
+    };
+    let repair = config
+        .cluster
+        .as_ref()
+        .map(|cluster| cluster.members.iter().map(|member| member.repair).collect());
+    let mut lines = vec![
+        ("user", session.spec.user.text()),
+        ("key", hex(&session.key)),
+        ("gateways", list(config.gateways())),
+        ("feed_a", config.feed.a.to_string()),
+        ("feed_b", config.feed.b.to_string()),
+        ("repair", list(repair.unwrap_or(vec![config.feed.repair_address()]))),
+    ];
+    // Each node's services listen on the same port.
+    let on_all_nodes = |key| {
+        let own: SocketAddrV4 = text(serve, key)?.parse().ok()?;
+        let reaches = |node: &SocketAddrV4| own.ip().is_loopback() == node.ip().is_loopback();
+        let nodes = config
+            .gateways()
+            .into_iter()
+            .filter(reaches)
+            .map(|node| SocketAddrV4::new(*node.ip(), own.port()));
+        Some(list(nodes.collect())).filter(|list| !list.is_empty())
+    };
+    let is_own = |user: &str| sessions().any(|session| session.spec.user.text() == user);
+    let trades_by_fix = |login: &&Table| {
+        text(login, "protocol") == Some("fix") && text(login, "user").is_some_and(is_own)
+    };
+    if let Some(login) = tables(serve, "login").find(trades_by_fix) {
+        let sender = text(login, "comp_id").or(text(login, "user"));
+        lines.extend(on_all_nodes("fix").map(|addresses| ("fix", addresses)));
+        lines.extend(sender.map(|sender| ("fix_sender_comp_id", sender.into())));
+        lines.push((
+            "fix_target_comp_id",
+            text(serve, "fix_comp_id").map_or(config.name.text(), String::from),
+        ));
+        lines.extend(text(login, "password").map(|password| ("fix_password", password.into())));
+    }
+    if let Some(key) = tables(serve, "key").find(|key| text(key, "id") == Some(&firm.text())) {
+        lines.extend(on_all_nodes("trade").map(|addresses| ("api", addresses)));
+        lines.push(("api_key", firm.text()));
+        lines.extend(text(key, "secret").map(|secret| ("api_secret", secret.into())));
+    }
+    let mut sheet = format!(
+        "# The sheet of member {firm} at {}. It has keys: keep it secret.\n# Try it:  rialto order list --sheet {firm}.toml\n",
+        config.name
+    );
+    sheet.extend(lines.iter().map(|(key, text)| format!("{key} = {text:?}\n")));
+    sheet += "\n# Each account's number, and the letters that OUCH has for it.\n[accounts]\n";
+    let own = day.accounts.iter().filter(|account| day.firms[usize::from(account.firm)] == firm);
+    sheet.extend(own.map(|account| {
+        format!("{:?} = {:?}\n", register.numbers.shown(account.name), account.name)
+    }));
+    Ok(sheet)
+}

@@ -1,0 +1,58 @@
+//! The part of Genesis with the names that people use. Layout: `acts.md`, The register.
+
+use super::GenesisError;
+use super::stored::Reader;
+use crate::types::*;
+use bytes::BufMut;
+use std::collections::BTreeMap;
+
+/// Bytes of a company's name at most.
+pub const COMPANY_BYTES_MAX: usize = 120;
+
+/// The first byte of a register. The link to the day before, which follows it, begins with a digit or a blank.
+pub(super) const MARK: u8 = 0xFF;
+
+/// Account numbers, companies, and what acts have made of the configuration's symbols. Empty before core version 4.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Register {
+    /// Also of accounts that were removed, so that their letters are never given to another one.
+    pub numbers: AccountNumbers,
+    /// The company of each symbol that has one.
+    pub companies: BTreeMap<Symbol, String>,
+    /// Symbols of the configuration that acts of earlier days have renamed, with their present name. Blank = delisted.
+    pub renamed: BTreeMap<Symbol, Symbol>,
+}
+
+impl Register {
+    pub(super) fn encode(&self, w: &mut Vec<u8>) {
+        w.put_u8(MARK);
+        w.put_u32_le(self.numbers.all().len() as u32);
+        self.numbers
+            .all()
+            .iter()
+            .for_each(|(name, number)| w.extend(name.0.iter().chain(&number.0)));
+        w.put_u16_le(self.companies.len() as u16);
+        for (symbol, company) in &self.companies {
+            w.put_slice(&symbol.0);
+            w.put_u8(company.len() as u8);
+            w.put_slice(company.as_bytes());
+        }
+        w.put_u16_le(self.renamed.len() as u16);
+        self.renamed.iter().for_each(|(old, new)| w.extend(old.0.iter().chain(&new.0)));
+    }
+
+    pub(super) fn decode(r: &mut Reader<'_>) -> Result<Register, GenesisError> {
+        type Read<T> = Result<T, GenesisError>;
+        r.take::<1>()?;
+        let numbers = (0..r.u32()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
+        let mut companies = BTreeMap::new();
+        for _ in 0..r.u16()? {
+            let (symbol, [length]) = (r.field()?, r.take()?);
+            let text = (0..length).map(|_| r.field()).collect::<Read<Vec<u8>>>()?;
+            companies.insert(symbol, String::from_utf8_lossy(&text).into_owned());
+        }
+        let renamed = (0..r.u16()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
+        Ok(Register { numbers, companies, renamed })
+    }
+}

@@ -1,0 +1,186 @@
+"""From spreadsheets to a running venue, and its changes over the days (docs/founding.md)."""
+
+import csv
+import json
+import subprocess
+import time
+import tomllib
+from datetime import UTC, datetime
+
+import pytest
+from harness import Api, Venue, faketime, program, rialto, run, until
+from harness.gateways import Fix, order
+
+NOON = datetime(2027, 3, 1, 12, tzinfo=UTC).timestamp()
+HOUR, DAY = 3_600, 86_400
+
+
+def write_tables(directory, accounts):
+    """100 symbols and 20 firms. Account n has the number 10000000 + n, and 500 shares each of 8 symbols."""
+    tables = {
+        "symbols": ["symbol,name,reference"] + [f'S{n:02},"Company {n}, Inc.",10.00' for n in range(100)],
+        "accounts": ["account,firm,cash"] + [f'{10_000_000 + n},F{n % 20:02},"682,147.54"' for n in range(accounts)],
+        "holdings": ["account,symbol,shares"]
+        + [f"{10_000_000 + n},S{(n + k) % 100:02},500" for n in range(accounts) for k in range(8)],
+    }
+    for name, lines in tables.items():
+        (directory / f"{name}.csv").write_text("\n".join(lines) + "\n")
+    return [word for name in tables for word in (f"--{name}", directory / f"{name}.csv")]
+
+
+class Founded:
+    """What `init` has made, with all its programs on one wrong clock."""
+
+    def __init__(self, venue, *options):
+        self.venue, self.home, self.running, self.env = venue, venue.directory / "v", [], {}
+        self.totals = rialto("init", self.home, *options)
+        self.files = sorted(self.home.glob("**/rialto.toml"))
+        for node, file in enumerate(self.files):
+            file.write_text(file.read_text().replace("[venue]\n", f'[venue]\nhot = "{venue.memory}/{node}"\n'))
+
+    def start(self, now, says="^ready"):
+        """Stops what runs, and starts all nodes at this time."""
+        for process in self.running:
+            process.stop()
+        self.env = faketime(now) if now else {}
+        self.running = [self.spawn(f"node-{node}", "run", file=file) for node, file in enumerate(self.files)]
+        for process in self.running:
+            process.expect(says)
+
+    def spawn(self, log, *arguments, file=None):
+        return self.venue.spawn(log, [program("rialto"), *arguments, "--config", file or self.files[0]], self.env)
+
+    def serve(self, file=None):
+        self.running.insert(0, self.spawn("services", "serve", file=file))
+        self.running[0].expect("^ready")
+
+    def admin(self, *words, operator="OP-1"):
+        key = "--operator", operator, "--key-file", self.home / f"operators/{operator}.key"
+        return run(program("rialto"), "admin", *words, *key, "--config", self.files[0], env=self.env)
+
+    def order(self, firm, *words):
+        return run(program("rialto"), "order", *words, "--sheet", self.home / f"members/{firm}.toml", env=self.env)
+
+    def sheet(self, firm):
+        return tomllib.loads((self.home / f"members/{firm}.toml").read_text())
+
+    def report(self, day, name):
+        directory = self.files[0].parent / "serve/private/reports"
+        summary = until("the report", lambda: next(directory.glob(f"{day}/summary.csv"), None))
+        assert "not reconciled" not in summary.read_text()
+        return list(csv.DictReader((summary.parent / name).read_text().splitlines()))
+
+
+def test_members_trade_with_their_sheets_on_three_nodes():
+    with Venue() as venue:
+        v = Founded(venue, *write_tables(venue.directory, 2_000), "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3")
+        assert "100 symbols, 20 firms, 2,000 accounts, 16,000 holdings" in v.totals
+        assert "1,364,295,080.00" in v.totals and "8,000,000" in v.totals
+        for file in v.files:
+            assert len(file.read_text().splitlines()) <= 100 and "key =" not in file.read_text()
+        # FIX compares clocks, so this day is today, unless that is about to end.
+        time.sleep(DAY - time.time() % DAY if time.time() % DAY > DAY - 60 else 0)
+        v.start(None)
+        v.order("F00", "sell", "S20", 300, "10.00", "--account", "10000020")
+        leader = json.loads(rialto("cluster", "status", "--json", "--config", v.files[0]))["leader"]
+        v.serve(v.files[leader - 1])
+
+        sheet = v.sheet("F01")
+        engine, (host, port) = Fix(sheet["fix_sender_comp_id"]), sheet["fix"].split(",")[leader - 1].split(":")
+        engine.address, engine.password = (host, int(port)), sheet["fix_password"]
+        answer = engine.log_in().ask("D", "first", order("B", 200, 1_000) | {55: "S20", 1: "10000041"})
+        assert answer[1] == "10000041" and answer[39] != "8", answer
+        engine.wait("the fill", lambda: any(report[39] == "2" for report in engine.reports.values()))
+        foreign = engine.ask("D", "foreign", order("B", 1, 1_000) | {55: "S20", 1: "10000020"})
+        assert foreign[39] == "8", "the account is of another firm"
+
+        sheet = v.sheet("F02")
+        api = Api(v.running[0].expect("^trading: (.*)\n")[1], sheet["api_key"], sheet["api_secret"])
+        buy = {"type": "limit", "side": "buy", "product_id": "S20-USD", "price": "10", "size": "100"}
+        assert api.insist("POST", "/orders", buy)[0] == 200
+        assert "10000002" in json.dumps(api.get("/v1/account"))
+        assert "Company 20, Inc." in json.dumps(api.get("/v1/symbols"))
+
+        today = datetime.now(UTC).date()
+        v.start(time.time() + DAY)
+        v.serve()
+        sides = [(row["account"], row["quantity"]) for row in v.report(today, "executions.csv")]
+        assert sorted(sides) == [("10000002", "100"), ("10000020", "100"), ("10000020", "200"), ("10000041", "200")]
+        assert [row["account"] for row in v.report(today, "cash.csv")] == [str(10_000_000 + n) for n in range(2_000)]
+        v.order("F01", "sell", "S20", 200, "10.00", "--account", "10000041")
+
+
+def test_the_time_to_found_follows_the_accounts(tmp_path):
+    """Prints the ratio. It asserts the totals only, as no test judges a time."""
+    seconds = []
+    for accounts in (2_000, 60_000):
+        tables, began = write_tables(tmp_path, accounts), time.monotonic()
+        totals = rialto("init", tmp_path / str(accounts), *tables)
+        seconds.append(time.monotonic() - began)
+        assert f"shares  {accounts * 4_000:,}\n" in totals
+    print(f"2,000 accounts: {seconds[0]:.2f} s; 60,000: {seconds[1]:.2f} s; ratio {seconds[1] / seconds[0]:.1f}")
+
+
+def test_init_overwrites_nothing_and_leaves_nothing_after_an_error(tmp_path):
+    tables = write_tables(tmp_path, 30)
+    rialto("init", tmp_path / "v", *tables)
+    secrets = (tmp_path / "v/secrets.toml").read_text()
+    with pytest.raises(AssertionError, match="overwrites nothing"):
+        rialto("init", tmp_path / "v", *tables)
+    assert (tmp_path / "v/secrets.toml").read_text() == secrets
+    holdings = tmp_path / "holdings.csv"
+    holdings.write_text(holdings.read_text().replace(",500", ",5.000"))
+    done = subprocess.run([program("rialto"), "init", tmp_path / "w", *tables], capture_output=True, text=True)
+    assert done.returncode and done.stderr.count("holdings.csv") == 1 and "line 2" in done.stderr, done.stderr
+    assert not (tmp_path / "w").exists()
+
+
+def test_a_venue_changes_from_day_to_day():
+    with Venue() as venue:
+        v = Founded(venue, *write_tables(venue.directory, 200), "--hours", "09:30-16:00")
+        file = v.files[0]
+        file.write_text(file.read_text().replace("opening_seconds = 300\nclosing_seconds = 300\n", ""))
+        v.start(NOON)
+        acts = venue.directory / "acts.csv"
+        rows = [f"add,account,{30_000_000 + n},F00,,,,,," for n in range(17)]
+        rows += ['deposit,,,,30000016,,"5,000.50",wire-1,,', "rename,,,,,S00,,,NEW,", "delist,,,,,S01,,,,12.50"]
+        acts.write_text("\n".join(["act,kind,name,firm,account,symbol,amount,id,to,per_share", *rows]))
+        second = "--operator", "OP-2", "--key-file", v.home / "operators/OP-2.key"
+        approver = v.spawn("approver", "admin", "apply", acts, "--approve", *second)
+        assert "done: 20 of the 20" in v.admin("apply", acts)
+        approver.wait()
+        assert "done: 0 of the 20" in v.admin("apply", acts)
+        v.serve()
+        symbols = Api(v.running[0].expect("^market data: (.*)\n")[1])
+        until("all members learn of it", lambda: '"symbol": "NEW"' in json.dumps(symbols.get("/v1/symbols")))
+
+        # An error about tomorrow does not keep the open day from starting.
+        accounts = v.home / "accounts.csv"
+        right = accounts.read_text()
+        accounts.write_text(right + "10009999,F00,1o0\n")
+        v.start(NOON + HOUR)
+        v.running[0].expect("accounts.csv line 202")
+        v.order("F00", "sell", "S00", 1, "10.00")
+        accounts.write_text(right)
+
+        v.start(NOON + 11 * HOUR, says="^waiting for day")
+        assert "the next one" in v.admin("block", "F01")
+        v.start(NOON + DAY)
+        with pytest.raises(AssertionError, match="block"):
+            v.order("F01", "buy", "NEW", 1, "10.00")
+        v.order("F00", "sell", "NEW", 500, "10.00")
+        v.serve()
+        v.start(NOON + 2 * DAY)
+        v.serve()
+        cash = {row["account"]: row for row in v.report("2027-03-02", "cash.csv")}
+        assert "5000.5" in str(cash["30000016"]) and "688397.54" in str(cash["10000001"]), "500 shares at 12.50"
+        held = {(row["account"], row["symbol"]) for row in v.report("2027-03-02", "positions.csv")}
+        assert ("10000000", "NEW") in held and not {"S00", "S01"} & {symbol for _, symbol in held}
+
+        # A backup has the tables and the secrets too.
+        run(program("rialto"), "backup", "--to", venue.directory / "backup", "--config", file, env=v.env)
+        assert [
+            path
+            for path in (venue.directory / "backup").rglob("*")
+            if path.is_file() and path.read_bytes() == right.encode()
+        ]
