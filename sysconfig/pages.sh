@@ -3,8 +3,9 @@
 #
 #   sysconfig/pages.sh DIR PAGE...         paths from the repository's root
 #
-# docs/NAME becomes NAME, and sysconfig/README.md becomes sysconfig.md. Other files keep their paths. Links are changed
-# to match, and a link to source code or tests becomes plain text. A link to a missing page is an error.
+# docs/NAME becomes NAME, docs/README.md becomes manual.md, and sysconfig/README.md becomes sysconfig.md. Other files keep
+# their paths. Links are changed to match, and a link to source code or tests becomes plain text. A link to a missing page
+# is an error.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=$1
@@ -12,6 +13,7 @@ shift
 
 installed() { # the path of a file in DIR
     case $1 in
+    docs/README.md) echo "$out/manual.md" ;;
     sysconfig/README.md) echo "$out/sysconfig.md" ;;
     *) echo "$out/${1#docs/}" ;;
     esac
@@ -30,12 +32,14 @@ copy() {
         elif [ -e "$target" ]; then
             copy "$target"
             moved=$(realpath --relative-to="$(dirname "$to")" "$(installed "$target")")
-            sed -i "s|](${link//./\\.}\([)#]\)|]($moved\1|g" "$to"
+            # Marked, so that it is changed only once: ../README.md becomes README.md, which must not become manual.md.
+            sed -i "s|](${link//./\\.}\([)#]\)|](\x01$moved\1|g" "$to"
         else
             echo "$page: dead link to $link" >&2
             exit 1
         fi
     done < <(grep -oP '\]\(\K[^)#:]+(?=[)#])' "$page" | sort -u)
+    sed -i 's|\x01||g' "$to"
 }
 
 for page; do
