@@ -35,6 +35,7 @@ mod hostile;
 mod interface;
 mod journeys;
 mod lives;
+mod manual;
 mod model;
 mod mutants;
 mod mutate;
