@@ -101,7 +101,7 @@ def test_a_sheet_is_all_that_a_member_needs():
         file.write_text(file.read_text().replace("[venue]\n", f'[venue]\nhot = "{venue.memory}"\n'))
         venue.spawn("exchange", [program("rialto"), "run", "--config", file]).expect("^ready")
         with rialto.Broker.from_sheet(sheet) as broker, rialto.Feed.from_sheet(sheet) as feed:
-            assert broker.sell("BETA", 2_000, "25.00", account="10000002").quantity == 2_000
+            assert broker.sell("BETA", 2_000, "25.00", account="10000002").open == 2_000
             until("the feed has it", lambda: feed.book("BETA").asks)
             with pytest.raises(ValueError, match="20000001"):
                 broker.sell("BETA", 1, "25.00", account="20000001")
