@@ -373,7 +373,7 @@ impl Login {
         let letters = |given: AccountNumber| {
             let added = || list::roster(self.config.as_ref()?)?.numbers.name(given);
             Alpha::new(&given.text()).or(self.numbers.name(given)).or_else(added).with_context(|| {
-                format!("--account {given}: neither the sheet nor a day on this host has this number. Give the account's four letters")
+                format!("--account {given}: this number is not known here. Give the account's four letters, or use a new sheet from `rialto config sheet`")
             })
         };
         given.map(letters).transpose()

@@ -76,7 +76,7 @@ pub(in crate::topology) fn carry(
         new.into_iter().for_each(|symbol| *credited.entry(symbol).or_default() += 1);
     }
     notes.warnings.extend(credited.iter().map(|(symbol, count)| {
-        format!("{symbol} is new, so its holders get the configured shares of it (accounts: {count}). Do not deposit them too")
+        format!("{symbol} is new, so its holders get the configured shares of it (existing accounts: {count}). Do not deposit them too. Their other holdings stay as they are")
     }));
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
     acts::add_references(closing, &mut genesis);
