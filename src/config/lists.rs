@@ -108,6 +108,7 @@ impl List {
                 );
             }
             rows.rows.clear();
+            rows.is_whole = false;
         }
         rows.columns.iter_mut().filter(|column| unknown.contains(column)).for_each(String::clear);
         self.numbers().for_each(|column| rows.make_numbers(column, faults));
@@ -140,6 +141,8 @@ pub(super) struct Origins {
     /// By list: the file, and the line of each entry. Those of the configuration itself have none.
     lines: BTreeMap<&'static str, (String, Vec<Option<u64>>)>,
     faults: RowFaults,
+    /// The lists that lack rows of their file. A name that is not in such a list may be in those rows, so it is no fault.
+    cut: BTreeSet<&'static str>,
 }
 
 /// Takes `[tables]` out of `values`, and adds the rows of its files. O(size of the files x log accounts).
@@ -159,10 +162,14 @@ pub(super) fn expand(base: &Path, values: &mut Table, faults: &mut Vec<Fault>) -
             continue;
         };
         if list.key == "holdings" {
-            add_holdings(&rows, values, &mut origins.faults);
+            add_holdings(&rows, values, &mut origins);
         } else if let Value::Array(entries) =
             values.entry(list.first.into()).or_insert(Value::Array(Vec::new()))
         {
+            // The reader drops an account whose firm it does not know.
+            if !rows.is_whole || list.first == "account" && origins.cut.contains("firm") {
+                origins.cut.insert(list.first);
+            }
             let mut lines = vec![None; entries.len()];
             for (line, cells) in &rows.rows {
                 entries.push(Value::Table(
@@ -186,14 +193,14 @@ fn entries<'a>(values: &'a mut Table, list: &str) -> impl Iterator<Item = &'a mu
         .filter_map(|one| if let Value::Table(table) = one { Some(table) } else { None })
 }
 
-fn add_holdings(rows: &Rows, values: &mut Table, faults: &mut RowFaults) {
+fn add_holdings(rows: &Rows, values: &mut Table, Origins { faults, cut, .. }: &mut Origins) {
     let text = |table: &Table, key: &str| table.get(key)?.as_str().map(String::from);
     let symbols: BTreeSet<String> =
         entries(values, "symbol").filter_map(|table| text(table, "name")).collect();
     let mut accounts: BTreeMap<String, &mut Table> = entries(values, "account")
         .filter_map(|table| Some((text(table, "number").or_else(|| text(table, "name"))?, table)))
         .collect();
-    // The fault of a table that could not be read says all.
+    // The fault of an empty list says all.
     if symbols.is_empty() || accounts.is_empty() {
         return;
     }
@@ -218,7 +225,9 @@ fn add_holdings(rows: &Rows, values: &mut Table, faults: &mut RowFaults) {
                 _ => Ok(()),
             }
         };
-        if let Err((column, allowed)) = add() {
+        if let Err((column, allowed)) = add()
+            && !cut.contains(column)
+        {
             faults.add((&rows.file, *line, column), Some(format!("{:?}", cell(column))), allowed);
         }
     }
@@ -227,6 +236,8 @@ fn add_holdings(rows: &Rows, values: &mut Table, faults: &mut RowFaults) {
 impl Origins {
     /// The faults of the files, with those of `faults` that are about a row, and the rest of `faults`.
     pub(super) fn place(mut self, mut faults: Vec<Fault>) -> (Vec<Fault>, Vec<Fault>) {
+        faults
+            .retain(|fault| !self.cut.contains(fault.key.rsplit("].").next().unwrap_or_default()));
         faults.retain_mut(|fault| {
             let place = || {
                 let (list, rest) = fault.key.split_once('[')?;

@@ -60,6 +60,8 @@ pub struct Rows {
     pub columns: Vec<String>,
     /// Each row's line, and its cells.
     pub rows: Vec<(u64, Vec<String>)>,
+    /// No row of the file was left out.
+    pub is_whole: bool,
 }
 
 impl Rows {
@@ -83,12 +85,14 @@ impl Rows {
         };
         all.columns =
             table.header().iter().map(|name| name.trim().replace([' ', '-'], "_")).collect();
+        all.is_whole = true;
         let mut faulty = None;
         loop {
             match table.next_row().map(|row| row.is_some()) {
                 Ok(true) => all.rows.push(table.cells()),
                 Ok(false) => break,
                 Err(error) => {
+                    all.is_whole = false;
                     // The reader does not get past a line that is too long.
                     let line = note(error, "");
                     if line.is_none() || std::mem::replace(&mut faulty, line) == line {
@@ -180,7 +184,8 @@ mod tests {
             ),
         ] {
             let rows = (2..).zip(cells.split('|').map(|cell| vec![cell.to_string()])).collect();
-            let mut rows = Rows { file: "a.csv".into(), columns: vec!["cash".into()], rows };
+            let mut rows =
+                Rows { file: "a.csv".into(), columns: vec!["cash".into()], rows, is_whole: true };
             let mut faults = RowFaults::default();
             rows.make_numbers("cash", &mut faults);
             match &faults.into_faults()[..] {

@@ -101,7 +101,12 @@ impl<const N: usize> Table<N> {
             Ok(start) => start,
             Err(cause) => return Err(FlowFileError::Read { file, cause }),
         };
-        if let Some((_, what, help)) = PACKED.iter().find(|(first, ..)| start.starts_with(first)) {
+        // Without a mark, UTF-16 shows by a zero beside each letter.
+        let kind: &[u8] = match start {
+            [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..] => &[0xff, 0xfe],
+            _ => start,
+        };
+        if let Some((_, what, help)) = PACKED.iter().find(|(first, ..)| kind.starts_with(first)) {
             let cause = io::Error::new(ErrorKind::InvalidData, format!("it is {what}: {help}"));
             return Err(FlowFileError::Read { file, cause });
         }
@@ -156,7 +161,11 @@ impl<const N: usize> Table<N> {
         }
         let (has, width) = (self.row.len(), self.header.len());
         if has != width {
-            return Err(self.fault(format!("{has} fields, must be {width}")));
+            let help = match has > width {
+                true => ": put quotes around a value that has the separator in it, as in \"1,50\"",
+                false => "",
+            };
+            return Err(self.fault(format!("{has} fields, must be {width}{help}")));
         }
         if self.row.iter().any(|field| std::str::from_utf8(field).is_err()) {
             return Err(self.fault("not UTF-8 text: save the file as UTF-8".to_owned()));

@@ -89,13 +89,19 @@ fn an_error_names_file_line_and_column_once() {
             more("A2,Alfa Bank,1"),
             "line 4, column firm = \"ALFA BANK\": must be the firm's short name",
         ),
-        ("a.csv", more("A2,ALFA,682,147.54"), "a.csv line 4: 4 fields, must be 3"),
+        (
+            "a.csv",
+            b"account,firm,cash\n00123456,ALFA,682,54\nA1,ALFA,5".into(),
+            "a.csv line 2: 4 fields, must be 3: put quotes around",
+        ),
         (
             "s.csv",
-            b"symbol,name\nALPH,\xc4lph\nBRK.B,Berk\nALPH,x".into(),
+            b"symbol,name\nALPH,\xc4lph\nBRK.B,Berk".into(),
             "s.csv line 2: not UTF-8 text: save",
         ),
         ("s.csv", b"\xff\xfes\0".into(), "s.csv: it is UTF-16 text: save it as UTF-8"),
+        ("a.csv", b"a\0c\0c\0".into(), "a.csv: it is UTF-16 text: save it as UTF-8"),
+        ("f.csv", b"\0f\0i\0r\0m".into(), "f.csv: it is UTF-16 text: save it as UTF-8"),
         (
             "s.csv",
             b"symbol,refernce\nALPH,1\nBRK.B,1".into(),
@@ -120,12 +126,11 @@ fn an_error_names_file_line_and_column_once() {
     ] {
         let (config, partial) = load(&[(file, &bytes)]);
         let told = config.err().unwrap();
+        assert!(told.contains(expected) && told.lines().count() == 1, "{told}");
+        // A key counts only for the firm that the file gives it to.
+        let sessions = usize::from(file != "f.csv");
         assert!(
-            told.lines().next().unwrap().contains(expected) && told.lines().count() <= 2,
-            "{told}"
-        );
-        assert!(
-            partial.is_some_and(|config| config.is_partial() && config.sessions.len() == 1),
+            partial.is_some_and(|config| config.is_partial() && config.sessions.len() == sessions),
             "{told}"
         );
     }
