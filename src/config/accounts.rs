@@ -180,7 +180,7 @@ fn read_positions(
     locates: &BTreeMap<Symbol, Locate>,
     every: Option<u64>,
 ) -> (Vec<(Locate, u64)>, u32) {
-    let mut checksum = crc32c::crc32c(&every.unwrap_or(0).to_le_bytes());
+    let mut written = Vec::new();
     let mut positions: BTreeMap<Locate, u64> = match every {
         Some(n) if n > 0 => locates.values().map(|&locate| (locate, n)).collect(),
         _ => BTreeMap::new(),
@@ -190,8 +190,7 @@ fn read_positions(
         match (locate, decimal(&value, 0)) {
             (Some(&locate), Some(shares)) => {
                 positions.insert(locate, shares);
-                checksum = crc32c::crc32c_append(checksum, text.as_bytes());
-                checksum = crc32c::crc32c_append(checksum, &shares.to_le_bytes());
+                written.push((text, shares));
             }
             _ => s.fault(
                 "positions",
@@ -200,7 +199,7 @@ fn read_positions(
             ),
         }
     }
-    (positions.into_iter().collect(), checksum)
+    (positions.into_iter().collect(), Opening::checksum(every.unwrap_or(0), written))
 }
 
 /// What the accounts so far have together: the exchange's sums must not overflow.

@@ -104,7 +104,15 @@ pub struct Opening {
 impl Opening {
     /// Of an account without cash and shares, such as one that an act has added.
     pub fn nothing() -> Opening {
-        Opening { cash: Notional(0), shares: crc32c::crc32c(&0u64.to_le_bytes()) }
+        Opening { cash: Notional(0), shares: Opening::checksum(0, []) }
+    }
+
+    /// [`Opening::shares`] of an account with `every` shares of each symbol, and with `positions` in the order of their names.
+    pub(crate) fn checksum(every: u64, positions: impl IntoIterator<Item = (String, u64)>) -> u32 {
+        positions.into_iter().fold(crc32c::crc32c(&every.to_le_bytes()), |sum, (symbol, shares)| {
+            let sum = crc32c::crc32c_append(sum, symbol.as_bytes());
+            crc32c::crc32c_append(sum, &shares.to_le_bytes())
+        })
     }
 }
 

@@ -45,6 +45,7 @@ pub(in crate::topology) fn carry(
     let symbols: Vec<Symbol> = genesis.symbols.iter().map(|s| s.symbol).collect();
     let adjusted: BTreeMap<_, _> =
         closing.adjustments.iter().map(|one| ((one.account, one.symbol), one)).collect();
+    notes.warnings.extend(new_listings(config, closing, &mut genesis));
     for account in &mut genesis.accounts {
         let Some(left) = left.get(&account.name) else { continue };
         account.cash = left.cash;
@@ -61,23 +62,6 @@ pub(in crate::topology) fn carry(
         }
         account.positions.sort();
     }
-    // By new symbol: the accounts that existed, and whose entry was edited to give them shares of it.
-    let mut credited = BTreeMap::<Symbol, usize>::new();
-    for (account, opening) in genesis.accounts.iter().zip(&mut genesis.openings) {
-        let Some(first) = closing.openings.get(&account.name) else { continue };
-        let held = account.positions.iter().map(|(locate, _)| symbols[usize::from(locate.0) - 1]);
-        let new = Vec::from_iter(
-            held.filter(|symbol| opening.shares != first.shares && !traded.contains(symbol)),
-        );
-        *opening = Opening {
-            shares: if new.is_empty() { first.shares } else { opening.shares },
-            ..*first
-        };
-        new.into_iter().for_each(|symbol| *credited.entry(symbol).or_default() += 1);
-    }
-    notes.warnings.extend(credited.iter().map(|(symbol, count)| {
-        format!("{symbol} is new, so its holders get the configured shares of it (existing accounts: {count}). Do not deposit them too. Their other holdings stay as they are")
-    }));
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
     acts::add_references(closing, &mut genesis);
     acts::keep(config, closing, &added, &mut genesis, notes);
@@ -96,6 +80,44 @@ pub(in crate::topology) fn carry(
         notes.iter_mut().for_each(|note| *note = config.register().numbers.in_text(note));
     }
     if faults.is_empty() { Ok(genesis) } else { Err(CarryError::NoPlace(faults)) }
+}
+
+/// Says which configured shares existing accounts get, and which they do not. `genesis` has the configured holdings. Its
+/// openings become those of the closed day, except for the shares of an account that gets some of a new symbol.
+fn new_listings(config: &Config, closing: &Closing, genesis: &mut Genesis) -> Vec<String> {
+    let traded = closing.symbols();
+    let (mut credited, mut ignored) = (BTreeMap::<Symbol, usize>::new(), Vec::new());
+    for (account, opening) in genesis.accounts.iter().zip(&mut genesis.openings) {
+        let Some(&first) = closing.openings.get(&account.name) else { continue };
+        let now = std::mem::replace(opening, first);
+        if now.shares == first.shares {
+            continue;
+        }
+        let symbol = |locate: Locate| genesis.symbols[usize::from(locate.0) - 1].symbol;
+        let all = BTreeMap::from_iter(account.positions.iter().map(|&(at, n)| (symbol(at), n)));
+        let mut old = all.clone();
+        old.retain(|symbol, _| traded.contains(symbol));
+        if old.len() == all.len() {
+            continue;
+        }
+        opening.shares = now.shares;
+        let new = all.keys().filter(|symbol| !old.contains_key(symbol));
+        new.for_each(|symbol| *credited.entry(*symbol).or_default() += 1);
+        // The checksum cannot be made again if the file has `shares` of every symbol, or a symbol's former name.
+        let sum = |of: &BTreeMap<Symbol, u64>| {
+            Opening::checksum(0, of.iter().map(|(of, n)| (of.text(), *n)))
+        };
+        if sum(&all) == now.shares && !old.is_empty() && sum(&old) != first.shares {
+            ignored.push(config.register().numbers.shown(account.name));
+        }
+    }
+    let credited = credited.into_iter().map(|(symbol, count)| {
+        format!("{symbol} is new, so its holders get the configured shares of it (existing accounts: {count}). Do not deposit them too. Their other holdings stay as they are")
+    });
+    let ignored = ignored.first().map(|account| {
+        format!("account {account}: its changed holdings of older symbols are ignored. Use `rialto admin deposit` for those (such accounts: {})", ignored.len())
+    });
+    credited.chain(ignored).collect()
 }
 
 /// What old and new accounts hold together must stay below what sums can hold.

@@ -425,6 +425,31 @@ fn a_renamed_symbol_takes_holdings_price_and_limits_along() {
 }
 
 #[test]
+fn a_new_listing_credits_its_holders_once_and_nothing_else() {
+    let holding =
+        |held: &str| TEXT.must_replace("shares = 1001", &format!("positions = {{ {held} }}"));
+    let listing = |held: &str| holding(held) + "[[symbol]]\nname = \"AAA\"\n";
+    let first = Day::first(&holding("ALPH = 5"));
+    for (held, ignored) in [
+        ("AAA = 7", false),
+        ("AAA = 7, ALPH = 5", false),
+        ("AAA = 7, ALPH = 6", true),
+        ("AAA = 7, ALPH = 5, BETA = 1", true),
+    ] {
+        let day = first.next(&listing(held));
+        let told = &day.notes.warnings;
+        assert!(
+            told[0].starts_with("AAA is new") && told.len() == 1 + usize::from(ignored),
+            "{told:?}"
+        );
+        assert!(told[1..].iter().all(|one| one.starts_with("account A1: its changed holdings")));
+        let later = day.next(&listing(held));
+        assert_eq!(later.notes.warnings, [""; 0]);
+        assert_eq!([day, later].map(|day| day.holdings("A1").1), [[(1, 5), (3, 7)]; 2]);
+    }
+}
+
+#[test]
 fn a_delisted_symbol_is_paid_for_and_stays_away() {
     let delist = |symbol| open::Deed::Delist { symbol: name(symbol), per_share: Price(45_0000) };
     let mut day =
