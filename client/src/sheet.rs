@@ -43,9 +43,11 @@ impl Sheet {
                 "[accounts]" => in_accounts = true,
                 _ => match pair(line).ok_or_else(unreadable)? {
                     (key, text) if !in_accounts => _ = values.insert(key.into(), text.into()),
+                    // An account with a short name has no number.
+                    (account, letters) if account == letters => {}
                     (account, letters) => {
-                        let name = AccountName::new(letters).ok_or_else(unreadable)?;
-                        accounts.extend(AccountNumbers::parse(account).map(|of| (name, of)));
+                        let both = AccountName::new(letters).zip(AccountNumbers::parse(account));
+                        accounts.push(both.ok_or_else(unreadable)?);
                     }
                 },
             }
@@ -98,5 +100,7 @@ mod tests {
         assert!(sheet.feed(None).unwrap_err().to_string().ends_with("feed_a is missing"));
         let told = read(&format!("user = \"A\"\nkey = {key}")).err().unwrap().to_string();
         assert!(told.contains("line 2") && !told.contains("7e7e"), "{told}");
+        let told = read("[accounts]\n\"00 12345\" = \"QXRT\"").err().unwrap().to_string();
+        assert!(told.contains("line 2"), "{told}");
     }
 }

@@ -100,6 +100,10 @@ def test_a_sheet_is_all_that_a_member_needs():
         file, sheet = venue.directory / "rialto.toml", venue.directory / "members/ALFA.toml"
         file.write_text(file.read_text().replace("[venue]\n", f'[venue]\nhot = "{venue.memory}"\n'))
         venue.spawn("exchange", [program("rialto"), "run", "--config", file]).expect("^ready")
+        in_c, flags = venue.directory / "sheet", run("pkg-config", "--cflags", "--libs", "rialto").split()
+        run("cc", "-Wall", "-Wextra", "-Werror", "-o", in_c, REPOSITORY / "tests/suites/kit/sheet.c", *flags)
+        assert "rejected" in run(in_c, sheet, "10000001"), "only the other account has these shares"
+        assert "accepted" in run(in_c, sheet, "10000002")
         with rialto.Broker.from_sheet(sheet) as broker, rialto.Feed.from_sheet(sheet) as feed:
             assert broker.sell("BETA", 2_000, "25.00", account="10000002").open == 2_000
             until("the feed has it", lambda: feed.book("BETA").asks)
