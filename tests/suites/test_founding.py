@@ -135,12 +135,32 @@ def test_init_overwrites_nothing_and_leaves_nothing_after_an_error(tmp_path):
     assert not (tmp_path / "w").exists()
 
 
+def open_at_noon(venue, *options):
+    """A small venue with market hours and without auctions."""
+    v = Founded(venue, *write_tables(venue.directory, 200), "--hours", "09:30-16:00", *options)
+    for file in v.files:
+        file.write_text(file.read_text().replace("opening_seconds = 300\nclosing_seconds = 300\n", ""))
+    v.start(NOON)
+    return v
+
+
+def test_a_block_at_night_holds_in_a_cluster_that_loses_a_node():
+    with Venue() as venue:
+        v = open_at_noon(venue, "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3")
+        v.order("F01", "buy", "S01", 1, "10.00")
+        v.start(NOON + 11 * HOUR, says="(?s)^ended.*^joining")
+        assert "the next one" in v.admin("block", "F01")
+        del v.files[0]
+        v.start(NOON + DAY)
+        v.order("F00", "buy", "S01", 1, "10.00")
+        with pytest.raises(AssertionError, match="block"):
+            v.order("F01", "buy", "S01", 1, "10.00")
+
+
 def test_a_venue_changes_from_day_to_day():
     with Venue() as venue:
-        v = Founded(venue, *write_tables(venue.directory, 200), "--hours", "09:30-16:00")
+        v = open_at_noon(venue)
         file = v.files[0]
-        file.write_text(file.read_text().replace("opening_seconds = 300\nclosing_seconds = 300\n", ""))
-        v.start(NOON)
         acts = venue.directory / "acts.csv"
         rows = [f"add,account,{30_000_000 + n},F00,,,,,," for n in range(17)]
         rows += ['deposit,,,,30000016,,"5,000.50",wire-1,,', "rename,,,,,S00,,,NEW,", "delist,,,,,S01,,,,12.50"]
