@@ -200,7 +200,11 @@ fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -
             Ok(found) => {
                 println!("{what}: {found} ({} s)", clock.now().since(begun) / 1_000_000_000)
             }
-            Err(error) => faults.push(format!("{what}: {error}")),
+            Err(error) => {
+                // The next steps can take an hour.
+                println!("{what}: FAILED");
+                faults.push(format!("{what}: {error}"));
+            }
         }
     };
     let patience_ns = 60_000_000_000 + 30_000 * args.messages;
@@ -214,7 +218,7 @@ fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -
         if tally.rejects + tally.not_applied > tally.sent / 100 { Err(found) } else { Ok(found) }
     });
     let day = nodes.day();
-    step("the next day", &mut || nodes.begin_next_day());
+    step("the next day", &mut || nodes.begin_next_day(patience_ns));
     step("the services", &mut || nodes.await_services(&day, patience_ns));
     let mut stored = 0;
     step("both logs, packed", &mut || {

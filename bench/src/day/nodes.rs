@@ -275,15 +275,16 @@ impl<'a> Nodes<'a> {
         dir.unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// Starts all nodes again with a day so short that it has just ended.
-    pub fn begin_next_day(&mut self) -> Result<String> {
+    /// Starts all nodes again with a day so short that it has just ended. Each first seals the commands that its sealer has
+    /// not reached, so the wait grows with the day.
+    pub fn begin_next_day(&mut self, limit_ns: u64) -> Result<String> {
         let (day, seconds) = (self.day(), self.clock.now().since(self.begun) / 1_000_000_000);
         self.leader()?;
         std::mem::take(&mut self.running).into_iter().try_for_each(Venue::stop)?;
         self.start_all(seconds.min(DAY_SECONDS))?;
         for node in &mut self.running {
             while node.status.with_file_name("").ends_with(&day) {
-                node.wait_ready()?;
+                node.wait_ready_for(limit_ns)?;
             }
         }
         let ended = |node| {

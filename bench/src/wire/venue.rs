@@ -140,8 +140,13 @@ impl Venue {
 
     /// Returns when it has its day. Err says why it has none.
     pub fn wait_ready(&mut self) -> Result<(), String> {
+        self.wait_ready_for(START_MAX_NS)
+    }
+
+    /// As [`Venue::wait_ready`], for a venue that has more to do than to start.
+    pub fn wait_ready_for(&mut self, limit_ns: u64) -> Result<(), String> {
         let begun = self.clock.now();
-        while self.clock.now().since(begun) < START_MAX_NS {
+        while self.clock.now().since(begun) < limit_ns {
             match self.lines.recv_timeout(Duration::from_millis(50)) {
                 Ok(line) => {
                     if let Some(day) = line.strip_prefix("day ") {
@@ -163,7 +168,7 @@ impl Venue {
                 }
             }
         }
-        Err("the venue is not ready after 60 s".into())
+        Err(format!("the venue is not ready after {} s", limit_ns / 1_000_000_000))
     }
 
     /// Its status file, written after this call began, and when that was, to some ms. Err: none comes,
