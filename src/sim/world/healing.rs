@@ -120,7 +120,7 @@ impl World<'_> {
     /// Runs the exchange alone until the engine has told the hash of the last command in its log, and
     /// those who read its events have had time to say them; false when it does not get there.
     fn quiet(&mut self) -> bool {
-        let mut settled = 0;
+        let (mut settled, mut last) = (0, None);
         for _ in 0..500 {
             self.now += MS;
             self.network.advance(self.now);
@@ -130,7 +130,9 @@ impl World<'_> {
             let Some(exchange) = &self.exchange else { return false };
             let written = exchange.control().written(LogIndex::Command).seq;
             let told = exchange.state_hash().is_some_and(|(seq, _)| seq == written);
-            settled = if told { settled + 1 } else { 0 };
+            // A timer's command can be written and applied in one round. Its events need their time too.
+            let is_same = last.replace(written).is_none_or(|last| last == written);
+            settled = if told && is_same { settled + 1 } else { 0 };
             if settled == SETTLED_ROUNDS {
                 return true;
             }
