@@ -60,6 +60,16 @@ fn read_record(from: &mut impl Read, record: &mut Vec<u8>) -> bool {
     from.read_exact(record).is_ok() && checksum(record).to_le_bytes() == sum
 }
 
+/// Opens a file and cuts it to `bytes`. Creates the file and its directory if they are missing.
+fn open_cut(path: &Path, bytes: u64) -> io::Result<File> {
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(path.parent().unwrap_or(Path::new(".")))?;
+    let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
+    file.set_len(bytes).map(|()| file)
+}
+
 /// Gives `each` the records of a file, at most `most`, and changes nothing. A missing file has none.
 pub fn scan(path: &Path, most: u64, mut each: impl FnMut(&[u8])) {
     let Ok(file) = File::open(path) else { return };
@@ -104,7 +114,7 @@ impl Spool {
         spool
     }
 
-    /// Forgets all records.
+    /// Forgets all records. The file keeps them until it gets the next one.
     pub fn clear(&mut self) {
         *self = Spool::open(std::mem::take(&mut self.path), 0, |_| {});
     }
@@ -126,7 +136,10 @@ impl Spool {
     pub fn flush(&mut self) -> io::Result<()> {
         if self.written < self.last.bytes.len() {
             let (from, offset) = (self.written, self.last.offset + self.written as u64);
-            self.with_file(|file, last| file.write_all_at(&last.bytes[from..], offset))?;
+            match offset {
+                0 => self.replace_file().map_err(|error| self.named(error))?,
+                _ => self.with_file(|file, last| file.write_all_at(&last.bytes[from..], offset))?,
+            }
             self.written = self.last.bytes.len();
         }
         Ok(())
@@ -176,21 +189,26 @@ impl Spool {
         (self.recent, self.written) = (std::mem::replace(&mut self.last, next), 0);
     }
 
+    /// Writes the first records. A kill leaves these or the earlier ones, never an empty file: FIX numbers would then fall.
+    fn replace_file(&mut self) -> io::Result<()> {
+        let mut draft = self.path.clone().into_os_string();
+        draft.push(".tmp");
+        let file = open_cut(draft.as_ref(), 0)?;
+        file.write_all_at(&self.last.bytes, 0)?;
+        std::fs::rename(draft, &self.path)?;
+        self.file = Some(file);
+        Ok(())
+    }
+
+    fn named(&self, error: io::Error) -> io::Error {
+        io::Error::other(format!("{}: {error}", self.path.display()))
+    }
+
     fn with_file<T>(&mut self, work: impl FnOnce(&File, &Block) -> io::Result<T>) -> io::Result<T> {
-        let open = || {
-            let directory = self.path.parent().unwrap_or(Path::new("."));
-            DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-            let file = File::options()
-                .read(true)
-                .write(true)
-                .create(true)
-                .truncate(false)
-                .open(&self.path)?;
-            file.set_len(self.last.offset + self.written as u64).map(|()| file)
-        };
+        let open = || open_cut(&self.path, self.last.offset + self.written as u64);
         let file = self.file.take().map_or_else(open, Ok);
         let done = file.and_then(|file| work(self.file.insert(file), &self.last));
-        done.map_err(|error| io::Error::other(format!("{}: {error}", self.path.display())))
+        done.map_err(|error| self.named(error))
     }
 }
 
@@ -233,6 +251,25 @@ mod tests {
             assert_eq!(Spool::open(path.clone(), u64::MAX, |_| {}).last(), records);
         }
         assert!(spool.get(6).unwrap_err().to_string().contains("is damaged"));
+    }
+
+    #[test]
+    fn cleared_records_stay_whole_until_the_next_one_is_written() {
+        let dir = tempfile::tempdir().unwrap();
+        let [path, link, draft] = ["a", "link", "a.tmp"].map(|name| dir.path().join(name));
+        let count = |path: &Path| Spool::open(path.into(), u64::MAX, |_| {}).last();
+        let mut spool = Spool::open(path.clone(), 0, |_| {});
+        (0..3).for_each(|_| spool.push(b"old"));
+        spool.flush().unwrap();
+        // The link shows any change of the old file. A kill has left the draft.
+        std::fs::hard_link(&path, &link).unwrap();
+        std::fs::copy(&path, draft).unwrap();
+        spool.clear();
+        for written in 1..=2 {
+            spool.push(b"new");
+            spool.flush().unwrap();
+            assert_eq!((count(&link), count(&path)), (3, written));
+        }
     }
 
     #[test]
