@@ -270,10 +270,11 @@ impl Firms {
     }
 }
 
-/// `services_key`: `None` = the file has none; `Some(None)` = its fault is told.
+/// `services_key`: `None` = the file has none; `Some(None)` = its fault is told. A session's firm that is not in `firms` is a
+/// fault, but is added there: an open day may have that firm, and then admits the session.
 pub(super) fn read_sessions(
     tables: Vec<Table>,
-    firms: &Firms,
+    firms: &mut Vec<Alpha<4>>,
     accounts: &[AccountSpec],
     numbers: &AccountNumbers,
     services_key: Option<Option<Key>>,
@@ -292,11 +293,18 @@ pub(super) fn read_sessions(
         slots.entry((account.firm, account.name)).or_insert(slot);
         names_of.entry(account.firm).or_default().push(account.name);
     }
-    let mut taken = BTreeSet::new();
+    let (by_name, mut taken) = (Firms::new(firms), BTreeSet::new());
     for (i, table) in tables.into_iter().enumerate() {
+        let named = table.get("firm").and_then(Value::as_str).and_then(name);
         let mut s = Section::new(format!("session[{i}]"), table);
         let user: Option<User> = s.alpha("user", None, "the user name");
-        let firm = firms.read(&mut s);
+        let firm = by_name.read(&mut s).or_else(|| {
+            let named = named?;
+            if !firms.contains(&named) {
+                firms.push(named);
+            }
+            u16::try_from(firms.iter().position(|firm| *firm == named)?).ok()
+        });
         let own = firm.and_then(|firm| names_of.get(&firm)).map_or(&[][..], |names| names);
         let known = match own {
             [] => "it has none, or only accounts with errors".to_string(),

@@ -216,7 +216,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         read_breakers(breakers, market, &mut trading, faults);
     }
     let mut standing: Vec<Deed> = venue.iter().flat_map(|venue| venue.market.clone()).collect();
-    let firms = read_firms(firms, &symbols.specs, &mut standing, faults);
+    let mut firms = read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
     let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, .. } = symbols;
     let mut annex = later::Annex::default();
@@ -229,7 +229,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), numbers, faults) {
         (trading.rules.fees, trading.tiers) = (Some(fees), tiers);
     }
-    let sessions = read_sessions(sessions, &by_name, &accounts, numbers, services_key, faults);
+    let sessions = read_sessions(sessions, &mut firms, &accounts, numbers, services_key, faults);
     let signers = read_operators(operators, faults);
     let strangers = signers
         .iter()

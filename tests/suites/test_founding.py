@@ -183,6 +183,20 @@ def test_a_venue_changes_from_day_to_day():
         v.order("F00", "sell", "S00", 1, "10.00")
         accounts.write_text(right)
 
+        # Without the table of firms, a key still counts for today's firm, and for no other.
+        firms, secrets = v.home / "firms.csv", v.home / "secrets.toml"
+        before = {path: path.read_text() for path in (firms, secrets)}
+        firms.write_text(before[firms], encoding="utf-16")
+        secrets.write_text(before[secrets].replace('firm = "F02"', 'firm = "F03"'))
+        v.start(NOON + 2 * HOUR)
+        v.running[0].expect("firms.csv: it is UTF-16")
+        v.order("F00", "sell", "S00", 1, "10.00")
+        v.running[0].expect("user F02.* has another firm")
+        with pytest.raises(AssertionError):
+            v.order("F02", "list")
+        for path, text in before.items():
+            path.write_text(text)
+
         v.start(NOON + 11 * HOUR, says="^waiting for day")
         assert "the next one" in v.admin("block", "F01")
         v.start(NOON + DAY)

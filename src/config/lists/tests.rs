@@ -127,12 +127,9 @@ fn an_error_names_file_line_and_column_once() {
         let (config, partial) = load(&[(file, &bytes)]);
         let told = config.err().unwrap();
         assert!(told.contains(expected) && told.lines().count() == 1, "{told}");
-        // A key counts only for the firm that the file gives it to.
-        let sessions = usize::from(file != "f.csv");
-        assert!(
-            partial.is_some_and(|config| config.is_partial() && config.sessions.len() == sessions),
-            "{told}"
-        );
+        let partial = partial.filter(Config::is_partial).expect(&told);
+        let firms = partial.sessions.iter().map(|s| partial.firms[usize::from(s.spec.firm)].text());
+        assert_eq!(Vec::from_iter(firms), ["ALFA"], "{told}");
     }
 }
 
