@@ -16,7 +16,7 @@ use crate::agent::Agent;
 use crate::applier::{NoExchange, Unreadable, read_genesis};
 use crate::counters::counters;
 use crate::exchange::Exchange;
-use crate::snapshot::{self, Reach, Refusal, Snapshot, Trail};
+use crate::snapshot::{self, Reach, Refusal, Trail};
 use crate::store::{Control, DayView, LogIndex, ReadError, Storage, StoreError};
 use crate::types::*;
 use rerun::Rerun;
@@ -105,8 +105,8 @@ pub struct Shadow {
     tried: Seq,
     /// The last one that was tried was not taken.
     failed: bool,
-    /// Written out, but the archive is not as far.
-    waiting: Option<Snapshot>,
+    /// A snapshot that waits for the archive: how far it reaches in both logs, and its bytes.
+    waiting: Option<([Reach; 2], Vec<u8>)>,
     fault: Option<ShadowError>,
     counters: Arc<ShadowCounters>,
 }
@@ -245,17 +245,15 @@ impl Shadow {
         self.rerun.reach()[1].seq.0
     }
 
-    /// True when the archive has both logs as far as `snapshot`, or nobody writes them.
-    fn is_archived(&self, snapshot: &Snapshot) -> bool {
+    /// True when the archive has both logs as far as `reach`, or nobody writes them.
+    fn is_archived(&self, reach: &[Reach; 2]) -> bool {
         let Some(control) = &self.control else { return true };
-        LogIndex::ALL
-            .into_iter()
-            .all(|log| control.archived(log).seq >= snapshot.reach[log as usize].seq)
+        LogIndex::ALL.into_iter().all(|log| control.archived(log).seq >= reach[log as usize].seq)
     }
 
     /// Err when the disk would lack room for the archive behind `snapshot`: without it trading stops.
-    fn check_room(&self, snapshot: &Snapshot) -> std::io::Result<()> {
-        let needed = snapshot.exchange.len() as u64 + ARCHIVE_SEGMENTS * self.segment_bytes;
+    fn check_room(&self, snapshot: &[u8]) -> std::io::Result<()> {
+        let needed = snapshot.len() as u64 + ARCHIVE_SEGMENTS * self.segment_bytes;
         let free = self.storage.file_system(&self.dir)?.free_bytes;
         if self.control.is_some() && free.is_some_and(|free| free < needed) {
             return Err(std::io::Error::other("the archive needs the rest of the disk"));
@@ -273,18 +271,19 @@ impl Shadow {
         let last = over && !self.failed;
         let ready = self.rerun.is_level() && changed && (now >= due || many || last);
         if self.waiting.is_none() && ready {
-            self.waiting = Some(self.rerun.snapshot());
+            self.waiting = Some((self.rerun.reach(), self.rerun.snapshot()));
             self.tried = self.applied();
         }
-        let Some(snapshot) = &self.waiting else { return 0 };
-        if !self.is_archived(snapshot) {
+        let Some((reach, snapshot)) = &self.waiting else { return 0 };
+        if !self.is_archived(reach) {
             self.counters.waits.add(1);
             return 0;
         }
-        let room = self.check_room(snapshot);
-        match room.and_then(|()| snapshot::write(&*self.storage, &self.dir, snapshot)) {
+        let (room, seq) = (self.check_room(snapshot), reach[0].seq);
+        match room.and_then(|()| snapshot::write_encoded(&*self.storage, &self.dir, seq, snapshot))
+        {
             Ok((_, bytes)) => {
-                self.written = snapshot.reach[0].seq;
+                self.written = seq;
                 self.failed = false;
                 self.counters.snapshots.add(1);
                 self.counters.snapshot_seq.set(self.written.0);

@@ -107,17 +107,21 @@ impl Rerun {
         Ok(done)
     }
 
-    /// The state as a snapshot. Call it only while [`Rerun::is_level`].
-    pub fn snapshot(&self) -> Snapshot {
+    /// The state as the bytes of a snapshot's file. Call it only while [`Rerun::is_level`].
+    pub fn snapshot(&mut self) -> Vec<u8> {
         let mut exchange = Vec::new();
         self.exchange().save(&mut exchange);
-        Snapshot {
+        let snapshot = Snapshot {
             core_version: self.exchange().rules().version(),
             reach: self.reach(),
             state_hash: self.exchange().state_hash(),
-            trail: self.events.trail.clone(),
+            // Not a copy: it has 45 MB after a billion messages.
+            trail: std::mem::take(&mut self.events.trail),
             exchange,
-        }
+        };
+        let bytes = snapshot.encode();
+        self.events.trail = snapshot.trail;
+        bytes
     }
 }
 

@@ -127,12 +127,21 @@ pub fn write(
     dir: &Path,
     snapshot: &Snapshot,
 ) -> io::Result<(PathBuf, usize)> {
-    let bytes = snapshot.encode();
-    let path = dir.join(name_of(snapshot.reach[LogIndex::Command as usize].seq));
+    write_encoded(storage, dir, snapshot.reach[LogIndex::Command as usize].seq, &snapshot.encode())
+}
+
+/// As [`write()`], for the `bytes` of the snapshot after command `seq`.
+pub(crate) fn write_encoded(
+    storage: &dyn Storage,
+    dir: &Path,
+    seq: Seq,
+    bytes: &[u8],
+) -> io::Result<(PathBuf, usize)> {
+    let path = dir.join(name_of(seq));
     let mut draft = path.clone().into_os_string();
     draft.push(".tmp");
     let draft = PathBuf::from(draft);
-    let named = write_draft(storage, &draft, &bytes).and_then(|()| storage.rename(&draft, &path));
+    let named = write_draft(storage, &draft, bytes).and_then(|()| storage.rename(&draft, &path));
     if let Err(error) = named {
         // On a full disk it has the last bytes, which the archive needs. Should it stay, the next start removes it.
         let _ = storage.unlink(&draft);
@@ -159,9 +168,9 @@ pub fn read(storage: &dyn Storage, path: &Path) -> Result<Snapshot, SnapshotErro
 impl Snapshot {
     /// The bytes of the file.
     pub fn encode(&self) -> Vec<u8> {
-        let mut trail = Vec::new();
-        put_trail(&mut trail, &self.trail);
-        let mut out = Vec::with_capacity(HEADER_BYTES + trail.len() + self.exchange.len());
+        let mut file = vec![0; HEADER_BYTES];
+        put_trail(&mut file, &self.trail);
+        let (mut out, trail) = file.split_at_mut(HEADER_BYTES);
         out.put_slice(&MAGIC);
         out.put_u32_le(VERSION);
         out.put_u32_le(0); // checksum of the header, below
@@ -170,7 +179,7 @@ impl Snapshot {
         out.put_u64_le(self.state_hash);
         out.put_u64_le(trail.len() as u64);
         out.put_u64_le(self.exchange.len() as u64);
-        out.put_u32_le(crc32c::crc32c(&trail));
+        out.put_u32_le(crc32c::crc32c(trail));
         out.put_u32_le(crc32c::crc32c(&self.exchange));
         for reach in &self.reach {
             out.put_u64_le(reach.log_id);
@@ -181,13 +190,11 @@ impl Snapshot {
             out.put_u32_le(reach.checksum);
             out.put_u32_le(0);
         }
-        out.put_slice(&[0; HEADER_BYTES - 152]);
-        debug_assert_eq!(out.len(), HEADER_BYTES);
-        let sum = crc32c::crc32c(&out[16..HEADER_BYTES]);
-        out[12..16].copy_from_slice(&sum.to_le_bytes());
-        out.put_slice(&trail);
-        out.put_slice(&self.exchange);
-        out
+        debug_assert_eq!(out.len(), HEADER_BYTES - 152);
+        let sum = crc32c::crc32c(&file[16..HEADER_BYTES]);
+        file[12..16].copy_from_slice(&sum.to_le_bytes());
+        file.put_slice(&self.exchange);
+        file
     }
 
     /// The other way round; any other bytes are an error.

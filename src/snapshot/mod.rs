@@ -13,6 +13,7 @@ mod start;
 mod tests;
 mod trail;
 
+pub(crate) use file::write_encoded;
 pub use file::{KEPT, Snapshot, SnapshotError, list, name_of, prune, read, write};
 pub use start::{Loaded, Refusal, load, set_aside};
 pub use trail::{REPORT_STRIDE, SessionTrail, Trail};
