@@ -84,7 +84,6 @@ class Brokers:
 def served(settings):
     """Three voters on loopback, each with gateways. Nothing is started yet."""
     settings["serve"]["login"].append(gateways.login("BRVODC", "ouch", drop_copy=True, firm="BRVO"))
-    settings["serve"]["gateway_threads"] = 2
     with Cluster(settings, HOSTS, LOOPBACK, [1, 2, 3]) as cluster:
         for node in cluster.nodes:
             ports = {"public": 8080, "metrics": 9105, "ouch": OUCH[1], "fix": FIX[1]}
@@ -149,7 +148,9 @@ def trading(cluster, rate):
 def test_no_order_or_report_is_lost_or_doubled():
     random.seed(SEED)
     faults = random.sample(FAULTS, len(FAULTS))
-    with served(gateways.settings()) as cluster, trading(cluster, rate=100) as (brokers, trading_continues):
+    settings = gateways.settings()
+    settings["serve"]["gateway_threads"] = 2
+    with served(settings) as cluster, trading(cluster, rate=100) as (brokers, trading_continues):
         for n, fault in enumerate(faults):
             if n % 4 != 3:  # else the fault comes during the logins and resends after the last one
                 trading_continues()

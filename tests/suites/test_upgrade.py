@@ -26,7 +26,6 @@ def cluster():
     with served(settings) as cluster:
         for node in cluster.nodes:
             node.program = RELEASE / "release/rialto"
-            node.config["serve"].pop("gateway_threads", None)  # the release does not know this key
         yield cluster
 
 
