@@ -100,7 +100,7 @@ fn the_manual_stays_short() {
     let text = |page: &Path| read_to_string(Path::new(ROOT).join(page)).unwrap();
     let words = |page: &Path| text(page).split_whitespace().count();
     let manual: usize = pages(&Path::new(ROOT).join("docs")).iter().map(|page| words(page)).sum();
-    assert!(manual <= 69_941, "docs/ has {manual} words");
+    assert!(manual <= 64_955, "docs/ has {manual} words");
     assert!(words(Path::new("ARCHITECTURE.md")) <= 2_500);
     assert!(text(Path::new("README.md")).len() <= 8_000);
 }
