@@ -241,8 +241,12 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let beside = (purpose == Purpose::Exchange)
         .then(|| Beside { cluster: cluster.as_ref(), ports: ports() });
     let admin = read_admin(has_admin.then_some(admin), signers, beside, &mut later, faults);
-    (trading.tiers.later, trading.tiers.annex) = (later, annex);
     let (venue, capacity) = (venue?, capacity?);
+    if matches!(venue.hours.day.end, DayEnd::After(_)) && !venue.test_keys {
+        let doubt = "venue.trial_day_seconds uses up future dates. Set it only with a data directory that you will remove";
+        annex.doubts.push(doubt.into());
+    }
+    (trading.tiers.later, trading.tiers.annex) = (later, annex);
     Some(Config {
         path: path.to_path_buf(),
         name: venue.name,

@@ -134,6 +134,16 @@ fn an_error_names_file_line_and_column_once() {
 }
 
 #[test]
+fn test_days_get_a_warning_outside_a_practice_venue() {
+    for (seconds, is_practice, warns) in [(9, false, true), (9, true, false), (0, false, false)] {
+        let text =
+            format!("{MAIN}[venue]\ntrial_day_seconds = {seconds}\ntest_keys = {is_practice}");
+        let config = load(&[("rialto.toml", text.as_bytes())]).0.unwrap();
+        assert_eq!(config.doubts().concat().contains("future dates"), warns);
+    }
+}
+
+#[test]
 fn an_included_file_adds_keys_and_replaces_none() {
     assert_eq!(load(&[]).0.unwrap().gateway.key, Some([1; 32]));
     let (config, partial) = load(&[("secrets.toml", b"[gateway]\nlisten = \"127.0.0.1:1\"")]);
