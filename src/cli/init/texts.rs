@@ -146,8 +146,8 @@ impl Keys {
             secrets += &format!("\n[[operator]]\nname = {name:?}\nkey = {key:?}\n");
         }
         // The services connect from their own host, which may be that of any node.
-        let hosts =
-            Vec::from_iter(a.nodes.iter().map(|ip| ip.to_string()).chain(["127.0.0.1".into()]));
+        let others = a.nodes.iter().map(|ip| ip.to_string()).filter(|ip| ip != "127.0.0.1");
+        let hosts = Vec::from_iter(others.chain(["127.0.0.1".into()]));
         let anywhere = if a.nodes[0].is_loopback() { "127.0.0.0/8" } else { "0.0.0.0/0" };
         let first_accounts = BTreeMap::from_iter(
             market.accounts.iter().rev().map(|account| (account.firm, account.name)),
