@@ -61,6 +61,16 @@ def test_the_practice_venue_is_measured_and_left_without_open_orders():
         assert not figures["held"] and "warning: the sessions may send 5,000" in printed
 
 
+def test_every_reason_for_a_missed_rate_is_named(node):
+    for session in node.config["session"]:
+        session |= {"rate": 100, "burst": 100}
+    node.start()
+    _, printed = load(
+        node, "--rate", 2_000, "--seconds", 100, "--timeout", 3, codes=(1,), meanwhile=lambda _: node.kill()
+    )
+    assert "not sent" in printed and "the venue refused" in printed
+
+
 def test_real_balances_need_yes(node):
     node.config["venue"]["test_keys"] = False
     for number, session in enumerate(node.config["session"]):

@@ -295,7 +295,7 @@ enum Limit {
     Flow,
 }
 
-/// Why the rate was not held, if it was not. Of `due` messages 1% may be refused or skipped.
+/// Every reason why the rate was not held, if it was not. Of `due` messages 1% may be refused or skipped.
 fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
     let Figures { tally, timing, .. } = figures;
     let refused = tally.not_applied + figures.throttled;
@@ -305,33 +305,33 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
         _ if is_slow || refused > due / 100 => Limit::Venue,
         _ => Limit::Flow,
     };
-    let why = if unsent > 0 {
-        format!("the run ended with {} not sent", counted(unsent, "message"))
-    } else if !timing.kept_up() {
+    let mut reasons = Vec::new();
+    if unsent > 0 {
+        reasons.push(format!("the run ended with {} not sent", counted(unsent, "message")));
+    }
+    if !timing.kept_up() {
         let [half, most] =
             [0.5, 0.99].map(|share| grouped(timing.latency.value_at_quantile(share) / 1_000_000));
-        format!("half of the messages waited for {half} ms or more, 1% for {most} ms")
-    } else if refused > due / 100 {
-        format!(
-            "the venue refused {}. Raise `rate` and `burst` of the sessions",
-            counted(refused, "message")
-        )
-    } else if tally.skipped > due / 100 {
-        format!(
-            "{} fell between two days, or were cancels of unknown orders",
-            counted(tally.skipped, "message")
-        )
-    } else if tally.rejects > due / 10 {
-        // Rejections cost the venue less than orders do.
-        format!(
-            "{} were rejected, most often: {}",
-            counted(tally.rejects, "order"),
-            figures.rejection.unwrap_or_default()
-        )
-    } else {
-        return None;
-    };
-    Some((limit, format!("the rate was not held: {why}")))
+        reasons
+            .push(format!("half of the messages waited for {half} ms or more, 1% for {most} ms"));
+    }
+    if refused > due / 100 {
+        let refused = counted(refused, "message");
+        reasons.push(format!(
+            "the venue refused {refused} (raise `rate` and `burst` of the sessions)"
+        ));
+    }
+    if tally.skipped > due / 100 {
+        let skipped = counted(tally.skipped, "message");
+        reasons.push(format!("{skipped} fell between two days, or were cancels of unknown orders"));
+    }
+    // Rejections cost the venue less than orders do.
+    if tally.rejects > due / 10 {
+        let (rejected, why) =
+            (counted(tally.rejects, "order"), figures.rejection.unwrap_or_default());
+        reasons.push(format!("{rejected} were rejected, most often: {why}"));
+    }
+    (!reasons.is_empty()).then(|| (limit, format!("the rate was not held: {}", reasons.join("; "))))
 }
 
 /// `open`: orders that could not be canceled at the end.
