@@ -68,7 +68,7 @@ def test_every_reason_for_a_missed_rate_is_named(node):
     _, printed = load(
         node, "--rate", 2_000, "--seconds", 100, "--timeout", 3, codes=(1,), meanwhile=lambda _: node.kill()
     )
-    assert "not sent" in printed and "the venue refused" in printed
+    assert "not sent" in printed and "the venue refused" in printed and "were rejected" not in printed
 
 
 def test_real_balances_need_yes(node):

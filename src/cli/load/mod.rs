@@ -325,8 +325,8 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
         let skipped = counted(tally.skipped, "message");
         reasons.push(format!("{skipped} fell between two days, or were cancels of unknown orders"));
     }
-    // Rejections cost the venue less than orders do.
-    if tally.rejects > due / 10 {
+    // Rejections cost the venue less than orders do. Throttled orders count as refused.
+    if tally.rejects.saturating_sub(figures.throttled) > due / 10 {
         let (rejected, why) =
             (counted(tally.rejects, "order"), figures.rejection.unwrap_or_default());
         reasons.push(format!("{rejected} were rejected, most often: {why}"));
