@@ -3,6 +3,7 @@
 import json
 import shutil
 import signal
+import time
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
@@ -87,6 +88,7 @@ def test_real_balances_need_yes(node):
 def test_an_outage_is_measured_and_a_venue_that_stays_away_is_a_loss(node):
     def restart(_):
         node.kill()
+        time.sleep(0.3)  # A start alone can be too fast to count as an outage.
         node.start()
 
     node.start()
