@@ -53,9 +53,9 @@ fn first_breach(core_version: u16, steps: &str) -> Option<Breach> {
 
 #[test]
 fn finds_the_faults_of_core_version_3_and_none_in_the_present_rules() {
-    let found =
-        FAULTS.map(|(_, _, steps)| [3, CORE_VERSION].map(|version| first_breach(version, steps)));
-    assert_eq!(found, FAULTS.map(|(breach, ..)| [Some(breach), None]));
+    let found = FAULTS
+        .map(|(_, _, steps)| [3, 4, CORE_VERSION].map(|version| first_breach(version, steps)));
+    assert_eq!(found, FAULTS.map(|(breach, ..)| [Some(breach), None, None]));
 }
 
 #[cfg(feature = "planted-bugs")]

@@ -25,7 +25,8 @@ fn a_hidden_order_has_the_answer_of_its_days_version() {
 /// The bytes of a first version's event are the beginning of today's.
 #[test]
 fn records_of_the_first_version_keep_their_length() {
-    for (version, lengths) in [(1, [48 + 64, 48 + 40, 48 + 28]), (CORE_VERSION, [120, 96, 88])] {
+    let first = [48 + 64, 48 + 40, 48 + 28];
+    for (version, lengths) in [(1, first), (4, [120, 96, 88]), (CORE_VERSION, [120, 96, 88])] {
         let mut case = Case::open(&genesis(version));
         let rules = case.exchange.rules();
         case.run("0 O 1 B 100 AAPL 20000");
@@ -65,7 +66,7 @@ fn records_of_the_first_version_keep_their_length() {
 #[test]
 fn clocks_and_snapshots_are_those_of_the_days_version() {
     let mut saved = Vec::new();
-    for (version, seconds, layout) in [(1, 0, 1), (CORE_VERSION, 2, 3)] {
+    for (version, seconds, layout) in [(1, 0, 1), (4, 2, 3), (CORE_VERSION, 2, 3)] {
         let mut exchange = Exchange::new(&genesis(version)).unwrap();
         let bytes = genesis(version).encode();
         let mut events: Vec<Event> = Vec::new();
@@ -81,8 +82,8 @@ fn clocks_and_snapshots_are_those_of_the_days_version() {
         assert_eq!(u32::from_le_bytes(*bytes.first_chunk().unwrap()), layout);
         saved.push((exchange.stored_genesis().clone(), bytes));
     }
-    let [(old, old_bytes), (new, new_bytes)] = &saved[..] else { panic!("two days") };
-    assert!(Exchange::restore(old, old_bytes).is_ok() && Exchange::restore(new, new_bytes).is_ok());
+    let [(old, _), _, (_, new_bytes)] = &saved[..] else { panic!("three days") };
+    assert!(saved.iter().all(|(genesis, bytes)| Exchange::restore(genesis, bytes).is_ok()));
     let error = Exchange::restore(old, new_bytes).err();
     assert_eq!(error, Some(snapshot::RestoreError::Version(3)));
 }

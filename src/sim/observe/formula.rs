@@ -12,8 +12,13 @@ use crate::types::*;
 
 /// What the formula makes of `sample`, by core version from 1 on. A released one never changes: snapshots
 /// and event logs of its days would be none of this program's.
-const SAMPLES: [u64; CORE_VERSION as usize] =
-    [0xb18c_32d1_470e_5960, 0xc5bd_1c6b_5a61_dbad, 0x3268_6d6e_dbe6_32f8, 0x3268_6d6e_dbe6_32f8];
+const SAMPLES: [u64; CORE_VERSION as usize] = [
+    0xb18c_32d1_470e_5960,
+    0xc5bd_1c6b_5a61_dbad,
+    0x3268_6d6e_dbe6_32f8,
+    0x3268_6d6e_dbe6_32f8,
+    0x3268_6d6e_dbe6_32f8,
+];
 
 /// The first kind of event that only days with acts have.
 const FIRST_OF_ACTS: u16 = 20;
@@ -83,6 +88,6 @@ mod tests {
 
     #[test]
     fn each_version_has_its_formula() {
-        assert_eq!([1, 2, 3, 4].map(|version| sample(Rules::of(version).unwrap())), SAMPLES);
+        assert_eq!([1, 2, 3, 4, 5].map(|version| sample(Rules::of(version).unwrap())), SAMPLES);
     }
 }

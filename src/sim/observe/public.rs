@@ -59,7 +59,7 @@ pub struct Public {
     /// Commands after which an auction, which is over now, was half done.
     halfway: Vec<Range<u64>>,
     first_side: Option<(Executed, SessionSlot)>,
-    /// From the first event on, in days of core version 4.
+    /// From the first event on, in days of core version 4 or later.
     oversight: Option<Oversight>,
     /// Commands that begin a phase of trading, whose events were not read yet.
     openings: VecDeque<u64>,
