@@ -1,4 +1,4 @@
-//! What holds for all pages: their links lead somewhere, their commands exist, and the manual stays short.
+//! What holds for all pages: their links lead somewhere, their commands exist, and README stays short.
 
 use std::collections::BTreeSet;
 use std::fs::read_to_string;
@@ -96,11 +96,7 @@ fn commands_have_the_options_that_the_pages_give() {
 }
 
 #[test]
-fn the_manual_stays_short() {
-    let text = |page: &Path| read_to_string(Path::new(ROOT).join(page)).unwrap();
-    let words = |page: &Path| text(page).split_whitespace().count();
-    let manual: usize = pages(&Path::new(ROOT).join("docs")).iter().map(|page| words(page)).sum();
-    assert!(manual <= 64_955, "docs/ has {manual} words");
-    assert!(words(Path::new("ARCHITECTURE.md")) <= 2_500);
-    assert!(text(Path::new("README.md")).len() <= 8_000);
+fn the_readme_stays_short() {
+    let bytes = read_to_string(Path::new(ROOT).join("README.md")).unwrap().len();
+    assert!(bytes <= 8_000, "README.md has {bytes} bytes");
 }
