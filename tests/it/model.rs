@@ -27,8 +27,10 @@ use pair::Pair;
 use source::{Bytes, Source, Xorshift};
 use trading::MARKET;
 
-/// Core versions of days: half of them have the newest.
-const ANY: &[u16] = &[CORE_VERSION, 3, CORE_VERSION, 2, CORE_VERSION, 1];
+/// Core versions of days: a third of them have the newest. A list of another length gives each seed another day.
+const ANY: &[u16] = &[CORE_VERSION, 3, 4, 2, CORE_VERSION, 1];
+/// Core versions of days with the rules of `trading.md`.
+const WITH_TRADING: &[u16] = &[CORE_VERSION, CORE_VERSION, 4];
 const KINDS: [Kind; 4] = [Kind::Ample, Kind::Scarce, Kind::Wide, Kind::Crowded];
 
 /// Commands of one seeded day; orders pile up over twice as many.
@@ -355,7 +357,8 @@ fn days_of_the_new_rules_see_everything() {
 fn run_trading_days(seed: u64, seen: &mut BTreeMap<String, u64>) -> u64 {
     let mut source = Xorshift::new(seed);
     let (kind, has_rules) = (KINDS[seed as usize % 9 % 4], seed % 20 != 19);
-    let mut genesis = day::draw(kind, if has_rules { &[CORE_VERSION] } else { ANY }, &mut source);
+    let versions = if has_rules { WITH_TRADING } else { ANY };
+    let mut genesis = day::draw(kind, versions, &mut source);
     if has_rules {
         rules::draw(&mut genesis, &mut source);
     }

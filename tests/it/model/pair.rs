@@ -6,7 +6,7 @@ use std::fmt::{self, Debug, Write};
 use rialto::exchange::act::open::{Deed, MatchRange, Party, Standing};
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
-use rialto::exchange::genesis::{CORE_VERSION, Genesis};
+use rialto::exchange::genesis::Genesis;
 use rialto::exchange::{Exchange, Naive};
 use rialto::sim::oversight::Oversight;
 use rialto::types::*;
@@ -198,7 +198,7 @@ impl Pair {
         if matches!(command, Command::Phase(phase) if phase != Phase::Closed) {
             self.oversight.reopen();
         }
-        if self.naive.genesis().core_version == CORE_VERSION {
+        if self.naive.genesis().core_version >= 4 {
             let watch = |event| self.oversight.on_event(event, time);
             let found = self.fast_events.iter().try_for_each(watch);
             assert_eq!(found.and(self.oversight.end_command()), Ok(()), "{}", place());
