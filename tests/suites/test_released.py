@@ -5,6 +5,7 @@ import contextlib
 import csv
 import json
 import re
+import shutil
 import sqlite3
 import sys
 import time
@@ -15,6 +16,8 @@ import pytest
 from harness import REPOSITORY, Api, Venue, config, faketime, rialto, run, until
 
 RELEASES = sorted((REPOSITORY / "tests/released").iterdir())
+FOUNDED = [release for release in RELEASES if (release / "founded.tar.xz").exists()]
+CORE_VERSION = 5  # of days that begin now
 DAY_IS_OVER = 10  # exit code
 # An order with a display letter and tags, by the client that brokers' developers start from.
 ORDER = """
@@ -51,6 +54,22 @@ def set_clock(node, day, hours):
     now = (datetime.fromisoformat(day.name).replace(tzinfo=UTC) + timedelta(hours=hours)).timestamp()
     node.env = faketime(now)
     return round(now - time.time())
+
+
+def start_next_day(node):
+    """Starts a stopped node on the day after its open one, and returns the new day."""
+    last = node.days()[-1]
+    # On the next morning the first start ends the old day. It may then end, or go on to the new day.
+    set_clock(node, last, 32)
+    node.start()
+    until("the end of the old day", (last / "ended").exists)
+    until("an exit, or the new day", lambda: not node.process.alive() or node.process.output().count("ready:") > 1)
+    node.process.stop(0, DAY_IS_OVER)
+    set_clock(node, last, 33)
+    node.start()
+    following = node.days()[-1]
+    assert following.name == str(datetime.fromisoformat(last.name).date() + timedelta(days=1))
+    return following
 
 
 def send_order(node, display, tags):
@@ -133,17 +152,8 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
         node.stop()
         rialto("replay", last, "--verify")
 
-        # On the next morning the first start ends the old day. It may then end, or go on to the new day.
-        set_clock(node, last, 32)
-        node.start()
-        until("the end of the old day", (last / "ended").exists)
-        until("an exit, or the new day", lambda: not node.process.alive() or node.process.output().count("ready:") > 1)
-        node.process.stop(0, DAY_IS_OVER)
-        set_clock(node, last, 33)
-        node.start()
-        following = node.days()[-1]
-        assert following.name == str(datetime.fromisoformat(last.name).date() + timedelta(days=1))
-        assert core_version(last) < core_version(following) == 4
+        following = start_next_day(node)
+        assert core_version(last) < core_version(following) == CORE_VERSION
         assert hidden_order(node) == hidden
         assert order_with_origin(node) == "accepted"
         assert "accepted: order" in node.rialto("order", "buy", "ALPH", 100, "1.00")
@@ -194,6 +204,116 @@ def test_a_cluster_continues_its_day_and_begins_the_next_one(release):
             one.rialto("days", "verify")
             assert rialto("replay", one.days()[0], "--verify") == rialto("replay", day, "--verify")
             assert holdings(one.days()[1], "A001") == holdings(day, "A001")
+            assert core_version(day) < core_version(one.days()[1]) == CORE_VERSION
+
+
+class Founded:
+    """A venue that `rialto init` of a release made, with a packed day and an open one, and its backup."""
+
+    def __init__(self, venue, release):
+        run("tar", "-xf", release / "founded.tar.xz", "-C", venue.directory)
+        self.home = venue.directory / "v"
+        self.backup = venue.directory / "b"
+        self.said = json.loads((venue.directory / "said.json").read_text())
+        self.node = venue.add(config.read(self.home / "rialto.toml"))
+        self.node.config["venue"] |= {"data": "data", "linger_seconds": 1}
+        shutil.copytree(self.home, self.node.directory, dirs_exist_ok=True)
+        set_clock(self.node, self.node.days()[-1], 21)
+
+    def admin(self, *words):
+        key = self.home / "operators/OP-1.key"
+        return self.node.rialto("admin", *words, "--operator", "OP-1", "--key-file", key)
+
+    def order(self, firm, *words):
+        return self.node.rialto("order", *words, "--sheet", self.home / f"members/{firm}.toml")
+
+    def balances(self):
+        accounts = self.said["balances"]
+        return {account: json.loads(self.admin("limit", account, "--json"))["balances"] for account in accounts}
+
+    def open_orders(self):
+        return re.findall(r"\d+ ALPH at [\d.]+", self.order("ALFA", "list"))
+
+    def sell_to_an_open_order(self):
+        assert "executed" in self.order("BRVO", "sell", "ALPH", 1, "9.50")
+
+    def check_stored_days(self, data):
+        rialto("days", "verify", "--data", data)
+        for day, trades in self.said["trades"].items():
+            assert rialto("log", data / day, "--trades", "--csv") == trades
+            rialto("replay", data / day, "--verify")
+
+    def continue_backup(self):
+        """Adds the days of the stopped venue to the release's backup."""
+        self.node.rialto("backup", "--to", self.backup, "--verify")
+        rialto("days", "verify", "--data", self.backup / "data")
+        for day in self.node.days():
+            assert rialto("replay", self.backup / "data" / day.name, "--verify") == rialto("replay", day, "--verify")
+
+
+@each(FOUNDED)
+def test_a_day_that_the_release_packed_is_read_and_unpacked(release):
+    with Venue() as venue:
+        founded = Founded(venue, release)
+        packed, _ = founded.node.days()
+        founded.check_stored_days(packed.parent)
+        sizes = {file: file.stat().st_size for file in packed.glob("*.seg")}
+        founded.node.rialto("days", "unpack", packed.name)
+        assert sizes and all(file.stat().st_size > 10 * size for file, size in sizes.items())
+        founded.check_stored_days(packed.parent)
+
+
+@each(FOUNDED)
+def test_a_founded_venue_continues_and_carries_its_orders_to_the_next_day(release):
+    with Venue() as venue:
+        founded = Founded(venue, release)
+        node = founded.node
+        last = node.days()[-1]
+        node.start()
+        assert founded.balances() == founded.said["balances"]
+        founded.sell_to_an_open_order()
+        balances = founded.balances()
+        orders = founded.open_orders()
+        assert orders and balances != founded.said["balances"]
+        node.stop()
+
+        following = start_next_day(node)
+        assert core_version(last) < core_version(following) == CORE_VERSION
+        assert founded.open_orders() == orders
+        assert founded.balances() == balances
+        founded.sell_to_an_open_order()
+        node.stop()
+        node.rialto("days", "verify")
+        founded.continue_backup()
+
+
+@each(FOUNDED)
+def test_a_backup_is_restored_and_continued(release):
+    with Venue() as venue:
+        founded = Founded(venue, release)
+        node = founded.node
+        last = node.days()[-1]
+        founded.check_stored_days(founded.backup / "data")
+
+        # The configuration, its tables and its secrets are lost too.
+        shutil.rmtree(node.directory)
+        node.directory.mkdir()
+        run(node.program, "restore", "--from", founded.backup, "--keep-orders", cwd=node.directory, env=node.env)
+        for file in [*founded.home.glob("*.toml"), *founded.home.glob("*.csv")]:
+            assert (node.directory / file.name).read_bytes() == file.read_bytes()
+
+        node.start()
+        restored = node.days()[-1]
+        assert restored.name == f"{last.name}-B"
+        assert core_version(last) < core_version(restored) == CORE_VERSION
+        until("the carried orders", founded.open_orders)
+        assert founded.balances() == founded.said["balances"]
+        founded.admin("resume", "--market")
+        founded.admin("uncross", "ALPH")  # ends the call that follows a halt
+        founded.sell_to_an_open_order()
+        node.stop()
+        founded.check_stored_days(restored.parent)
+        founded.continue_backup()
 
 
 def known_part(now, then):
