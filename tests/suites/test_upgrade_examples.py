@@ -1,0 +1,101 @@
+"""Released examples trade, unchanged, with this version's libraries and venue.
+
+tests/last_release.sh provides the release. kit/prepare.sh installs this version's librialto and Python package.
+"""
+
+import importlib.metadata
+import shutil
+import sys
+import tomllib
+
+import pytest
+from harness import REPOSITORY, Services, Venue, config, run
+from interface import Project
+from runner.suite import TARGET
+
+RELEASE = TARGET / "suites/release"
+EXAMPLES = RELEASE / "source/examples"
+# Found through the link, because an earlier installation may have left a file with another version in its name.
+LIBRIALTO = (TARGET / "suites/kit/lib/librialto.so").resolve()
+WITH_LIBRIALTO = {"LD_LIBRARY_PATH": str(LIBRIALTO.parent), "LD_BIND_NOW": "1"}
+
+
+@pytest.fixture
+def node():
+    """The venue of rialto.toml, running."""
+    with Venue(config.example()) as venue:
+        venue.nodes[0].start()
+        yield venue.nodes[0]
+
+
+@pytest.mark.parametrize("commit", ["e519da3", "93ff9f6", "4e56e5f5", "493a9786"])
+def test_the_rust_examples_of_every_release_compile_and_trade(commit, node, tmp_path):
+    dependencies = {"rialto": {"default-features": False}, "rialto-client": {}, "af_xdp": {}}
+    project = Project(tmp_path, TARGET / "suites/upgrade", dependencies)
+    project.depend_on(REPOSITORY)
+    run("git", "archive", "--output", tmp_path / "examples.tar", commit, "examples", cwd=REPOSITORY)
+    run("tar", "-xmf", "examples.tar", cwd=tmp_path)
+    built = project.target / "debug/examples"
+    shutil.rmtree(built, ignore_errors=True)  # those of another release have the same names
+    project.cargo("build", "--examples")
+    maker = node.venue.spawn("maker", [built / "market_maker", "--mid", "10.00"])
+    maker.expect("^logged in")
+    run(built / "slicer", "--buy", 100, "--over", "1s")
+    assert "bought 100 " in node.rialto("order", "list", "--user", "ALFA01")
+
+
+def compiled_for_the_release(compiler, example, directory):
+    """A program that knows only the release's header and library, and loads this version's library."""
+    program = directory / "example"
+    run(
+        compiler, "-o", program, EXAMPLES / example, f"-I{RELEASE}/source/client/c", f"-L{RELEASE}/programs", "-lrialto"
+    )
+    assert f"=> {LIBRIALTO} " in run("ldd", program, env=WITH_LIBRIALTO)
+    return program
+
+
+def test_librialto_keeps_its_soname_and_its_symbols():
+    def soname(library):
+        return run("objdump", "-p", library).partition("SONAME")[2].split()[0]
+
+    def symbols(library):
+        return set(run("nm", "--dynamic", "--defined-only", "--just-symbols", library).split())
+
+    released = RELEASE / "programs/librialto.so"
+    assert soname(released) == soname(LIBRIALTO)
+    assert {"rialto_open"} <= symbols(released) <= symbols(LIBRIALTO)
+
+
+def test_the_c_example_trades_without_being_compiled_again(node, tmp_path):
+    program = compiled_for_the_release("cc", "first_order.c", tmp_path)
+    node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
+    assert "trades 10 at 10.00" in run(program, env=WITH_LIBRIALTO)
+
+
+def test_the_cpp_example_follows_the_market_without_being_compiled_again(node, tmp_path):
+    program = compiled_for_the_release("c++", "market_maker.cpp", tmp_path)
+    maker = node.venue.spawn("maker", [program], env=WITH_LIBRIALTO)
+    maker.expect("accepted: .* sells 100 ALPH at 10.02")
+    assert "trades 100 at 10.02" in node.rialto("order", "buy", "ALPH", 100, "market")
+    maker.expect("sells 100 ALPH at 10.05")
+    maker.stop()
+
+
+def test_the_python_example_trades_with_this_versions_package(node):
+    workspace = tomllib.loads((REPOSITORY / "Cargo.toml").read_text())["workspace"]
+    assert importlib.metadata.version("rialto") == workspace["package"]["version"]
+    output = run(sys.executable, EXAMPLES / "first_order.py")
+    assert output.startswith("40\nBook(bids=[], asks=[Level(price=Decimal('10.00'), shares=60, orders=1)])")
+
+
+def test_the_python_client_without_a_library_trades(node):
+    node.rialto("order", "sell", "ALPH", 40, "10.00", "--user", "BRVO01")
+    run(sys.executable, EXAMPLES / "client.py", "buy", "ALPH", 100, "10.00")
+    assert "bought 40 " in node.rialto("order", "list", "--user", "ALFA01")
+
+
+def test_the_quickfix_example_trades(node, tmp_path):
+    Services(node).start()
+    node.rialto("order", "sell", "ALPH", 40, "10.00", "--user", "BRVO01")
+    directory = shutil.copytree(EXAMPLES / "quickfix", tmp_path / "quickfix")  # it writes a file there
+    assert "executed 40 at 10.00" in run(sys.executable, "trade.py", "buy", "ALPH", 100, "10.00", cwd=directory)
