@@ -107,6 +107,17 @@ pub fn replay(
     mut on_event: impl FnMut(Nanos, &Event),
     mut progress: impl FnMut(Seq),
 ) -> Result<Replayed, ReplayError> {
+    replay_dyn(view, until, verify, &mut on_event, &mut progress)
+}
+
+/// The work of [`replay`]. It is not generic, so that all its callers share one copy of the matching code.
+fn replay_dyn(
+    view: &DayView,
+    until: Until,
+    verify: bool,
+    on_event: &mut dyn FnMut(Nanos, &Event),
+    progress: &mut dyn FnMut(Seq),
+) -> Result<Replayed, ReplayError> {
     let log = view.log(LogIndex::Command);
     let mut commands = log.reader()?;
     let exchange = Exchange::of_day(&read_genesis(&mut commands)?.0).map_err(NoExchange::from)?;
@@ -116,8 +127,7 @@ pub fn replay(
     let mut halted_before = None;
     let (mut seq, mut time) = (Seq(0), Nanos(0));
     let log = if verify { Some(view.log(LogIndex::Event).reader()?) } else { None };
-    let mut sink =
-        Checker { log, rules, made: 0, verified: 0, feed: 0, fault: None, on_event: &mut on_event };
+    let mut sink = Checker { log, rules, made: 0, verified: 0, feed: 0, fault: None, on_event };
     let mut commands = Coming::new(commands);
     while let Some(record) = commands.next(applier.exchange())? {
         match until {
@@ -145,17 +155,17 @@ pub fn replay(
     Ok(Replayed { exchange, seq, time, events, verified, feed_next, halted_before })
 }
 
-struct Checker<'a, F> {
+struct Checker<'a> {
     log: Option<Reader>,
     rules: Rules,
     made: u64,
     verified: u64,
     feed: u64,
     fault: Option<ReplayError>,
-    on_event: &'a mut F,
+    on_event: &'a mut dyn FnMut(Nanos, &Event),
 }
 
-impl<F> Checker<'_, F> {
+impl Checker<'_> {
     /// The log has no more events of the commands up to `last` than these made. Those of later ones may be
     /// there: the day goes on, or the exchange died at the next command.
     fn finish(&mut self, last: Seq) -> Result<(), ReplayError> {
@@ -181,7 +191,7 @@ fn found(record: &Record<'_>) -> String {
     }
 }
 
-impl<F: FnMut(Nanos, &Event)> EventSink for Checker<'_, F> {
+impl EventSink for Checker<'_> {
     #[inline(always)]
     fn emit(&mut self, time: Nanos, event: &Event) {
         self.made += 1;
@@ -193,7 +203,7 @@ impl<F: FnMut(Nanos, &Event)> EventSink for Checker<'_, F> {
     }
 }
 
-impl<F> Checker<'_, F> {
+impl Checker<'_> {
     /// Compares `event` with the log's next record, up to the first difference.
     #[inline(never)]
     fn compare(&mut self, time: Nanos, event: &Event) {

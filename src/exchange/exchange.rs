@@ -149,6 +149,20 @@ impl Exchange {
         }
     }
 
+    /// [`Exchange::apply`] for callers that are not hot. `apply` compiles the matching code again for each type of sink
+    /// and each crate. All callers of this share one copy, and pay an indirect call for each event.
+    #[doc(hidden)]
+    #[inline(never)]
+    pub fn apply_dyn(
+        &mut self,
+        seq: Seq,
+        time: Nanos,
+        command: &Command<'_>,
+        mut sink: &mut dyn EventSink,
+    ) {
+        self.apply(seq, time, command, &mut sink);
+    }
+
     /// The path of ordinary orders and cancels is inlined here, and nothing else: one order at a time meets cold caches.
     #[inline(never)]
     fn apply_message(&mut self, head: &MessageHead, body: &MessageBody, sink: &mut impl EventSink) {

@@ -114,7 +114,7 @@ impl Venue {
     fn apply(&mut self, command: &Command<'_>) -> Vec<Event> {
         let (mut events, mut bytes) = (Vec::new(), [0; 256]);
         self.seq += 1;
-        self.exchange.apply(Seq(self.seq), self.time, command, &mut events);
+        self.exchange.apply_dyn(Seq(self.seq), self.time, command, &mut events);
         if let Command::Genesis(genesis) = command {
             self.append(0, kind::GENESIS, genesis);
         } else {

@@ -156,7 +156,7 @@ fn rehearse(plan: &Plan) -> (Vec<Command<'static>>, Core, Met) {
             make_unusual(body, kind, Price(stop));
         }
         stamp(&mut core.seq, command, |seq, time, command| {
-            core.exchange.apply(seq, time, command, &mut events);
+            core.exchange.apply_dyn(seq, time, command, &mut events);
             for event in events.drain(..) {
                 met.note(&event);
                 core.tape.emit(time, &event);
@@ -244,7 +244,7 @@ mod tests {
         // The stream is too short for orders to expire, so a Tick follows a minute later.
         let (last, later, mut events) =
             (Seq(core.seq + 1), MIDNIGHT.plus(60_000_000_000), Vec::new());
-        core.exchange.apply(last, later, &Command::Tick, &mut events);
+        core.exchange.apply_dyn(last, later, &Command::Tick, &mut events);
         events.iter().for_each(|event| met.note(event));
         assert!(met.is_fair(), "{met}");
         assert!((40..=60).contains(&(1_000 * met.unusual / met.orders)), "{met}");

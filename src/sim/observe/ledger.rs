@@ -279,7 +279,7 @@ impl Ledger {
             models.fast.apply_void(Seq(seq), time, command, &mut fast);
         } else {
             models.naive.apply(Seq(seq), time, command, &mut made);
-            models.fast.apply(Seq(seq), time, command, &mut fast);
+            models.fast.apply_dyn(Seq(seq), time, command, &mut fast);
         }
         if made != fast {
             let at = made.iter().zip(&fast).position(|(a, b)| a != b);

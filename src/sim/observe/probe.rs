@@ -136,7 +136,7 @@ impl Pair {
             self.fast.apply_void(seq, time, command, &mut self.got);
         } else {
             self.naive.apply(seq, time, command, &mut self.made);
-            self.fast.apply(seq, time, command, &mut self.got);
+            self.fast.apply_dyn(seq, time, command, &mut self.got);
         }
         let hashes = (self.naive.state_hash(), self.fast.state_hash());
         let wanted = (self.naive.continue_wanted(), self.fast.continue_wanted());

@@ -110,8 +110,10 @@ pub(in crate::topology) fn replayed(
         }
     };
     let mut applier = Applier::beside(exchange, commands).map_err(ReplayError::Voids)?;
+    // With this type of sink, the matching code is that of `Exchange::apply_dyn`.
+    let mut sink: &mut dyn EventSink = &mut Nobody;
     while let Some(record) = reader.next()? {
-        if applier.exchange().day_over() || applier.apply(&record, &mut Nobody)? == Step::Stands {
+        if applier.exchange().day_over() || applier.apply(&record, &mut sink)? == Step::Stands {
             break;
         }
         last = record.seq;
