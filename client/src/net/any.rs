@@ -64,16 +64,32 @@ impl AnyPort {
             AnyPort::Memory(port) => AnyPort::Memory(port.try_clone()?),
         })
     }
+
+    /// Receives with an indirect call for each datagram. So lossy, captured and simulated ports are compiled once, and
+    /// not for each receiver.
+    #[inline(never)]
+    fn receive_dyn(&mut self, on_datagram: &mut dyn FnMut(&[u8], SocketAddrV4, Arrival)) -> usize {
+        each!(self, port => port.receive_timed(on_datagram))
+    }
 }
 
 impl Port for AnyPort {
     #[inline(always)]
-    fn receive(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
-        xdp_first!(self, port => port.receive(on_datagram))
+    fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.receive_timed(move |payload, from, _| on_datagram(payload, from))
     }
     #[inline(always)]
-    fn receive_timed(&mut self, on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival)) -> usize {
-        xdp_first!(self, port => port.receive_timed(on_datagram))
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
+        match self {
+            AnyPort::Xdp(port) => port.receive_timed(on_datagram),
+            other => apart(move || match other {
+                AnyPort::Udp(port) => port.receive_timed(on_datagram),
+                other => other.receive_dyn(&mut on_datagram),
+            }),
+        }
     }
     #[inline(always)]
     fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {

@@ -371,11 +371,11 @@ impl XdpPort {
         });
     }
 
-    /// What waits in the kernel's socket; seldom anything.
+    /// What waits in the kernel's socket; seldom anything. Not generic, so that it is compiled once.
     #[cold]
     fn receive_through_kernel(
         &mut self,
-        on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+        on_datagram: &mut dyn FnMut(&[u8], SocketAddrV4, Arrival),
     ) -> usize {
         // Before the look: what comes behind it is told anew.
         self.kernel_waits.swap(false, Ordering::AcqRel);
@@ -418,7 +418,7 @@ impl Port for XdpPort {
         let count = if waits { self.receive_frames(&mut on_datagram) } else { 0 };
         self.had_frames = count > 0;
         if kernel_waits && count == 0 {
-            return self.receive_through_kernel(on_datagram);
+            return self.receive_through_kernel(&mut on_datagram);
         }
         count
     }
