@@ -2,7 +2,8 @@
 # Builds the Debian packages in target/package: rialto, rialto-serve for the same host, and for brokers' hosts
 # rialto-engines and librialto-dev. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
 # here: manual pages, completions, the documentation, the configuration with the package's data directory. `--tool` only
-# installs the tool that it is built with. Other arguments go to `cargo build`.
+# installs the tool that it is built with. `--debug-data` also makes a -dbgsym package with the line tables of each
+# package of programs. Other arguments go to `cargo build`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=3.8.0 # of cargo-deb; MIT; optimising it takes longer than it runs
@@ -11,6 +12,12 @@ if ! cargo deb --version 2>/dev/null | grep -qF "$version"; then
     cargo install cargo-deb --version "$version" --locked --debug --no-default-features
 fi
 [ "${1:-}" != --tool ] || exit 0
+deb=(cargo deb --no-build --quiet)
+if [ "${1:-}" = --debug-data ]; then
+    shift
+    export CARGO_PROFILE_RELEASE_DEBUG=line-tables-only
+    deb+=(--dbgsym)
+fi
 cargo build --release -p rialto -p rialto-serve --bins --example market_maker --example slicer "$@"
 rialto=${CARGO_TARGET_DIR:-target}/release/rialto
 made=target/package
@@ -37,9 +44,9 @@ sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the 
     rialto.toml >"$made/rialto.toml"
 grep -q '^#   \[admin\]' "$made/rialto.toml"
 grep -q '^data = "/var/lib/rialto"' "$made/rialto.toml"
-cargo deb --no-build --quiet -p rialto --output "$made/"
-cargo deb --no-build --quiet -p rialto-serve --output "$made/"
-cargo deb --no-build --quiet -p rialto --variant engines --output "$made/"
+"${deb[@]}" -p rialto --output "$made/"
+"${deb[@]}" -p rialto-serve --output "$made/"
+"${deb[@]}" -p rialto --variant engines --output "$made/"
 # cargo-deb gives a variant the one-line description of its crate.
 engines=$(echo "$made"/rialto-engines_*.deb)
 dpkg-deb --raw-extract "$engines" "$made/engines"
@@ -47,4 +54,4 @@ sed -i -z 's/\nDescription: .*\n A market maker/\nDescription: Example trading e
     "$made/engines/DEBIAN/control"
 dpkg-deb --root-owner-group --build "$made/engines" "$engines" >/dev/null
 client/c/install.sh --deb "$made"
-ls "$made"/*.deb
+ls "$made"/*deb

@@ -17,6 +17,11 @@ if [ "${1:-}" != inside ]; then
     cp target/package/rialto_*.deb "$work/rialto.deb"
     cp target/package/rialto-engines_*.deb "$work/engines.deb"
     cp target/package/rialto-serve_*.deb "$work/serve.deb"
+    for package in target/package/*.deb; do
+        dpkg-deb --extract "$package" "$work/files"
+    done
+    sections=$(readelf --sections --wide "$work"/files/usr/{bin/*,lib/rialto-engines/*,lib/*/librialto.*})
+    ! grep -qE '\.debug_(info|line)' <<<"$sections" || fail "a package has debug data"
     # Mounts, addresses and processes end with it, however it ends.
     unshare --mount --net --pid --fork --kill-child "$0" inside "$work"
     exit

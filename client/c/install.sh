@@ -13,6 +13,8 @@ put() {
     install -D -m 644 "$here/rialto.h" "$to/include/rialto.h"
     install -D -m 644 "$here/../rialto.lua" "$to/share/rialto/rialto.lua"
     install -D -m 644 "$built/librialto_c.a" "$lib/librialto.a"
+    # Cargo removes the debug data of Rust's own library only from what it links.
+    strip --strip-debug "$lib/librialto.a"
     install -D -m 644 "$built/librialto_c.so" "$lib/librialto.so.0"
     ln -sf librialto.so.0 "$lib/librialto.so"
     # Outside /usr the loader may not know the directory.
@@ -36,6 +38,7 @@ root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
 chmod 755 "$root"
 put "$root" /usr "lib/$(cc -dumpmachine)"
+strip --strip-debug "$root"/usr/lib/*/librialto.so.0
 install -D -m 644 "$here/../../LICENSE-MIT" "$root/usr/share/doc/librialto-dev/copyright"
 install -m 644 "$here/README.md" "$here/../../examples/market_maker.cpp" "$root/usr/share/doc/librialto-dev"
 glibc=$(objdump -p "$built/librialto_c.so" | grep -oP 'GLIBC_\K[0-9.]+' | sort -V | tail -n 1)
