@@ -27,8 +27,8 @@ shellcheck --external-sources "${shell[@]}"
 ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
-    examples/client.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/harness tests/runner tests/sim.py \
-    tests/booted/{image,guest,flow,appliance,trunk}.py
+    examples/client.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
+    tests/{cache,harness,interface,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
 
 cargo fmt --all --check
 # Some packages would change the features of shared crates, which the tests would then compile again. The suite `peers`

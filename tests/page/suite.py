@@ -1,6 +1,6 @@
 """The page in a real browser: contents, not only pictures.
 
-    tests/run page -- [--picture docs/page.png] [--only TEXT] [--shots DIRECTORY]
+    tests/run page -- [--picture "$PWD/docs/page.png"] [--only TEXT] [--shots /DIRECTORY]
 
 With `--real`, which tests/run gives, the days of a trader and of two operators are checked on a real exchange. The other checks need
 states that a real exchange seldom has, and use the mock server. `--picture` checks `rialto demo --serve`,

@@ -5,14 +5,19 @@ import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict, replace
 
-from . import prepare, schedule
-from .suite import LOGS
-from .table import GROUPS, QUICK
+from cache import history
+from cache.run import is_in_mirror, run_in_mirror
+
+from . import prepare, programs, schedule
+from .suite import LOGS, REPOSITORY
+from .table import CI, GROUPS, QUICK
 
 SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
 EPILOG = """Arguments after -- go to the suite: tests/run crash -- -k af_xdp.
-RIALTO_PROGRAMS=DIRECTORY uses the programs there, and builds none. KEEP=1 keeps the suites' temporary files."""
+RIALTO_PROGRAMS=DIRECTORY uses the programs there, and builds none. KEEP=1 keeps the suites' temporary files.
+RIALTO_CACHE=DIRECTORY keeps the builds there (default: ~/.cache/rialto), at most RIALTO_CACHE_GB gigabytes of them."""
 
 
 def print_list() -> None:
@@ -30,7 +35,11 @@ def main() -> int:
     parser.add_argument("--list", action="store_true", help="name each suite, what it shows and what it needs")
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--quick", action="store_true", help=f"before a commit: {' '.join(QUICK)}, and each NAME")
-    length.add_argument("--long", action="store_true", help="full lengths; without NAME, also the long suites")
+    length.add_argument(
+        "--long", action="store_true", help="full lengths and --release; without NAME, also the long suites"
+    )
+    parser.add_argument("--ci", action="store_true", help=f"one suite of each subject: {' '.join(CI)}, and each NAME")
+    parser.add_argument("--release", action="store_true", help="build with the release profile, not incrementally")
     parser.add_argument("--prepare", action="store_true", help="install and build, and run nothing")
     parser.add_argument("--jobs", type=int, default=3, help="suites that run side by side (default: 3)")
     end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
@@ -38,7 +47,7 @@ def main() -> int:
     if given.list:
         print_list()
         return 0
-    given.names += QUICK * given.quick
+    given.names += QUICK * given.quick + list(CI) * given.ci
     if unknown := [name for name in given.names if name not in SUITES]:
         parser.error(f"no suite is named {', '.join(unknown)}. The suites: {' '.join(SUITES)}")
     if arguments and len(given.names) != 1:
@@ -46,6 +55,10 @@ def main() -> int:
     if given.jobs < 1:
         parser.error("--jobs must be at least 1")
     suites = [s for s in SUITES.values() if (s.name in given.names if given.names else given.long or not s.long)]
+    if given.prepare and not given.names:  # the quick build of all programs
+        suites = [replace(suite, release=False) for suite in suites]
+    if not is_in_mirror():
+        return run_in_mirror(REPOSITORY, [sys.executable, "tests/run", *sys.argv[1:]])
 
     began = time.monotonic()
     try:
@@ -54,7 +67,7 @@ def main() -> int:
         if os.geteuid() != 0:
             prepare.install(suites)  # names missing packages before the build, not after it
         with ThreadPoolExecutor() as pool:
-            built = pool.submit(prepare.build_programs, suites)
+            built = pool.submit(programs.provide, suites, all_release=given.release or given.long)
             prepare.install(suites)
             if given.prepare:
                 built.result()
@@ -78,6 +91,7 @@ def main() -> int:
         verdict = f"FAILED: {result.fault}" if result.fault else "passed"
         times = (f"{seconds:7.0f}" for seconds in (result.build_seconds, result.seconds, result.cpu_seconds))
         print(f"{result.name:<13} {' '.join(times)}  {verdict}")
+        history.note_step(**asdict(result))
     print(f"{'(all)':<13} {time.monotonic() - began:15.0f}\nThe output of each suite is in {LOGS}.")
     failed = sum(result.fault is not None for result in results)
     print(f"suites: {len(results) - failed} passed, {failed} failed")

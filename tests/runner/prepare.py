@@ -1,4 +1,4 @@
-"""Installs and builds what the chosen suites need. Each function raises `Lacking` with the step that failed."""
+"""Installs what the chosen suites need. Each function raises `Lacking` with the step that failed."""
 
 import fcntl
 import os
@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from .suite import PROGRAMS, REPOSITORY, SHARED, TARGET, VENV, Suite
+from .suite import REPOSITORY, SHARED, TARGET, VENV, Suite
 
 # The runner itself needs ip, mount, unshare and setpriv; most suites need pgrep, and some a time zone.
 DEBIAN = "iproute2 mount util-linux procps tzdata"
@@ -61,38 +61,19 @@ def install_pypi(suites: list[Suite]) -> None:
     pins = {line.partition("==")[0]: line for line in lines}
     wanted = {pins[name] for name in words([PYPI, *(suite.pypi for suite in suites)])}
     record = VENV / "installed"
-    if not record.exists():
-        call(sys.executable, "-m", "venv", VENV)
-        record.touch()
-    installed = set(record.read_text().split())
+    installed = set(record.read_text().split()) if record.exists() else set()
+    if not installed or not installed <= set(lines):  # it is new, half made, or of other requirements
+        call(sys.executable, "-m", "venv", "--clear", VENV)
+        installed = set()
     if not wanted <= installed:
-        wanted |= installed & set(lines)
-        call(VENV / "bin/python", "-m", "pip", "install", "--quiet", *sorted(wanted))
-        record.write_text("\n".join(wanted))
+        record.unlink(missing_ok=True)
+        call(VENV / "bin/python", "-m", "pip", "install", "--quiet", *sorted(wanted | installed))
+        record.write_text("\n".join(wanted | installed))
 
 
 def install(suites: list[Suite]) -> None:
     """Installs the packages of Debian and PyPI. Waits while another run does so."""
-    VENV.mkdir(parents=True, exist_ok=True)
-    with open(VENV / "lock", "w") as lock:
+    with open(TARGET / "install.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         install_debian(suites)
         install_pypi(suites)
-
-
-def build_programs(suites: list[Suite]) -> None:
-    """Builds the release programs with one command, and puts copies in PROGRAMS, which no later build replaces."""
-    names = words(suite.programs for suite in suites)
-    if os.environ.get("RIALTO_PROGRAMS"):
-        if missing := [name for name in names if not (PROGRAMS / name).exists()]:
-            raise Lacking(f"RIALTO_PROGRAMS={PROGRAMS} lacks {', '.join(missing)}")
-        return
-    (PROGRAMS / "examples").mkdir(parents=True, exist_ok=True)
-    if names:
-        # Cargo chooses features by the packages, and by whether an example is built. Both are the same for all suites.
-        packages = ["--package=rialto", "--package=rialto-serve", "--package=rialto-bench", "--example=first_order"]
-        targets = [f"--example={Path(name).name}" if "/" in name else f"--bin={name}" for name in names]
-        call("cargo", "build", "--release", "--locked", "--config=tests/cargo.toml", *packages, *targets)
-    for name in names:
-        # Another run may be executing or copying it.
-        os.replace(shutil.copy(TARGET / "release" / name, PROGRAMS / f"{name}.{os.getpid()}"), PROGRAMS / name)

@@ -15,7 +15,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
 
-from .suite import LOGS, PROGRAMS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
+from .suite import LOGS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
 
 # After SIGINT a suite has this long to restore what it changed, such as a frozen disk.
 CLEAN_UP_SECONDS = 30
@@ -24,7 +24,7 @@ CLEAN_UP_SECONDS = 30
 @dataclass(frozen=True)
 class Options:
     built: Future[None]
-    """Done when the release programs are ready."""
+    """Done when the programs are ready."""
     long: bool
     jobs: int
     """Suites of Lane.SHARED at the same time. With 1, nothing runs side by side."""
@@ -74,7 +74,7 @@ class Job:
             "PYTHONUNBUFFERED": "1",
             "TMPDIR": str(self.directory),
             "RIALTO_SUITE": suite.name,
-            "RIALTO_PROGRAMS": str(PROGRAMS),
+            "RIALTO_PROGRAMS": str(suite.program_directory()),
             "RIALTO_SHARED": str(SHARED),
             "RIALTO_LONG": "1" * options.long,
         }

@@ -6,10 +6,14 @@ from enum import Enum
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
+"""While suites run, this is the cache's mirror of the clone."""
 TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
 VENV = TARGET / "suites/venv"
-LOGS = TARGET / "suites/logs"
-PROGRAMS = Path(os.environ.get("RIALTO_PROGRAMS") or TARGET / "suites/programs").resolve()
+CLONE_TARGET = Path(os.environ.get("RIALTO_CLONE_TARGET", TARGET))
+LOGS = CLONE_TARGET / "suites/logs"
+READY_PROGRAMS = os.environ.get("RIALTO_PROGRAMS")
+PROGRAMS = Path(READY_PROGRAMS or CLONE_TARGET / "suites/programs").resolve()
+RELEASE_PROGRAMS = Path(READY_PROGRAMS or CLONE_TARGET / "release").resolve()
 SHARED = REPOSITORY / os.environ.get("RIALTO_SHARED", "../shared")
 UNPRIVILEGED = "setpriv --inh-caps=-all --bounding-set=-all"
 
@@ -34,7 +38,9 @@ class Suite:
     seconds: int = 30
     """About how long it takes on two quiet cores. The longest start first, and the time limit follows from it."""
     programs: str = "rialto"
-    """Release programs that it starts; `examples/NAME` for an example. Without any it starts while they are built."""
+    """Programs that it starts; `examples/NAME` for an example. Without any it starts while they are built."""
+    release: bool = False
+    """It counts, times or packages its programs, so they always have the release profile."""
     build: str = ""
     """What else is compiled for it. This runs first, with the machine's network and the lowest priority."""
     debian: str = ""
@@ -52,10 +58,14 @@ class Suite:
     live: bool = False
     """Its output is shown while it runs. Only for Lane.ALONE."""
 
+    def program_directory(self) -> Path:
+        return RELEASE_PROGRAMS if self.release else PROGRAMS
+
     def needs(self) -> str:
         """What it needs beside Rust and Python, for people."""
         parts = [
             "root" * self.root,
+            "a release build" * self.release,
             "the recording in ../shared/data" * self.recording,
             self.debian and f"Debian: {self.debian}",
             self.pypi and f"PyPI: {self.pypi}",

@@ -3,8 +3,8 @@
 import json
 import re
 
-from harness import REPOSITORY, run
-from runner.table import GROUPS
+from harness import REPOSITORY, program, run
+from runner.table import CI, GROUPS
 
 
 def cargo(line, **env):
@@ -26,6 +26,20 @@ def test_adding_the_services_does_not_compile_rialto_again():
     assert alone & with_services, "rialto-serve changes features of a shared crate: see features-of-serve in Cargo.toml"
 
 
+def test_only_hot_callers_have_their_own_copy_of_generic_code():
+    symbols = run("nm", "--demangle", program("rialto"))
+
+    def copies(function):
+        return len(re.findall(rf"::{function}(?!\w|::\{{)", symbols))
+
+    assert 1 <= copies("Exchange::apply_message") <= 4, "all but engine, shadow and replay call Exchange::apply_dyn"
+    assert copies("XdpPort::receive_through_kernel") == 1
+
+
+def test_the_program_has_no_debug_data():
+    assert not re.search(r"\.debug_(info|line)", run("readelf", "--sections", "--wide", program("rialto")))
+
+
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
     tree = cargo("tree -p rialto --no-default-features -e normal --prefix none --no-dedupe")
     assert len(set(tree.splitlines())) <= 41
@@ -38,4 +52,6 @@ def test_the_documentation_has_no_warnings():
 def test_the_readme_lists_every_suite():
     rows = [row for row in (REPOSITORY / "tests/README.md").read_text().splitlines() if re.match(r"\| `[\w-]+`", row)]
     suites = [suite for group in GROUPS.values() for suite in group]
-    assert rows == [f"| `{s.name}`{' (long)' * s.long} | {s.shows} | {s.needs()} |" for s in suites]
+    assert rows == [
+        f"| `{s.name}`{' (long)' * s.long}{' (CI)' * (s.name in CI)} | {s.shows} | {s.needs()} |" for s in suites
+    ]

@@ -9,7 +9,7 @@ from runner.suite import TARGET
 from test_gateways_kill import HOSTS, served, trading
 from test_released import core_version, holdings
 
-RELEASED_RIALTO = TARGET / "suites/release/programs/rialto"
+RELEASED_RIALTO = TARGET / "suites/release/release/rialto"
 
 
 @pytest.fixture

@@ -15,7 +15,6 @@ from runner.suite import TARGET
 
 RELEASE = TARGET / "suites/release"
 EXAMPLES = RELEASE / "source/examples"
-# Found through the link, because an earlier installation may have left a file with another version in its name.
 LIBRIALTO = (TARGET / "suites/kit/lib/librialto.so").resolve()
 WITH_LIBRIALTO = {"LD_LIBRARY_PATH": str(LIBRIALTO.parent), "LD_BIND_NOW": "1"}
 
@@ -47,9 +46,7 @@ def test_the_rust_examples_of_every_release_compile_and_trade(commit, node, tmp_
 def compiled_for_the_release(compiler, example, directory):
     """A program that knows only the release's header and library, and loads this version's library."""
     program = directory / "example"
-    run(
-        compiler, "-o", program, EXAMPLES / example, f"-I{RELEASE}/source/client/c", f"-L{RELEASE}/programs", "-lrialto"
-    )
+    run(compiler, "-o", program, EXAMPLES / example, f"-I{RELEASE}/source/client/c", f"-L{RELEASE}/release", "-lrialto")
     assert f"=> {LIBRIALTO} " in run("ldd", program, env=WITH_LIBRIALTO)
     return program
 
@@ -61,7 +58,7 @@ def test_librialto_keeps_its_soname_and_its_symbols():
     def symbols(library):
         return set(run("nm", "--dynamic", "--defined-only", "--just-symbols", library).split())
 
-    released = RELEASE / "programs/librialto.so"
+    released = RELEASE / "release/librialto.so"
     assert soname(released) == soname(LIBRIALTO)
     assert {"rialto_open"} <= symbols(released) <= symbols(LIBRIALTO)
 
