@@ -6,14 +6,11 @@ cd "$(dirname "$0")/.."
 [ -n "${RIALTO_CLONE_TARGET:-}" ] || exec tests/cached tests/last_release.sh
 commit=493a9786 # 0.4.0
 place=$PWD/target/suites/release
-mkdir -p "$place"
-exec 9<"$place"
-flock 9
 
 if ! cmp -s tests/last_release.sh "$place/recipe"; then
     git cat-file -e "$commit" || { echo "needs the history of git up to $commit: git fetch --unshallow" >&2 && exit 1; }
-    rm -rf "${place:?}"/*
-    mkdir "$place/source" "$place/release"
+    rm -rf "$place"
+    mkdir -p "$place/source" "$place/release"
     git archive "$commit" | tar -xm -C "$place/source"
     CARGO_PROFILE_RELEASE_DEBUG=none cargo build --release --locked -p rialto -p rialto-serve -p rialto-c \
         --manifest-path "$place/source/Cargo.toml" --target-dir "$place/build"

@@ -34,7 +34,7 @@ def made():
         run(REPOSITORY / "sysconfig/package.sh", "--config=tests/cargo.toml", seconds=3600)
     directory = Path(os.environ.get("RIALTO_PACKAGES", TARGET / "package"))
     packages = [next(directory.glob(f"{name}_*.deb")) for name in ("rialto", "rialto-serve", "rialto-engines")]
-    disk = image(TARGET / "booted")
+    disk = image(TARGET / "suites/booted")
     lay_cables()
     return disk, packages
 

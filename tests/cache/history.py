@@ -3,6 +3,7 @@
 import json
 import os
 import time
+from collections.abc import Iterable
 from pathlib import Path
 
 from .mirror import git, remove
@@ -15,6 +16,17 @@ def note_step(name: str, fault: str | None, **seconds: float) -> None:
     step = {"name": name, "fault": fault} | {key: round(value, 1) for key, value in seconds.items()}
     with open(os.environ["RIALTO_STEPS"], "a") as steps:
         steps.write(json.dumps(step) + "\n")
+
+
+def read_steps(lines: Iterable[str]) -> list[object]:
+    """A line that a full disk has cut stays text."""
+    steps = []
+    for line in lines:
+        try:
+            steps.append(json.loads(line))
+        except ValueError:
+            steps.append(line)
+    return steps
 
 
 def describe(clone: Path, command: list[str]) -> dict[str, object]:

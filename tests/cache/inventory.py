@@ -14,10 +14,11 @@ import time
 import zlib
 from collections import defaultdict
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from .mirror import make_directory, remove, walk
+from .mirror import NOT_SOURCE, make_directory, remove, walk
 
 DIRECTORY_UNIT = re.compile(r"(suites|programs|.+/incremental)/[^/]+")
 CARGO_UNIT = re.compile(r".*?-(?P<hash>[0-9a-f]{16})\b[^/]*")
@@ -77,19 +78,21 @@ class Inventory:
 
     def __init__(self, file: Path, mirror: Path) -> None:
         self.file = file
+        self.mirror = mirror
         self.target = mirror / "target"
         self.toolchain = toolchain(mirror)
-        self.entries = self.load()
+        self.entries: dict[str, Entry] = {}
+        self.source_times: dict[str, int] = {}
         make_directory(self.target)
-
-    def load(self) -> dict[str, Entry]:
-        try:
-            stored = json.loads(self.file.read_bytes())
+        # Without a readable inventory, no build is kept.
+        with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
+            stored = json.loads(file.read_bytes())
             if stored["toolchain"] == self.toolchain:
-                return {name: Entry(*entry) for name, entry in stored["entries"].items()}
-        except (OSError, ValueError, LookupError, TypeError, AttributeError):
-            pass  # Without an inventory, no build is kept.
-        return {}
+                self.source_times = dict(stored["source_times"])
+                self.entries = {name: Entry(*entry) for name, entry in stored["entries"].items()}
+
+    def measure_source(self) -> dict[str, int]:
+        return {name: (self.mirror / name).lstat().st_mtime_ns for name in walk(self.mirror, NOT_SOURCE)}
 
     def statuses(self) -> dict[str, os.stat_result]:
         return {name: os.lstat(f"{self.target}/{name}") for name in walk(self.target)}
@@ -112,6 +115,9 @@ class Inventory:
 
     def check(self) -> list[str]:
         """Removes each unit that has a missing, added or changed file. Returns those files."""
+        # A source file whose time was set back could hide an edit from Cargo.
+        for name, _ in self.measure_source().items() - self.source_times.items():
+            (self.mirror / name).touch()
         statuses = self.statuses()
         found = self.measure(statuses)
         suspect = found.keys() ^ self.entries.keys()
@@ -121,6 +127,7 @@ class Inventory:
         suspect |= {name for name, status in statuses.items() if status.st_mtime > now}
         if suspect:
             self.remove_units({part_of(name).unit for name in suspect}, found.keys() | suspect)
+        self.entries = found
         return sorted(suspect)
 
     def trim(self, bytes_max: float) -> dict[str, os.stat_result]:
@@ -143,6 +150,7 @@ class Inventory:
 
     def save(self, bytes_max: float) -> None:
         """Trims the builds, and notes the remaining ones as good."""
-        text = json.dumps({"toolchain": self.toolchain, "entries": self.measure(self.trim(bytes_max))})
+        entries = self.measure(self.trim(bytes_max))
+        text = json.dumps({"toolchain": self.toolchain, "source_times": self.measure_source(), "entries": entries})
         remove(self.file)
         self.file.write_text(text)

@@ -1,7 +1,6 @@
 """Runs a command in the mirror of a clone."""
 
 import contextlib
-import json
 import os
 import re
 import signal
@@ -30,7 +29,9 @@ def chosen_directory() -> Path:
 
 def environment(clone: Path, clone_target: Path) -> dict[str, str]:
     """That of this process, with paths that also hold in the mirror, and without what would move or change the builds."""
-    dropped = ("CARGO_INCREMENTAL", "CARGO_BUILD_BUILD_DIR")
+    dropped = ["CARGO_INCREMENTAL", "CARGO_BUILD_BUILD_DIR"]
+    # A hook of git gets these. With them, git would work on the user's repository from any directory.
+    dropped += (mirror.git(clone, "rev-parse", "--local-env-vars") or "").split()
     variables = {name: value for name, value in os.environ.items() if name not in dropped}
     variables.setdefault("CARGO_PROFILE_DEV_DEBUG", "none")
     variables["RIALTO_CLONE_TARGET"] = str(clone_target)
@@ -51,7 +52,7 @@ def execute(command: list[str], cache: Cache, variables: dict[str, str]) -> int:
             stdin=subprocess.DEVNULL,
             process_group=0,
             # If this process is killed, the mirror stays locked until the command has ended.
-            pass_fds=[cache.users.fileno()],
+            pass_fds=[cache.lock],
         )
     except OSError as error:
         say(f"cannot start {command[0]}: {error.strerror}")
@@ -85,12 +86,6 @@ def link_results(target: Path, clone_target: Path) -> None:
             link.symlink_to(made)
 
 
-def enter(directory: Path, clone: Path, source: mirror.Source) -> Cache:
-    cache = Cache(directory)
-    cache.enter(source, clone)
-    return cache
-
-
 def run_in_mirror(clone: Path, command: list[str]) -> int:
     """Runs `command` on the files that `clone` has now. Returns its exit code, or 2 if a setting is wrong."""
     if is_in_mirror():
@@ -108,17 +103,17 @@ def run_in_mirror(clone: Path, command: list[str]) -> int:
     source = mirror.read(clone)
     run = history.describe(clone, command)
     try:
-        cache = enter(directory, clone, source)
+        cache = Cache(directory, source, clone)
     except OSError as error:
         say(f"{directory} cannot be used: {error}. This run uses {clone_target / 'cache'}.")
-        cache = enter(clone_target / "cache", clone, source)
+        cache = Cache(clone_target / "cache", source, clone)
     except KeyboardInterrupt:
         return 130
 
     began = time.monotonic()
     with tempfile.NamedTemporaryFile("r", prefix="rialto-steps-") as steps:
         code = execute(command, cache, environment(clone, clone_target) | {"RIALTO_STEPS": steps.name})
-        run |= {"exit_code": code, "seconds": round(time.monotonic() - began, 1), "steps": list(map(json.loads, steps))}
+        run |= {"exit_code": code, "seconds": round(time.monotonic() - began, 1), "steps": history.read_steps(steps)}
     try:
         written = mirror.differing(cache.mirror, source)
         cache.leave(run, float(gigabytes) * 1e9)

@@ -29,6 +29,8 @@ CI = {
     "docs": "the manual",
 }
 """What `.ci/run` runs, with the subject of each. Of a subject's suites, take the one that fails most often."""
+# Programs from the cache come without the source of their dependencies. This downloads it.
+FETCH = "cargo tree --locked -p rialto >/dev/null"
 # From Rust 1.91 on, this shares its dependencies with the other builds.
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
@@ -45,10 +47,12 @@ SOME_CLUSTER_BUGS = (
 def unpack(package: str, program: str) -> str:
     """Commands that unpack a Debian package below target/suites, because installing it would start a service."""
     return f"""place=${{CARGO_TARGET_DIR:-target}}/suites/{package}
-[ ! -x "$place/{program}" ] || exit 0
-mkdir -p "$place" && cd "$place"
+[ ! -e "$place/unpacked" ] || exit 0
+rm -rf "$place" && mkdir -p "$place" && cd "$place"
 apt-get -qq download {package} || {{ apt-get -qq update && apt-get -qq download {package}; }}
-dpkg -x {package}_*.deb ."""
+dpkg -x {package}_*.deb .
+test -x {program}
+touch unpacked"""
 
 
 # fmt: off
@@ -137,7 +141,7 @@ GROUPS = {
               'RIALTO="$RIALTO_PROGRAMS/rialto" tests/cases/run', seconds=150, programs=SERVICES, debian="faketime",
               root=True),
         Suite("docs", "every command and program that README.md, docs/connect.md and docs/founding.md show",
-              "python3 tests/docs.py", seconds=60,
+              "python3 tests/docs.py", seconds=60, build=FETCH,
               programs="rialto examples/first_order examples/market_maker examples/slicer examples/feed_printer"),
         Suite("card", "the XDP program stays over a restart and a day change; a refused start; alarms for frames; the wait of a frozen venue",
               "pytest tests/suites/test_card.py", seconds=40, root=True),

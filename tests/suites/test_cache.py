@@ -86,7 +86,7 @@ class Clone:
 
 @pytest.fixture
 def cache(tmp_path, monkeypatch):
-    for name in [name for name in os.environ if name.startswith(("RIALTO_", "CARGO_TARGET_DIR", "PYTHONPATH"))]:
+    for name in [name for name in os.environ if name.startswith(("RIALTO_", "GIT_", "CARGO_TARGET_DIR", "PYTHONPATH"))]:
         monkeypatch.delenv(name)
     monkeypatch.setenv("RIALTO_CACHE", str(tmp_path / "cache"))
     return tmp_path / "cache"
@@ -174,6 +174,19 @@ def test_a_build_from_the_future_hides_no_edit(clone):
     assert clone.result() == "two 0"
 
 
+def test_a_source_file_that_was_dated_back_hides_no_edit(clone, cache):
+    clone.result()
+    clone.edit("two")
+    clone.call("tests/cached", "true")
+    os.utime(cache / "rialto-mirror/src/word.rs", (0, 0))
+    assert clone.result() == "two 0"
+
+
+def test_it_runs_as_a_hook_of_git(clone, monkeypatch):
+    monkeypatch.setenv("GIT_INDEX_FILE", ".git/index")
+    assert "src/word.rs" in clone.call("tests/cached", "git", "ls-files")
+
+
 def test_a_cache_that_was_saved_and_restored_still_serves(clone, cache):
     clone.result()
     run("sh", "-c", "cp -a cache saved && rm -r cache && mv saved cache", cwd=cache.parent)
@@ -199,10 +212,9 @@ def test_the_bound_removes_what_was_unused_for_longest(clone, cache, monkeypatch
     assert "RIALTO_CACHE_GB is 'much'" in clone.said
 
 
-def test_equal_source_runs_beside_a_run_and_other_source_waits(clone, tmp_path):
+def test_a_second_run_waits(clone, tmp_path):
     second = clone.another()
     first = clone.hold(tmp_path / "go")
-    assert second.result() == "one 0" and not second.compiled
     second.edit("two")
     waiting = second.start("cargo run")
     assert "waiting" in waiting.stderr.readline()
