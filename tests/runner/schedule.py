@@ -119,10 +119,15 @@ class Job:
     def is_building(self) -> bool:
         return (self.directory / "building").exists()
 
+    def waits_for_cargo(self) -> bool:
+        """True while its last line is Cargo's, which says that another build has the lock."""
+        return b"waiting for file lock" in self.log.read_bytes().rstrip().rpartition(b"\n")[2]
+
     def poll(self, *, some_build_runs: bool) -> Result | None:
         """The result, once the suite has ended."""
         # A suite that calls cargo waits for the lock that another one's build holds. That is no hang.
-        if some_build_runs and not self.is_building() and not self.interrupted:
+        waits = self.waits_for_cargo() if self.is_building() else some_build_runs
+        if waits and not self.interrupted:
             self.deadline = time.monotonic() + self.limit
         if time.monotonic() > self.deadline:
             if self.interrupted:

@@ -1,5 +1,6 @@
 """tests/cached and tests/run with real Cargo, on a workspace that compiles in a second."""
 
+import fcntl
 import json
 import os
 import re
@@ -8,7 +9,9 @@ import subprocess
 import time
 
 import pytest
-from harness import REPOSITORY, run
+from harness import REPOSITORY, run, until
+from runner import schedule
+from runner.suite import Suite
 
 MAIN = "fn main() {}\n"
 FILES = {
@@ -245,6 +248,21 @@ def test_files_that_a_command_writes_are_named_and_do_not_reach_the_next_run(clo
     clone.call("tests/cached", "sh", "-c", "mkdir -p data/day && touch data/day/log && echo >src/word.rs")
     assert re.search("were written.*: data/day/log src/word.rs", clone.said)
     assert clone.call("tests/cached", "sh", "-c", "[ ! -e data ] && cargo run") == "one 0"
+
+
+def test_a_builds_time_limit_does_not_count_the_wait_for_another_build(clone, tmp_path, monkeypatch):
+    monkeypatch.setattr(schedule, "LOGS", tmp_path)
+    clone.call("cargo", "build")
+    with open(clone.path / "target/debug/.cargo-lock") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        suite = Suite("hangs", "", "true", build=f"cd {clone.path} && cargo build && sleep 1000")
+        job = schedule.Job(suite, schedule.Options(None, False, 1, [], []))
+        until("Cargo waits", lambda: re.search("waiting for file lock on .* directory", job.log.read_text()))
+        job.deadline = 0
+        assert not job.poll(some_build_runs=True) and not job.interrupted
+    until("Cargo has ended", lambda: "Finished" in job.log.read_text())
+    job.deadline = 0
+    assert until("the result", lambda: job.poll(some_build_runs=True)).fault == "over its time limit"
 
 
 def test_each_run_is_recorded(clone, cache):
