@@ -126,6 +126,7 @@ impl Exchange {
     /// Applies one command and puts its events into `sink`, in order. The first commands of a day are
     /// `Command::Genesis` with the bytes of the Genesis that built this exchange, in one piece or several;
     /// commands before its end and a second one are ignored. O(1) plus O(1) per match; never allocates.
+    /// Each type of sink gets its own copy of the matching code.
     ///
     /// # Panics
     /// When the first Genesis has other bytes (the exchange was built for another day), or when its
