@@ -1,5 +1,5 @@
 -- Wireshark dissector for rialto's order entry and its feed of every order. docs/capture.md shows how to use it.
--- A field is "name offset bytes form". src/wire/dissector.rs writes the tables from the definitions of the messages.
+-- A field is "name offset bytes form". src/base/wire/dissector.rs writes the tables from the definitions of the messages.
 
 -- generated: begin
 local HEADER = "session 0 10 Text, sequence 10 8 Number, count 18 2 Number"

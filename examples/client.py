@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A complete client of rialto's order entry over UDP, as client/src/wire/session.md describes it.
+"""A complete client of rialto's order entry over UDP, as src/base/wire/session.md describes it.
 
 Logs in, sends one order, prints every report in order, logs off. Needs nothing but Python 3:
 

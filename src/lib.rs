@@ -52,94 +52,39 @@
 //! Source code that uses the modules on this page, or what the examples use, keeps compiling with later releases. Modules
 //! that this page does not list are public only because rialto's own programs need them. `ARCHITECTURE.md` describes them.
 
-// Modules are hidden except from clippy, because rustc does not ask for the documentation of hidden items.
-
-// First, for its macro: the layouts of log records.
-#[macro_use]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod layout;
-
-// For clients.
 pub use rialto_client as client;
-use rialto_client::sync;
 #[doc(inline)]
 pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};
+#[doc(inline)]
+pub use rialto_control::config;
+#[doc(inline)]
+pub use rialto_exchange as exchange;
+#[cfg(feature = "cli")]
+#[doc(inline)]
+pub use rialto_load::flow;
+#[doc(inline)]
+pub use rialto_store as store;
+
+// Paths that earlier releases had.
 #[doc(hidden)]
-pub use rialto_client::{counters, lane, testing};
-
-// The order path, in the order in which an order passes it.
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod gateway;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod sequencer;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod engine;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod applier;
-pub mod exchange;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod publisher;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod retransmitter;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod timer;
-
-// Queues and tables of the order path.
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod ring;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod board;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod table;
-
-// The logs, and what is made from them.
-pub mod store;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod feed_index;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod replay;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod snapshot;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod shadow;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod guard;
+pub use {
+    rialto_base::{counters, lane, planted, ring, table, testing},
+    rialto_exchange::layout,
+    rialto_path::{board, engine, gateway, publisher, retransmitter, sequencer, timer},
+    rialto_replay::{applier, feed_index, guard, replay, shadow, snapshot},
+};
 #[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod chain;
+#[doc(hidden)]
+pub use {
+    rialto_control::{admin, host, status},
+    rialto_load as load,
+    rialto_node::{cluster, timekeeper},
+    rialto_replay::{chain, tracker},
+    rialto_sim as sim,
+};
 #[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod tracker;
-
-// Operation.
-pub mod config;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod timekeeper;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod admin;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod cluster;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod host;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod topology;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod status;
-
-// Test support.
-#[cfg(feature = "cli")]
-pub mod flow;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod load;
-#[cfg(feature = "cli")]
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod sim;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod planted;
+#[doc(hidden)]
+pub mod topology {
+    pub use rialto_load::fill::Filler;
+    pub use rialto_node::topology::*;
+}

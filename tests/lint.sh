@@ -33,7 +33,7 @@ mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
 cargo fmt --all --check
 # Some packages would change the features of shared crates, which the tests would then compile again. The suite `peers`
 # lints `rialto-peers`.
-cargo clippy -p rialto -p rialto-client -p af_xdp -p rialto-serve -p rialto-bench --all-targets \
+cargo clippy --workspace --exclude=rialto-{interop,loom,c,python,peers} --all-targets \
     --features rialto/planted-bugs -- -D warnings
 cargo clippy -p rialto --no-default-features -- -D warnings
 cargo clippy -p rialto-interop -p rialto-loom --all-targets -- -D warnings # with the client without AF_XDP

@@ -6,13 +6,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::Exchange;
-use rialto::exchange::command::{self, Conditions, Enter, Login, MessageBody, MessageHead, Phase};
-use rialto::exchange::event::{EVENT_BYTES_MAX, Event, EventBody, EventSink};
-use rialto::exchange::genesis::*;
-use rialto::random::SplitMix64;
-use rialto::types::*;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::random::SplitMix64;
+use rialto_base::types::*;
+use rialto_exchange::Exchange;
+use rialto_exchange::command::{self, Conditions, Enter, Login, MessageBody, MessageHead, Phase};
+use rialto_exchange::event::{EVENT_BYTES_MAX, Event, EventBody, EventSink};
+use rialto_exchange::genesis::*;
 use serde_json::json;
 
 use crate::scope::core::every_kind;

@@ -9,14 +9,14 @@
 
 use clap::{Args, ValueEnum};
 use hdrhistogram::Histogram;
-use rialto::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder};
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::{DATAGRAM_BYTES_MAX, Port, UdpPort};
-use rialto::random::SplitMix64;
-use rialto::types::*;
-use rialto::wire::mold::{self, Header, PacketBuilder};
-use rialto::wire::ouch::Outbound;
-use rialto::wire::session::{Block, Challenge, Login, VERSION, make_token};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::random::SplitMix64;
+use rialto_base::types::*;
+use rialto_base::wire::mold::{self, Header, PacketBuilder};
+use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::session::{Block, Challenge, Login, VERSION, make_token};
+use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder};
+use rialto_net::{DATAGRAM_BYTES_MAX, Port, UdpPort};
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::process::{Child, Command, Stdio};

@@ -1,7 +1,7 @@
 //! Under which conditions the numbers came about. Without them no number is worth anything.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::date_text;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::date_text;
 use serde_json::{Value, json};
 
 fn line(path: &str) -> Option<String> {

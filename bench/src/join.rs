@@ -5,13 +5,13 @@
 //! compute the digest of their books at one and the same message, while the venue trades on.
 
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::{Config, SnapshotsConfig};
-use rialto::subscriber::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_client::subscriber::{
     BookMirror, FeedAddresses, FeedHandler, FeedListener, FeedOptions, SnapshotServer,
     SnapshotState,
 };
-use rialto::types::*;
+use rialto_control::config::{Config, SnapshotsConfig};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -139,7 +139,7 @@ impl Place {
         Ok(Place { addresses, server, rate: feed.repair_bytes_per_second, clock, deadline })
     }
 
-    fn handler(&self) -> Result<FeedHandler<rialto::net::UdpPort>, String> {
+    fn handler(&self) -> Result<FeedHandler<rialto_net::UdpPort>, String> {
         let joined = FeedHandler::join(&self.addresses, FeedOptions::default());
         let mut handler = joined.map_err(|error| error.to_string())?;
         handler.set_repair_rate(self.rate);

@@ -5,8 +5,8 @@
 
 use std::fmt::Write;
 
-use rialto::random::SplitMix64;
-use rialto::types::Quantity;
+use rialto_base::random::SplitMix64;
+use rialto_base::types::Quantity;
 
 /// Symbols.
 pub const SYMBOLS: u32 = 100;

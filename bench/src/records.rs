@@ -4,11 +4,11 @@
 
 use crate::replay::children_time;
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::store::{Followed, Follower, LogIndex, UpTo, day_names, files};
-use rialto::topology::Filler;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::Config;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_load::fill::Filler;
+use rialto_store::{Followed, Follower, LogIndex, UpTo, day_names, files};
 use std::error::Error;
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::status::Status;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::status::Status;
 
 /// Longest wait; it is written every 200 ms.
 const PATIENCE_NS: u64 = 60_000_000_000;

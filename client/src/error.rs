@@ -1,9 +1,9 @@
 //! The one error of [`Session`](crate::Session), [`blocking`](crate::blocking), and of reading names and prices.
 
 use crate::broker::{ConfigErrors, RejectWords, SendError, refusal_text};
-use crate::types::conflicts::Conflict;
-use crate::types::{TextError, Urn};
-use crate::wire::session::RefusedCode;
+use rialto_base::types::conflicts::Conflict;
+use rialto_base::types::{TextError, Urn};
+use rialto_base::wire::session::RefusedCode;
 
 /// Why a call failed. Its text names the cause.
 #[derive(thiserror::Error)]

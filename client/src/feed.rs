@@ -3,10 +3,10 @@
 //! Consumes the messages of a [`FeedHandler`]; produces [`FeedEvent`]s and the books, day after day. Has no thread and no
 //! clock. Must not know a rule of the protocol.
 
-use crate::net::{Port, UdpPort};
 use crate::subscriber::*;
-use crate::types::*;
 use crate::{Error, FeedMessage};
+use rialto_base::types::*;
+use rialto_net::{Port, UdpPort};
 
 /// Open orders of the whole market for which memory is reserved.
 const ORDERS: usize = 100_000;

@@ -47,24 +47,17 @@ pub use error::Error;
 pub use feed::{Feed, FeedEvent, FeedUpdate};
 pub use session::{Event, Session, Summary, Update};
 pub use sheet::Sheet;
+#[doc(inline)]
 pub use wire::itch::all::FeedMessage;
+#[doc(inline)]
 pub use wire::ouch::report::Report;
 
 pub mod broker;
 pub mod subscriber;
-pub mod wire;
-pub mod net;
-pub mod types;
-pub mod clock;
-pub mod agent;
 
-// Shared with the exchange. Hidden except from clippy, because rustc does not ask for the documentation of hidden items.
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod counters;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod lane;
-pub mod random;
+#[doc(inline)]
+pub use rialto_base::{agent, clock, declare_counters, random, types, wire};
 #[doc(hidden)]
-pub mod sync;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod testing;
+pub use rialto_base::{counters, lane, sync, testing};
+#[doc(inline)]
+pub use rialto_net as net;

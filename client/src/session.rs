@@ -6,11 +6,11 @@
 mod event;
 
 use crate::broker::*;
-use crate::net::{Port, UdpPort};
-use crate::types::*;
-use crate::wire::session::RefusedCode;
 use crate::{Error, Order, Report};
 pub use event::{Event, Summary, Update};
+use rialto_base::types::*;
+use rialto_base::wire::session::RefusedCode;
+use rialto_net::{Port, UdpPort};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 

@@ -3,9 +3,9 @@
 
 use crate::Error;
 use crate::broker::BrokerConfig;
-use crate::net::facing;
 use crate::subscriber::{FeedAddresses, SnapshotServer};
-use crate::types::parse_hex;
+use rialto_base::types::parse_hex;
+use rialto_net::facing;
 use std::net::{SocketAddr, SocketAddrV4, ToSocketAddrs};
 
 fn address(name: &str, text: &str) -> Result<SocketAddrV4, Error> {

@@ -5,8 +5,8 @@
 
 use crate::broker::BrokerConfig;
 use crate::subscriber::FeedAddresses;
-use crate::types::{AccountName, AccountNumbers};
 use crate::{Error, settings};
+use rialto_base::types::{AccountName, AccountNumbers};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

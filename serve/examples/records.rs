@@ -4,13 +4,13 @@
 //! cargo run --release -p rialto-serve --example records
 //! ```
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
-use rialto::exchange::Exchange;
-use rialto::exchange::command::*;
-use rialto::exchange::event::Event;
-use rialto::random::SplitMix64;
-use rialto::types::*;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::random::SplitMix64;
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_exchange::Exchange;
+use rialto_exchange::command::*;
+use rialto_exchange::event::Event;
 use rialto_serve::records::Records;
 use std::collections::BTreeMap;
 use std::path::Path;

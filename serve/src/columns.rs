@@ -2,8 +2,8 @@
 //!
 //! The writers make their schemas from these lists: SQLite, PostgreSQL, CSV, Parquet and ClickHouse. Must not know any of them.
 
-use rialto::exchange::identity::OrderIdText;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::identity::OrderIdText;
 
 /// What a column holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -18,17 +18,17 @@ pub use clickhouse::ClickHouseConfig;
 pub use entitlement::{DataLevel, Entitlement};
 pub use logins::{GatewaysConfig, Listen, Login, Protocol};
 pub use postgres::PostgresConfig;
-pub use rialto::config::SnapshotsConfig;
-pub use rialto::config::serve::Network;
+pub use rialto_control::config::SnapshotsConfig;
+pub use rialto_control::config::serve::Network;
 
 use access::{check_sessions, read_firms, read_keys};
-use rialto::config::serve::{self, Section};
-use rialto::config::{
+use rialto_control::config::serve::{self, Section};
+use rialto_control::config::{
     Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, Table,
     overlap,
 };
-use rialto::exchange::genesis::Register;
-use rialto::exchange::roster::Roster;
+use rialto_exchange::genesis::Register;
+use rialto_exchange::roster::Roster;
 use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt;

@@ -6,7 +6,7 @@
 
 use crate::home::{self, HomeError};
 use crate::progress::{Progress, Work};
-use rialto::store::spare_bytes;
+use rialto_store::spare_bytes;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
 use rustix::fs::{FlockOperation, flock};
 use std::fmt::Display;

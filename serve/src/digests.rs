@@ -5,7 +5,7 @@
 //! makes them again. Releases before 0.4.0 wrote no list. Everything here blocks.
 
 use axum::body::Bytes;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Read, Write};

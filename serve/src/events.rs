@@ -3,9 +3,9 @@
 //! Consumes a [`Follower`]; produces decoded events, and notices about days and lost events. This is the only module that
 //! matches on what a follower returns, so a new kind of notice is translated here. Must not know what an event means.
 
-use rialto::exchange::event::Event;
-use rialto::store::{Followed, Follower, LogIndex, ReadError, Start, UpTo, files};
-use rialto::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq};
+use rialto_exchange::event::Event;
+use rialto_store::{Followed, Follower, LogIndex, ReadError, Start, UpTo, files};
 use std::path::Path;
 
 /// One record of the event log.

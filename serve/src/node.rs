@@ -5,10 +5,10 @@
 //! exchange accepts orders from the last login of a session only, and both hosts send the same messages.
 
 use crate::config::{Active, Config};
-use rialto::clock::{Clock, SystemClock};
-use rialto::status::{State, Status, cluster};
-use rialto::store::{day_names, files};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_control::status::{State, Status, cluster};
+use rialto_store::{day_names, files};
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -255,7 +255,7 @@ pub(crate) mod tests {
         let data = tempfile::tempdir().unwrap();
         let write = |day: &str| {
             let mut status: Value =
-                serde_json::from_str(include_str!("../../src/status/0.1.0.json")).unwrap();
+                serde_json::from_str(include_str!("../../src/control/status/0.1.0.json")).unwrap();
             (status["state"], status["cluster"]) = (json!("running"), json!(view(Some(1), 5)));
             std::fs::create_dir(data.path().join(day)).unwrap();
             std::fs::write(data.path().join(day).join("status.json"), status.to_string()).unwrap();

@@ -4,10 +4,10 @@
 //! exchange and has no report, but counts for the session's rate. Every release from 0.3 on takes it. Must not know what the
 //! words mean.
 
-use rialto::broker::FORWARD_BYTES_MAX;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::types::*;
-use rialto::wire::ouch::{self, Inbound};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Inbound};
+use rialto_client::broker::FORWARD_BYTES_MAX;
+use rialto_exchange::event::{Event, EventBody};
 
 /// The OUCH message of a note; `None` for more than 64 bytes of words.
 pub fn message(words: &str) -> Option<Vec<u8>> {

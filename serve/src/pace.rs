@@ -2,7 +2,7 @@
 //!
 //! Each one costs time, which may be paid for later. Pure: time is given by the caller.
 
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 
 const SECOND: u64 = 1_000_000_000;
 

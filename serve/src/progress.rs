@@ -2,8 +2,8 @@
 //!
 //! The thread that works says which step it has reached. Must not know what the work is.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
 use std::sync::{Mutex, PoisonError};
 
 /// Time between two lines in the log. Shorter work has none.

@@ -7,7 +7,7 @@
 //! state means.
 
 use crate::database::{DatabaseError, check_room, private_directory};
-use rialto::store::Bookmark;
+use rialto_store::Bookmark;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
@@ -179,7 +179,7 @@ fn write_draft(draft: &Path, head: &str, state: &[u8]) -> Result<(), DatabaseErr
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use rialto::types::Seq;
+    use rialto_base::types::Seq;
 
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {

@@ -26,7 +26,7 @@ use crate::store::{self, routes::PastDays};
 use crate::trade::{self, Trading};
 use anyhow::Context;
 use axum::middleware::{from_fn, from_fn_with_state};
-use rialto::clock::{Clock, SystemClock};
+use rialto_base::clock::{Clock, SystemClock};
 use std::fs::File;
 use std::io;
 use std::net::SocketAddr;

@@ -1,11 +1,11 @@
 //! The public listener as a client sees it: answers, refusals, limits. The records are made by hand; there is no
 //! exchange.
 
-use rialto::config::Config as ExchangeConfig;
-use rialto::exchange::Exchange;
-use rialto::exchange::command::{Command, Phase};
-use rialto::exchange::event::{Event, EventBody};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::config::Config as ExchangeConfig;
+use rialto_exchange::Exchange;
+use rialto_exchange::command::{Command, Phase};
+use rialto_exchange::event::{Event, EventBody};
 use rialto_serve::config::Config;
 use rialto_serve::page::Page;
 use rialto_serve::records::Records;
@@ -95,7 +95,7 @@ impl Server {
         let rests = |slot: u64, side, price, quantity| {
             let (order_ref, locate) = (OrderRef(1 << 32 | slot), Locate(1));
             let (price, quantity, symbol) = (Price(price), Quantity(quantity), symbol());
-            let rested = rialto::exchange::event::Rested {
+            let rested = rialto_exchange::event::Rested {
                 order_ref,
                 price,
                 quantity,
@@ -111,7 +111,7 @@ impl Server {
         apply(&rests(2, Side::Sell, 100_100, 70));
         apply(&rests(3, Side::Sell, 100_000, 30));
         for (match_number, leaves) in [(1, 20), (2, 10), (3, 0)] {
-            let executed = rialto::exchange::event::Executed {
+            let executed = rialto_exchange::event::Executed {
                 order_ref: OrderRef(1 << 32 | 3),
                 match_number: MatchNumber(match_number),
                 urn: Urn(1),

@@ -4,9 +4,9 @@
 //! without it.
 
 use super::plan::{run_cluster_to_its_end, run_to_its_end};
-use rialto::clock::{Clock, SystemClock};
-use rialto::planted::{self, Bug};
-use rialto::sim::{Plan, Reduction, Violation};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::planted::{self, Bug};
+use rialto_sim::{Plan, Reduction, Violation};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

@@ -4,9 +4,9 @@ use super::practice;
 use super::text::{counted, grouped, say, size};
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
-use rialto::net::capture::Switch;
-use rialto::status::{State, Status};
-use rialto::store::{FileStorage, newest_days};
+use rialto_control::status::{State, Status};
+use rialto_net::capture::Switch;
+use rialto_store::{FileStorage, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -181,11 +181,12 @@ fn tell(data: &Path) -> anyhow::Result<ExitCode> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::status::Capture;
+    use rialto_control::status::Capture;
 
     #[test]
     fn what_a_request_would_meet_is_known_beforehand() {
-        let status: Status = serde_json::from_str(include_str!("../status/0.2.0.json")).unwrap();
+        let status: Status =
+            serde_json::from_str(include_str!("../control/status/0.2.0.json")).unwrap();
         let captures = Some(Capture { on: false, error: None });
         for (state, capture, seconds, refusal) in [
             (State::Running, &captures, 0, None),

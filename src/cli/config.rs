@@ -6,15 +6,15 @@ use super::init::sheet;
 use super::practice;
 use super::text::{grouped, say, size, with_causes};
 use clap::{Args, Subcommand};
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::spoken as hours;
-use rialto::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
-use rialto::exchange::act::FirmName;
-use rialto::exchange::genesis::Trading;
-use rialto::retransmitter::RetransmitterConfig;
-use rialto::store::{DayView, files, newest_days};
-use rialto::topology::{StartError, act_notes, host_notes, ignored_values};
-use rialto::types::{Nanos, SessionName};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_control::config::spoken as hours;
+use rialto_control::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
+use rialto_exchange::act::FirmName;
+use rialto_exchange::genesis::Trading;
+use rialto_node::topology::{StartError, act_notes, host_notes, ignored_values};
+use rialto_path::retransmitter::RetransmitterConfig;
+use rialto_store::{DayView, files, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -96,7 +96,7 @@ fn sheet_of(firm: FirmName, path: &Path) -> anyhow::Result<String> {
             firm,
         );
     };
-    let stored = rialto::replay::stored_genesis(&DayView::open(&day.dir)?)?;
+    let stored = rialto_replay::replay::stored_genesis(&DayView::open(&day.dir)?)?;
     sheet::of(&config, &values, (stored.genesis(), stored.register()), firm)
 }
 
@@ -148,7 +148,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     say!("    memory  {:>9}  accounts and their holdings", size(s.accounts));
     if config.cluster.is_some() {
         let place = if config.durability == Durability::Memory { "memory" } else { "disk" };
-        say!("    {place:<7} {:>9}  Raft file", size(rialto::config::RAFT_FILE_BYTES));
+        say!("    {place:<7} {:>9}  Raft file", size(rialto_control::config::RAFT_FILE_BYTES));
     }
     if let Some(capture) = &config.capture {
         let most = capture.file_bytes_max * capture.files_max as u64;
@@ -198,7 +198,7 @@ fn offers(rules: &Trading) -> String {
     offered.join(", ")
 }
 
-fn admin_line(admin: &rialto::config::AdminConfig) -> String {
+fn admin_line(admin: &rialto_control::config::AdminConfig) -> String {
     let officers = admin.operators.iter().filter(|operator| operator.firm.is_some()).count();
     format!(
         "acts on {}: operators {}, risk officers {officers}, two_people {}",
@@ -272,7 +272,7 @@ fn day_notes(config: &Config) -> Result<Vec<String>, StartError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::testing::MustReplace;
+    use rialto_base::testing::MustReplace;
 
     #[test]
     fn a_member_that_does_not_vote_is_called_a_copy() {

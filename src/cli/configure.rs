@@ -5,13 +5,13 @@ use super::text::{say, with_causes};
 use af_xdp::{Interface, Neighbours};
 use anyhow::bail;
 use clap::{Args, Subcommand};
-use rialto::config::HOST_STATE;
-use rialto::host::Live;
-use rialto::host::configure::{
+use rialto_control::config::HOST_STATE;
+use rialto_control::host::Live;
+use rialto_control::host::configure::{
     Change, FileKeeper, Keeper, Outcome, STAGES, Stage, boot_words, check, fini, init,
 };
-use rialto::host::doctor::Host;
-use rialto::host::machine::Machine;
+use rialto_control::host::doctor::Host;
+use rialto_control::host::machine::Machine;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -3,13 +3,13 @@
 use super::practice;
 use super::text::{grouped, say};
 use clap::Args;
-use rialto::config::Config;
-use rialto::host::doctor::{Host, Report, Row, State, examine};
-use rialto::host::hiccup::Hiccups;
-use rialto::host::machine::Machine;
-use rialto::host::{HostOptions, Live, Needs};
-use rialto::net::xdp::PathWish;
-use rialto::topology::hot_place;
+use rialto_control::config::Config;
+use rialto_control::host::doctor::{Host, Report, Row, State, examine};
+use rialto_control::host::hiccup::Hiccups;
+use rialto_control::host::machine::Machine;
+use rialto_control::host::{HostOptions, Live, Needs};
+use rialto_net::xdp::PathWish;
+use rialto_node::topology::hot_place;
 use std::path::PathBuf;
 use std::process::ExitCode;
 

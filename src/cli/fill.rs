@@ -5,9 +5,9 @@ use super::text::{grouped, say};
 use super::voice;
 use anyhow::{Context, bail};
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
-use rialto::topology::Filler;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::Config;
+use rialto_load::fill::Filler;
 use std::path::PathBuf;
 use std::process::ExitCode;
 

@@ -12,13 +12,13 @@ use super::text::{counted, grouped, say, time_of_day};
 use anyhow::{Context, ensure};
 use clap::Args;
 use ids::{ApiId, Wanted};
-use rialto::exchange::command::Command;
-use rialto::exchange::event::Event;
-use rialto::exchange::genesis::Genesis;
-use rialto::exchange::identity::Identities;
-use rialto::replay::stored_genesis;
-use rialto::store::{DayView, LogIndex, files, newest_days};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::command::Command;
+use rialto_exchange::event::Event;
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::identity::Identities;
+use rialto_replay::replay::stored_genesis;
+use rialto_store::{DayView, LogIndex, files, newest_days};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -159,7 +159,7 @@ struct Day {
     name: String,
     view: DayView,
     genesis: Genesis,
-    numbers: rialto::types::AccountNumbers,
+    numbers: rialto_base::types::AccountNumbers,
     identities: Identities,
 }
 

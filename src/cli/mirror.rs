@@ -6,12 +6,12 @@
 
 use anyhow::Context;
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::{AnyPort, LossyPort, UdpPort};
-use rialto::subscriber::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_client::subscriber::{
     Bbo, BookMirror, Execution, FeedHandler, FeedListener, FeedOptions, MirrorListener,
 };
-use rialto::types::*;
+use rialto_net::{AnyPort, LossyPort, UdpPort};
 use std::fs::File;
 use std::io::{BufRead, BufWriter, Write};
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -39,7 +39,7 @@ pub mod voice;
 pub use text::with_causes;
 
 use clap::{Parser, Subcommand};
-use rialto::host::surface::{Live, has_transparent_pages};
+use rialto_control::host::surface::{Live, has_transparent_pages};
 use std::process::ExitCode;
 
 /// A stock exchange in one program.
@@ -96,7 +96,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     // The host keeps them for the venue and its shadow (`Needs::table_pages`). A replay beside them would take those that
     // the venue's next start needs.
     if matches!(arguments.command, Command::Run(_) | Command::Shadow(_)) {
-        rialto::table::use_reserved_pages(!has_transparent_pages(&Live::host()));
+        rialto_base::table::use_reserved_pages(!has_transparent_pages(&Live::host()));
     }
     match arguments.command {
         Command::Demo(a) => demo::run(a),

@@ -14,13 +14,13 @@ use super::text::with_causes;
 use anyhow::Context;
 use clap::{Args, Subcommand, ValueEnum};
 use output::Output;
-use rialto::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
-use rialto::client::Sheet;
-use rialto::config::Config;
-use rialto::net::UdpPort;
-use rialto::types::*;
-use rialto::wire::ouch::SelfMatch;
-use rialto::wire::session::RefusedCode;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::SelfMatch;
+use rialto_base::wire::session::RefusedCode;
+use rialto_client::Sheet;
+use rialto_client::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
+use rialto_control::config::Config;
+use rialto_net::UdpPort;
 use session::Session;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
@@ -77,7 +77,7 @@ pub struct Arguments {
     user: Option<User>,
     /// Gateway address, instead of the configuration's; needs --user and its key. If given
     /// several times, the addresses are tried in turn
-    #[arg(long, global = true, value_name = "IP:PORT", requires = "user", value_parser = rialto::config::parse_address)]
+    #[arg(long, global = true, value_name = "IP:PORT", requires = "user", value_parser = rialto_control::config::parse_address)]
     gateway: Vec<SocketAddrV4>,
     /// File with the user's key (64 hex digits), instead of the configuration's: for a session that an
     /// operator has added or given a new key. Without it, $RIALTO_SESSION_KEY can hold the key of --user
@@ -497,7 +497,7 @@ fn parse_price(text: &str) -> Result<Price, String> {
     if text.eq_ignore_ascii_case("market") {
         return Ok(Price::MARKET);
     }
-    rialto::types::parse_price(text).ok_or_else(|| {
+    rialto_base::types::parse_price(text).ok_or_else(|| {
         "must be a price such as 10.05, at most 199999.99, or the word market".into()
     })
 }

@@ -1,6 +1,7 @@
 //! Runs one plan of the simulator, and tells when it does not end: for `rialto sim` and its `--bugs`.
 
-use rialto::sim::{self, Outcome, Plan, cluster};
+use rialto_sim as sim;
+use rialto_sim::{Outcome, Plan, cluster};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 

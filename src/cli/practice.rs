@@ -5,7 +5,7 @@
 //! file can be written and changed later, and the day goes on.
 
 use anyhow::Context;
-use rialto::config::{Config, ConfigError, FeedConfig, LevelConfig};
+use rialto_control::config::{Config, ConfigError, FeedConfig, LevelConfig};
 use std::path::Path;
 
 /// Where commands look when nobody names a file.

@@ -3,10 +3,10 @@
 //! Consumes the fields of a command or an event; produces one line. Must not decode.
 
 use super::text::money;
-use rialto::exchange::act::open::{FirmName, Operator, Outcome, Record, Why};
-use rialto::exchange::event::{Acted, Barred};
-use rialto::layout::{Fields, Value};
-use rialto::types::{Price, ShortMark, Side};
+use rialto_base::types::{Price, ShortMark, Side};
+use rialto_exchange::act::open::{FirmName, Operator, Outcome, Record, Why};
+use rialto_exchange::event::{Acted, Barred};
+use rialto_exchange::layout::{Fields, Value};
 
 /// Bytes that are letters of OUCH or ITCH.
 const LETTERS: [&str; 10] = [

@@ -4,13 +4,13 @@ use super::text::{grouped, say};
 use super::voice;
 use anyhow::Context;
 use clap::Args;
-use rialto::agent::Agent;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::SandboxPolicy;
-use rialto::host::aside::give_way;
-use rialto::host::sandbox::Sandbox;
-use rialto::shadow::{Shadow, ShadowError};
-use rialto::store::{DayView, LogIndex, files};
+use rialto_base::agent::Agent;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::SandboxPolicy;
+use rialto_control::host::aside::give_way;
+use rialto_control::host::sandbox::Sandbox;
+use rialto_replay::shadow::{Shadow, ShadowError};
+use rialto_store::{DayView, LogIndex, files};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -93,7 +93,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             return Ok(ExitCode::from(if diverged { DIVERGED } else { 1 }));
         }
         if a.once {
-            if wanted && shadow.written() > rialto::types::Seq(0) && done == 0 {
+            if wanted && shadow.written() > rialto_base::types::Seq(0) && done == 0 {
                 break;
             }
             if !wanted && done == 0 && shadow.applied() == before {

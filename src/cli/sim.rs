@@ -5,8 +5,9 @@ mod cluster;
 use super::plan::run_to_its_end;
 use anyhow::Context;
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::sim::{self, CRASHES_MIN, ORDERS_MIN, Outcome, Plan, Reduction, Summary};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_sim as sim;
+use rialto_sim::{CRASHES_MIN, ORDERS_MIN, Outcome, Plan, Reduction, Summary};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -73,7 +74,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     sim::capture_panics();
     #[cfg(feature = "planted-bugs")]
     {
-        use rialto::planted;
+        use rialto_base::planted;
         let named = |name: &String| {
             planted::named(name).with_context(|| format!("{name}: no known bug has this name"))
         };

@@ -1,8 +1,8 @@
 //! Lines and figures as people read them.
 
-use rialto::broker::Decimal;
-use rialto::config::date_text;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_client::broker::Decimal;
+use rialto_control::config::date_text;
 use std::fmt::Arguments;
 use std::io::{ErrorKind, Write};
 
@@ -55,7 +55,7 @@ pub fn counted(n: u64, what: &str) -> String {
 }
 
 /// Bytes in the largest binary unit that leaves a whole part, one decimal.
-pub use rialto::host::doctor::size;
+pub use rialto_control::host::doctor::size;
 
 /// Price units of 1/10,000 as a decimal; two decimals when the rest is zero.
 pub fn money(value: u64) -> String {
@@ -102,11 +102,11 @@ pub fn parse_time(text: &str) -> Option<u64> {
 mod tests {
     use super::{parse_time, time_of_day, with_causes};
     use anyhow::Context;
-    use rialto::engine::EngineError;
-    use rialto::exchange::genesis::GenesisError;
-    use rialto::replay::ReplayError;
-    use rialto::shadow::ShadowError;
-    use rialto::topology::StartError;
+    use rialto_exchange::genesis::GenesisError;
+    use rialto_node::topology::StartError;
+    use rialto_path::engine::EngineError;
+    use rialto_replay::replay::ReplayError;
+    use rialto_replay::shadow::ShadowError;
     use std::io;
 
     #[test]
@@ -144,7 +144,7 @@ mod tests {
             StartError::Archive(cause()).into(),
             ShadowError::Guard(cause()).into(),
             ReplayError::Voids(cause()).into(),
-            rialto::snapshot::SnapshotError::Read(cause()).into(),
+            rialto_replay::snapshot::SnapshotError::Read(cause()).into(),
             plain.context("no status"), // does not say its cause itself
             Err::<(), _>(StartError::Guard(cause())).context("the day").unwrap_err(),
         ];

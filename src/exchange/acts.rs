@@ -17,8 +17,8 @@ use super::state::State;
 use super::sweep;
 use super::sweep_queue::Owner;
 use super::{bands, controls, mass, steps};
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 

@@ -5,7 +5,7 @@
 use super::command::{Mode, Phase};
 use super::market::Stage;
 use super::state::State;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Orders that one command cancels at most: at 100 ns each, 26 us in which nobody else is served.
 pub const STEP_ORDERS: u32 = 256;

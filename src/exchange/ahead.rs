@@ -8,7 +8,7 @@
 use super::Exchange;
 use super::command::{Command, FLAG_ACCOUNT, MessageBody};
 use super::order_book::OrderBook;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Resting orders from which on it pays. Below, the tables are in the cache, and the questions alone cost 5 to 40%.
 /// Measured with 10 symbols and 3,000 to 300,000 resting orders.

@@ -7,8 +7,8 @@
 //! books' rules; both keep their links here so that one line says everything about an order.
 
 use super::view::OrderView;
-use crate::table::{Table, soon};
-use crate::types::*;
+use rialto_base::table::{Table, soon};
+use rialto_base::types::*;
 use std::hint::select_unpredictable;
 
 /// No slot: the end of a list.

@@ -7,8 +7,8 @@ use super::arena::{Arena, Order, kind};
 use super::forest::{Forest, Key, Tree};
 use super::genesis::{Genesis, Trading};
 use super::rules::Rules;
-use crate::table::Table;
-use crate::types::*;
+use rialto_base::table::Table;
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 
 layout! {

@@ -6,7 +6,7 @@
 use super::aside::{Queue, by_price};
 use super::risk::first_resting;
 use super::state::State;
-use crate::types::*;
+use rialto_base::types::*;
 use std::ops::RangeInclusive;
 
 /// What an auction would be now.

@@ -10,7 +10,7 @@ use super::event::*;
 use super::market::{Breaker, PARTS};
 use super::output::Output;
 use super::state::State;
-use crate::types::*;
+use rialto_base::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 /// The index when the day begins, in 1/100,000,000.

@@ -10,8 +10,8 @@ use super::order_manager::{Cause, cancel_all};
 use super::output::Output;
 use super::roster::Place;
 use super::state::State;
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// Open orders of a firm up to which a bust cancels those of one of its accounts itself.
 const FIRM_ORDERS_MAX: u32 = 4_096;

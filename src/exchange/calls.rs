@@ -12,7 +12,7 @@ use super::genesis::FAILOVER_NS;
 use super::market::{Call, LAPSED, NO_END, Stage};
 use super::output::Output;
 use super::state::State;
-use crate::types::*;
+use rialto_base::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 

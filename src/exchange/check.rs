@@ -10,7 +10,7 @@ use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
 use super::state_hash;
-use crate::types::*;
+use rialto_base::types::*;
 
 pub(super) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
     state.books.check();

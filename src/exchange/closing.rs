@@ -20,7 +20,7 @@ pub use orders::OpenOrder;
 use super::Exchange;
 use super::act::{Limit, Target, transfer_marks};
 use super::genesis::{Opening, TRANSFERS_KEPT, Volume};
-use crate::types::*;
+use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
@@ -149,7 +149,8 @@ impl Closing {
     }
 
     /// Lists the orders of `exchange` that last several days.
-    pub(crate) fn keep_orders(&mut self, exchange: &Exchange) {
+    #[doc(hidden)]
+    pub fn keep_orders(&mut self, exchange: &Exchange) {
         self.orders = orders::orders(exchange, &self.actions);
     }
 

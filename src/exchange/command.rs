@@ -5,7 +5,7 @@
 //! bytes or files: the gateway translates, the sequencer copies the payload without reading it.
 
 use super::deeds::{Act, Prevention};
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Orders of this many shares and more are refused. Source: OUCH 5.0, Enter Order, Quantity.
 pub(super) const QUANTITY_END: u32 = 1_000_000;
@@ -87,7 +87,7 @@ pub mod body {
     pub const SWITCH_ENTRY: u8 = b'D';
     /// [`super::Unparsed`] follows.
     pub const UNPARSED: u8 = b'?';
-    /// Added to a letter: an [`Origin`](crate::types::Origin) follows the body, 128 bytes. From core version 3 on.
+    /// Added to a letter: an [`Origin`](rialto_base::types::Origin) follows the body, 128 bytes. From core version 3 on.
     pub const WITH_ORIGIN: u8 = 0x80;
 }
 

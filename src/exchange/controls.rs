@@ -10,7 +10,7 @@ use super::output::Output;
 use super::roster::Place;
 use super::session::Sessions;
 use super::state::State;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Copies what the roster says of `place` into the tables that orders read.
 pub(super) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) {

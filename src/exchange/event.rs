@@ -51,7 +51,7 @@ pub use busts::*;
 pub use kinds::*;
 
 use super::rules::Rules;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// `EventHead::session` of an event that is addressed to no session.
 pub const NO_SESSION: SessionSlot = SessionSlot(u16::MAX);

@@ -22,8 +22,8 @@ use super::sweep_queue::Sweeps;
 use super::view::{AccountView, LevelView, OrderView, SessionView};
 use super::wallet::Wallet;
 use super::{acts, agenda, bands, calls, controls, mass, order_manager, steps, sweep};
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 use std::sync::OnceLock;
 
 /// A block this far above the next is dropped without a word. Source: session.md 9.
@@ -294,7 +294,8 @@ impl Exchange {
     }
 
     /// True in a day whose outages prolong calls, until a timer has promised regular Ticks.
-    pub(crate) fn wants_pace(&self) -> bool {
+    #[doc(hidden)]
+    pub fn wants_pace(&self) -> bool {
         let State { rules, trading, agenda, .. } = &self.state;
         rules.usable_calls() && trading.auctions.is_some() && !agenda.is_paced
     }
@@ -534,8 +535,8 @@ fn well_formed<S: EventSink>(
                 steps::after_order(state, out, moved);
             }
             // In the library's own tests alone: a command that dies half-way, its events said.
-            #[cfg(test)]
-            assert!(m.cl_ord_id != super::fixture::POISON, "poisoned order {}", m.urn.0);
+            #[cfg(any(test, feature = "fixture"))]
+            assert!(!crate::fixture::is_poison(m.cl_ord_id), "poisoned order {}", m.urn.0);
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
         MessageBody::Replace(m) => {

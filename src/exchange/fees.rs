@@ -2,7 +2,7 @@
 //!
 //! Pure arithmetic, for the exchange and for readers of its log. The rules stand in `trading.md`. All of it is O(1).
 
-use crate::types::*;
+use rialto_base::types::*;
 
 /// A rate at most, as a fee or as a rebate: 0.10 for each share, or 10% of the amount.
 pub const RATE_MAX: u32 = 100_000;

@@ -1,15 +1,29 @@
-//! A small venue for the exchange's own tests: two symbols, two firms, three accounts, three sessions.
+//! A small venue for tests: two symbols, two firms, three accounts, three sessions.
 
 use super::genesis::*;
-use crate::types::*;
+use rialto_base::types::*;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// An order with this id kills the exchange, in the library's own tests.
-pub(crate) const POISON: ClOrdId = Alpha(*b"POISON        ");
+const POISON: ClOrdId = Alpha(*b"POISON        ");
+static POISON_WORKS: AtomicBool = AtomicBool::new(false);
+
+/// The id of an order that makes each exchange of this process panic.
+///
+/// The id is harmless until this is called. Cargo turns the feature `fixture` on for all that it builds together with
+/// tests, so the feature alone must not let an order end a venue.
+pub fn poison() -> ClOrdId {
+    POISON_WORKS.store(true, Ordering::Relaxed);
+    POISON
+}
+
+pub(crate) fn is_poison(id: ClOrdId) -> bool {
+    id == POISON && POISON_WORKS.load(Ordering::Relaxed)
+}
 
 /// AAPL: tick 0.01, lot 1, band 1.00 to 1,000.00, protection 1.00. LOTS: tick 0.05, lot 10, band 5.00
 /// to 50.00, protection 0.12 (off the tick). Firm 0: accounts A1 (default of session 0 and 1), A2
 /// (with limits); firm 1: account B1 (default of session 2).
-pub(crate) fn genesis() -> Genesis {
+pub fn genesis() -> Genesis {
     let symbol = |name, tick, lot, min, max, protection| SymbolSpec {
         symbol: Symbol::new(name).unwrap(),
         tick,

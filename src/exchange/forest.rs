@@ -6,7 +6,7 @@
 
 use super::arena::NONE;
 use super::state_hash::mix;
-use crate::table::Table;
+use rialto_base::table::Table;
 
 /// Place of an order in its tree: lower comes first. The second number makes it unique.
 pub(super) type Key = (u64, u32);

@@ -23,10 +23,11 @@ pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};
 pub use trading::{Trading, Volume};
 
 use super::deeds::Bounds;
-pub(crate) use super::order_book::pages_needed;
+#[doc(hidden)]
+pub use super::order_book::pages_needed;
 use super::rules::Rules;
 use super::ticks::{Ladder, TickRange};
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Symbols of a day at most.
 pub const SYMBOLS_MAX: usize = 10_000;
@@ -41,7 +42,7 @@ pub const TOTAL_MAX: u64 = 1 << 62;
 
 /// One symbol of the day; its stock locate is its index + 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct SymbolSpec {
     /// Name.
     pub symbol: Symbol,
@@ -59,7 +60,7 @@ pub struct SymbolSpec {
 
 /// Limits of an account. 0 = no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Limits {
     /// Shares per order.
     pub order_quantity_max: u32,
@@ -108,7 +109,8 @@ impl Opening {
     }
 
     /// [`Opening::shares`] of an account with `every` shares of each symbol, and with `positions` in the order of their names.
-    pub(crate) fn checksum(every: u64, positions: impl IntoIterator<Item = (String, u64)>) -> u32 {
+    #[doc(hidden)]
+    pub fn checksum(every: u64, positions: impl IntoIterator<Item = (String, u64)>) -> u32 {
         positions.into_iter().fold(crc32c::crc32c(&every.to_le_bytes()), |sum, (symbol, shares)| {
             let sum = crc32c::crc32c_append(sum, symbol.as_bytes());
             crc32c::crc32c_append(sum, &shares.to_le_bytes())

@@ -4,14 +4,14 @@
 //! Layout: `exchange.md`, Identities.
 
 use crate::layout::{Field, put};
-use crate::types::*;
+use rialto_base::types::*;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
 /// An order within a day: the session that entered it and its reference there.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct OrderKey {
     /// Session.
     pub session: SessionSlot,
@@ -21,7 +21,7 @@ pub struct OrderKey {
 
 /// The part of an [`OrderId`] that all orders of a day share.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct DayCode {
     /// Trading date as a decimal number, such as 20261223.
     pub date: u32,
@@ -56,7 +56,7 @@ impl DayCode {
 /// An order's id outside: a UUID of version 8 that holds date, incarnation, session slot and reference, such as
 /// `20261223-0041-8000-8000-000100000007`. It needs no table, and is known before the order leaves.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[cfg_attr(feature = "cli", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct OrderId {
     /// Day.
     pub day: DayCode,

@@ -14,7 +14,7 @@ use super::deeds::{ShortTest, WHOLE};
 use super::event::TradingAction;
 use super::genesis::{StoredGenesis, SymbolSpec};
 use super::roster::Roster;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Where the day stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

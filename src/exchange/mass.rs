@@ -14,8 +14,8 @@ use super::order_manager::{Cause, cancel_all, outlives_day};
 use super::output::Output;
 use super::state::State;
 use super::{agenda, steps, sweep};
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
 const EXPIRED: Cause = Cause::new(CancelReason::Closed, CanceledBy::EndOfDay);

@@ -10,8 +10,8 @@ use super::order_book::{Match, OrderBook};
 use super::price_level::Page;
 use super::ticks::TickRange;
 use super::view::{LevelView, OrderView};
-use crate::table::Table;
-use crate::types::*;
+use rialto_base::table::Table;
+use rialto_base::types::*;
 
 /// Why a bare order was not taken.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -13,7 +13,7 @@ use super::order_index::OrderIndex;
 use super::price_level::Page;
 use super::ticks::{LEVELS_MAX, Ladder, TickRange};
 use super::wallet::Wallet;
-use crate::types::Price;
+use rialto_base::types::Price;
 
 impl Capacities {
     /// Bytes of an open order; its entries in the index come on top.

@@ -12,9 +12,9 @@ use super::page_map::{PageMap, WORD_BYTES};
 use super::price_level::{Level, PAGE_LEVELS, Page};
 use super::ticks::{LEVELS_MAX, Ladder};
 use super::view::LevelView;
-use crate::planted::{self, Bug};
-use crate::table::Table;
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::table::Table;
+use rialto_base::types::*;
 use std::hint::select_unpredictable;
 
 /// Pages of a pool that only near prices may take, where the pool is larger than
@@ -60,7 +60,8 @@ pub struct OrderBook {
 }
 
 /// The lowest `price_pages_max` with which orders can rest at all prices from `low` to `high` at once.
-pub(crate) fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
+#[doc(hidden)]
+pub fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
     let band = OrderBook::pages_of(ladder, low, high, NO_PAGE as u32 - 1);
     band + if band > RESERVE_FROM { RESERVED_PAGES } else { 0 }
 }

@@ -8,8 +8,8 @@
 
 use super::arena::{Arena, NONE};
 use super::state_hash::mix;
-use crate::table::{Table, soon};
-use crate::types::*;
+use rialto_base::table::{Table, soon};
+use rialto_base::types::*;
 
 /// Cells of a session's window at least: a quiet session among many.
 const WINDOW_MIN: u64 = 64;

@@ -29,8 +29,8 @@ use super::risk::{self, Arrival, Limit, Shape, Terms, barred};
 use super::rules::Rules;
 use super::state::State;
 use super::state_hash::order_key;
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// Among an order's options: it was entered with the shares that earn the rate for large orders.
 pub(super) const OPTION_LARGE: u8 = 1 << 6;

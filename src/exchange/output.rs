@@ -9,7 +9,7 @@ use super::event::*;
 use super::rules::Rules;
 use super::session::Sessions;
 use super::state_hash;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// The numbers that events get. No day and no command has enough events to overflow one, so that is not checked.
 pub(super) struct Numbers {

@@ -4,7 +4,7 @@
 //! A band has at most 65,537 pages (levels 0 to 2^25), so a word over 17 words over 1,025 words finds
 //! the best page in three steps. Bands of up to 64 pages, the usual ones, touch one line.
 
-use crate::types::Side;
+use rialto_base::types::Side;
 
 /// Pages of one side that have orders.
 pub(super) struct PageMap {

@@ -7,8 +7,8 @@
 //! which page stands where; `order_book` does.
 
 use super::arena::{Arena, NONE, Order};
-use crate::table::soon;
-use crate::types::*;
+use rialto_base::table::soon;
+use rialto_base::types::*;
 
 /// Price levels of a page. 512 x 16 bytes = two small pages of memory; at a tick of 0.01 a page is
 /// 5.12 wide, so the busy part of most books is one or two pages.

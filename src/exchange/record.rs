@@ -2,7 +2,7 @@
 
 use super::deeds::{Deed, FirmName, Operator, Packed, Refusal, Why};
 use super::event::Acted;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// The record of the `Deed` that is in scope. `read` unpacks that.
 macro_rules! record {
@@ -65,7 +65,7 @@ record!(deed);
 
 pub(super) mod open {
     use super::*;
-    use crate::exchange::deeds::open::Deed;
+    use crate::deeds::open::Deed;
 
     record!(
         #[non_exhaustive]

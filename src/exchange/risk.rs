@@ -21,8 +21,8 @@ use super::rules::Rules;
 use super::session::Session;
 use super::state::State;
 use super::wallet::needs;
-use crate::types::*;
 use RejectReason as R;
+use rialto_base::types::*;
 
 /// Stops that wait in one symbol, at most: one match may trigger them all.
 const STOPS_MAX: u32 = 10_000;

@@ -5,7 +5,7 @@
 //! version gives the same events, byte for byte, and the same state hash. One version per release: until
 //! the release, the newest one may still change. The table of versions stands in `exchange.md`.
 
-use crate::planted::{self, Bug};
+use rialto_base::planted::{self, Bug};
 
 /// Version of the rules and layouts of days that begin now.
 pub const CORE_VERSION: u16 = 5;
@@ -92,7 +92,8 @@ impl Rules {
     }
 
     /// A `NewKey` keeps what its sender says about the replaced keys, and the closing file revokes them for good.
-    pub(crate) fn revokes_keys(self) -> bool {
+    #[doc(hidden)]
+    pub fn revokes_keys(self) -> bool {
         self.at_least(4)
     }
 
@@ -123,7 +124,8 @@ impl Rules {
 
     /// A bust takes its price out of the record, and an operator can set the price, hold a call and bust a range. Before, the
     /// last price stayed, and those deeds could not be read.
-    pub(crate) fn price_of_record(self) -> bool {
+    #[doc(hidden)]
+    pub fn price_of_record(self) -> bool {
         self.at_least(4)
     }
 

@@ -8,9 +8,9 @@ use super::arena::{Arena, NONE, Order};
 use super::genesis::SessionSpec;
 use super::state_hash::{self, SessionState};
 use super::view::SessionView;
-use crate::planted::{self, Bug};
-use crate::table::soon;
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::table::soon;
+use rialto_base::types::*;
 
 /// Flag of a login: cancel on disconnect.
 pub(super) const CANCEL_ON_DISCONNECT: u8 = 1;

@@ -8,7 +8,7 @@ use super::act::WHOLE;
 use super::genesis::*;
 use super::roster::Roster;
 use super::ticks::{LEVELS_MAX, RANGES_MAX, TickRange};
-use crate::types::*;
+use rialto_base::types::*;
 use std::collections::BTreeSet;
 
 type Checked = Result<(), GenesisError>;

@@ -15,8 +15,8 @@ use super::order_index::OrderIndex;
 use super::rules::Rules;
 use super::sweep_queue::Sweeps;
 use super::wallet::Wallet;
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// What the symbols have to do, in sums.
 #[derive(Default)]

@@ -15,7 +15,7 @@
 use super::command::Mode;
 use super::event::Event;
 use super::rules::Rules;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Where the chain starts.
 pub const CHAIN_START: u64 = 0x5249_414C_544F_0001;

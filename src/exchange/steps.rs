@@ -14,7 +14,7 @@ use super::order_manager::{self, EXPIRED, Moved, cancel_all};
 use super::output::Output;
 use super::state::State;
 use super::state_hash::fold;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Units of finding an auction's price: among 10,000 orders it takes about as long as so many matches.
 const PRICE_UNITS: u32 = 64;

@@ -14,8 +14,8 @@ use super::output::Output;
 use super::roster::Place;
 use super::state::State;
 use super::sweep_queue::{Owner, Sweep};
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// Work of cancelling an order. Passing over an order or leaving a session costs 1.
 const CANCEL_COST: u32 = 4;

@@ -4,7 +4,7 @@ use super::arena::{NONE, Order};
 use super::command::MassCancel;
 use super::deeds::FirmName;
 use super::session::Sessions;
-use crate::types::*;
+use rialto_base::types::*;
 use std::collections::VecDeque;
 
 /// Waiting sweeps at most: of the venue's operators; of all members; of one session or one firm's risk officers.

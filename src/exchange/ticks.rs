@@ -4,7 +4,7 @@
 //! count the admitted prices from 0 on, so a book takes no room for prices between two ticks. All of it is O(1), with
 //! ranges O(log ranges). Must not know orders.
 
-use crate::types::{Locate, Price};
+use rialto_base::types::{Locate, Price};
 
 /// Levels of a price band at most: the map of a book's pages has no more.
 pub const LEVELS_MAX: u32 = 1 << 25;

@@ -2,7 +2,7 @@
 //!
 //! Plain values, copied out. Must not be used on the way of an order.
 
-use crate::types::*;
+use rialto_base::types::*;
 
 /// A price level.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -16,9 +16,9 @@ use super::genesis::{AccountSpec, Genesis, GenesisError, POSITIONS_MAX, TOTAL_MA
 use super::roster::Place;
 use super::state_hash::{self, account_keys, position_keys};
 use super::view::{AccountView, PositionView};
-use crate::planted::{self, Bug};
-use crate::table::{Table, soon};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::table::{Table, soon};
+use rialto_base::types::*;
 use std::hint::select_unpredictable;
 
 /// Cash, or shares of one symbol.

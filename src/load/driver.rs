@@ -3,16 +3,16 @@
 use super::feed::{DayName, Seen, day_of};
 use super::orders::{Name, Orders};
 use super::{Timing, Wrong};
-use crate::agent::Agent;
-use crate::broker::*;
-use crate::clock::{Clock, SystemClock};
 use crate::flow::{FlowCommand, FlowOp};
-use crate::net::xdp::Errand;
-use crate::net::{AnyPort, UdpPort};
-use crate::subscriber::FeedHandler;
-use crate::types::*;
-use crate::wire::ouch::{Cancel, Instructions, Outbound};
-use crate::wire::session::RefusedCode;
+use rialto_base::agent::Agent;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Cancel, Instructions, Outbound};
+use rialto_base::wire::session::RefusedCode;
+use rialto_client::broker::*;
+use rialto_client::subscriber::FeedHandler;
+use rialto_net::xdp::Errand;
+use rialto_net::{AnyPort, UdpPort};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Why a run cannot go on. The text says what to do.

@@ -5,10 +5,10 @@
 
 use super::orders::{Name, Order};
 use super::{Map, Wrong};
-use crate::subscriber::FeedListener;
-use crate::types::*;
-use crate::wire::itch::{AnyMessage, ItchError, Message, Notice};
-use crate::wire::ouch::Executed;
+use rialto_base::types::*;
+use rialto_base::wire::itch::{AnyMessage, ItchError, Message, Notice};
+use rialto_base::wire::ouch::Executed;
+use rialto_client::subscriber::FeedListener;
 use std::collections::VecDeque;
 
 /// Matches of the feed that are kept for late reports, and reports that wait for the feed: 12 MiB of each at most.

@@ -2,10 +2,10 @@
 
 use super::driver::{Books, Tally};
 use super::{Timing, Wrong};
-use crate::broker::reject_text;
-use crate::subscriber::FeedCounters;
-use crate::types::RejectReason;
 use hdrhistogram::Histogram;
+use rialto_base::types::RejectReason;
+use rialto_client::broker::reject_text;
+use rialto_client::subscriber::FeedCounters;
 use serde_json::{Value, json};
 
 /// What a driver has counted and timed when its run is over, with the faults that follow from that.

@@ -1,7 +1,7 @@
 //! The driver's orders as their reports describe them, from the Enter until no share is open.
 
 use super::{Map, Wrong};
-use crate::types::*;
+use rialto_base::types::*;
 use std::collections::VecDeque;
 
 /// A flow does not know which of its orders have traded, and may cancel them later. So many of these are remembered.

@@ -4,10 +4,10 @@
 
 use super::driver::{Driver, LoadError, Observer};
 use super::{Figures, Timing};
-use crate::broker::{Broker, State};
-use crate::clock::Clock;
 use crate::flow::FlowCommand;
-use crate::types::{Nanos, Quantity};
+use rialto_base::clock::Clock;
+use rialto_base::types::{Nanos, Quantity};
+use rialto_client::broker::{Broker, State};
 use std::time::Duration;
 
 const MS: u64 = 1_000_000;

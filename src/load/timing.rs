@@ -1,7 +1,7 @@
 //! When answers came: latency in all and over time, and outages.
 
-use crate::types::Nanos;
 use hdrhistogram::Histogram;
+use rialto_base::types::Nanos;
 
 /// Messages that wait for so long without any answer are an outage.
 const OUTAGE_NS: u64 = 50_000_000;

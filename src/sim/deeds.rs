@@ -4,11 +4,11 @@
 //! Must not know what becomes of them.
 
 use super::Dice;
-use crate::exchange::Naive;
-use crate::exchange::act::*;
-use crate::exchange::command::{FLAG_POST_ONLY, MassCancel, MessageBody, SwitchEntry};
-use crate::exchange::genesis::{Genesis, SymbolSpec, TOTAL_MAX};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::Naive;
+use rialto_exchange::act::*;
+use rialto_exchange::command::{FLAG_POST_ONLY, MassCancel, MessageBody, SwitchEntry};
+use rialto_exchange::genesis::{Genesis, SymbolSpec, TOTAL_MAX};
 use std::collections::VecDeque;
 
 /// The price around which simulated brokers trade: 10.00.

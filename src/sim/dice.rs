@@ -3,7 +3,7 @@
 //! Consumes a seed and a purpose; produces choices. Each purpose has a stream of its own, so that a
 //! choice more in one place changes nothing in another. Whole numbers only.
 
-use crate::random::SplitMix64;
+use rialto_base::random::SplitMix64;
 
 /// A stream of choices.
 #[derive(Clone, Copy, Debug)]

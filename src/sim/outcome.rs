@@ -1,7 +1,7 @@
 //! Outcome: what a run, or many, came to.
 
 use super::{CRASHES_MIN, ORDERS_MIN, Tally, Violation};
-use crate::net::NetworkCounts;
+use rialto_net::NetworkCounts;
 use std::fmt;
 
 /// Counts of what the world did.

@@ -17,9 +17,9 @@ pub(super) use settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
 pub(super) use trading::{REFERENCE, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
-use crate::config::Durability;
-use crate::net::{LinkFaults, Way};
-use crate::store::Tier;
+use rialto_control::config::Durability;
+use rialto_net::{LinkFaults, Way};
+use rialto_store::Tier;
 use std::fmt;
 use std::str::FromStr;
 

@@ -1,6 +1,6 @@
 //! How often the rules of `exchange/trading.md` were met, in one run or in many. Both worlds print it.
 
-use crate::exchange::event::EventBody;
+use rialto_exchange::event::EventBody;
 
 /// Counts by name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -47,7 +47,7 @@ impl Traded {
             EventBody::Collars(m) if m.extension == 0 => "pauses",
             EventBody::Collars(_) => "pauses extended",
             EventBody::BreakerReached(_) => "breakers",
-            EventBody::Broken(m) if m.side == crate::types::Side::Buy => "busts",
+            EventBody::Broken(m) if m.side == rialto_base::types::Side::Buy => "busts",
             EventBody::Restated(m) if m.reason == b'R' => "new peaks",
             EventBody::Restated(_) => "stops entered",
             EventBody::Canceled(m) if m.reason == b'T' && m.by == TERMS => "orders timed out",
@@ -68,4 +68,4 @@ impl Traded {
     }
 }
 
-const TERMS: u8 = crate::exchange::event::CanceledBy::Terms as u8;
+const TERMS: u8 = rialto_exchange::event::CanceledBy::Terms as u8;

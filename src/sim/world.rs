@@ -26,16 +26,16 @@ use super::{
     Actor, Cast, Dice, EXCHANGE, Evidence, GATEWAY, Happening, Observer, Stage, Tally, Tap,
     Violation, When,
 };
-use crate::config::Config;
-use crate::net::{MemoryNetwork, Taps};
-use crate::shadow::Shadow;
-use crate::types::*;
 use disk::DiskSeen;
 use exchange::Exchange;
 use followers::Followers;
 use host::Host;
 use ladder::Ladder;
 use poison::{Drill, Poison};
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_net::{MemoryNetwork, Taps};
+use rialto_replay::shadow::Shadow;
 use snapshots::{Follows, SnapshotsSeen};
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

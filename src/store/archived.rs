@@ -10,8 +10,8 @@ use super::recovery::source;
 use super::segment::{Segment, file_name};
 use super::target::{Failure, Target};
 use super::{ArchiverOptions, Control, Damage, Log, LogIndex, Mark, StorageFile, StoreError};
-use crate::planted::{self, Bug};
-use crate::types::{Nanos, Seq};
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::{Nanos, Seq};
 use std::io;
 use std::sync::Arc;
 

@@ -18,8 +18,8 @@ use super::archived::ArchivedLog;
 use super::preparer::Preparer;
 use super::target::Failure;
 use super::{CommitPolicy, Control, Log, LogIndex, StoreError};
-use crate::agent::Agent;
-use crate::types::Nanos;
+use rialto_base::agent::Agent;
+use rialto_base::types::Nanos;
 use std::sync::Arc;
 
 /// Command groups in a row while something else waits.
@@ -132,8 +132,8 @@ impl Archiver {
 
     /// Leaves the system's copy of what is archived in memory. For hosts where a thread may keep a CPU for itself for
     /// good: the archiver would wait for that CPU, and the venue for the archiver.
-    #[cfg(feature = "cli")]
-    pub(crate) fn keep_copies(&mut self) {
+    #[doc(hidden)]
+    pub fn keep_copies(&mut self) {
         self.logs.iter_mut().for_each(|log| log.keeps_copies = true);
     }
 

@@ -1,6 +1,6 @@
 //! A place in the logs of a data directory that stays valid: what a follower's user keeps.
 
-use crate::types::Seq;
+use rialto_base::types::Seq;
 use std::fmt;
 use std::str::FromStr;
 

@@ -8,7 +8,7 @@
 use super::publish::MarkCell;
 use super::segment::sync_dir;
 use super::{LogIndex, LogOptions, Mapping, OpenMode, Storage, StoreError};
-use crate::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq};
 use std::io;
 use std::mem::offset_of;
 use std::path::{Path, PathBuf};
@@ -247,7 +247,8 @@ impl Control {
     }
 
     /// Moves the committed mark back, when recovery cuts what nobody was told.
-    pub(crate) fn lower_committed(&self, log: LogIndex, mark: Mark) {
+    #[doc(hidden)]
+    pub fn lower_committed(&self, log: LogIndex, mark: Mark) {
         self.cell_mut(log).committed.lower(mark);
     }
 
@@ -370,8 +371,9 @@ impl Control {
     }
 
     /// So many percent of the hot tier of a day that nobody writes are not archived.
-    #[cfg(test)]
-    pub(crate) fn pretend_backlog(&self, percent: u64) {
+    #[cfg(feature = "fixture")]
+    #[doc(hidden)]
+    pub fn pretend_backlog(&self, percent: u64) {
         let bytes = (self.backlog(LogIndex::Command).hot_bytes * percent).div_ceil(100);
         let archived = self.archived(LogIndex::Command);
         let position = archived.position + bytes;

@@ -18,7 +18,7 @@ use super::{
     Archiver, ArchiverOptions, Control, Copied, FileSystem, Log, LogIndex, LogOptions, OpenMode,
     Recovered, Storage, StorageFile, StoreError, file_name, files, hot,
 };
-use crate::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -306,14 +306,14 @@ impl Day {
     }
 
     /// True when the run before ended in [`Day::seal`].
-    #[cfg(feature = "cli")]
-    pub(crate) fn was_sealed(&self) -> bool {
+    #[doc(hidden)]
+    pub fn was_sealed(&self) -> bool {
         self.sealed
     }
 
     /// True when the hot tier is that of a run of this boot.
-    #[cfg(feature = "cli")]
-    pub(crate) fn was_in_memory(&self) -> bool {
+    #[doc(hidden)]
+    pub fn was_in_memory(&self) -> bool {
         self.hot_known
     }
 
@@ -379,7 +379,8 @@ pub fn give_back_unwritten(storage: &dyn Storage, data: &Path) -> Result<(), Sto
     Ok(())
 }
 
-pub(crate) fn make_dir(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
+#[doc(hidden)]
+pub fn make_dir(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
     // What is new has a name in the directory above, which has to be as durable as what it will hold.
     let new: Vec<&Path> = dir.ancestors().take_while(|d| !storage.exists(d)).collect();
     storage.create_dir_all(dir).map_err(|e| StoreError::io("create", dir, e))?;

@@ -116,7 +116,8 @@ impl Day {
     }
 
     /// The same for the day in `dir`, which nobody has open.
-    pub(crate) fn note_ended_in(
+    #[doc(hidden)]
+    pub fn note_ended_in(
         storage: &dyn Storage,
         dir: &Path,
         state_hash: u64,

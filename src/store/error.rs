@@ -96,7 +96,8 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    pub(crate) fn io(operation: &'static str, path: &Path, cause: io::Error) -> StoreError {
+    #[doc(hidden)]
+    pub fn io(operation: &'static str, path: &Path, cause: io::Error) -> StoreError {
         StoreError::Io { operation, path: path.into(), cause }
     }
 

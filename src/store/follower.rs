@@ -11,8 +11,8 @@ mod day;
 use super::day::is_day;
 use super::ended::{find_day, first_day, newest_days};
 use super::{Bookmark, DayView, LogIndex, ReadError, Record, Storage, StoreError};
-use crate::types::Seq;
 use day::{FollowedDay, Told, Wanted};
+use rialto_base::types::Seq;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -5,9 +5,9 @@
 use super::packed::{Conversion, Form};
 use super::segment::{file_name, list};
 use super::{Control, Day, Log, LogIndex, Storage, StorageFile, StoreError, hot, newest_days};
-use crate::agent::Agent;
-use crate::counters::counters;
-use crate::types::Nanos;
+use rialto_base::agent::Agent;
+use rialto_base::counters::counters;
+use rialto_base::types::Nanos;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -9,8 +9,8 @@ use super::draft::Draft;
 use super::pool::Taken;
 use super::segment::{Segment, file_name, list};
 use super::{Control, Log, StoreError};
-use crate::agent::Agent;
-use crate::types::Nanos;
+use rialto_base::agent::Agent;
+use rialto_base::types::Nanos;
 use std::sync::Arc;
 
 /// Segments kept ready behind the one being written.

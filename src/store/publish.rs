@@ -20,7 +20,7 @@ use std::sync::{
 };
 
 use super::Mark;
-use crate::types::Seq;
+use rialto_base::types::Seq;
 use std::sync::atomic::Ordering;
 
 /// An atomic word in memory that writer and readers share.

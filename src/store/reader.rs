@@ -9,7 +9,7 @@ use super::record::{Header, KIND_PAD};
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name};
 use super::window::Window;
 use super::{Control, Copied, Damage, Log, LogIndex, ReadError, Record, StoreError};
-use crate::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -126,7 +126,8 @@ impl Reader {
     /// After [`Reader::next`] has given `None`: true when there is more up to the mark, and another thread looked for a
     /// segment just then. Ask again.
     #[inline]
-    pub(crate) fn is_held_up(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_held_up(&self) -> bool {
         self.bound != Bound::Whole && self.position() < self.limit
     }
 
@@ -156,7 +157,8 @@ impl Reader {
 
     /// True when the reader has reached its bound, so that [`Reader::next`] would give `None`. Reads no record.
     #[inline(always)]
-    pub(crate) fn is_caught_up(&mut self) -> bool {
+    #[doc(hidden)]
+    pub fn is_caught_up(&mut self) -> bool {
         let position = self.position();
         if position < self.limit {
             return false;

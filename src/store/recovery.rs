@@ -11,8 +11,8 @@ use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, is_zero, list, sy
 use super::target::{clear_marks, vouched};
 use super::window::Window;
 use super::{Damage, Log, LogOptions, Mark, OpenMode, ReadError, Reader, Storage, StoreError};
-use crate::planted::{self, Bug};
-use crate::types::{Nanos, Seq};
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::{Nanos, Seq};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use super::hot;
 use super::{
     ArchiverOptions, Control, Day, DaySpec, LogIndex, Mark, Storage, StoreError, confirmed,
 };
-use crate::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq};
 use std::path::{Path, PathBuf};
 
 /// What became of the hot directory of a day that is over.

@@ -10,7 +10,7 @@ use super::record::{HEADER_BYTES, Header, RECORD_ALIGN, checksum};
 use super::{
     Damage, LogIndex, LogOptions, Mapping, OpenMode, Storage, StorageFile, StoreError, publish,
 };
-use crate::planted::{self, Bug};
+use rialto_base::planted::{self, Bug};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU32;
@@ -303,7 +303,9 @@ impl Segment {
     #[inline(always)]
     pub(super) fn soon(&self, offset: usize) {
         for line in 0..3 {
-            crate::table::soon_at(self.map.base().wrapping_add(offset).wrapping_add(64 * line));
+            rialto_base::table::soon_at(
+                self.map.base().wrapping_add(offset).wrapping_add(64 * line),
+            );
         }
     }
 

@@ -230,7 +230,7 @@ fn decode(bytes: &[u8; MARK_BYTES], options: &LogOptions, index: u64) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::{Faults, LogIndex, MemoryStorage, Storage, Tier, file_name};
+    use crate::{Faults, LogIndex, MemoryStorage, Storage, Tier, file_name};
     use std::sync::Arc;
 
     fn archive(dir: &Path) -> (Arc<MemoryStorage>, LogOptions) {

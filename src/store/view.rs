@@ -8,7 +8,7 @@ use super::{
     Control, Copied, Log, LogIndex, LogOptions, PlainFile, Storage, StoreError, confirmed,
     file_name, files, hot,
 };
-use crate::types::Seq;
+use rialto_base::types::Seq;
 use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;

@@ -7,7 +7,7 @@
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, check_header, file_name};
 use super::{Damage, LogOptions, PlainFile, StoreError};
-use crate::planted::{self, Bug};
+use rialto_base::planted::{self, Bug};
 use std::io;
 use std::path::{Path, PathBuf};
 

@@ -12,8 +12,8 @@ use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_BYTES_MAX, record_byt
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, list};
 use super::window::Window;
 use super::{AppendError, Control, Log, LogIndex, Mark, Recovered, StoreError};
-use crate::planted::{self, Bug};
-use crate::types::{Nanos, Seq};
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::{Nanos, Seq};
 use std::path::Path;
 use std::sync::Arc;
 

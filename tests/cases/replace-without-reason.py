@@ -2,7 +2,7 @@
 above what an order may have, the account has no funds for it. Each time it only hears Canceled "U".
 
 Right: three reasons that a program can tell apart; where they are Rejected codes, those of the table in
-client/src/wire/ouch.md: 0x001D price, 0x0013 or 0x001E quantity, 0x0020 funds. The standard cancels the old order with "U" in
+src/base/wire/ouch.md: 0x001D price, 0x0013 or 0x001E quantity, 0x0020 funds. The standard cancels the old order with "U" in
 this case and has no code for the cause; its later versions let Canceled carry an appendage, which old clients skip.
 """
 

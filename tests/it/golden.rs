@@ -63,12 +63,12 @@ fn check_page(page: &str, heading: &str, fields: Fields) {
     assert_eq!(rows.next(), None, "{heading}: the page has more rows");
 }
 
-const OUCH_PAGE: &str = include_str!("../../client/src/wire/ouch.md");
-const ITCH_PAGE: &str = include_str!("../../client/src/wire/itch.md");
-const MOLD_PAGE: &str = include_str!("../../client/src/wire/mold.md");
-const SOUP_PAGE: &str = include_str!("../../client/src/wire/soup.md");
-const GLIMPSE_PAGE: &str = include_str!("../../client/src/wire/glimpse.md");
-const SESSION_PAGE: &str = include_str!("../../client/src/wire/session.md");
+const OUCH_PAGE: &str = include_str!("../../src/base/wire/ouch.md");
+const ITCH_PAGE: &str = include_str!("../../src/base/wire/itch.md");
+const MOLD_PAGE: &str = include_str!("../../src/base/wire/mold.md");
+const SOUP_PAGE: &str = include_str!("../../src/base/wire/soup.md");
+const GLIMPSE_PAGE: &str = include_str!("../../src/base/wire/glimpse.md");
+const SESSION_PAGE: &str = include_str!("../../src/base/wire/session.md");
 
 /// 14:00 in ns since midnight.
 const TWO_PM: u64 = 50_400_000_000_000;

@@ -19,7 +19,7 @@ fn only_a_binary_of_the_feature_has_planted_bugs() {
 fn every_planted_bug_has_its_hook() {
     let hooks: String = crate::tidy::sources()
         .into_iter()
-        .filter(|file| !file.ends_with("src/planted.rs"))
+        .filter(|file| !file.ends_with("src/base/planted.rs"))
         .map(|file| std::fs::read_to_string(file).unwrap())
         .collect();
     let planted: BTreeSet<&str> = hooks

@@ -1,181 +1,130 @@
-//! Who may name whom: the module table of ARCHITECTURE.md as a test.
+//! Who may name whom inside a crate, and the other rules about source that no compiler checks.
 //!
-//! Reads every source file, takes comments and literals out, resolves each path that starts with
-//! `crate::`, `rialto::` or `super::` (also inside braces) to a top-level module, and holds it
-//! against the table. A re-export across modules would be a way round the table: it is refused.
+//! Cargo holds the order of the crates. This file reads each source file, takes comments and literals out, and resolves the
+//! paths that start with `crate::`, `super::` or the name of one of rialto's crates, also inside braces.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// Module -> modules that it may name. `exchange::data` stands for the exchange's [`DATA`]: what
-/// is in a day's files, not what makes it. Changing a row is a change of
-/// architecture: say so in the commit and in ARCHITECTURE.md.
-const TABLE: &[(&str, &[&str])] = &[
-    ("types", &[]),
-    ("layout", &["types"]),
-    ("random", &[]),
-    // Its hooks may stand anywhere: see `modules_name_only_what_the_table_allows`.
-    ("planted", &[]),
-    // For the tests of any module.
-    ("testing", &[]),
-    ("clock", &["types"]),
-    ("agent", &["types", "clock", "counters"]),
-    ("ring", &["types", "sync"]),
-    ("lane", &["sync"]),
-    ("sync", &[]),
-    ("counters", &["types"]),
-    ("board", &["types", "exchange::data"]),
-    // A socket's time of arrival is one of the wall clock, and a port tells one of the monotonic clock.
-    ("net", &["types", "random", "agent", "counters", "lane", "sync", "clock"]),
-    ("wire", &["types"]),
-    ("table", &[]),
-    ("exchange", &["types", "layout", "table"]),
-    ("store", &["types", "random", "agent", "counters", "table"]),
-    // Egress names the clock: it measures when a report was handed to the socket.
+/// Each module of a crate, with the modules of the same crate that it may name.
+type Rows = &'static [(&'static str, &'static [&'static str])];
+
+/// The crates that have several subjects. Changing a row is a change of architecture: say so in the commit and in
+/// ARCHITECTURE.md.
+const LAYERS: &[(&str, Rows)] = &[
     (
-        "gateway",
+        "base",
         &[
-            "types",
-            "random",
-            "clock",
-            "agent",
-            "ring",
-            "counters",
-            "board",
-            "net",
-            "wire",
-            "store",
-            "table",
-            "exchange::data",
+            ("types", &[]),
+            ("wire", &["types"]),
+            ("clock", &["types"]),
+            ("counters", &["types"]),
+            ("agent", &["types", "clock", "counters"]),
+            ("sync", &[]),
+            ("ring", &["types", "sync"]),
+            ("lane", &["sync"]),
+            ("table", &[]),
+            ("random", &[]),
+            ("planted", &[]),
+            ("testing", &[]),
+        ],
+    ),
+    (
+        "client",
+        &[
+            ("broker", &[]),
+            ("subscriber", &[]),
+            ("error", &["broker"]),
+            ("settings", &["broker", "subscriber"]),
+            ("sheet", &["broker", "subscriber", "settings"]),
+            ("session", &["broker"]),
+            ("feed", &["subscriber"]),
+            ("blocking", &["broker", "subscriber", "settings"]),
+        ],
+    ),
+    (
+        "replay",
+        &[
+            ("guard", &[]),
+            ("applier", &["guard"]),
+            ("replay", &["guard", "applier"]),
+            ("feed_index", &[]),
+            ("snapshot", &["feed_index"]),
+            ("shadow", &["guard", "applier", "snapshot"]),
+            ("chain", &["guard"]),
+            ("tracker", &[]),
+        ],
+    ),
+    (
+        "path",
+        &[
+            ("board", &[]),
+            ("sequencer", &[]),
             // Where both share a thread, ingress drives the inbound sequencer: its commands' fields
             // are written into the log's record and nowhere before.
-            "sequencer",
+            ("gateway", &["board", "sequencer"]),
+            // The engine drives the outbound sequencer: the sink of apply is where events get their place.
+            ("engine", &["board", "sequencer"]),
+            ("publisher", &[]),
+            ("retransmitter", &["publisher"]),
+            ("timer", &["board"]),
         ],
     ),
-    ("sequencer", &["types", "agent", "ring", "counters", "store", "exchange::data"]),
-    // The engine drives the outbound sequencer: the sink of apply is where events get their place.
     (
-        "engine",
+        "control",
         &[
-            "types",
-            "agent",
-            "counters",
-            "board",
-            "store",
-            "guard",
-            "exchange",
-            "sequencer",
-            "applier",
+            ("csv_table", &[]),
+            ("status", &[]),
+            ("config", &["csv_table", "status"]),
+            ("admin", &["config", "status"]),
+            ("host", &["config"]),
         ],
     ),
-    ("publisher", &["types", "agent", "counters", "net", "wire", "store", "exchange::data"]),
     (
-        "retransmitter",
+        "node",
         &[
-            "types",
-            "agent",
-            "counters",
-            "net",
-            "wire",
-            "store",
-            "exchange::data",
-            "publisher",
-            "feed_index",
+            ("timekeeper", &[]),
+            ("cluster", &["timekeeper"]),
+            ("topology", &["timekeeper", "cluster"]),
         ],
     ),
-    ("guard", &["types", "store"]),
-    ("timer", &["types", "agent", "ring", "counters", "board", "store", "exchange::data"]),
-    ("broker", &["types", "random", "agent", "clock", "net", "wire"]),
-    ("subscriber", &["types", "agent", "clock", "net", "wire"]),
-    ("error", &["types", "wire", "broker"]),
-    ("settings", &["types", "net", "broker", "subscriber"]),
-    ("sheet", &["types", "broker", "subscriber", "settings"]),
-    ("session", &["types", "net", "wire", "broker"]),
-    ("feed", &["types", "net", "subscriber"]),
-    ("blocking", &["types", "agent", "clock", "net", "wire", "broker", "subscriber", "settings"]),
-    ("flow", &["types", "random"]),
-    ("load", &["types", "agent", "clock", "net", "wire", "broker", "subscriber", "flow"]),
-    // A calendar is a table as those of order flow.
-    ("config", &["types", "exchange::data", "guard", "net", "flow", "status", "wire"]),
-    // The measured gaps need a pinned thread and a clock.
-    ("host", &["types", "agent", "clock", "counters", "config", "net", "table"]),
-    ("applier", &["types", "guard", "store", "exchange"]),
-    ("replay", &["types", "guard", "store", "exchange", "applier"]),
-    ("feed_index", &[]),
-    ("snapshot", &["types", "store", "exchange", "feed_index"]),
-    (
-        "shadow",
-        &["types", "agent", "counters", "store", "guard", "exchange", "applier", "snapshot"],
-    ),
-    ("chain", &["types", "agent", "store", "guard", "exchange::data"]),
-    ("tracker", &["types", "exchange::data"]),
-    ("status", &[]),
-    ("timekeeper", &["types", "clock", "store"]),
-    // Its member takes the place of the inbound sequencer. The feed's released number travels between the nodes.
-    (
-        "cluster",
-        &[
-            "types",
-            "layout",
-            "agent",
-            "ring",
-            "counters",
-            "board",
-            "net",
-            "store",
-            "guard",
-            "config",
-            "status",
-            "timekeeper",
-            "sequencer",
-            "publisher",
-            "exchange::data",
-        ],
-    ),
-    // It puts commands into a ring of the sequencer, and shares the gateway's token bucket, networks and derived keys.
-    (
-        "admin",
-        &[
-            "types",
-            "layout",
-            "clock",
-            "agent",
-            "ring",
-            "counters",
-            "board",
-            "net",
-            "store",
-            "config",
-            "status",
-            "sequencer",
-            "gateway",
-            "exchange::data",
-        ],
-    ),
-    ("topology", &["*"]),
-    ("sim", &["*"]),
-    ("cli", &["*"]),
-    ("main", &["cli"]),
 ];
 
 /// Modules of the exchange whose values stand in a day's files.
 const DATA: &[&str] = &[
-    "command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees", "identity",
+    "command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees",
+    "identity", "layout",
+];
+
+/// Code that needs only the exchange's [`DATA`], although its crate can name all of the exchange.
+const WITHOUT_MATCHING: &[&str] = &[
+    "src/replay/chain",
+    "src/replay/tracker",
+    "src/path/board",
+    "src/path/gateway",
+    "src/path/sequencer",
+    "src/path/publisher",
+    "src/path/retransmitter",
+    "src/path/timer",
+    "src/control",
+    "src/node/cluster",
+    "serve/src",
 ];
 
 /// Modules and files that are not on the order path and may log. All others may not: a log line allocates and waits.
 const COLD: &[&str] = &[
     "src/cli",
     "src/main.rs",
-    "src/host",
-    "src/topology",
+    "src/control/host",
+    "src/node/topology",
+    "src/node/timekeeper.rs",
+    "src/load/fill.rs",
     "src/sim",
-    "src/guard",
-    "src/shadow",
-    "src/shadow.rs",
-    "src/chain",
-    "src/timekeeper.rs",
-    "client/src/testing.rs",
+    "src/replay/guard",
+    "src/replay/shadow",
+    "src/replay/shadow.rs",
+    "src/replay/chain",
+    "src/base/testing.rs",
     // Agents with threads of their own.
     "src/store/archiver.rs",
     "src/store/preparer.rs",
@@ -186,49 +135,67 @@ const COLD_FUNCTIONS: &[(&str, &str)] = &[("src/store/reader.rs", "fn stop(")];
 const LOG_WORDS: &[&str] = &["tracing", "println!", "print!", "dbg!", "stdout(", "stderr("];
 
 #[test]
-fn modules_name_only_what_the_table_allows() {
-    let table: BTreeMap<&str, BTreeSet<&str>> =
-        TABLE.iter().map(|(m, allowed)| (*m, allowed.iter().copied().collect())).collect();
+fn modules_name_only_what_the_table_of_their_crate_allows() {
     let mut faults = Vec::new();
     let mut seen = BTreeSet::new();
     for file in sources() {
-        let text = code_only(&std::fs::read_to_string(&file).unwrap());
         let module = module_path(&file);
-        let Some(top) = module.first().cloned() else { continue }; // lib.rs declares only
-        seen.insert(top.clone());
-        let Some(allowed) = table.get(top.as_str()) else {
+        let [layer, top, ..] = &module[..] else { continue }; // lib.rs declares only
+        let Some((_, rows)) = LAYERS.iter().find(|(name, _)| name == layer) else { continue };
+        let Some((_, allowed)) = rows.iter().find(|(name, _)| name == top) else {
             faults.push(format!("{}: module {top} is not in the table", file.display()));
             continue;
         };
-        for named in named_modules(&text, &module) {
-            let target = &named[0];
-            // The tests of the rules show that oversight finds their faults.
-            let is_oversight = named.starts_with(&["sim".into(), "oversight".into()]);
-            let anywhere = target == "testing"
-                || (target == "planted" && top != "types")
-                || (is_oversight && module.contains(&"tests".into()));
-            if anywhere
-                || *target == top
-                || !table.contains_key(target.as_str())
-                || allowed.contains("*")
+        seen.insert(format!("{layer}::{top}"));
+        for named in named_modules(&code_only(&std::fs::read_to_string(&file).unwrap()), &module) {
+            let [of_layer, target, ..] = &named[..] else { continue };
+            let is_module = of_layer == layer && rows.iter().any(|(name, _)| name == target);
+            if is_module
+                && target != top
+                && target != "testing"
+                && !allowed.contains(&target.as_str())
             {
-                continue;
-            }
-            let data =
-                target == "exchange" && named.get(1).is_some_and(|m| DATA.contains(&m.as_str()));
-            if allowed.contains(target.as_str()) || (data && allowed.contains("exchange::data")) {
-                continue;
-            }
-            faults.push(format!("{}: {top} names {}", file.display(), named.join("::")));
-        }
-        for line in text.lines() {
-            let line = line.trim();
-            if line.starts_with("pub use crate::") || line.starts_with("pub use super::super") {
-                faults.push(format!("{}: re-export across modules: {line}", file.display()));
+                faults.push(format!("{}: {top} names {}", file.display(), named.join("::")));
             }
         }
     }
-    assert!(seen.contains("types") && seen.contains("exchange"), "sources were not found");
+    let rows = LAYERS
+        .iter()
+        .flat_map(|(layer, rows)| rows.iter().map(move |(name, _)| format!("{layer}::{name}")));
+    assert_eq!(seen, rows.collect(), "a row has no source");
+    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+}
+
+/// That would be a way round the tables.
+#[test]
+fn no_module_re_exports_from_another_one() {
+    let mut faults = Vec::new();
+    for file in sources().into_iter().filter(|file| module_path(file).len() > 1) {
+        for line in code_only(&std::fs::read_to_string(&file).unwrap()).lines().map(str::trim) {
+            if line.starts_with("pub use crate::") || line.starts_with("pub use super::super") {
+                faults.push(format!("{}: {line}", file.display()));
+            }
+        }
+    }
+    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+}
+
+#[test]
+fn code_beside_the_engine_names_only_the_data_of_the_exchange() {
+    let mut faults = Vec::new();
+    for place in WITHOUT_MATCHING {
+        let alone = Path::new(env!("CARGO_MANIFEST_DIR")).join(place).with_extension("rs");
+        for file in sources_below(place).into_iter().chain(alone.exists().then_some(alone)) {
+            for named in named_modules(&product_code(&file), &module_path(&file)) {
+                if let [layer, module, ..] = &named[..]
+                    && layer == "exchange"
+                    && !DATA.contains(&module.as_str())
+                {
+                    faults.push(format!("{}: names {}", file.display(), named.join("::")));
+                }
+            }
+        }
+    }
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
@@ -237,10 +204,10 @@ fn modules_of_the_exchange_form_no_circle() {
     let mut names = BTreeMap::<String, BTreeSet<String>>::new();
     for file in sources_below("src/exchange") {
         let module = module_path(&file);
-        let Some(own) = module.get(1) else { continue }; // mod.rs declares only
+        let Some(own) = module.get(1) else { continue }; // lib.rs declares only
         for named in named_modules(&product_code(&file), &module) {
             let other = named.get(1).filter(|_| named[0] == "exchange");
-            // mod.rs re-exports `Exchange` and `Naive` from the modules of these names.
+            // lib.rs re-exports `Exchange` and `Naive` from the modules of these names.
             let other = other.map(|name| name.to_lowercase()).filter(|other| other != own);
             names.entry(own.clone()).or_default().extend(other);
         }
@@ -261,31 +228,28 @@ fn modules_of_the_exchange_form_no_circle() {
     assert!(names.is_empty(), "these modules name each other: {names:#?}");
 }
 
-/// What the program beside the exchange may name of this one: the logs, `broker`, `subscriber`, and plain values.
+/// What the program beside the exchange may name of its crates: the logs, the clients, and plain values.
 const SERVICES: &[&str] = &[
-    "types",
-    "clock",
-    "config",
-    "store",
-    "replay",
-    "tracker",
-    "client",
-    "broker",
-    "subscriber",
+    "base::types",
+    "base::clock",
+    "base::wire",
     "net",
-    "wire",
-    "status",
-    "admin",
-];
-/// Rules that they share with the exchange: a report's bytes, those of every feed and its repair, and which CPUs are left for others.
-const SHARED_RULES: &[&str] = &[
-    "gateway::write_report",
-    "host::aside",
-    "publisher::Heartbeat",
-    "publisher::feed",
-    "retransmitter::Admission",
-    "retransmitter::Budget",
-    "retransmitter::Rate",
+    "client",
+    "exchange",
+    "store",
+    "replay::replay",
+    "replay::tracker",
+    "control::config",
+    "control::status",
+    "control::admin",
+    // Rules that both share: a report's bytes, those of every feed and its repair, and which CPUs are left for others.
+    "path::gateway::write_report",
+    "path::publisher::Heartbeat",
+    "path::publisher::feed",
+    "path::retransmitter::Admission",
+    "path::retransmitter::Budget",
+    "path::retransmitter::Rate",
+    "control::host::aside",
 ];
 
 #[test]
@@ -294,15 +258,10 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
     let files = sources_below("serve/src");
     assert!(files.iter().any(|file| file.ends_with("follow.rs")), "sources were not found");
     for file in files {
-        let live = product_code(&file);
-        // Its own modules are no matter here.
-        let live = live.replace("crate::", "").replace("super::", "");
-        for named in named_modules(&live, &[]) {
-            let data = named[0] == "exchange"
-                && named.get(1).is_some_and(|module| DATA.contains(&module.as_str()));
-            let rule = SHARED_RULES.contains(&named.join("::").as_str());
-            if !data && !rule && !SERVICES.contains(&named[0].as_str()) {
-                faults.push(format!("{}: names rialto::{}", file.display(), named.join("::")));
+        for named in named_modules(&product_code(&file), &module_path(&file)) {
+            let is_allowed = |depth| SERVICES.contains(&named[..depth].join("::").as_str());
+            if named[0] != "serve" && !(1..=named.len()).any(is_allowed) {
+                faults.push(format!("{}: names rialto_{}", file.display(), named.join("::")));
             }
         }
     }
@@ -442,12 +401,16 @@ fn services_do_not_name_each_other() {
     let mut faults = Vec::new();
     for file in sources_below("serve/src") {
         let module = module_path(&file);
-        let Some(top) = module.first() else { continue }; // lib.rs declares only
+        let Some(top) = module.get(1) else { continue }; // lib.rs declares only
         let row = SERVE.iter().find(|(name, _)| name == top);
         let (_, allowed) = row.unwrap_or_else(|| panic!("module {top} is not in the table"));
-        for named in named_modules(&product_code(&file).replace("rialto::", ""), &module) {
-            let path = named.join("::");
-            if named[0] != *top && !["*", &named[0], &path].iter().any(|n| allowed.contains(n)) {
+        for named in named_modules(&product_code(&file).replace("rialto_serve::", ""), &module) {
+            let [layer, other, ..] = &named[..] else { continue };
+            let path = named[1..].join("::");
+            if layer == "serve"
+                && other != top
+                && !["*", other, &path].iter().any(|n| allowed.contains(n))
+            {
                 faults.push(format!("{}: {top} names {path}", file.display()));
             }
         }
@@ -475,13 +438,13 @@ fn hot_modules_do_not_log_or_print() {
 #[test]
 fn skipped_tests_say_so_through_the_helper() {
     // The second is a program without that harness.
-    let allowed = ["client/src/testing.rs", "xdp/tests/veth/main.rs", file!()];
+    let allowed = ["src/base/testing.rs", "xdp/tests/veth/main.rs", file!()];
     for file in
         ["src", "client", "tests", "serve", "bench", "interop", "xdp"].map(sources_below).concat()
     {
         let says = std::fs::read_to_string(&file).unwrap().contains("\"SKIPPED");
         let allowed = allowed.iter().any(|name| file.ends_with(name));
-        assert!(allowed || !says, "{}: call rialto::testing::skipped", file.display());
+        assert!(allowed || !says, "{}: call rialto_base::testing::skipped", file.display());
     }
 }
 
@@ -499,16 +462,21 @@ fn the_exchange_is_pure() {
         "rand",
     ];
     let mut faults = Vec::new();
-    for file in sources() {
-        if module_path(&file).first().is_none_or(|top| top != "exchange") {
-            continue;
-        }
+    for file in sources_below("src/exchange") {
         let text = code_only(&std::fs::read_to_string(&file).unwrap());
         for word in words {
             let allowed = word == "unsafe"
                 && text.matches("unsafe").count() == text.matches("forbid(unsafe_code)").count();
             if text.contains(word) && !allowed {
                 faults.push(format!("{} contains {word}", file.display()));
+            }
+        }
+        // The rest of that crate has the clock, threads, random numbers and the bytes of the wire.
+        for named in named_modules(&text, &module_path(&file)) {
+            if named[0] == "base"
+                && !["types", "table", "planted", "testing"].contains(&named[1].as_str())
+            {
+                faults.push(format!("{} names {}", file.display(), named.join("::")));
             }
         }
     }
@@ -519,13 +487,19 @@ fn the_exchange_is_pure() {
 fn the_reader_sees_paths_through_super_braces_and_comments() {
     let module = |parts: &[&str]| parts.iter().map(|s| s.to_string()).collect::<Vec<_>>();
     let text = code_only(
-        "// use crate::topology::X;\nuse crate::{net::{self, Port}, wire::ouch};\nlet s = \"crate::cli\";\nsuper::super::store::open();",
+        "// use crate::engine::X;\nuse crate::{board::{self, Grant}, timer};\nlet s = \"crate::cli\";\nsuper::super::sequencer::open();\nuse rialto_base::wire::ouch::Enter;",
     );
-    let named: Vec<String> = named_modules(&text, &module(&["gateway", "ingress"]))
-        .into_iter()
-        .map(|n| n[0].clone())
-        .collect();
-    assert_eq!(named, ["net", "net", "wire", "store"]);
+    let named = named_modules(&text, &module(&["path", "gateway", "ingress"]));
+    assert_eq!(
+        Vec::from_iter(named.iter().map(|path| path.join("::"))),
+        [
+            "path::board",
+            "path::board::Grant",
+            "path::timer",
+            "base::wire::ouch",
+            "path::sequencer::open"
+        ]
+    );
 }
 
 #[test]
@@ -556,12 +530,11 @@ fn sources_below(root: &str) -> Vec<PathBuf> {
     found
 }
 
-/// `src/gateway/ingress.rs` -> [gateway, ingress]; `src/lib.rs` -> [].
+/// The crate and the modules of a file: `src/path/gateway/ingress.rs` -> [path, gateway, ingress]; `client/src/lib.rs` -> [client].
 fn module_path(file: &Path) -> Vec<String> {
-    let src = file.ancestors().find(|dir| dir.ends_with("src")).unwrap();
-    let relative = file.strip_prefix(src).unwrap().with_extension("");
-    let mut parts: Vec<String> =
-        relative.iter().map(|p| p.to_string_lossy().into_owned()).collect();
+    let relative = file.strip_prefix(env!("CARGO_MANIFEST_DIR")).unwrap().with_extension("");
+    let parts = relative.iter().map(|part| part.to_string_lossy().into_owned());
+    let mut parts: Vec<String> = parts.filter(|part| part != "src").collect();
     if parts.last().is_some_and(|p| p == "mod" || p == "lib") {
         parts.pop();
     }
@@ -633,16 +606,16 @@ fn code_only(text: &str) -> String {
     String::from_utf8_lossy(&out).into_owned()
 }
 
-/// Every crate-rooted path named in `text`, as its first segments.
+/// Every path into one of rialto's crates that `text` names: the crate without `rialto_`, and up to two more segments.
 fn named_modules(text: &str, module: &[String]) -> Vec<Vec<String>> {
     let mut named = Vec::new();
-    for root in ["crate::", "rialto::"] {
+    for (root, base) in [("crate::", &module[..1]), ("rialto_", &[])] {
         for (at, _) in text.match_indices(root) {
             let before = text[..at].chars().next_back();
             if before.is_some_and(|c| c.is_alphanumeric() || c == '_' || c == '$' || c == ':') {
                 continue;
             }
-            expand(&text[at + root.len()..], &[], &mut named);
+            expand(&text[at + root.len()..], base, &mut named);
         }
     }
     for (at, _) in text.match_indices("super::") {
@@ -663,7 +636,7 @@ fn named_modules(text: &str, module: &[String]) -> Vec<Vec<String>> {
     named
 }
 
-/// Reads `a::b`, `{a, b::{c}}` after a root; pushes the first two segments of each.
+/// Reads `a::b`, `{a, b::{c}}` after a root; pushes the first three segments of each.
 fn expand(rest: &str, base: &[String], named: &mut Vec<Vec<String>>) {
     let rest = rest.trim_start();
     if let Some(list) = rest.strip_prefix('{') {
@@ -693,7 +666,7 @@ fn expand(rest: &str, base: &[String], named: &mut Vec<Vec<String>>) {
     let mut path = base.to_vec();
     path.push(word.clone());
     if let Some(after) = rest[word.len()..].strip_prefix("::")
-        && path.len() < 2
+        && path.len() < 3
     {
         expand(after, &path, named);
         return;

@@ -5,14 +5,17 @@
 //! `cargo test -p rialto-loom` compiles these files alone, not the crates that they belong to.
 #![allow(dead_code, unused_imports)] // the models use a part of each file
 
-#[path = "../../client/src/lane.rs"]
+#[path = "../../src/base/lane.rs"]
 mod lane;
 #[path = "../../src/store/publish.rs"]
 mod publish;
-#[path = "../../src/ring.rs"]
+#[path = "../../src/base/ring.rs"]
 mod ring;
-#[path = "../../client/src/sync.rs"]
+#[path = "../../src/base/sync.rs"]
 mod sync;
+
+// `publish` finds `types` under this name.
+extern crate self as rialto_base;
 
 /// The plain data that `publish` takes from other modules.
 mod types {

@@ -5,7 +5,7 @@ from .suite import UNPRIVILEGED, Lane, Suite
 ALONE, BACKGROUND, IDLE = Lane.ALONE, Lane.BACKGROUND, Lane.IDLE
 SERVICES = "rialto rialto-serve"
 BENCH = "rialto rialto-bench"
-NEED_ROOT = "nic:: interface:: over_af_xdp store::tests::archiver"
+NEED_ROOT = "nic:: interface:: over_af_xdp tests::archiver::"
 QUICK = ["lint", "rust", "rust-serve", "sim", "sim_cluster", "instructions", "released", "crash", "gateways"]
 """What `tests/run --quick` runs."""
 CI = {
@@ -35,7 +35,7 @@ FETCH = "cargo tree --locked -p rialto >/dev/null"
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
 )
-OVERSIGHT = PLANTED.replace("cargo build", "cargo test --lib") + " oversight::finds_each_planted_bug"
+OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " oversight::finds_each_planted_bug"
 # These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
 SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart"
 SOME_CLUSTER_BUGS = (

@@ -6,9 +6,16 @@ import re
 from harness import REPOSITORY, program, run
 from runner.table import CI, GROUPS
 
+LAYERS = [f"rialto-{manifest.parent.name}" for manifest in REPOSITORY.glob("src/*/Cargo.toml")]
+
 
 def cargo(line, **env):
     return run("cargo", *line.split(), "--locked", cwd=REPOSITORY, env=env, seconds=3600)
+
+
+def below(selection):
+    """Name and version of a package, and of each crate that it depends on."""
+    return set(cargo(f"tree -p {selection} -e normal --prefix none --no-dedupe").splitlines())
 
 
 def files_of_rialto(selection):
@@ -23,7 +30,7 @@ def test_adding_the_services_does_not_compile_rialto_again():
     # Features follow from the packages. With --bin, cargo leaves out the services themselves, which take minutes.
     alone, with_services = files_of_rialto(""), files_of_rialto("-p rialto -p rialto-serve --bin rialto")
     assert alone & files_of_rialto("--config=tests/cargo.toml"), "tests/cargo.toml names a crate that rialto links"
-    assert alone & with_services, "rialto-serve changes features of a shared crate: see features-of-serve in Cargo.toml"
+    assert alone & with_services, "rialto-serve changes features of a shared crate: see serve/features"
 
 
 def test_only_hot_callers_have_their_own_copy_of_generic_code():
@@ -41,12 +48,24 @@ def test_the_program_has_no_debug_data():
 
 
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
-    tree = cargo("tree -p rialto --no-default-features -e normal --prefix none --no-dedupe")
-    assert len(set(tree.splitlines())) <= 41
+    assert len({crate for crate in below("rialto --no-default-features") if not crate.startswith("rialto")}) <= 39
+
+
+def test_the_core_has_no_crate_for_sockets_files_or_the_command_line():
+    crates = {crate.split()[0] for crate in below("rialto-exchange")}
+    assert {name for name in crates if name.startswith("rialto")} == {"rialto-exchange", "rialto-base"}
+    assert not crates & {"af_xdp", "socket2", "memmap2", "rustix", "zstd", "toml", "csv", "clap", "tracing"}
+
+
+def test_clients_and_the_order_path_do_not_depend_on_each_other():
+    own = {crate.split()[0] for crate in below("rialto-client --all-features") if crate.startswith("rialto")}
+    assert own == {"rialto-client", "rialto-net", "rialto-base"}
+    assert not [crate for crate in below("rialto-node") if crate.startswith("rialto-client")]
 
 
 def test_the_documentation_has_no_warnings():
-    cargo("doc --no-deps -p rialto -p rialto-client -p rialto-serve -p af_xdp", RUSTDOCFLAGS="-D warnings")
+    packages = " ".join(f"-p {name}" for name in ["rialto", "rialto-client", "rialto-serve", "af_xdp", *LAYERS])
+    cargo(f"doc --no-deps {packages}", RUSTDOCFLAGS="-D warnings")
 
 
 def test_the_readme_lists_every_suite():

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use rialto::exchange::command::*;
-use rialto::exchange::event::EventBody;
-use rialto::random::SplitMix64;
-use rialto::types::*;
+use rialto_base::random::SplitMix64;
+use rialto_base::types::*;
+use rialto_exchange::command::*;
+use rialto_exchange::event::EventBody;
 
 use super::{OPENING, Venue};
 

@@ -11,14 +11,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 use clap::Args;
-use rialto::agent::Agent;
-use rialto::config::Config;
-use rialto::exchange::Exchange;
-use rialto::exchange::closing::Closing;
-use rialto::exchange::command::{Command, kind};
-use rialto::exchange::event::Event;
-use rialto::store::{Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
-use rialto::types::*;
+use rialto_base::agent::Agent;
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_exchange::Exchange;
+use rialto_exchange::closing::Closing;
+use rialto_exchange::command::{Command, kind};
+use rialto_exchange::event::Event;
+use rialto_store::{Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
 
 use market::{ACCOUNTS, FIRMS, OWNERS, SYMBOLS};
 

@@ -4,10 +4,10 @@ use super::Result;
 use crate::real::{self, Rules};
 use crate::wire::cluster::free_ports;
 use crate::wire::{CONFIG, Place, Venue, check_interrupt, program};
-use rialto::clock::{Clock, SystemClock};
-use rialto::status::Status;
-use rialto::store::{FileStorage, Form, PlainFile};
-use rialto::subscriber::FeedAddresses;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_client::subscriber::FeedAddresses;
+use rialto_control::status::Status;
+use rialto_store::{FileStorage, Form, PlainFile};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddrV4, TcpStream};
@@ -50,7 +50,7 @@ pub struct Nodes<'a> {
     services: Option<Venue>,
     has_records: bool,
     clock: SystemClock,
-    begun: rialto::types::Nanos,
+    begun: rialto_base::types::Nanos,
 }
 
 impl<'a> Nodes<'a> {

@@ -3,14 +3,14 @@
 use super::nodes::{Addresses, SESSIONS, key, user};
 use super::{DayArgs, Result};
 use crate::real::{self, Mix, Unusual};
-use rialto::broker::{BrokerConfig, BrokerEvent, NewOrder, TimeInForce};
-use rialto::clock::SystemClock;
-use rialto::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
-use rialto::load::{Driver, Figures, Observer, Pace, day_shape};
-use rialto::net::{AnyPort, UdpPort};
-use rialto::subscriber::{FeedHandler, FeedOptions};
-use rialto::types::*;
-use rialto::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
+use rialto_base::clock::SystemClock;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
+use rialto_client::broker::{BrokerConfig, BrokerEvent, NewOrder, TimeInForce};
+use rialto_client::subscriber::{FeedHandler, FeedOptions};
+use rialto_load::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
+use rialto_load::{Driver, Figures, Observer, Pace, day_shape};
+use rialto_net::{AnyPort, UdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 

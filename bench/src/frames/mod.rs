@@ -18,7 +18,7 @@ use beside::Seen;
 use clap::Args;
 use model::{Model, frame_max};
 use mutants::{Attacker, KINDS, Seed};
-use rialto::status::Status;
+use rialto_control::status::Status;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;

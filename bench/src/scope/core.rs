@@ -2,13 +2,13 @@
 //! funds held and settled, matching, events with their numbers, state hash. The sink reads every event; it
 //! stores fills and writes no log.
 
-use rialto::exchange::Exchange;
-use rialto::exchange::ahead::{Ahead, RESTING_MIN};
-use rialto::exchange::command::{self, *};
-use rialto::exchange::event::{Event, EventBody, EventSink};
-use rialto::exchange::fees::{Fees, Schedule};
-use rialto::exchange::genesis::*;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::Exchange;
+use rialto_exchange::ahead::{Ahead, RESTING_MIN};
+use rialto_exchange::command::{self, *};
+use rialto_exchange::event::{Event, EventBody, EventSink};
+use rialto_exchange::fees::{Fees, Schedule};
+use rialto_exchange::genesis::*;
 
 use super::{TICK, pages, price, side, slots, symbol};
 use crate::measure::Engine;

@@ -1,10 +1,10 @@
 //! Scope "matching": the bare books. No sessions, funds, limits or events; the engine finds the slot of an
 //! order in a dense table of ids, as any user of the layer would.
 
-use rialto::exchange::ahead::RESTING_MIN;
-use rialto::exchange::matching::{Books, Submission};
-use rialto::table::soon;
-use rialto::types::*;
+use rialto_base::table::soon;
+use rialto_base::types::*;
+use rialto_exchange::ahead::RESTING_MIN;
+use rialto_exchange::matching::{Books, Submission};
 
 use super::{TICK, pages, price, side, slots, symbol};
 use crate::measure::Engine;

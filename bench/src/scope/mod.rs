@@ -5,8 +5,8 @@ pub mod matching;
 pub mod venue;
 pub mod yardstick;
 
-use rialto::exchange::genesis::SymbolSpec;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::genesis::SymbolSpec;
 
 use crate::stream::Stream;
 

@@ -5,11 +5,11 @@
 
 use std::path::Path;
 
-use rialto::config::Config;
-use rialto::exchange::command::*;
-use rialto::exchange::event::{CanceledBy, Event, EventBody, EventSink};
-use rialto::exchange::genesis::Genesis;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_exchange::command::*;
+use rialto_exchange::event::{CanceledBy, Event, EventBody, EventSink};
+use rialto_exchange::genesis::Genesis;
 
 use super::TICK;
 use super::core::{Core, MIDNIGHT, SESSIONS_MAX};
@@ -229,7 +229,7 @@ impl<const RULES: bool> Engine for Venue<RULES> {
 
 #[cfg(test)]
 mod tests {
-    use rialto::exchange::Naive;
+    use rialto_exchange::Naive;
 
     use super::*;
     use crate::scope::core::{first_commands, time_of};

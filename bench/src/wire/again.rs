@@ -6,7 +6,7 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use rialto::clock::{Clock, SystemClock};
+use rialto_base::clock::{Clock, SystemClock};
 use serde_json::{Value, json};
 
 use super::chart;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use rialto::net::xdp::PathWish;
+use rialto_net::xdp::PathWish;
 
 use crate::real::Rules;
 

@@ -9,13 +9,13 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use clap::Args;
-use rialto::admin::{self, Sweep};
-use rialto::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, StartAt};
-use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::act::{Deed, Limit, Outcome as Acted, Target, Why};
-use rialto::net::UdpPort;
-use rialto::net::xdp::PathWish;
-use rialto::types::*;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, StartAt};
+use rialto_control::admin::{self, Sweep};
+use rialto_exchange::act::{Deed, Limit, Outcome as Acted, Target, Why};
+use rialto_net::UdpPort;
+use rialto_net::xdp::PathWish;
 use serde_json::{Value, json};
 
 use super::client::Outcome;

@@ -6,7 +6,7 @@
 use super::judge::Verdict;
 use super::results::{Quantile, RESIDENCE, Results, STAGES};
 use super::rows::{Part, Row};
-use rialto::load::svg::{Anchor, Svg};
+use rialto_load::svg::{Anchor, Svg};
 
 const WIDTH: f64 = 1_480.0;
 const MARGIN: f64 = 56.0;

@@ -5,10 +5,10 @@
 //! without an answer stays one. Must not know what serves.
 
 use hdrhistogram::Histogram;
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::Port;
-use rialto::types::{Nanos, SessionName};
-use rialto::wire::mold::{self, Header, PacketBuilder};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::mold::{self, Header, PacketBuilder};
+use rialto_net::Port;
 use std::net::SocketAddrV4;
 
 use super::flow::{Flow, Message};

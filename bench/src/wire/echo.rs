@@ -5,7 +5,7 @@ use std::net::{SocketAddrV4, TcpStream, UdpSocket};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use rialto::net::{Port, UdpPort};
+use rialto_net::{Port, UdpPort};
 
 use crate::frames::wire::set;
 

@@ -6,10 +6,10 @@
 
 use clap::Args;
 use hdrhistogram::Histogram;
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::{Port, UdpPort};
-use rialto::types::Nanos;
-use rialto::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_net::{Port, UdpPort};
 use serde_json::{Value, json};
 use std::net::SocketAddrV4;
 

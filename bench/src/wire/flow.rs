@@ -9,10 +9,10 @@
 //! On the [real venue](crate::real) the script is the same, but a pair takes another symbol in each round, each order
 //! names an account of the session's firm, and 5% of the new orders are unusual.
 
-use rialto::types::{AccountName, ClOrdId, Price, Quantity, Symbol, Urn};
-use rialto::wire::mold::PacketBuilder;
-use rialto::wire::ouch::{Appendage, Cancel, Enter, GoodTill, Inbound, Instructions};
-use rialto::wire::ouch::{INBOUND_BYTES_MAX, INSTRUCTIONS_BYTES_MAX};
+use rialto_base::types::{AccountName, ClOrdId, Price, Quantity, Symbol, Urn};
+use rialto_base::wire::mold::PacketBuilder;
+use rialto_base::wire::ouch::{Appendage, Cancel, Enter, GoodTill, Inbound, Instructions};
+use rialto_base::wire::ouch::{INBOUND_BYTES_MAX, INSTRUCTIONS_BYTES_MAX};
 
 use crate::real::{self, Mix, Rules, Unusual};
 

@@ -3,11 +3,11 @@
 //! The library's `Broker` repeats what is not answered and keeps what it sent; here both would hide
 //! what is to be seen. Consumes a port, produces [`Seat`]s. Source: session.md, Login.
 
-use rialto::clock::Clock;
-use rialto::net::Port;
-use rialto::types::{SessionName, User};
-use rialto::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PacketBuilder};
-use rialto::wire::session::{Accepted, Block, Login, VERSION};
+use rialto_base::clock::Clock;
+use rialto_base::types::{SessionName, User};
+use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PacketBuilder};
+use rialto_base::wire::session::{Accepted, Block, Login, VERSION};
+use rialto_net::Port;
 use std::net::SocketAddrV4;
 
 use super::client::Seat;

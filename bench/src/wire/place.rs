@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::Wire;
-use rialto::store::memory_free_bytes;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::host::wire::Wire;
+use rialto_store::memory_free_bytes;
 
 /// Raised by SIGINT and SIGTERM.
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -139,7 +139,7 @@ pub fn check_interrupt() -> Result<(), String> {
 
 /// Moves the calling thread to `cpu`, and into SCHED_FIFO where asked.
 pub fn take_cpu(cpu: usize, fifo: Option<i32>) -> Result<(), String> {
-    if !rialto::agent::pin(cpu) {
+    if !rialto_base::agent::pin(cpu) {
         return Err(format!("this process may not use CPU {cpu}"));
     }
     let Some(priority) = fifo else { return Ok(()) };

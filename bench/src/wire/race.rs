@@ -6,11 +6,11 @@
 use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Copying, HugePages, Interface, Socket, SocketConfig, Umem, UmemConfig};
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::Wire;
-use rialto::net::{Port, UdpPort};
-use rialto::wire::mold::{self, Packet, PacketBuilder};
-use rialto::wire::ouch::{Accepted, Outbound};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::wire::ouch::{Accepted, Outbound};
+use rialto_control::host::wire::Wire;
+use rialto_net::{Port, UdpPort};
 use serde_json::json;
 use std::error::Error;
 use std::net::SocketAddrV4;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use af_xdp::packet::{Address, Datagram, Parser, Template, UdpChecksum};
 use af_xdp::{Config, Filter, MacAddress, Mode, Tx, open};
-use rialto::wire::mold::{self, PAYLOAD_BYTES_MAX, PacketBuilder};
+use rialto_base::wire::mold::{self, PAYLOAD_BYTES_MAX, PacketBuilder};
 
 use super::client::{name, session_of};
 use super::flow::IMMEDIATE;
@@ -224,8 +224,8 @@ fn send(tx: &mut Tx, template: &Template, payload: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::wire::itch::{ItchError, Message};
-    use rialto::wire::ouch::{Outbound, OutboundError};
+    use rialto_base::wire::itch::{ItchError, Message};
+    use rialto_base::wire::ouch::{Outbound, OutboundError};
 
     /// The venue's own codecs take each message at its length, and at no other.
     #[test]

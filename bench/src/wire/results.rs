@@ -2,7 +2,7 @@
 //!
 //! Consumes the runs of every round; produces medians and JSON. Must not know how a run is made.
 
-use rialto::status::{Percentiles, Status};
+use rialto_control::status::{Percentiles, Status};
 use serde_json::{Map, Value, json};
 
 use super::client::Outcome;

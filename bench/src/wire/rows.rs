@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::channel;
 
 use af_xdp::Mode;
-use rialto::agent::Agent;
-use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::{INTERFACE, Side};
-use rialto::net::xdp::{Nic, NicConfig, Path, PathWish};
-use rialto::net::{Port, UdpPort};
-use rialto::status::Status;
+use rialto_base::agent::Agent;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::host::wire::{INTERFACE, Side};
+use rialto_control::status::Status;
+use rialto_net::xdp::{Nic, NicConfig, Path, PathWish};
+use rialto_net::{Port, UdpPort};
 
 use crate::real::Rules;
 
@@ -291,7 +291,7 @@ pub enum Either {
     /// A socket.
     Kernel(UdpPort),
     /// Past the kernel.
-    Xdp(rialto::net::XdpPort),
+    Xdp(rialto_net::XdpPort),
 }
 
 /// Opens the client's port on the calling thread's host, and calls `job` with it and with what must
@@ -314,7 +314,7 @@ pub fn with_port<R>(
 pub fn with_xdp_port<R>(
     local: SocketAddrV4,
     plan: &Plan,
-    job: impl FnOnce(rialto::net::XdpPort, &mut dyn FnMut()) -> Result<R, String>,
+    job: impl FnOnce(rialto_net::XdpPort, &mut dyn FnMut()) -> Result<R, String>,
 ) -> Result<R, String> {
     let config = NicConfig {
         interface: INTERFACE.into(),

@@ -5,9 +5,9 @@
 
 use clap::Args;
 use hdrhistogram::Histogram;
-use rialto::clock::SystemClock;
-use rialto::status::Status;
-use rialto::types::Nanos;
+use rialto_base::clock::SystemClock;
+use rialto_base::types::Nanos;
+use rialto_control::status::Status;
 use serde_json::{Map, Value, json};
 
 use crate::real::Rules;
@@ -265,7 +265,7 @@ fn load(
     place: &Place,
     plan: &Plan,
     goal: Goal,
-    mut port: rialto::net::XdpPort,
+    mut port: rialto_net::XdpPort,
     errand: &mut dyn FnMut(),
     venue: &mut Venue,
 ) -> Result<Held, String> {

@@ -1,6 +1,6 @@
 //! The results for people: tables, ratios, stages, verdicts, conditions.
 
-use rialto::status::Percentiles;
+use rialto_control::status::Percentiles;
 use serde_json::Value;
 
 use super::judge::Verdict;

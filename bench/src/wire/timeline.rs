@@ -3,8 +3,8 @@
 //! Consumes the client's readings of the clock; produces times by the kernel's clock, which changes of threads have
 //! too. Must not know why the client paused.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
 
 use super::switches::monotonic_ns;
 

@@ -9,11 +9,11 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::{Side, place};
-use rialto::net::xdp::PathWish;
-use rialto::status::Status;
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_control::host::wire::{Side, place};
+use rialto_control::status::Status;
+use rialto_net::xdp::PathWish;
 
 use crate::real::{self, ACCOUNT_KEYS, Rules};
 use crate::status;

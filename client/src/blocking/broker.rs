@@ -2,12 +2,12 @@
 
 use super::{Kept, Options, Polled, Unread, lock};
 use crate::broker::*;
-use crate::clock::{Clock, SystemClock};
-use crate::net::UdpPort;
-use crate::types::*;
-use crate::wire::ouch::{GoodTill, Instructions};
-use crate::wire::session::RefusedCode;
 use crate::{Error, Event, Order, Report, Session, Update};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{GoodTill, Instructions};
+use rialto_base::wire::session::RefusedCode;
+use rialto_net::UdpPort;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;

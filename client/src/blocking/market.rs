@@ -1,11 +1,11 @@
 //! [`Market`]: a [`Feed`] whose methods wait.
 
 use super::{Kept, Options, Polled, Unread};
-use crate::clock::{Clock, SystemClock};
-use crate::net::{Port, UdpPort};
 use crate::subscriber::{FeedAddresses, SnapshotServer, Top};
-use crate::types::{Side, Symbol};
 use crate::{Error, Feed, FeedEvent};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Side, Symbol};
+use rialto_net::{Port, UdpPort};
 use std::time::Duration;
 
 /// The books of all symbols, and the events of the feed.

@@ -10,9 +10,9 @@ pub use broker::{Broker, OrderStatus, Ticket};
 pub use market::Market;
 
 use crate::Error;
-use crate::agent::Parking;
-use crate::clock::{Clock, SystemClock};
-use crate::types::Nanos;
+use rialto_base::agent::Parking;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -2,9 +2,9 @@
 
 use super::order::{NewOrder, TimeInForce};
 use crate::Error;
-use crate::types::conflicts::Asked;
-use crate::types::*;
-use crate::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
+use rialto_base::types::conflicts::Asked;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
 
 /// How long an order lives.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -12,9 +12,9 @@ use super::config::{BrokerConfig, ConfigErrors};
 use super::event::BrokerEvent;
 use super::order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
 use super::state::{BrokerCounters, Core, Logoff, Phase, State};
-use crate::net::Port;
-use crate::types::*;
-use crate::wire::ouch::{self, Instructions};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Instructions};
+use rialto_net::Port;
 
 /// A broker's session with the exchange over one port.
 #[derive(Debug)]
@@ -368,9 +368,9 @@ mod tests {
     use crate::broker::login::Pending;
     use crate::broker::state::Binding;
     use crate::broker::{SettledBy, StartAt};
-    use crate::net::{MemoryNetwork, MemoryPort};
-    use crate::wire::mold::{END_OF_SESSION, Header, PacketBuilder};
-    use crate::wire::session::{APPLIED_BYTES, Accepted, Applied, VERSION};
+    use rialto_base::wire::mold::{END_OF_SESSION, Header, PacketBuilder};
+    use rialto_base::wire::session::{APPLIED_BYTES, Accepted, Applied, VERSION};
+    use rialto_net::{MemoryNetwork, MemoryPort};
     use std::net::Ipv4Addr;
 
     const GATEWAY: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 1), 9_001);

@@ -5,7 +5,7 @@
 
 use std::net::SocketAddrV4;
 
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Repeat an unsettled message after this long at the earliest. session.md 13 asks for twice the
 /// p99.9 round trip; 5 ms is its stated default and generous inside a data centre.

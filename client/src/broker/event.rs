@@ -6,9 +6,9 @@
 
 use std::net::SocketAddrV4;
 
-use crate::types::*;
-use crate::wire::ouch::Outbound;
-use crate::wire::session::RefusedCode;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::session::RefusedCode;
 
 /// One thing that happened.
 #[derive(Clone, Copy, PartialEq, Debug)]

@@ -6,8 +6,8 @@
 use std::net::SocketAddrV4;
 
 use super::state::{Core, Phase};
-use crate::types::*;
-use crate::wire::session::{Accepted, PacketKeys, same_token};
+use rialto_base::types::*;
+use rialto_base::wire::session::{Accepted, PacketKeys, same_token};
 
 /// Repeats at one address before the next one of the list is used (SESSION 13).
 pub(super) const REPEATS_PER_GATEWAY: u32 = 3;

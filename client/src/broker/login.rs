@@ -3,9 +3,9 @@
 //! Consumes the gateway's answers and the time; produces the L to send next and when. Must not
 //! know sockets or messages. Source: SESSION, Login.
 
-use crate::random::SplitMix64;
-use crate::types::*;
-use crate::wire::session::{self, LOGIN_BYTES, Login, Nonce};
+use rialto_base::random::SplitMix64;
+use rialto_base::types::*;
+use rialto_base::wire::session::{self, LOGIN_BYTES, Login, Nonce};
 use std::net::SocketAddrV4;
 
 use super::config::BrokerConfig;

@@ -7,8 +7,8 @@ use super::event::{BrokerEvent, Settled, SettledBy};
 use super::order::{SendError, Sent};
 use super::state::Core;
 use super::window::{FORWARD_BYTES_MAX, Slot};
-use crate::types::*;
-use crate::wire::ouch;
+use rialto_base::types::*;
+use rialto_base::wire::ouch;
 
 impl Core {
     /// Takes a message that brings no URN, or the given one. O(1).

@@ -3,7 +3,7 @@
 //! Consumes orders, replaces, cancels and other requests; produces every report of the session in order,
 //! exactly once, whatever the network does to datagrams, and tells of each message what became of
 //! it. Polled by its owner; no thread, no clock, no allocation per message. Must not know
-//! anything of the exchange's inside: it sees [`crate::wire`] and [`crate::net`] only. The session
+//! anything of the exchange's inside: it sees [`rialto_base::wire`] and [`rialto_net`] only. The session
 //! is specified in `wire/session.md`. [`Session`](crate::Session) adds own orders and positions, and is simpler to use.
 
 pub(crate) mod builder;
@@ -12,7 +12,6 @@ mod config;
 mod event;
 mod gateways;
 mod horizons;
-mod kinds;
 mod login;
 mod messages;
 mod order;
@@ -23,7 +22,6 @@ mod round_trip;
 mod state;
 mod timers;
 mod window;
-mod words;
 
 pub use client::Broker;
 pub use config::{
@@ -31,9 +29,12 @@ pub use config::{
     WINDOW, WINDOW_MAX,
 };
 pub use event::{BrokerEvent, Gone, LoggedIn, Settled, SettledBy, refusal_text};
-pub use kinds::{KindWords, NoticeWords, cancel_cause};
 pub use order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
 pub use orders::{Change, Execution, OrderState, OwnOrder, OwnOrders, Position};
+#[doc(inline)]
+pub use rialto_base::wire::ouch::words::{
+    Decimal, FullWords, KindWords, NoticeWords, RejectWords, ResponseWords, Words, cancel_cause,
+    cancel_text, reject_text,
+};
 pub use state::{BrokerCounters, State};
 pub use window::FORWARD_BYTES_MAX;
-pub use words::{Decimal, FullWords, RejectWords, ResponseWords, Words, cancel_text, reject_text};

@@ -1,7 +1,7 @@
 //! Orders as a broker thinks of them, and the OUCH messages they become.
 
-use crate::types::*;
-use crate::wire::ouch;
+use rialto_base::types::*;
+use rialto_base::wire::ouch;
 
 /// How long an order lives.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

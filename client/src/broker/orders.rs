@@ -5,8 +5,8 @@
 //! not know how reports arrive. Allocates only when one of its lists grows.
 
 use crate::Report;
-use crate::types::*;
-use crate::wire::ouch::{GoodTill, Instructions, Outbound};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{GoodTill, Instructions, Outbound};
 
 /// State of an own order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

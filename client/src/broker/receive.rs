@@ -10,10 +10,10 @@ use super::config::StartAt;
 use super::event::{BrokerEvent, Gone, LoggedIn};
 use super::reports::{EARLY_BYTES, Place};
 use super::state::{Binding, Core, Logoff, Phase};
-use crate::types::*;
-use crate::wire::mold::{self, HEADER_BYTES, Header, LENGTH_BYTES, Packet};
-use crate::wire::ouch::{Outbound, Response};
-use crate::wire::session::{self, Block, RefusedCode};
+use rialto_base::types::*;
+use rialto_base::wire::mold::{self, HEADER_BYTES, Header, LENGTH_BYTES, Packet};
+use rialto_base::wire::ouch::{Outbound, Response};
+use rialto_base::wire::session::{self, Block, RefusedCode};
 
 /// A refusal that carries no nonce of ours is believed when nothing else is heard for this long:
 /// several round trips, far below the dead time.

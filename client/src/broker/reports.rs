@@ -4,7 +4,7 @@
 //! whatever came under a MAC), or merely said (heartbeats, K and reports that anybody could have sent).
 //! Produces blocks in order and replay requests. Must not know what a report says, nor sockets.
 
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Reports kept that came too early, at most. Beyond it they are dropped and asked for again.
 const EARLY_SLOTS: usize = 1_024;

@@ -11,8 +11,8 @@ use super::login::{Attempt, Entropy, Pending};
 use super::reports::Reports;
 use super::round_trip::RoundTrip;
 use super::window::Window;
-use crate::types::*;
-use crate::wire::session::{Nonce, PacketKeys};
+use rialto_base::types::*;
+use rialto_base::wire::session::{Nonce, PacketKeys};
 
 /// What the connection is doing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

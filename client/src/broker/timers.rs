@@ -8,12 +8,12 @@ use super::event::{BrokerEvent, Gone};
 use super::gateways::REPEATS_PER_GATEWAY;
 use super::login::{Attempt, Step};
 use super::state::{Binding, Core, Logoff, Phase};
-use crate::net::Port;
-use crate::types::*;
-use crate::wire::mold::{
+use rialto_base::types::*;
+use rialto_base::wire::mold::{
     END_OF_SESSION, HEADER_BYTES, HEARTBEAT, Header, PAYLOAD_BYTES_MAX, PacketBuilder,
 };
-use crate::wire::session::{self, PACKET_TAG_BYTES};
+use rialto_base::wire::session::{self, PACKET_TAG_BYTES};
+use rialto_net::Port;
 
 /// Repeats of one datagram after which each further one waits twice as long.
 const PATIENT_AFTER: u32 = 2 * REPEATS_PER_GATEWAY;

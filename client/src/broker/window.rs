@@ -12,9 +12,9 @@
 //! Consumes encoded messages and what the exchange said about numbers; produces slots to send and
 //! conclusions in order. Must not know sockets or time sources.
 
-use crate::types::*;
-use crate::wire::mold::LENGTH_BYTES;
-use crate::wire::ouch::WITH_ORIGIN_BYTES_MAX;
+use rialto_base::types::*;
+use rialto_base::wire::mold::LENGTH_BYTES;
+use rialto_base::wire::ouch::WITH_ORIGIN_BYTES_MAX;
 
 /// Bytes of the longest message that [`Broker::forward`](super::Broker::forward) takes: an Enter with all instructions, the
 /// longest origin, and the four other tags that may state their default.

@@ -3,9 +3,9 @@
 #[cfg(doc)]
 use super::Session;
 use crate::broker::{Execution, Gone, OwnOrder, Settled, SettledBy};
-use crate::types::*;
-use crate::wire::session::RefusedCode;
 use crate::{Error, Report};
+use rialto_base::types::*;
+use rialto_base::wire::session::RefusedCode;
 use std::fmt;
 
 /// What [`Session::poll`] tells. `Display` shows it as one line.

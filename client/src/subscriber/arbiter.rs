@@ -8,8 +8,8 @@ use super::holes::{Hole, Holes};
 use super::repair::{Ask, RepairOptions, Requests};
 use super::senders::{Delivered, OtherVenue, Proof, Senders, Verdict};
 use super::window::{Stored, Window};
-use crate::types::{Nanos, SessionName};
-use crate::wire::mold::{self, Header, Packet};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::mold::{self, Header, Packet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Where a datagram came from.

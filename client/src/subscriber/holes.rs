@@ -4,7 +4,7 @@
 //! the lowest on. Empty while nothing is lost, so the fast path asks one question. Must not know
 //! messages or sockets.
 
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 
 /// Numbers `from .. to`, missing since `since`.

@@ -8,8 +8,8 @@
 
 use super::orders::{MirrorOrder, NONE, Orders};
 use super::tape::Trade;
-use crate::types::*;
-use crate::wire::itch::{self, ItchError, Message, Notice};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{self, ItchError, Message, Notice};
 use std::collections::BTreeMap;
 
 /// Why a message contradicts the feed so far. The state is as before the message.

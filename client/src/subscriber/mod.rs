@@ -36,11 +36,11 @@ pub use senders::OtherVenue;
 pub use snapshot::{SnapshotError, SnapshotServer, SnapshotState};
 pub use tape::{Trade, TradeKind};
 
-use crate::net::Port;
-use crate::net::UdpPort;
-use crate::types::{Nanos, SessionName};
-use crate::wire::mold::Header;
 use arbiter::Arbiter;
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::mold::Header;
+use rialto_net::Port;
+use rialto_net::UdpPort;
 use snapshot::Joining;
 use std::net::{Ipv4Addr, SocketAddrV4};
 

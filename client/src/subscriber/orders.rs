@@ -3,7 +3,7 @@
 //! Consumes what the mirror tells it to add, reduce and remove; produces orders by reference and
 //! in queue order. Grows by doubling, so its memory follows the open orders. Must not know ITCH.
 
-use crate::types::{Locate, OrderRef, Price, Quantity, Side};
+use rialto_base::types::{Locate, OrderRef, Price, Quantity, Side};
 
 /// No order: end of a queue.
 pub(super) const NONE: u32 = u32::MAX;

@@ -4,7 +4,7 @@
 //! requests beyond the budget without an answer, and each of those costs the subscriber a timeout. Must not know
 //! sockets or messages.
 
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 
 /// Budget of a client at a venue that says nothing else (`feed.repair_bytes_per_second`).
 pub const BYTES_PER_SECOND: u64 = 5_000_000;

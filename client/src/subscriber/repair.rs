@@ -11,7 +11,7 @@ use super::holes::Holes;
 pub use super::pace::BYTES_PER_SECOND;
 use super::pace::Pace;
 use super::timeout::Timeout;
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 
 /// Messages per request.
 pub const REQUEST_MESSAGES: u64 = 32;

@@ -7,8 +7,8 @@
 //! addresses of the repair servers. Must not know sockets or what messages mean.
 
 use super::arbiter::Line;
-use crate::types::{Nanos, SessionName};
-use crate::wire::mold::Blocks;
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::mold::Blocks;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Another venue that sends to the groups of the followed one.

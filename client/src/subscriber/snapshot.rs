@@ -9,8 +9,8 @@
 mod link;
 
 use super::arbiter::{Arbiter, FeedListener};
-use crate::types::{Alpha, Nanos, SessionName, User};
 use link::Link;
+use rialto_base::types::{Alpha, Nanos, SessionName, User};
 use std::io;
 use std::net::SocketAddr;
 
@@ -220,11 +220,11 @@ impl Joining {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::{Clock, SystemClock};
     use crate::subscriber::{FeedOptions, Line};
-    use crate::wire::glimpse::{END_BYTES, EndOfSnapshot};
-    use crate::wire::mold::{HEADER_BYTES, HEARTBEAT, Header};
-    use crate::wire::soup::{self, Packet};
+    use rialto_base::clock::{Clock, SystemClock};
+    use rialto_base::wire::glimpse::{END_BYTES, EndOfSnapshot};
+    use rialto_base::wire::mold::{HEADER_BYTES, HEARTBEAT, Header};
+    use rialto_base::wire::soup::{self, Packet};
     use std::io::{Read, Write};
     use std::net::TcpListener;
 

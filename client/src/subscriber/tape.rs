@@ -1,8 +1,8 @@
 //! The tape: every traded share once, whichever message tells it.
 
 use super::Execution;
-use crate::types::*;
-use crate::wire::itch::Notice;
+use rialto_base::types::*;
+use rialto_base::wire::itch::Notice;
 
 /// A match, or all matches of an auction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,7 +17,7 @@ mod trader;
 use anyhow::Context;
 use clap::Parser;
 use gathering::{Gathering, Sizes};
-use rialto::config::Config;
+use rialto_control::config::Config;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,11 +1,11 @@
 //! Books as somebody told them, and the judgement over them.
 
 use anyhow::{Context, bail};
-use rialto::config::Config;
-use rialto::exchange::event::Event;
-use rialto::store::{Followed, Follower, LogIndex, Start, UpTo, files};
-use rialto::subscriber::BookMirror;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_client::subscriber::BookMirror;
+use rialto_control::config::Config;
+use rialto_exchange::event::Event;
+use rialto_store::{Followed, Follower, LogIndex, Start, UpTo, files};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ impl Samples {
 /// `[["10.05", 100, 1], ...]`.
 pub fn rows(value: &Value) -> anyhow::Result<Rows> {
     let row = |row: &Value| {
-        let price = rialto::types::parse_price(row[0].as_str()?)?;
+        let price = rialto_base::types::parse_price(row[0].as_str()?)?;
         Some((price.0, row[1].as_u64()?, row[2].as_u64()? as u32))
     };
     let rows = value.as_array().context("levels are a list")?;

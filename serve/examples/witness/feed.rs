@@ -2,9 +2,9 @@
 
 use crate::now;
 use anyhow::bail;
-use rialto::config::Config;
-use rialto::subscriber::{FeedAddresses, FeedHandler, FeedListener, FeedOptions};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedListener, FeedOptions};
+use rialto_control::config::Config;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 

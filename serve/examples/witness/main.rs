@@ -17,7 +17,7 @@ mod stream;
 mod trader;
 
 use books::{Sample, Samples};
-use rialto::config::Config;
+use rialto_control::config::Config;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::ExitCode;

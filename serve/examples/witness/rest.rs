@@ -145,7 +145,7 @@ fn sums(trades: &[Value], digits: usize, rest: &str) -> anyhow::Result<Vec<Value
     for of in trades.chunk_by(|a, b| start(a) == start(b)) {
         let price = |trade: &Value| {
             let text = trade["price"].as_str().unwrap_or_default();
-            (rialto::types::parse_price(text), text.to_string())
+            (rialto_base::types::parse_price(text), text.to_string())
         };
         sums.push(serde_json::json!({
             "start": start(&of[0]).context("time")? + rest,

@@ -1,14 +1,14 @@
 //! The brokers: synthetic orders at a given rate, and how long each waited for its answer.
 
 use anyhow::{Context, bail};
-use rialto::broker::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_client::broker::{
     Broker, BrokerConfig, BrokerEvent, NewOrder, SendError, SettledBy, TimeInForce,
 };
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
-use rialto::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
-use rialto::net::UdpPort;
-use rialto::types::*;
+use rialto_control::config::Config;
+use rialto_load::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
+use rialto_net::UdpPort;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::LazyLock;
@@ -61,7 +61,7 @@ pub struct Trader {
 impl Trader {
     /// Binds the sockets. Sessions log in with the first poll.
     pub fn new(config: &Config) -> anyhow::Result<Trader> {
-        let desk = |session: &rialto::config::SessionConfig| -> anyhow::Result<Desk> {
+        let desk = |session: &rialto_control::config::SessionConfig| -> anyhow::Result<Desk> {
             let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0))?;
             let gateway = config.gateways();
             let broker = BrokerConfig::new(session.spec.user, session.key, gateway);

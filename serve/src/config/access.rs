@@ -6,10 +6,10 @@
 use super::entitlement::{self, Entitlement};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rialto::config::Config as ExchangeConfig;
-use rialto::config::serve::Section;
-use rialto::exchange::act::FirmName;
-use rialto::types::{AccountName, AccountNumber, AccountNumbers, Alpha, User};
+use rialto_base::types::{AccountName, AccountNumber, AccountNumbers, Alpha, User};
+use rialto_control::config::Config as ExchangeConfig;
+use rialto_control::config::serve::Section;
+use rialto_exchange::act::FirmName;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a key may do.
@@ -260,7 +260,7 @@ pub(super) fn check_sessions(s: &mut Section, firms: &[FirmConfig], keys: &[KeyC
 #[cfg(test)]
 mod tests {
     use super::super::tests::parse;
-    use rialto::testing::MustReplace;
+    use rialto_base::testing::MustReplace;
 
     #[test]
     fn a_key_that_trades_needs_a_session_of_its_firm() {

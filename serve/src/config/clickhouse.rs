@@ -1,7 +1,7 @@
 //! `[serve.clickhouse]`: the server that gets the files of past days. A faulty URL is never printed: it may hold a password.
 
 use axum::http::Uri;
-use rialto::config::serve::{self, Section};
+use rialto_control::config::serve::{self, Section};
 use std::path::{Path, PathBuf};
 
 /// A checked `[serve.clickhouse]`. Its files are read for each request.

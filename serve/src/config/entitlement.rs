@@ -1,6 +1,6 @@
 //! How much market data somebody may see, as the configuration says it.
 
-use rialto::config::serve::Section;
+use rialto_control::config::serve::Section;
 
 const ALLOWED: &str = "must be \"L1\" (best prices), \"L2-5\" or \"L2-10\" (so many price levels), \"L2\" (all price \
                        levels) or \"L3\" (every order)";

@@ -2,10 +2,10 @@
 
 use super::access::name_and_firm;
 use super::{Network, address};
-use rialto::config::serve::Section;
-use rialto::config::{Config as ExchangeConfig, overlap};
-use rialto::exchange::act::FirmName;
-use rialto::types::User;
+use rialto_base::types::User;
+use rialto_control::config::serve::Section;
+use rialto_control::config::{Config as ExchangeConfig, overlap};
+use rialto_exchange::act::FirmName;
 use std::net::{Ipv4Addr, SocketAddr};
 
 /// What a client of the gateways speaks.

@@ -2,8 +2,8 @@
 
 use super::TlsConfig;
 use crate::remote::SYSTEM_AUTHORITIES;
-use rialto::config::Fault;
-use rialto::config::serve::{self, Section};
+use rialto_control::config::Fault;
+use rialto_control::config::serve::{self, Section};
 use std::path::{Path, PathBuf};
 use tokio_postgres::config::{Host, SslMode};
 

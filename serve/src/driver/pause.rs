@@ -2,7 +2,7 @@
 //!
 //! Each look at the log costs some 20 us of CPU, mostly for waking up. Time is given by the caller.
 
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::time::Duration;
 
 /// The pause in a quiet market.

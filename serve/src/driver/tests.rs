@@ -2,7 +2,7 @@ pub(crate) mod written;
 
 use super::*;
 use crate::saved::{decode, encode};
-use rialto::exchange::event::Event;
+use rialto_exchange::event::Event;
 use std::sync::mpsc::{Sender, channel};
 use written::Written;
 

@@ -4,8 +4,8 @@
 //! those that ended, a last time. Looks at no clock, so the same events always give the same candles.
 
 use crate::records::market::{Candle, Candles, RESOLUTIONS, Resolution, Trade};
-use rialto::exchange::event::Broken;
-use rialto::types::{Locate, MatchNumber, Nanos};
+use rialto_base::types::{Locate, MatchNumber, Nanos};
+use rialto_exchange::event::Broken;
 use serde::{Deserialize, Serialize};
 
 const SECOND: u64 = 1_000_000_000;

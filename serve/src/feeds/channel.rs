@@ -7,11 +7,11 @@
 
 use super::history::History;
 use super::repair::{Repair, Use};
-use rialto::config::{FeedLevel, LevelConfig};
-use rialto::net::Port;
-use rialto::publisher::Heartbeat;
-use rialto::types::{Nanos, SessionName};
-use rialto::wire::mold::{END_OF_SESSION, HEADER_BYTES, HEARTBEAT, Header, PAYLOAD_BYTES_MAX};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::mold::{END_OF_SESSION, HEADER_BYTES, HEARTBEAT, Header, PAYLOAD_BYTES_MAX};
+use rialto_control::config::{FeedLevel, LevelConfig};
+use rialto_net::Port;
+use rialto_path::publisher::Heartbeat;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 

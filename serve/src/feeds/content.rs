@@ -9,12 +9,12 @@ mod state;
 use super::bars::{Bars, Due};
 use crate::events::Entry;
 use crate::records::market::{Book, Orders, Trade};
-use rialto::config::FeedLevel;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
-use rialto::types::*;
-use rialto::wire::levels::{TradingState, aggregated, bbo, candle};
-use rialto::wire::{itch, levels};
+use rialto_base::types::*;
+use rialto_base::wire::levels::{TradingState, aggregated, bbo, candle};
+use rialto_base::wire::{itch, levels};
+use rialto_control::config::FeedLevel;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::Genesis;
 use serde::{Deserialize, Serialize};
 
 /// Price and shares, as BBO has them: 0 and 0 = none.

@@ -3,9 +3,9 @@
 //! A ring of fixed length, reserved when the day begins. Must not know what messages mean.
 
 use crate::records::market::Ring;
-use rialto::types::SessionName;
-use rialto::wire::levels::{MESSAGE_BYTES_MAX, candle};
-use rialto::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX, PacketBuilder};
+use rialto_base::types::SessionName;
+use rialto_base::wire::levels::{MESSAGE_BYTES_MAX, candle};
+use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX, PacketBuilder};
 use serde::{Deserialize, Serialize, Serializer};
 
 /// Bytes of a slot.
@@ -156,8 +156,8 @@ fn copy_bytes<S: Serializer>(bytes: &&[u8], to: S) -> Result<S::Ok, S::Error> {
 mod tests {
     use super::*;
     use crate::saved::{decode, encode};
-    use rialto::types::Alpha;
-    use rialto::wire::mold;
+    use rialto_base::types::Alpha;
+    use rialto_base::wire::mold;
 
     /// Messages per packet of commands of so many messages of 30 bytes each.
     fn pack(commands: &[usize]) -> Vec<usize> {

@@ -6,9 +6,9 @@
 use super::channel::Channel;
 use super::content::Content;
 use crate::snapshots::{Image, Issuer, LevelDesk, Packets};
-use rialto::config::FeedLevel;
-use rialto::net::Port;
-use rialto::types::SessionName;
+use rialto_base::types::SessionName;
+use rialto_control::config::FeedLevel;
+use rialto_net::Port;
 
 /// Snapshots take a tenth of the thread's time at most.
 const PAUSE_FACTOR: u64 = 9;

@@ -6,8 +6,8 @@
 //! written is tried again every second; until then it says too little, and a restart repeats more messages.
 
 use crate::home;
-use rialto::config::FeedLevel;
-use rialto::types::{Nanos, SessionName};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_control::config::FeedLevel;
 use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
@@ -105,7 +105,7 @@ fn place(level: FeedLevel) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::types::Alpha;
+    use rialto_base::types::Alpha;
 
     const TODAY: SessionName = Alpha(*b"RIALT2A007");
 

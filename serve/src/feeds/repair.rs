@@ -5,11 +5,11 @@
 //! exchange's own repair.
 
 use super::history::History;
-use rialto::config::LevelConfig;
-use rialto::net::{BURST, Port};
-use rialto::retransmitter::{Admission, Budget, Rate};
-use rialto::types::{Nanos, SessionName};
-use rialto::wire::mold::{self, Header, PAYLOAD_BYTES_MAX};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::mold::{self, Header, PAYLOAD_BYTES_MAX};
+use rialto_control::config::LevelConfig;
+use rialto_net::{BURST, Port};
+use rialto_path::retransmitter::{Admission, Budget, Rate};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 

@@ -14,16 +14,16 @@ use crate::node::Node;
 use crate::records::market::{RESOLUTIONS, Resolution, Trade};
 use crate::records::tests::Day;
 use crate::snapshots::LevelDesk;
-use rialto::config::{Config, FeedLevel, LevelConfig};
-use rialto::exchange::command::{Command, Phase};
-use rialto::exchange::event::Event;
-use rialto::net::{MemoryNetwork, MemoryPort, Port};
-use rialto::subscriber::{FeedHandler, FeedOptions};
-use rialto::types::*;
-use rialto::wire::glimpse::EndOfSnapshot;
-use rialto::wire::levels::{aggregated, bbo, candle};
-use rialto::wire::mold::{self, Header};
-use rialto::wire::soup;
+use rialto_base::types::*;
+use rialto_base::wire::glimpse::EndOfSnapshot;
+use rialto_base::wire::levels::{aggregated, bbo, candle};
+use rialto_base::wire::mold::{self, Header};
+use rialto_base::wire::soup;
+use rialto_client::subscriber::{FeedHandler, FeedOptions};
+use rialto_control::config::{Config, FeedLevel, LevelConfig};
+use rialto_exchange::command::{Command, Phase};
+use rialto_exchange::event::Event;
+use rialto_net::{MemoryNetwork, MemoryPort, Port};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
@@ -159,13 +159,13 @@ fn with_all_kinds_of_orders_levels_are_those_of_the_exchanges_feed_and_candles_c
     end(&mut day);
     let genesis = day.exchange.genesis();
     let (mut content, mut client) = (Content::new(genesis), Client::default());
-    let (mut mirror, mut crossed) = (rialto::subscriber::BookMirror::default(), 0);
+    let (mut mirror, mut crossed) = (rialto_client::subscriber::BookMirror::default(), 0);
     for events in commands(&day.log) {
         content.command(&events, &mut |level, message: &[u8]| client.take(level, message));
         for entry in &events {
             let event = entry.event.as_ref().unwrap();
             if let Some(said) =
-                rialto::publisher::feed::message(event, entry.time, genesis.midnight)
+                rialto_path::publisher::feed::message(event, entry.time, genesis.midnight)
             {
                 let mut bytes = vec![0; said.size()];
                 said.encode(&mut bytes);

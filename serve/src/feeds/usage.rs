@@ -2,7 +2,7 @@
 
 use super::repair::Use;
 use crate::usage::DaySums;
-use rialto::config::FeedLevel;
+use rialto_control::config::FeedLevel;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::Ipv4Addr;

@@ -5,10 +5,10 @@
 //! A symbol with a price band needs none: its reference price is in Genesis.
 
 use crate::history::{actions, index};
-use rialto::exchange::closing::CorporateAction;
-use rialto::exchange::genesis::Genesis;
-use rialto::store::{day_names, files};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::closing::CorporateAction;
+use rialto_exchange::genesis::Genesis;
+use rialto_store::{day_names, files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -66,8 +66,8 @@ mod tests {
     use crate::records::Records;
     use crate::records::tests::{Day, acts::name};
     use crate::report::tests::{store_as, store_day};
-    use rialto::exchange::act::Deed;
-    use rialto::exchange::genesis::Reference;
+    use rialto_exchange::act::Deed;
+    use rialto_exchange::genesis::Reference;
 
     #[test]
     fn a_close_follows_splits_and_dividends_also_of_quiet_days() {

@@ -2,7 +2,7 @@
 //!
 //! Until there is one, as beside an exchange of release 0.2, the services' own configuration counts.
 
-use rialto::config::{Config, HOURS_FILE};
+use rialto_control::config::{Config, HOURS_FILE};
 use std::io::ErrorKind;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -53,7 +53,7 @@ impl Hours {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::testing::MustReplace;
+    use rialto_base::testing::MustReplace;
 
     #[test]
     fn the_hours_are_those_that_the_exchange_has_read() {

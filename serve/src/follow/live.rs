@@ -6,8 +6,8 @@ use crate::events::Entry;
 use crate::node::Node;
 use crate::records::Records;
 use crate::records::accounts::Watch;
-use rialto::config::{self, Config, Table};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::config::{self, Config, Table};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use tokio::sync::watch;
 

@@ -8,8 +8,8 @@ use super::live::apply;
 use crate::events::{self, Item};
 use crate::records::Records;
 use crate::records::accounts::Watch;
-use rialto::store::{Follower, Start, UpTo};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_store::{Follower, Start, UpTo};
 use std::sync::Arc;
 
 /// Events of one step: four batches of the first reader, so that it is overtaken at any rate that the thread can follow.

@@ -1,9 +1,9 @@
 //! Where the exchange stands, seen from outside: its process, its status file, its marks.
 
-use rialto::config::{Config, spoken};
-use rialto::status::{Hours, State, Status};
-use rialto::store::{DayView, Follower};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::config::{Config, spoken};
+use rialto_control::status::{Hours, State, Status};
+use rialto_store::{DayView, Follower};
 use std::path::Path;
 
 /// What the exchange does now.

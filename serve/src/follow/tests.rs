@@ -3,7 +3,7 @@ mod restart;
 use super::*;
 use crate::driver::Driver;
 use crate::driver::tests::written::Written;
-use rialto::store::{Start, UpTo};
+use rialto_store::{Start, UpTo};
 use tempfile::TempDir;
 
 /// An exchange, and the services' own directory.

@@ -1,7 +1,7 @@
 //! A client's TCP connection, with or without TLS. No call waits. Must not know what the bytes mean.
 
 use super::SECOND;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::os::fd::{AsRawFd, RawFd};

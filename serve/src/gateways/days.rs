@@ -4,7 +4,7 @@ use super::Shared;
 use super::fix::{Before, DAYS_KEPT};
 use crate::config::{Login, Protocol};
 use crate::database::private_directory;
-use rialto::store::{Bookmark, all_days, files};
+use rialto_store::{Bookmark, all_days, files};
 use std::path::PathBuf;
 
 fn home(shared: &Shared) -> PathBuf {

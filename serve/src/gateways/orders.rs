@@ -8,7 +8,7 @@ mod follow;
 use super::report::{Kind, Order, Report, alias};
 use super::spool::{self, Spool};
 use crate::saved::{decode, encode};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io;

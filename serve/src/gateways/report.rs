@@ -4,7 +4,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 

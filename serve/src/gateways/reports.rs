@@ -6,7 +6,7 @@ use super::soup;
 use super::spool::Spool;
 use super::venue::Venue;
 use crate::events::Entry;
-use rialto::exchange::event::{Event, EventBody};
+use rialto_exchange::event::{Event, EventBody};
 use std::io;
 
 /// See the module's head. Numbers begin at 1.

@@ -14,10 +14,10 @@ use crate::events::Entry;
 use crate::notes;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
-use rialto::exchange::event::{EndedBy, Event, EventBody};
-use rialto::types::*;
-use rialto::wire::session::{FLAG_CANCEL_ON_DISCONNECT, services_key};
-use rialto::wire::soup::Packet;
+use rialto_base::types::*;
+use rialto_base::wire::session::{FLAG_CANCEL_ON_DISCONNECT, services_key};
+use rialto_base::wire::soup::Packet;
+use rialto_exchange::event::{EndedBy, Event, EventBody};
 use serde::{Deserialize, Serialize};
 use std::io;
 

@@ -7,12 +7,12 @@ use super::reports::Reports;
 use super::venue::Venue;
 use super::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
 use crate::pace::Pace;
-use rialto::broker::FORWARD_BYTES_MAX;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::gateway::write_report;
-use rialto::types::*;
-use rialto::wire::ouch::{self, Notice, Outbound, REPORT_BYTES_MAX, Request};
-use rialto::wire::soup::Packet;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Notice, Outbound, REPORT_BYTES_MAX, Request};
+use rialto_base::wire::soup::Packet;
+use rialto_client::broker::FORWARD_BYTES_MAX;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_path::gateway::write_report;
 
 /// The longest packet of a client, with its length.
 pub const PACKET_BYTES_MAX: usize = 256;

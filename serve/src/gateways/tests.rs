@@ -14,10 +14,10 @@ use crate::config::{Login, Protocol};
 use crate::events::Entry;
 use crate::records::tests::Day;
 use crate::saved::{decode, encode};
-use rialto::exchange::command::{Command as ExchangeCommand, Phase};
-use rialto::exchange::event::Event;
-use rialto::exchange::event::{ClientId, EventBody};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::command::{Command as ExchangeCommand, Phase};
+use rialto_exchange::event::Event;
+use rialto_exchange::event::{ClientId, EventBody};
 use std::path::Path;
 
 const SESSION: SessionSlot = SessionSlot(0);

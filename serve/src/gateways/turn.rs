@@ -5,7 +5,7 @@ use super::seat::Context;
 use super::uplink::Window;
 use super::venue::Venue;
 use crate::pace::Pace;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::io;
 
 /// Messages that a session takes in a turn at most, and those that it sends.

@@ -5,15 +5,15 @@
 //! the gateway is killed. When the client goes, the uplink logs in again, asks for it, and logs off.
 
 use super::{End, MS, SECOND, soup};
-use rialto::broker::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
+use rialto_base::wire::session::RefusedCode;
+use rialto_client::broker::{
     self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW,
 };
-use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::event::{EndedBy, Event, EventBody, NotApplied};
-use rialto::net::UdpPort;
-use rialto::types::*;
-use rialto::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
-use rialto::wire::session::RefusedCode;
+use rialto_exchange::event::{EndedBy, Event, EventBody, NotApplied};
+use rialto_net::UdpPort;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::RawFd;
 

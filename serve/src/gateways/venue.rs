@@ -1,13 +1,13 @@
 //! What all logins share of a day: its names, and the state of the market and of each symbol. Made from events alone.
 
 use super::fix::Date;
-use rialto::exchange::act::Packed;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::{Genesis, StoredGenesis};
-use rialto::exchange::identity::DayCode;
-use rialto::exchange::roster::Roster;
-use rialto::tracker::Steps;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::Packed;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::{Genesis, StoredGenesis};
+use rialto_exchange::identity::DayCode;
+use rialto_exchange::roster::Roster;
+use rialto_replay::tracker::Steps;
 use serde::{Deserialize, Serialize};
 
 /// The part of a [`Venue`] that Genesis does not say.

@@ -3,8 +3,8 @@
 //! Previous closes and average prices need them. A day without any has no file. They take effect with a new date: a
 //! second day of the same date has them again, in its own file.
 
-use rialto::exchange::closing::{Closing, CorporateAction};
-use rialto::types::{Price, Symbol};
+use rialto_base::types::{Price, Symbol};
+use rialto_exchange::closing::{Closing, CorporateAction};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::Path;

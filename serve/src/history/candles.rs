@@ -6,8 +6,8 @@ use crate::http::Problem;
 use crate::records::Records;
 use crate::records::market::{Candle, Resolution, SymbolRecords};
 use crate::values::{DAY_NS, Day};
-use rialto::config::{Config as Hours, civil_date, date_days};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::config::{Config as Hours, civil_date, date_days};
 use std::ops::Range;
 use std::sync::Arc;
 

@@ -6,7 +6,7 @@ use crate::http::Problem;
 use crate::records::market::{Candle, Resolution, Trade};
 use crate::values::Day;
 use anyhow::Context;
-use rialto::types::*;
+use rialto_base::types::*;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Row, params};
 use std::ops::Range;
 use std::path::Path;

@@ -4,7 +4,7 @@ use super::trades::Filter;
 use super::{CANDLE, Parquet, Stored, Summary, TRADE, candle_of, common, index, trade_of};
 use crate::records::market::{Candle, Resolution, Trade};
 use anyhow::Context;
-use rialto::types::*;
+use rialto_base::types::*;
 use std::ops::Range;
 use std::path::PathBuf;
 

@@ -10,7 +10,7 @@ use super::{Parquet, Summary, candle_of};
 use crate::digests::{self, Checked};
 use crate::records::market::Candle;
 use anyhow::Context;
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -3,7 +3,7 @@
 //! Time is given by the caller. Memory is bounded: addresses beyond the table's size share one row.
 
 use crate::config::Limits;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 

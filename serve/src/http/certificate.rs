@@ -1,7 +1,7 @@
 //! When a certificate ends: the one date of X.509 that operators have to know.
 
 use crate::values::Time;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 
 const SEQUENCE: u8 = 0x30;
 const UTC_TIME: u8 = 0x17;

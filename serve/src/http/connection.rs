@@ -15,7 +15,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use rialto::clock::{Clock, SystemClock};
+use rialto_base::clock::{Clock, SystemClock};
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::os::fd::AsRawFd;

@@ -3,7 +3,7 @@
 //! Lines are limited for each status: a flood of 404 or 429 neither fills the disk nor hides a 401. Time is given by the
 //! caller.
 
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 
 /// Lines for each status in a minute.

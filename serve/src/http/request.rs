@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use hyper::service::Service;
-use rialto::clock::Clock;
+use rialto_base::clock::Clock;
 use std::fmt::Arguments;
 use std::time::Duration;
 

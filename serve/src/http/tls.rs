@@ -4,7 +4,7 @@ use super::certificate;
 use crate::config::TlsConfig;
 use crate::values::Time;
 use anyhow::{Context, anyhow, bail};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;

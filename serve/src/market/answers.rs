@@ -3,8 +3,8 @@
 use crate::records::MarketState;
 use crate::records::market::{Book, Call, Candle, Cross, Halt, Level, Trade};
 use crate::values::{Day, Money, Time};
-use rialto::exchange::genesis::SymbolSpec;
-use rialto::types::{Price, Side};
+use rialto_base::types::{Price, Side};
+use rialto_exchange::genesis::SymbolSpec;
 use serde::Serialize;
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ArrayBuilder, ArrayItems, ObjectBuilder, Schema, Type};
@@ -169,7 +169,7 @@ pub struct NextDay {
 
 impl NextDay {
     /// `None` if nothing changes.
-    pub fn of(listing: &rialto::exchange::roster::Listing) -> Option<NextDay> {
+    pub fn of(listing: &rialto_exchange::roster::Listing) -> Option<NextDay> {
         listing.next_day_text().map(|_| NextDay {
             symbol: (!listing.next_name.is_blank()).then(|| listing.next_name.text()),
             split_new: listing.split.0,

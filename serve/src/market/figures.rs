@@ -3,7 +3,7 @@
 use super::answers::{CallInfo, HaltInfo, SymbolStatistics, state_text};
 use crate::records::market::{Auctions, Halt, Level, Statistics, SymbolRecords};
 use crate::values::Money;
-use rialto::types::{Notional, Price, Side, Symbol};
+use rialto_base::types::{Notional, Price, Side, Symbol};
 
 /// What [`SymbolStatistics`] says, as numbers.
 #[derive(Clone, Debug)]
@@ -68,7 +68,7 @@ fn sign(last: Price, close: Price) -> &'static str {
 
 fn change_text(last: Price, close: Price) -> String {
     let units = last.0.abs_diff(close.0);
-    format!("{}{}", sign(last, close), rialto::broker::Decimal(units.into()))
+    format!("{}{}", sign(last, close), rialto_client::broker::Decimal(units.into()))
 }
 
 /// Rounded half up, away from 0.

@@ -10,7 +10,7 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use rialto::types::Seq;
+use rialto_base::types::Seq;
 use serde::Serialize;
 
 /// An answer with how fresh it is.

@@ -12,8 +12,8 @@ use crate::records::market::{RESOLUTIONS, Resolution, SymbolRecords};
 use crate::records::{MarketState, Records};
 use crate::values::Time;
 use axum::extract::{Extension, Path, State};
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::{Locate, Seq, Side};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Locate, Seq, Side};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -149,7 +149,7 @@ pub async fn symbols(
         let own = rest.iter().take_while(|range| range.locate == Locate(locate)).count();
         let (ranges, others) = rest.split_at(own);
         rest = others;
-        let tick = |range: &rialto::exchange::ticks::TickRange| Tick {
+        let tick = |range: &rialto_exchange::ticks::TickRange| Tick {
             from: range.from.into(),
             tick: crate::values::Money(range.tick.into()),
         };

@@ -1,7 +1,7 @@
 //! The cluster as this host's node sees it. All is absent while that node runs no day, and on one machine.
 
 use super::family::Family;
-use rialto::status::cluster::{Member, Node};
+use rialto_control::status::cluster::{Member, Node};
 
 const LEVELS: [&str; 5] = ["full", "no-spare", "cancels-only", "halted", "no-leader"];
 const ROLES: [&str; 5] = ["leader", "follower", "candidate", "recovering", "copy"];

@@ -8,8 +8,8 @@ use crate::follow::{ExchangeState, Live, Standing};
 use crate::http::Traffic;
 use crate::records::Records;
 use crate::values::Time;
-use rialto::config::{Config, date_text};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::config::{Config, date_text};
 use std::sync::Arc;
 
 fn truth(is: bool) -> Option<f64> {

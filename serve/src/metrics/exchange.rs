@@ -1,7 +1,7 @@
 //! The exchange's status file as metrics. What the file does not say, such as that of an older release, is absent.
 
 use super::family::Family;
-use rialto::status::{Mode, Percentiles, Recent, Status, Thread};
+use rialto_control::status::{Mode, Percentiles, Recent, Status, Thread};
 
 const NS_PER_SECOND: f64 = 1e9;
 const MODES: [(&str, Mode); 3] =

@@ -24,10 +24,10 @@ use axum::routing::get;
 use family::{Families, Family};
 use prometheus_client::encoding::{prometheus_text, text};
 use prometheus_client::registry::Registry;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config;
-use rialto::status::Status;
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_control::config::Config;
+use rialto_control::status::Status;
 use std::path::Path;
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 
 use super::family::Family;
 use crate::records::tally::{Tally, Totals};
-use rialto::broker::reject_text;
+use rialto_client::broker::reject_text;
 use std::collections::BTreeMap;
 
 /// Sessions that have a label of their own, with six series each. Later ones share the label `other`.
@@ -54,8 +54,8 @@ mod tests {
     use super::super::tests::{has, written};
     use super::*;
     use crate::records::tests::Day;
-    use rialto::exchange::event::{Event, EventBody};
-    use rialto::types::*;
+    use rialto_base::types::*;
+    use rialto_exchange::event::{Event, EventBody};
 
     #[test]
     fn sessions_have_a_bounded_number_of_labels() {

@@ -3,7 +3,7 @@ use crate::config::Config as ServeConfig;
 use crate::page::Page;
 use crate::records::Records;
 use crate::services;
-use rialto::testing::MustReplace;
+use rialto_base::testing::MustReplace;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -34,7 +34,7 @@ pub(super) fn has(text: &str, line: &str) {
 #[test]
 fn the_status_file_in_numbers() {
     let mut file: Value =
-        serde_json::from_str(include_str!("../../../src/status/0.1.0.json")).unwrap();
+        serde_json::from_str(include_str!("../../../src/control/status/0.1.0.json")).unwrap();
     let changes = json!({
         "mode": "cancel_only",
         "feed_next": 12,

@@ -6,7 +6,7 @@
 use crate::http::Problem;
 use axum::http::{HeaderMap, StatusCode, header};
 use hmac::{Hmac, Mac};
-use rialto::types::{Nanos, parse_hex};
+use rialto_base::types::{Nanos, parse_hex};
 use sha2::Sha256;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU32, Ordering};

@@ -20,8 +20,8 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use guard::Guard;
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
 use serde_json::Value;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -32,7 +32,7 @@ const BEHIND_MS: u64 = 1_000;
 
 /// What the routes share.
 pub struct Desk {
-    exchange: rialto::config::Config,
+    exchange: rialto_control::config::Config,
     live: Arc<Live>,
     clock: SystemClock,
     guard: Guard,
@@ -55,7 +55,7 @@ impl Desk {
 
     /// The guard, for a pass. It knows the operators of the exchange that has run last. Reads `status.json`.
     fn passes(&self) -> &Guard {
-        if let Ok(admin) = rialto::admin::running(&self.exchange.data) {
+        if let Ok(admin) = rialto_control::admin::running(&self.exchange.data) {
             self.guard.set_operators(admin.operators);
         }
         &self.guard

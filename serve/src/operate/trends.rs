@@ -3,7 +3,7 @@
 //! Consumes one sample a second; produces differences. It begins with the process and is not saved.
 
 use crate::records::tally::Tally;
-use rialto::status::Recent;
+use rialto_control::status::Recent;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Rejects are counted over this time.

@@ -1,9 +1,9 @@
 //! The acts of a day, from their events, in a form that can be saved.
 
-use rialto::exchange::act::open::{Journal, Record, Recorder};
-use rialto::exchange::event::EventBody;
-use rialto::exchange::genesis::Genesis;
-use rialto::types::Seq;
+use rialto_base::types::Seq;
+use rialto_exchange::act::open::{Journal, Record, Recorder};
+use rialto_exchange::event::EventBody;
+use rialto_exchange::genesis::Genesis;
 use serde::{Serialize, Serializer};
 use std::collections::BTreeMap;
 

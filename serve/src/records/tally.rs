@@ -2,11 +2,11 @@
 //!
 //! Made from the event log alone, so that a restart of the services loses nothing. Knows sums and no account.
 
-use rialto::exchange::act::{Deed, open};
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
-use rialto::exchange::roster::Roster;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::{Deed, open};
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::roster::Roster;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -213,9 +213,9 @@ impl Tally {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::config::Config;
-    use rialto::exchange::Exchange;
-    use rialto::exchange::command::{Command, Mode, Phase};
+    use rialto_control::config::Config;
+    use rialto_exchange::Exchange;
+    use rialto_exchange::command::{Command, Mode, Phase};
     use std::path::Path;
 
     const SECOND: u64 = 1_000_000_000;

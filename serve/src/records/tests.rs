@@ -7,10 +7,10 @@ mod trading;
 
 use super::*;
 use crate::records::market::{RESOLUTIONS, Resolution};
-use rialto::config::Config;
-use rialto::exchange::Exchange;
-use rialto::exchange::command::*;
-use rialto::random::SplitMix64;
+use rialto_base::random::SplitMix64;
+use rialto_control::config::Config;
+use rialto_exchange::Exchange;
+use rialto_exchange::command::*;
 use std::path::Path;
 
 /// A price level: price, shares, orders.

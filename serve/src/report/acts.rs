@@ -5,12 +5,12 @@ use super::balances::{Balances, decimal};
 use super::form::Draft;
 use super::rows::Batch;
 use crate::columns::{Name, columns, some};
-use rialto::exchange::act::open::{Deed, Outcome, Record, Recorder, Target};
-use rialto::exchange::closing::{Close, Closing};
-use rialto::exchange::event::EventBody;
-use rialto::exchange::genesis::StoredGenesis;
-use rialto::exchange::roster::Roster;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::open::{Deed, Outcome, Record, Recorder, Target};
+use rialto_exchange::closing::{Close, Closing};
+use rialto_exchange::event::EventBody;
+use rialto_exchange::genesis::StoredGenesis;
+use rialto_exchange::roster::Roster;
 use std::path::Path;
 
 /// The files, each with its header line.

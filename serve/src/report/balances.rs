@@ -7,11 +7,11 @@ use super::acts::{Transfer, firm_of};
 use super::form::Decimal;
 use super::rows::{Batch, Bust, Execution};
 use crate::columns::Name;
-use rialto::exchange::closing::Closing;
-use rialto::exchange::genesis::Genesis;
-use rialto::exchange::roster::Roster;
-use rialto::tracker::liquidity_text;
-use rialto::types::{AccountNumbers, AccountSlot, Price, Quantity, Side};
+use rialto_base::types::{AccountNumbers, AccountSlot, Price, Quantity, Side};
+use rialto_exchange::closing::Closing;
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::roster::Roster;
+use rialto_replay::tracker::liquidity_text;
 use std::collections::BTreeMap;
 
 /// Cash or shares of one account over the day; cash in 1/10,000 of the currency.

@@ -12,7 +12,7 @@ use super::sqlite::{DATABASE, is_sound};
 use super::{AFTER_FAULT, Standing, rest};
 use crate::database::open_reader;
 use crate::digests;
-use rialto::clock::{Clock, SystemClock};
+use rialto_base::clock::{Clock, SystemClock};
 use rusqlite::ErrorCode;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -7,14 +7,14 @@ use crate::columns::{Kind, Row, Value};
 use crate::database::check_room;
 use crate::values::Time;
 use csv::ByteRecord;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::fmt::{Display, Write};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-pub use rialto::types::spreadsheet_text as plain;
+pub use rialto_base::types::spreadsheet_text as plain;
 
 /// Lines that are written again between two looks at the disk: about 1 MB.
 const LINES_PER_LOOK: u64 = 4_096;

@@ -5,12 +5,12 @@
 use super::acts::{Acts, firm_of};
 use super::rows::{Batch, Bust, Execution, Order};
 use crate::columns::Name;
-use rialto::exchange::event::{Broken, Event, EventBody, Executed};
-use rialto::exchange::genesis::StoredGenesis;
-use rialto::exchange::identity::{DayCode, OrderId, OrderKey};
-use rialto::exchange::roster::Roster;
-use rialto::tracker::{self, Change, NotOpen, Tracker};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Broken, Event, EventBody, Executed};
+use rialto_exchange::genesis::StoredGenesis;
+use rialto_exchange::identity::{DayCode, OrderId, OrderKey};
+use rialto_exchange::roster::Roster;
+use rialto_replay::tracker::{self, Change, NotOpen, Tracker};
 use std::collections::BTreeSet;
 
 /// Makes the rows of one day.

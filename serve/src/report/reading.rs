@@ -6,12 +6,12 @@
 use super::maker::Maker;
 use super::rows::Batch;
 use crate::events::{self, Entry, Item};
-use rialto::exchange::genesis::Genesis;
-use rialto::exchange::roster::Roster;
-use rialto::replay::{ReplayError, stored_genesis};
-use rialto::store::{Follower, ReadError, Start, UpTo};
-use rialto::tracker::NotOpen;
-use rialto::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq};
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::roster::Roster;
+use rialto_replay::replay::{ReplayError, stored_genesis};
+use rialto_replay::tracker::NotOpen;
+use rialto_store::{Follower, ReadError, Start, UpTo};
 use std::path::Path;
 
 /// Events of a batch at most: some 10 MB of rows.

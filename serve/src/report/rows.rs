@@ -2,14 +2,14 @@
 
 use super::acts::{Act, Transfer};
 use crate::columns::{Name, columns, letter, reject_code, some};
-use rialto::broker::{cancel_text, reject_text};
-use rialto::config::date_text;
-use rialto::exchange::act::Prevention;
-use rialto::exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
-use rialto::exchange::event::{Barred, Broken, Executed};
-use rialto::exchange::identity::OrderId;
-use rialto::tracker::{self, Reason, Status, canceled_by_text, liquidity_text};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_client::broker::{cancel_text, reject_text};
+use rialto_control::config::date_text;
+use rialto_exchange::act::Prevention;
+use rialto_exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
+use rialto_exchange::event::{Barred, Broken, Executed};
+use rialto_exchange::identity::OrderId;
+use rialto_replay::tracker::{self, Reason, Status, canceled_by_text, liquidity_text};
 
 /// The rows that some events have finished. A row is in one batch only, and the same log always gives the same rows.
 #[derive(Debug, Default)]

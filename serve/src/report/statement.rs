@@ -8,7 +8,7 @@ use super::form::{plain, writer};
 use super::{acts, settlement, trading};
 use crate::digests::Checked;
 use csv::ByteRecord;
-use rialto::store::is_day;
+use rialto_store::is_day;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 

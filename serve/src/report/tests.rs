@@ -16,11 +16,11 @@ use crate::config::Config;
 use crate::database::{DatabaseError, Health, open_reader};
 use crate::digests::CHECKED;
 use crate::records::tests::Day as RandomDay;
-use rialto::exchange::closing::Closing;
-use rialto::exchange::command::{Command, Phase, kind};
-use rialto::exchange::event::EventBody;
-use rialto::store::{ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::closing::Closing;
+use rialto_exchange::command::{Command, Phase, kind};
+use rialto_exchange::event::EventBody;
+use rialto_store::{ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -37,7 +37,7 @@ pub static CONFIG: LazyLock<Config> = LazyLock::new(|| {
     let more = "[serve.settlement]\ncurrency = 'EUR'\nisin.ALPH = 'DE000BAY0017'\n\
                 [[serve.owner]]\nname = 'Meyer'\naccounts = ['A001', 'B001']";
     let (path, text) = (Path::new("rialto.toml"), include_str!("../../../rialto.toml"));
-    Config::parse(path, rialto::config::Config::parse(path, text).unwrap(), more).unwrap()
+    Config::parse(path, rialto_control::config::Config::parse(path, text).unwrap(), more).unwrap()
 });
 
 thread_local! {

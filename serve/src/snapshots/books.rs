@@ -2,12 +2,14 @@
 //!
 //! Consumes events in order; produces the messages that a subscriber needs to have the same books. Must not know who asks.
 
-use rialto::exchange::event::Event;
-use rialto::exchange::genesis::Genesis;
-use rialto::publisher::feed;
-use rialto::tracker::Slots;
-use rialto::types::*;
-use rialto::wire::itch::{AnyMessage, Directory, Message, Notice, Prefix, System, TradingAction};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{
+    AnyMessage, Directory, Message, Notice, Prefix, System, TradingAction,
+};
+use rialto_exchange::event::Event;
+use rialto_exchange::genesis::Genesis;
+use rialto_path::publisher::feed;
+use rialto_replay::tracker::Slots;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

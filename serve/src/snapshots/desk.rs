@@ -4,8 +4,8 @@
 //! at the desk between two commands. Must not know what a snapshot says.
 
 use super::image::Image;
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::{Nanos, SessionName};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Nanos, SessionName};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use tokio::sync::oneshot;

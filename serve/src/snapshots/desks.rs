@@ -3,8 +3,8 @@
 //! A login names the session of its feed. So one server is enough for all of them.
 
 use super::desk::Desk;
-use rialto::config::{FeedLevel, LevelConfig, SnapshotsConfig};
-use rialto::wire::soup::{LoginRequest, NOT_AUTHORIZED, SESSION_NOT_AVAILABLE};
+use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, SESSION_NOT_AVAILABLE};
+use rialto_control::config::{FeedLevel, LevelConfig, SnapshotsConfig};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -98,8 +98,8 @@ fn not_admitted(address: IpAddr) -> (u8, String) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::config::Config;
-    use rialto::types::{Alpha, SessionName, User};
+    use rialto_base::types::{Alpha, SessionName, User};
+    use rialto_control::config::Config;
     use std::path::Path;
 
     #[test]

@@ -1,10 +1,10 @@
 //! A snapshot as it is sent: every message in its packet, made once for all who read it.
 
 use super::books::Books;
-use rialto::types::*;
-use rialto::wire::glimpse::{END_BYTES, EndOfSnapshot};
-use rialto::wire::itch::{ANY_BYTES_MAX, Add, MESSAGE_BYTES_MAX, Message};
-use rialto::wire::soup::{HEADER_BYTES, Packet};
+use rialto_base::types::*;
+use rialto_base::wire::glimpse::{END_BYTES, EndOfSnapshot};
+use rialto_base::wire::itch::{ANY_BYTES_MAX, Add, MESSAGE_BYTES_MAX, Message};
+use rialto_base::wire::soup::{HEADER_BYTES, Packet};
 
 /// Bytes of an order: its message and its packet's header.
 const ORDER_BYTES: usize = 36 + HEADER_BYTES;

@@ -8,7 +8,7 @@ use super::desks::Desks;
 use super::image::Image;
 use crate::config::SnapshotsConfig;
 use crate::gate::Place;
-use rialto::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
+use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;

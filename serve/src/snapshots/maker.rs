@@ -8,8 +8,8 @@ use super::image::Image;
 use crate::driver::{self, Leave, Service};
 use crate::events::Entry;
 use crate::saved::{decode, encode};
-use rialto::exchange::genesis::StoredGenesis;
-use rialto::store::Bookmark;
+use rialto_exchange::genesis::StoredGenesis;
+use rialto_store::Bookmark;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -83,8 +83,8 @@ mod tests {
     use crate::records::tests::Day;
     use crate::saved::tests::assert_layout;
     use crate::snapshots::desk::IMAGES_MAX;
-    use rialto::exchange::command::{Command, Phase};
-    use rialto::types::Nanos;
+    use rialto_base::types::Nanos;
+    use rialto_exchange::command::{Command, Phase};
     use std::path::Path;
 
     #[test]

@@ -10,14 +10,14 @@ use crate::config::SnapshotsConfig;
 use crate::gate::Gate;
 use crate::records::tests::Day;
 use crate::records::tests::acts::{halt, name};
-use rialto::exchange::act::Target;
-use rialto::exchange::command::{Command, Phase};
-use rialto::publisher::feed::message;
-use rialto::subscriber::BookMirror;
-use rialto::types::*;
-use rialto::wire::glimpse::EndOfSnapshot;
-use rialto::wire::itch::Message;
-use rialto::wire::soup::{LoginRequest, Packet};
+use rialto_base::types::*;
+use rialto_base::wire::glimpse::EndOfSnapshot;
+use rialto_base::wire::itch::Message;
+use rialto_base::wire::soup::{LoginRequest, Packet};
+use rialto_client::subscriber::BookMirror;
+use rialto_exchange::act::Target;
+use rialto_exchange::command::{Command, Phase};
+use rialto_path::publisher::feed::message;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
@@ -145,7 +145,7 @@ fn messages_come_in_the_standards_order_and_orders_by_priority() {
         })
         .collect();
     for pair in adds.windows(2) {
-        let place = |add: &rialto::wire::itch::Add| {
+        let place = |add: &rialto_base::wire::itch::Add| {
             let price = i64::from(add.price.0);
             let price = if add.side == Side::Buy { -price } else { price };
             (add.prefix.locate, add.side.index(), price, add.order_ref)
@@ -201,7 +201,7 @@ fn a_refused_login_is_told_why() {
     let config = |table: &str| {
         let text = include_str!("../../../rialto.toml");
         let path = Path::new("x.toml");
-        let feed = rialto::config::Config::parse(path, text).unwrap().feed;
+        let feed = rialto_control::config::Config::parse(path, text).unwrap().feed;
         let text = format!("[serve.snapshots]\n{table}");
         SnapshotsConfig::parse(path, &text, &feed).unwrap_or_else(|error| panic!("{error}"))
     };

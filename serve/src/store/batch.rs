@@ -1,9 +1,9 @@
 //! Trades that were read and not written yet, and what they add to the candles.
 
 use crate::records::market::{Candle, Resolution, Trade};
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::Genesis;
 use std::collections::BTreeMap;
 
 /// What is needed of a day's Genesis, with the symbols that acts have added.

@@ -16,13 +16,13 @@ use crate::progress::Work;
 use crate::records::market::Trade;
 use crate::{digests, finished};
 use anyhow::{Context, bail, ensure};
-use rialto::clock::{Clock, SystemClock};
-use rialto::exchange::event::{Event, EventBody};
-use rialto::replay::stored_genesis;
-use rialto::store::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_replay::replay::stored_genesis;
+use rialto_store::{
     Bookmark, DayView, Follower, LogIndex, Start, UpTo, day_names, files, newest_days,
 };
-use rialto::types::*;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 use std::collections::BTreeSet;

@@ -5,11 +5,11 @@
 
 use crate::records::market::Trade;
 use anyhow::Context;
-use rialto::config::date_text;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
-use rialto::tracker::Slots;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::config::date_text;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::Genesis;
+use rialto_replay::tracker::Slots;
 use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};

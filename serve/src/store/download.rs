@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;

@@ -2,15 +2,15 @@
 
 use super::table::Table;
 use crate::columns::{Name, Row, columns, letter, reject_code, some};
-use rialto::broker::{cancel_text, reject_text};
-use rialto::config::date_text;
-use rialto::exchange::act::Prevention;
-use rialto::exchange::event::{Barred, Canceled, Event, EventBody, Executed};
-use rialto::exchange::genesis::StoredGenesis;
-use rialto::exchange::identity::{DayCode, OrderId, OrderKey};
-use rialto::exchange::roster::Roster;
-use rialto::tracker::{Order, Tracker, canceled_by_text};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_client::broker::{cancel_text, reject_text};
+use rialto_control::config::date_text;
+use rialto_exchange::act::Prevention;
+use rialto_exchange::event::{Barred, Canceled, Event, EventBody, Executed};
+use rialto_exchange::genesis::StoredGenesis;
+use rialto_exchange::identity::{DayCode, OrderId, OrderKey};
+use rialto_exchange::roster::Roster;
+use rialto_replay::tracker::{Order, Tracker, canceled_by_text};
 use std::path::Path;
 
 /// Name of the file.

@@ -15,7 +15,7 @@ use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::from_fn_with_state;
 use axum::response::Response;
-use rialto::store::{day_names, files as disk, is_day};
+use rialto_store::{day_names, files as disk, is_day};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::sync::Arc;

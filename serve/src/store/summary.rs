@@ -5,7 +5,7 @@ use crate::history::index::SUMMARY;
 use crate::http::Problem;
 use crate::records::market::Statistics;
 use crate::values::{Day, Money};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -6,8 +6,8 @@
 use super::batch::{Batch, DayNames};
 use crate::database::{DatabaseError, Writer};
 use crate::records::market::{Cross, Trade};
-use rialto::store::Bookmark;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_store::Bookmark;
 use rusqlite::{Transaction, TransactionBehavior, params};
 use std::collections::BTreeSet;
 

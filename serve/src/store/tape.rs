@@ -3,8 +3,8 @@
 use super::table::Table;
 use crate::columns::{Name, Row, columns};
 use crate::records::market::{Candle, Cross, Resolution, Statistics, Trade};
-use rialto::exchange::genesis::Genesis;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::genesis::Genesis;
 use std::path::Path;
 
 /// A row of `trades.parquet`.

@@ -8,7 +8,7 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::{StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use rialto::clock::Clock;
+use rialto_base::clock::Clock;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;

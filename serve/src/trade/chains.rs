@@ -4,7 +4,7 @@
 use super::Trading;
 use crate::http::Problem;
 use crate::records::accounts::{Accounts, Order, OrderKey};
-use rialto::types::*;
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 

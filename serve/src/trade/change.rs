@@ -13,9 +13,9 @@ use crate::config::Role;
 use crate::http::Problem;
 use crate::records::accounts::*;
 use axum::http::StatusCode;
-use rialto::broker::ReplaceOrder;
-use rialto::types::*;
-use rialto::wire::ouch::Instructions;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::Instructions;
+use rialto_client::broker::ReplaceOrder;
 use tokio::time::Instant;
 
 impl Trading {
@@ -164,7 +164,7 @@ impl Trading {
         };
         let detail = format!(
             "{}. The exchange also canceled the old order",
-            rialto::broker::RejectWords(reason)
+            rialto_client::broker::RejectWords(reason)
         );
         let status = StatusCode::UNPROCESSABLE_ENTITY;
         Ok(Problem::new(status, reasons::code(reason), detail).into())

@@ -4,8 +4,8 @@
 //! One small file, written whole: a new one is synced and takes the place of the old one before anybody is told. It has
 //! wall time, which counts after a restart only: somebody may set the host's clock while a deadline runs.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::*;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
@@ -173,7 +173,7 @@ impl<C: Clock> Deadlines<C> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::clock::ManualClock;
+    use rialto_base::clock::ManualClock;
 
     const A: AccountName = Alpha(*b"A 01");
     const B: AccountName = Alpha(*b"B   ");

@@ -7,11 +7,11 @@
 use crate::follow::Live;
 use crate::records::Records;
 use crate::records::accounts::{Order, Terms};
-use rialto::broker::{OrderFilter, ReplaceOrder};
-use rialto::client;
-use rialto::exchange::roster::Access;
-use rialto::types::*;
-use rialto::wire::ouch::Instructions;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::Instructions;
+use rialto_client as client;
+use rialto_client::broker::{OrderFilter, ReplaceOrder};
+use rialto_exchange::roster::Access;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -308,7 +308,7 @@ mod tests {
     use super::*;
     use crate::records::accounts::{Lives, Watch};
     use crate::records::tests::Day;
-    use rialto::exchange::command::Command;
+    use rialto_exchange::command::Command;
 
     #[test]
     fn only_who_has_read_everything_says_that_there_is_no_order() {

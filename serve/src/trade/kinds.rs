@@ -4,7 +4,7 @@ use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::{Kind, Lives, Terms};
 use crate::records::market::Cross as Auction;
-use rialto::wire::ouch::{Cross, GoodTill, Instructions};
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions};
 
 /// Which of them a day offers.
 #[derive(Clone, Copy, Debug)]

@@ -6,7 +6,7 @@
 
 use super::client_ids::MODE;
 use crate::records::accounts::{Accounts, DayCode, Order, OrderId, OrderKey};
-use rialto::types::*;
+use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Write};

@@ -11,7 +11,7 @@ use crate::http::Problem;
 use crate::records::accounts::*;
 use crate::values::{Day, Time};
 use axum::http::StatusCode;
-use rialto::types::*;
+use rialto_base::types::*;
 
 /// A client order id that today lacks is looked for on so many past days.
 const CLIENT_ID_DAYS: usize = 5;

@@ -67,8 +67,8 @@ use lasting::Lasting;
 use orders::order_routes;
 use reasons::halt_reason;
 use refusals::no_account;
-use rialto::clock::SystemClock;
-use rialto::types::*;
+use rialto_base::clock::SystemClock;
+use rialto_base::types::*;
 use rustix::fs::{FlockOperation, flock};
 use statements::{Statements, statement_routes};
 use std::fs::File;
@@ -256,7 +256,7 @@ impl Trading {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::config::Config as ExchangeConfig;
+    use rialto_control::config::Config as ExchangeConfig;
 
     #[test]
     fn an_automatic_cancel_outlives_the_key_that_set_it() {

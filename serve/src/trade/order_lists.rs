@@ -12,7 +12,7 @@ use crate::records::accounts::Which;
 use crate::values::{Day, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use rialto::types::Symbol;
+use rialto_base::types::Symbol;
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::IntoParams;

@@ -10,7 +10,7 @@ use crate::http::{Params, Problem};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use rialto::broker::OrderFilter;
+use rialto_client::broker::OrderFilter;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};

@@ -15,10 +15,10 @@ use crate::config::{Capacity, Role};
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::*;
-use rialto::broker::{NewOrder, TimeInForce};
-use rialto::client;
-use rialto::types::*;
-use rialto::wire::ouch::Instructions;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::Instructions;
+use rialto_client as client;
+use rialto_client::broker::{NewOrder, TimeInForce};
 use std::time::Duration;
 use tokio::time::Instant;
 

@@ -8,7 +8,7 @@ use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::{Account, Average, Position};
 use crate::records::market::SymbolRecords;
-use rialto::types::*;
+use rialto_base::types::*;
 
 /// A position with its prices.
 pub struct Valued {

@@ -8,10 +8,10 @@ use crate::records::Records;
 use crate::records::accounts::{Accounts, Lives, Order, Reason, Terms, held};
 use crate::records::market::SymbolRecords;
 use axum::http::StatusCode;
-use rialto::broker::{Decimal, RejectWords, cancel_cause, reject_text};
-use rialto::exchange::event::{Barred, CanceledBy};
-use rialto::types::*;
-use rialto::wire::ouch::Instructions;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::Instructions;
+use rialto_client::broker::{Decimal, RejectWords, cancel_cause, reject_text};
+use rialto_exchange::event::{Barred, CanceledBy};
 
 /// Shares of one order at most (ouch.md).
 pub const SHARES_MAX: u32 = 999_999;

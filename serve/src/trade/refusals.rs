@@ -7,7 +7,7 @@ use crate::http::Problem;
 use crate::records::Records;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use rialto::types::AccountName;
+use rialto_base::types::AccountName;
 
 /// A refusal, with the time after which to ask again where that helps.
 #[derive(Debug)]

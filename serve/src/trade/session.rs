@@ -17,14 +17,14 @@ use crate::node::{self, Turn};
 use crate::pace::Pace;
 use crate::records::Records;
 use cancels::{Done, Sweep};
-use rialto::broker::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_base::wire::session::RefusedCode;
+use rialto_client::broker::{
     Broker, BrokerConfig, BrokerEvent, Gone, Settled, SettledBy, StartAt, State, WINDOW,
     refusal_text,
 };
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::Port;
-use rialto::types::*;
-use rialto::wire::session::RefusedCode;
+use rialto_net::Port;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
@@ -506,8 +506,8 @@ impl<P: Port> Session<P> {
 mod tests {
     use super::*;
     use crate::records::tests::Day;
-    use rialto::exchange::command::Command;
-    use rialto::net::MemoryNetwork;
+    use rialto_exchange::command::Command;
+    use rialto_net::MemoryNetwork;
     use std::net::Ipv4Addr;
     use std::path::Path;
     use tokio::sync::oneshot;

@@ -6,7 +6,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hmac::{Hmac, Mac};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use sha2::Sha256;
 
 /// How far a request's time may be from ours, seconds. A request that somebody recorded is worth nothing afterwards.

@@ -6,7 +6,7 @@ use crate::config::Active;
 use crate::http::Problem;
 use crate::records::Records;
 use axum::http::StatusCode;
-use rialto::types::{AccountName, User};
+use rialto_base::types::{AccountName, User};
 use std::time::Duration;
 
 impl Trading {
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
     use crate::follow::Live;
     use crate::node::{Node, tests::FRESH, tests::view};
-    use rialto::status::State;
+    use rialto_control::status::State;
     use std::sync::Arc;
 
     #[test]

@@ -16,7 +16,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use futures_util::stream;
-use rialto::types::AccountName;
+use rialto_base::types::AccountName;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::io;

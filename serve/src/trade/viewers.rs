@@ -5,7 +5,7 @@ use super::keys::Credentials;
 use crate::entitlements::Signatures;
 use crate::http::Problem;
 use axum::http::HeaderMap;
-use rialto::clock::Clock;
+use rialto_base::clock::Clock;
 use std::sync::Arc;
 
 impl Signatures for Trading {

@@ -1,8 +1,8 @@
 //! Trading days as values, the ids that are made of them, and dates in requests.
 
 use super::Time;
-use rialto::config::{date_days, date_text};
-use rialto::types::MatchNumber;
+use rialto_base::types::MatchNumber;
+use rialto_control::config::{date_days, date_text};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt::{self, Display};
 use utoipa::ToSchema;

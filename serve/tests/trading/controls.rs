@@ -3,7 +3,7 @@
 use super::fields::new_order;
 use super::host::{Host, order};
 use super::text;
-use rialto::testing::MustReplace;
+use rialto_base::testing::MustReplace;
 use serde_json::{Value, json};
 
 /// Client order id and open shares of the key's open orders, oldest first.

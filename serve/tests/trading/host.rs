@@ -1,8 +1,8 @@
 //! An exchange and the services on loopback, each of which can end and start again; and a client that signs.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::Config as ExchangeConfig;
-use rialto::topology::Venue;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::Config as ExchangeConfig;
+use rialto_node::topology::Venue;
 use rialto_serve::config::Config;
 use rialto_serve::page::Page;
 use rialto_serve::records::Records;

@@ -4,8 +4,8 @@ use super::fields::new_order;
 use super::host::Host;
 use super::operated::{act, host_with, name};
 use super::text;
-use rialto::exchange::act::{Deed, Party, open};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::{Deed, Party, open};
 use rialto_serve::records::accounts::OrderId;
 use serde_json::{Value, json};
 

@@ -1,13 +1,13 @@
 //! Subscribers who join a real exchange late, with snapshots from the services.
 
 use crate::host::{Host, order};
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::UdpPort;
-use rialto::subscriber::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::SessionName;
+use rialto_client::subscriber::{
     BookMirror, FeedAddresses, FeedHandler, FeedListener, FeedOptions, SnapshotServer,
     SnapshotState,
 };
-use rialto::types::SessionName;
+use rialto_net::UdpPort;
 use std::net::SocketAddr;
 
 #[derive(Default)]

@@ -1,8 +1,8 @@
 //! The feed of price levels of a real exchange, while the services end and start again.
 
 use crate::host::{Host, order};
-use rialto::clock::{Clock, SystemClock};
-use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 
 #[test]
 fn subscribers_hear_every_message_once_while_the_services_restart() {

@@ -13,8 +13,8 @@ mod levels;
 mod restart;
 
 use host::{Host, order, signed};
-use rialto::testing::MustReplace;
-use rialto::types::*;
+use rialto_base::testing::MustReplace;
+use rialto_base::types::*;
 use rialto_serve::config::TlsConfig;
 use rialto_serve::records::accounts::{Filter, Which};
 use rialto_serve::services;

@@ -2,10 +2,10 @@
 
 use super::host::{Host, SECRET_TEXT, order};
 use super::text;
-use rialto::admin::{Client, new_id};
-use rialto::exchange::act::*;
-use rialto::testing::MustReplace;
-use rialto::types::*;
+use rialto_base::testing::MustReplace;
+use rialto_base::types::*;
+use rialto_control::admin::{Client, new_id};
+use rialto_exchange::act::*;
 use serde_json::json;
 
 pub fn name<const N: usize>(text: &str) -> Alpha<N> {

@@ -3,9 +3,9 @@
 use super::{Console, notes};
 use crate::cli::text::{counted, money, say, with_causes};
 use crate::cli::voice::complain;
-use rialto::admin::{self, Answer, Denial, Sequel, Sweep};
-use rialto::exchange::act::open::{Deed, Outcome, Record, Refusal};
-use rialto::types::{Alpha, Nanos};
+use rialto_base::types::{Alpha, Nanos};
+use rialto_control::admin::{self, Answer, Denial, Sequel, Sweep};
+use rialto_exchange::act::open::{Deed, Outcome, Record, Refusal};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 

@@ -6,11 +6,11 @@ use super::{Console, answer};
 use crate::cli::practice;
 use crate::cli::text::{counted, money, say};
 use anyhow::Context;
-use rialto::admin::form::{self, Asked};
-use rialto::admin::{Error, Tape, Venue};
-use rialto::exchange::act::open::{Deed, Refusal, Standing};
-use rialto::store::{DayView, files, newest_days};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::admin::form::{self, Asked};
+use rialto_control::admin::{Error, Tape, Venue};
+use rialto_exchange::act::open::{Deed, Refusal, Standing};
+use rialto_store::{DayView, files, newest_days};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 
@@ -52,7 +52,7 @@ fn of_range(bust: &Bust, console: &mut Console) -> anyhow::Result<ExitCode> {
     let selection = range.select(locate, venue.midnight).map_err(|fault| refusal(&[fault]))?;
     let (deed, found) = tape.range(&selection)?;
 
-    let row = |(time, m): &(Nanos, rialto::exchange::event::Executed)| json!({"match": m.match_number.0, "time": answer::utc(*time), "shares": m.quantity.0, "price": money(m.price.0.into())});
+    let row = |(time, m): &(Nanos, rialto_exchange::event::Executed)| json!({"match": m.match_number.0, "time": answer::utc(*time), "shares": m.quantity.0, "price": money(m.price.0.into())});
     console.matches = Some(found.iter().map(row).collect::<Value>());
     for (time, m) in found.iter().take(if console.json { 0 } else { SHOWN_MAX }) {
         let time = answer::utc(*time).unwrap_or_default();

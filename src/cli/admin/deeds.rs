@@ -3,10 +3,10 @@
 use super::verbs::{Act, Add, Flags};
 use super::{Console, bust};
 use anyhow::{Context, anyhow};
-use rialto::admin::form::{self, Asked, Fields};
-use rialto::config::{Addition, Fault, Table, Value};
-use rialto::exchange::act::open::{Deed, Target};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::admin::form::{self, Asked, Fields};
+use rialto_control::config::{Addition, Fault, Table, Value};
+use rialto_exchange::act::open::{Deed, Target};
 use serde::Serialize;
 
 /// The deed of a command. Only an approval and an account's number ask the port.

@@ -7,10 +7,10 @@ use super::{Console, answer};
 use crate::cli::text::{counted, say};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use rialto::admin::form::{self, Asked};
-use rialto::config::rows::{RowFaults, Rows};
-use rialto::exchange::act::open::{Deed, Limit, Outcome, Record, Standing, Why};
-use rialto::types::Alpha;
+use rialto_base::types::Alpha;
+use rialto_control::admin::form::{self, Asked};
+use rialto_control::config::rows::{RowFaults, Rows};
+use rialto_exchange::act::open::{Deed, Limit, Outcome, Record, Standing, Why};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use std::path::{Path, PathBuf};
@@ -201,7 +201,7 @@ fn approve(rows: &[Row], console: &mut Console) -> anyhow::Result<usize> {
             continue;
         };
         let deed = Deed::Approve { request: request.acted.number, standing: Standing::NONE };
-        let answer = console.client.act(rialto::admin::new_id()?, deed, console.why)?;
+        let answer = console.client.act(rialto_control::admin::new_id()?, deed, console.why)?;
         ensure!(
             answer.record.is_done(),
             "line {}: {}",

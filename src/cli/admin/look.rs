@@ -8,12 +8,12 @@ use super::verbs::{Listed, Look};
 use crate::cli::practice;
 use crate::cli::text::{money, say, time_of_day};
 use anyhow::{Context, anyhow};
-use rialto::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
-use rialto::exchange::act::open::{Outcome, Record, Recorder};
-use rialto::exchange::event::Event;
-use rialto::exchange::roster::Roster;
-use rialto::store::{DayView, LogIndex};
-use rialto::types::{AccountNumbers, Nanos, Seq};
+use rialto_base::types::{AccountNumbers, Nanos, Seq};
+use rialto_control::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
+use rialto_exchange::act::open::{Outcome, Record, Recorder};
+use rialto_exchange::event::Event;
+use rialto_exchange::roster::Roster;
+use rialto_store::{DayView, LogIndex};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -93,7 +93,7 @@ pub fn stored_history(
     let view = DayView::open(&dir).with_context(|| {
         format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())
     })?;
-    let stored = rialto::replay::stored_genesis(&view)?;
+    let stored = rialto_replay::replay::stored_genesis(&view)?;
     let (midnight, mut roster) = (stored.genesis().midnight, Roster::of_day(&stored));
     let (mut events, mut recorder) = (view.log(LogIndex::Event).reader()?, Recorder::default());
     let mut records = Vec::<Record>::new();

@@ -21,7 +21,7 @@ pub enum Verb {
     Find(find::Arguments),
 }
 
-/// Serialized, an act has the fields that [`rialto::admin::form`] reads.
+/// Serialized, an act has the fields that [`rialto_control::admin::form`] reads.
 #[derive(Subcommand, Debug, Serialize)]
 #[serde(tag = "act", rename_all = "snake_case")]
 pub enum Act {

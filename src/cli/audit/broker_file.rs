@@ -8,8 +8,8 @@ use super::Faults;
 use super::restarts::Restarts;
 use crate::cli::witness::evidence::{EvidenceReader, FIGURES};
 use anyhow::Context;
-use rialto::types::*;
-use rialto::wire::ouch::{self, Inbound, Outbound};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Inbound, Outbound};
 use std::path::{Path, PathBuf};
 
 /// A message and what became of it.

@@ -8,16 +8,16 @@ use super::messages::{Binding, applied, conclusions};
 use super::stream::Stream;
 use crate::cli::days::conserved;
 use anyhow::Context;
-use rialto::exchange::act::Deed;
-use rialto::exchange::command::Command;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::gateway::write_report;
-use rialto::publisher::feed;
-use rialto::replay::{Until, genesis, replay};
-use rialto::store::{DayView, LogIndex, Reader};
-use rialto::subscriber::{BookDigest, BookMirror, MirrorListener};
-use rialto::types::*;
-use rialto::wire::ouch::REPORT_BYTES_MAX;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::REPORT_BYTES_MAX;
+use rialto_client::subscriber::{BookDigest, BookMirror, MirrorListener};
+use rialto_exchange::act::Deed;
+use rialto_exchange::command::Command;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_path::gateway::write_report;
+use rialto_path::publisher::feed;
+use rialto_replay::replay::{Until, genesis, replay};
+use rialto_store::{DayView, LogIndex, Reader};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -316,7 +316,7 @@ impl Auditor {
 }
 
 /// Digest of the exchange's books, folded as a subscriber folds its mirror.
-fn book_digest(x: &rialto::exchange::Exchange) -> u64 {
+fn book_digest(x: &rialto_exchange::Exchange) -> u64 {
     let mut digest = BookDigest::default();
     for l in 1..=x.roster().symbols.len() as u16 {
         for side in [Side::Buy, Side::Sell] {

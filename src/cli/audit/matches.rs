@@ -6,9 +6,9 @@
 
 use super::Faults;
 use super::broker_file::BrokerFile;
-use rialto::exchange::event::Executed;
-use rialto::types::*;
-use rialto::wire::itch::{AnyMessage, Message, Notice};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{AnyMessage, Message, Notice};
+use rialto_exchange::event::Executed;
 use std::collections::BTreeMap;
 
 /// Who heard of a match, with how many shares.

@@ -7,9 +7,9 @@
 use super::Faults;
 use super::broker_file::BrokerFile;
 use super::day::Told;
-use rialto::exchange::command::{MessageBody, MessageHead, Verdict};
-use rialto::exchange::event::EventBody;
-use rialto::wire::ouch::Inbound;
+use rialto_base::wire::ouch::Inbound;
+use rialto_exchange::command::{MessageBody, MessageHead, Verdict};
+use rialto_exchange::event::EventBody;
 use std::collections::BTreeMap;
 
 /// Generation of a session that nobody is bound to.

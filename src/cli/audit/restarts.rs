@@ -5,7 +5,7 @@
 //! A hand-over in a cluster counts as a kill.
 
 use anyhow::Context;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::path::Path;
 
 /// See the module's head.

@@ -5,7 +5,7 @@
 
 use crate::cli::days::{pour, space, sum, sync};
 use anyhow::{Context, ensure};
-use rialto::store::{FileStorage, OpenMode, Storage, StorageFile};
+use rialto_store::{FileStorage, OpenMode, Storage, StorageFile};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File};

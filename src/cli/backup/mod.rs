@@ -10,12 +10,12 @@ use super::text::{counted, grouped, say, size, utc_text};
 use anyhow::{Context, ensure};
 use clap::Args;
 use manifest::{Entry, Manifest, changed, draft_of, transfer};
-use rialto::clock::{Clock, SystemClock};
-use rialto::cluster::{Place, day_name, day_number};
-use rialto::config::{Config, files_named_by};
-use rialto::store::{DayView, FileStorage, FoundDay, LogIndex, all_days, files};
-use rialto::topology::{Joining, last_time};
-use rialto::types::{Nanos, Seq};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Nanos, Seq};
+use rialto_control::config::{Config, files_named_by};
+use rialto_node::cluster::{Place, day_name, day_number};
+use rialto_node::topology::{Joining, last_time};
+use rialto_store::{DayView, FileStorage, FoundDay, LogIndex, all_days, files};
 use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
@@ -81,7 +81,7 @@ struct Backup {
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (config, to) = (practice::load(&a.config)?, a.to.clone());
-    rialto::host::aside::leave_order_path(&config);
+    rialto_control::host::aside::leave_order_path(&config);
     let is_node = Joining::applies(&config, &FileStorage)?;
     let leader = if is_node { leader_place(&config) } else { None };
     let days = all_days(&FileStorage, &config.data)?;
@@ -179,7 +179,7 @@ fn leader_place(config: &Config) -> Option<Place> {
 }
 
 fn is_taken_back(data: &Path, day: &str) -> bool {
-    rialto::topology::taken_back(data, day).exists()
+    rialto_node::topology::taken_back(data, day).exists()
 }
 
 /// A backup may have the only copy of what the venue has lost. It is never replaced by something shorter or different.

@@ -7,10 +7,10 @@ use crate::cli::practice;
 use crate::cli::text::say;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use rialto::cluster::day_number;
-use rialto::config::Config;
-use rialto::store::{FileStorage, all_days, day_names, is_day};
-use rialto::topology::{Loss, hot_place};
+use rialto_control::config::Config;
+use rialto_node::cluster::day_number;
+use rialto_node::topology::{Loss, hot_place};
+use rialto_store::{FileStorage, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -113,7 +113,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         };
     }
     // The day may have ended while it was copied.
-    rialto::topology::finish_sealed(&rialto::store::files(), &stage)?;
+    rialto_node::topology::finish_sealed(&rialto_store::files(), &stage)?;
     let days = all_days(&FileStorage, &stage)?;
     let newest = days.last().context("the backup has no day")?;
     let end = end_of(&newest.dir, &newest.date)?;
@@ -158,7 +158,7 @@ fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {
 /// Renames what the lost data has left in shared memory. Returns the highest incarnation there; 0 = none.
 fn set_memory_aside(config: &Config) -> anyhow::Result<u8> {
     let (hot, mut highest) = (hot_place(config), 0);
-    rialto::cluster::home::forget(&FileStorage, &config.data, &hot)?;
+    rialto_node::cluster::home::forget(&FileStorage, &config.data, &hot)?;
     for entry in std::fs::read_dir(&hot).into_iter().flatten() {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();

@@ -3,14 +3,14 @@
 use super::{Cluster, INSTRUCTION_MS, REPEAT_MS};
 use crate::cli::text::{grouped, say};
 use anyhow::{Context, bail};
-use rialto::clock::Clock;
-use rialto::cluster::home::{self, Force, Identity};
-use rialto::cluster::view::NoForce;
-use rialto::cluster::{Place, day_name};
-use rialto::config::Config;
-use rialto::config::spoken as hours;
-use rialto::store::{files, newest_days};
-use rialto::topology::{Joining, Loss, hot_place, last_time};
+use rialto_base::clock::Clock;
+use rialto_control::config::Config;
+use rialto_control::config::spoken as hours;
+use rialto_node::cluster::home::{self, Force, Identity};
+use rialto_node::cluster::view::NoForce;
+use rialto_node::cluster::{Place, day_name};
+use rialto_node::topology::{Joining, Loss, hot_place, last_time};
+use rialto_store::{files, newest_days};
 use std::time::Duration;
 
 pub(super) fn run(
@@ -109,8 +109,9 @@ fn await_leader(cluster: &mut Cluster<'_>, generation: u32) -> anyhow::Result<()
     // The node applies its day again, from the last snapshot on.
     while cluster.ms() - begun < 6 * INSTRUCTION_MS {
         let reports = cluster.look_until(|view| view.report(id).is_some());
-        let is_new =
-            |node: &&rialto::cluster::Report| node.id == id && node.group.generation == generation;
+        let is_new = |node: &&rialto_node::cluster::Report| {
+            node.id == id && node.group.generation == generation
+        };
         // A leader without a day may be about to begin one.
         if let Some(node) = reports.iter().filter(is_new).find(|node| node.serves())
             && (node.place.is_open() || cluster.ms() - begun > INSTRUCTION_MS / 2)

@@ -1,7 +1,7 @@
 //! The state of a cluster as text.
 
 use crate::cli::text::{grouped, say};
-use rialto::cluster::view::View;
+use rialto_node::cluster::view::View;
 
 /// Prints the cluster, its nodes, the criteria of its voters, and what is wrong.
 pub(super) fn print(view: &View<'_>) {
@@ -44,7 +44,7 @@ pub(super) fn print(view: &View<'_>) {
             voters.iter().map(|voter| format!("{:>13} ", format!("node {}", voter.id))).collect();
         say!("\n{:<20} {:>8} {}", "criterion", "at most", heads.trim_end());
         for (at, criterion) in first.criteria.iter().enumerate() {
-            let cell = |c: &rialto::status::cluster::Criterion| {
+            let cell = |c: &rialto_control::status::cluster::Criterion| {
                 format!("{:>13}{}", grouped(c.value), if c.met { ' ' } else { '!' })
             };
             let values: String = voters.iter().map(|voter| cell(&voter.criteria[at])).collect();

@@ -103,7 +103,7 @@ fn services(node: u8) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::config::{ClusterConfig, Config, LevelConfig, SnapshotsConfig, serve};
+    use rialto_control::config::{ClusterConfig, Config, LevelConfig, SnapshotsConfig, serve};
     use std::collections::BTreeSet;
     use std::path::Path;
 

@@ -5,15 +5,15 @@
 use super::found::{FoundDay, State};
 use crate::cli::text::grouped;
 use anyhow::{Context, anyhow, bail, ensure};
-use rialto::applier::read_genesis;
-use rialto::chain::{
+use rialto_base::types::parse_hex;
+use rialto_exchange::genesis::Link;
+use rialto_replay::applier::read_genesis;
+use rialto_replay::chain::{
     PUBLIC_KEYS_FILE, Progress, PublicKey, SEAL_FILE, Seal, SealState, Statement, hex,
     parse_public_keys,
 };
-use rialto::exchange::genesis::Link;
-use rialto::replay::voids;
-use rialto::store::{DayView, LogIndex, files};
-use rialto::types::parse_hex;
+use rialto_replay::replay::voids;
+use rialto_store::{DayView, LogIndex, files};
 use std::collections::BTreeSet;
 use std::path::Path;
 

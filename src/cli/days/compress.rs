@@ -10,7 +10,7 @@ use anyhow::{Context, ensure};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use rialto::store::{FileStorage, PlainFile};
+use rialto_store::{FileStorage, PlainFile};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};

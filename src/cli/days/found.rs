@@ -2,9 +2,9 @@
 
 use crate::cli::text::size;
 use anyhow::Context;
-use rialto::exchange::genesis::begun_by;
-use rialto::exchange::rules::Rules;
-use rialto::store::{DayView, LogIndex, all_days, files, is_day};
+use rialto_exchange::genesis::begun_by;
+use rialto_exchange::rules::Rules;
+use rialto_store::{DayView, LogIndex, all_days, files, is_day};
 use serde_json::{Value, json};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};

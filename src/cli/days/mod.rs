@@ -25,11 +25,11 @@ use super::text::{counted, say, size, with_causes};
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use found::FoundDay;
-use rialto::applier::NoExchange;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::serve::{self, Section};
-use rialto::config::{Config, Value};
-use rialto::store::Form;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::serve::{self, Section};
+use rialto_control::config::{Config, Value};
+use rialto_replay::applier::NoExchange;
+use rialto_store::Form;
 use serde_json::json;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -168,10 +168,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         }
         Verb::ConfirmClock => {
             let now = SystemClock::new().wall();
-            rialto::timekeeper::Timekeeper::confirm(&rialto::store::FileStorage, &data, now)
+            rialto_node::timekeeper::Timekeeper::confirm(&rialto_store::FileStorage, &data, now)
                 .with_context(|| format!("cannot write into {}", data.display()))?;
-            let time =
-                config.map_or("its time".into(), |config| rialto::config::spoken::at(&config, now));
+            let time = config.map_or("its time".into(), |config| {
+                rialto_control::config::spoken::at(&config, now)
+            });
             say!(
                 "this host's clock is confirmed with {time}, for a venue that runs or starts within five minutes"
             );

@@ -4,7 +4,7 @@ use super::compress::plain;
 use super::{FoundDay, space, sync};
 use crate::cli::text::{counted, size};
 use anyhow::{Context, bail};
-use rialto::store::{Conversion, EndedSegments, FileStorage, Form, StoreError};
+use rialto_store::{Conversion, EndedSegments, FileStorage, Form, StoreError};
 use std::fs::{File, Metadata};
 use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::Path;

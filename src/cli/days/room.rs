@@ -5,10 +5,10 @@
 //! anything.
 
 use crate::cli::text::{counted, size};
-use rialto::config::Config;
-use rialto::status::Disk;
-use rialto::store::files;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::config::Config;
+use rialto_control::status::Disk;
+use rialto_store::files;
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;
 use std::fs::Metadata;

@@ -2,7 +2,7 @@
 
 use crate::cli::text::size;
 use anyhow::{Context, bail};
-use rialto::store::spare_bytes;
+use rialto_store::spare_bytes;
 use std::path::Path;
 
 /// Err when the disk of `to` has no room for `bytes` more. `to` may not be there yet.

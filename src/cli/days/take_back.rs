@@ -3,11 +3,11 @@
 use super::sync;
 use crate::cli::text::{counted, say};
 use anyhow::{Context, bail, ensure};
-use rialto::cluster::home;
-use rialto::config::Config;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
-use rialto::topology::{hot_place, taken_back};
+use rialto_control::config::Config;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_node::cluster::home;
+use rialto_node::topology::{hot_place, taken_back};
+use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
 use std::process::ExitCode;
 
 /// Err if a process of this venue has a day open, or is a node of its cluster.

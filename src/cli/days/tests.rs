@@ -5,9 +5,9 @@ use super::remove::{Service, complete, judge};
 use super::{room, services};
 use crate::cli::Arguments;
 use clap::Parser;
-use rialto::config::date_days;
-use rialto::store::{Day, DaySpec};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::config::date_days;
+use rialto_store::{Day, DaySpec};
 use std::fs;
 use std::path::Path;
 

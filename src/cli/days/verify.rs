@@ -7,14 +7,14 @@ use super::chain::has_seal;
 use super::found::{FoundDay, State};
 use crate::cli::text::grouped;
 use anyhow::{Context, bail, ensure};
-use rialto::exchange::Exchange;
-use rialto::exchange::act::Deed;
-use rialto::exchange::closing::{Closing, Handover};
-use rialto::replay::{Until, replay, stored_genesis};
-use rialto::store::{DayView, LogIndex};
-use rialto::topology::{IDENTITIES_FILE, identities_bytes};
-use rialto::tracker::Carryover;
-use rialto::types::{AccountSlot, Seq};
+use rialto_base::types::{AccountSlot, Seq};
+use rialto_exchange::Exchange;
+use rialto_exchange::act::Deed;
+use rialto_exchange::closing::{Closing, Handover};
+use rialto_node::topology::{IDENTITIES_FILE, identities_bytes};
+use rialto_replay::replay::{Until, replay, stored_genesis};
+use rialto_replay::tracker::Carryover;
+use rialto_store::{DayView, LogIndex};
 use std::io::ErrorKind;
 
 /// Says what was compared, or what differs. Cost: reads the whole day; memory as the exchange itself.

@@ -6,8 +6,8 @@
 use super::Arguments;
 use super::exchange::{Exchange, Signal};
 use super::interrupt::Interrupt;
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
 
 /// Pause between two looks at the exchange's process while orders flow.
 const LOOK_NS: u64 = 100_000_000;

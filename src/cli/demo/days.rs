@@ -12,15 +12,15 @@ use super::viewer::{Viewed, Viewer};
 use crate::cli::mirror::{SessionLog, SessionSeen};
 use crate::cli::text::{grouped, money, say};
 use anyhow::{Context, ensure};
-use rialto::broker::LoggedIn;
-use rialto::exchange::Exchange as State;
-use rialto::exchange::genesis::Genesis;
-use rialto::gateway::report_of;
-use rialto::load::Tally;
-use rialto::publisher::feed;
-use rialto::replay::{Until, genesis, replay};
-use rialto::store::DayView;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_client::broker::LoggedIn;
+use rialto_exchange::Exchange as State;
+use rialto_exchange::genesis::Genesis;
+use rialto_load::Tally;
+use rialto_path::gateway::report_of;
+use rialto_path::publisher::feed;
+use rialto_replay::replay::{Until, genesis, replay};
+use rialto_store::DayView;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -214,7 +214,7 @@ impl Told {
                     log.message(event.head.feed, &bytes[..len]);
                 }
                 if let Some(report) = report_of(event, time.since(midnight)) {
-                    if let rialto::wire::ouch::Outbound::Canceled(c) = &report {
+                    if let rialto_base::wire::ouch::Outbound::Canceled(c) = &report {
                         expired += u64::from(matches!(c.reason, b'T' | b'E'));
                     }
                     if let Some(digest) = reports.get_mut(event.head.session.0 as usize) {
@@ -328,7 +328,7 @@ impl Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::config::Config;
+    use rialto_control::config::Config;
     use std::path::Path;
 
     fn genesis() -> Genesis {
@@ -339,7 +339,7 @@ mod tests {
 
     fn holdings(genesis: &Genesis) -> Vec<Holdings> {
         let symbols: Vec<Symbol> = genesis.symbols.iter().map(|s| s.symbol).collect();
-        let of = |a: &rialto::exchange::genesis::AccountSpec| Holdings {
+        let of = |a: &rialto_exchange::genesis::AccountSpec| Holdings {
             cash: a.cash.0 as i128,
             shares: a
                 .positions

@@ -8,13 +8,13 @@ use super::viewer::Viewer;
 use crate::cli::witness::evidence::{EvidenceWriter, Witness};
 use crate::cli::witness::records;
 use anyhow::{Context, ensure};
-use rialto::broker::{BrokerConfig, BrokerEvent, LoggedIn, OwnOrders, Sent};
-use rialto::clock::{Clock, SystemClock};
-use rialto::flow::{FlowCommand, FlowOp};
-use rialto::load::{Driver, Message, Observer, Pace};
-use rialto::net::{AnyPort, LossyPort, UdpPort};
-use rialto::types::*;
-use rialto::wire::ouch::{Inbound, Outbound};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Inbound, Outbound};
+use rialto_client::broker::{BrokerConfig, BrokerEvent, LoggedIn, OwnOrders, Sent};
+use rialto_load::flow::{FlowCommand, FlowOp};
+use rialto_load::{Driver, Message, Observer, Pace};
+use rialto_net::{AnyPort, LossyPort, UdpPort};
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 
@@ -43,7 +43,7 @@ pub struct ReportDigest {
 impl ReportDigest {
     /// Takes the next report.
     pub fn take(&mut self, report: &Outbound) {
-        let mut bytes = [0; rialto::wire::ouch::REPORT_BYTES_MAX];
+        let mut bytes = [0; rialto_base::wire::ouch::REPORT_BYTES_MAX];
         let len = report.encode(&mut bytes);
         self.count += 1;
         self.checksum = crc32c::crc32c_append(self.checksum, &bytes[..len]);

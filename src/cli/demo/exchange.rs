@@ -3,8 +3,8 @@
 use super::interrupt::Interrupt;
 use super::plan::Plan;
 use anyhow::{Context, bail};
-use rialto::host::wire;
-use rialto::status::Status;
+use rialto_control::host::wire;
+use rialto_control::status::Status;
 use rustix::process::{self, Pid};
 use std::io::{BufRead, BufReader};
 use std::os::fd::RawFd;

@@ -4,13 +4,13 @@ use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, key, user};
 use crate::cli::text::{money, say};
 use anyhow::{Context, bail};
-use rialto::broker::*;
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::{AnyPort, LossyPort, UdpPort};
-use rialto::subscriber::*;
-use rialto::types::*;
-use rialto::wire::itch::{AnyMessage, Message, Notice};
-use rialto::wire::ouch::{self, Instructions, Outbound};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{AnyMessage, Message, Notice};
+use rialto_base::wire::ouch::{self, Instructions, Outbound};
+use rialto_client::broker::*;
+use rialto_client::subscriber::*;
+use rialto_net::{AnyPort, LossyPort, UdpPort};
 use std::net::SocketAddrV4;
 
 /// The only symbol.

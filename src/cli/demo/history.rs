@@ -7,17 +7,17 @@
 use super::interrupt::Interrupt;
 use super::plan::{BROKERS, key, user};
 use anyhow::{Context, ensure};
-use rialto::agent::Agent;
-use rialto::broker::{Broker, BrokerConfig, NewOrder};
-use rialto::clock::{Clock, ManualClock, SystemClock};
-use rialto::config::{AgentName, Config, DayEnd, Durability};
-use rialto::flow::{SymbolFlow, SyntheticOptions};
-use rialto::gateway::Entropy;
-use rialto::net::{AnyPort, MemoryNetwork, MemoryPort};
-use rialto::random::SplitMix64;
-use rialto::store::files;
-use rialto::topology::{Assembly, Ports, Surroundings, assemble, close_sealed_day, hot_place};
-use rialto::types::*;
+use rialto_base::agent::Agent;
+use rialto_base::clock::{Clock, ManualClock, SystemClock};
+use rialto_base::random::SplitMix64;
+use rialto_base::types::*;
+use rialto_client::broker::{Broker, BrokerConfig, NewOrder};
+use rialto_control::config::{AgentName, Config, DayEnd, Durability};
+use rialto_load::flow::{SymbolFlow, SyntheticOptions};
+use rialto_net::{AnyPort, MemoryNetwork, MemoryPort};
+use rialto_node::topology::{Assembly, Ports, Surroundings, assemble, close_sealed_day, hot_place};
+use rialto_path::gateway::Entropy;
+use rialto_store::files;
 use std::net::SocketAddrV4;
 
 /// Ended days before today.

@@ -2,8 +2,8 @@
 //!
 //! Consumes a file of flow; produces the limits of the demo's venue, or says what no venue has.
 
-use rialto::flow::csv::CommandReader;
-use rialto::types::Price;
+use rialto_base::types::Price;
+use rialto_load::flow::csv::CommandReader;
 use std::path::Path;
 
 /// Shares of an order that the exchange takes at most.
@@ -75,7 +75,7 @@ mod tests {
 
     fn of(rows: &str) -> Result<Market, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let text = format!("{}\n{rows}\n", rialto::flow::csv::HEADER);
+        let text = format!("{}\n{rows}\n", rialto_load::flow::csv::HEADER);
         std::fs::write(file.path(), text).unwrap();
         Market::of(file.path()).map_err(|error| error.to_string())
     }

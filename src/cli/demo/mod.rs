@@ -34,10 +34,10 @@ use judge::Judge;
 use market::Market;
 use plan::Plan;
 use report::Outcome;
-use rialto::clock::{Clock, SystemClock};
-use rialto::flow::{BboReader, CommandReader, Synthetic, SyntheticOptions};
-use rialto::load::Pace;
-use rialto::net::xdp::PathWish;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_load::Pace;
+use rialto_load::flow::{BboReader, CommandReader, Synthetic, SyntheticOptions};
+use rialto_net::xdp::PathWish;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitCode};
@@ -126,7 +126,7 @@ pub struct Arguments {
 
 /// "0.05" -> 50,000 parts per million, without floating point.
 fn share(text: &str) -> Result<u32, String> {
-    let units = rialto::config::parse_money(text).filter(|&u| u <= 5_000);
+    let units = rialto_control::config::parse_money(text).filter(|&u| u <= 5_000);
     units.map(|u| u as u32 * 100).ok_or_else(|| "write a share from 0 to 0.5, such as 0.05".into())
 }
 

@@ -5,13 +5,13 @@ use super::plan::Plan;
 use crate::cli::mirror::SessionLog;
 use crate::cli::text::{grouped, money};
 use anyhow::bail;
-use rialto::clock::{Clock, SystemClock};
-use rialto::load::Tally;
-use rialto::net::{AnyPort, LossyPort, UdpPort};
-use rialto::subscriber::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::SessionName;
+use rialto_client::subscriber::{
     BookMirror, Execution, FeedCounters, FeedHandler, FeedListener, FeedOptions, MirrorListener,
 };
-use rialto::types::SessionName;
+use rialto_load::Tally;
+use rialto_net::{AnyPort, LossyPort, UdpPort};
 use std::io::{IsTerminal, Write};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
@@ -197,7 +197,7 @@ fn view(ns: u64, feed: &FeedHandler<AnyPort>, seen: &Listener, shared: &Shared) 
     )];
     for (locate, symbol) in seen.mirror.symbols().take(SHOWN) {
         let Some(bbo) = seen.mirror.bbo(locate) else { continue };
-        let side = |top: Option<rialto::subscriber::Top>| match top {
+        let side = |top: Option<rialto_client::subscriber::Top>| match top {
             Some(t) => format!("{:>8} @ {:>9}", grouped(t.quantity), money(t.price.0 as u64)),
             None => format!("{:>20}", "-"),
         };

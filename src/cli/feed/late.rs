@@ -5,9 +5,9 @@ use super::levels::Level;
 use crate::cli::practice;
 use crate::cli::voice::complain;
 use anyhow::Context;
-use rialto::config::{Config, SnapshotsConfig};
-use rialto::subscriber::{SnapshotError, SnapshotServer, SnapshotState};
-use rialto::types::{Alpha, User};
+use rialto_base::types::{Alpha, User};
+use rialto_client::subscriber::{SnapshotError, SnapshotServer, SnapshotState};
+use rialto_control::config::{Config, SnapshotsConfig};
 use std::net::SocketAddr;
 
 /// Name and password for a snapshot server, for hosts without the exchange's configuration.

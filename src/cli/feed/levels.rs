@@ -3,10 +3,10 @@
 use super::picture::{state_text, unknown_symbol};
 use crate::cli::text::{grouped, money, time_of_day};
 use clap::ValueEnum;
-use rialto::config::FeedLevel;
-use rialto::types::*;
-use rialto::wire::itch::{self, ItchError};
-use rialto::wire::levels::{TradingState, aggregated, bbo, candle};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{self, ItchError};
+use rialto_base::wire::levels::{TradingState, aggregated, bbo, candle};
+use rialto_control::config::FeedLevel;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 

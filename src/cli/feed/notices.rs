@@ -2,8 +2,8 @@
 
 use super::outcome::{overflow, two_venues};
 use super::standing::Standing;
-use rialto::subscriber::OtherVenue;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_client::subscriber::OtherVenue;
 
 /// What was said on standard error, so that it is not said all the time.
 #[derive(Default)]

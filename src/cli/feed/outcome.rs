@@ -2,8 +2,8 @@
 
 use super::standing::Standing;
 use crate::cli::text::grouped;
-use rialto::subscriber::{FeedCounters, OtherVenue};
-use rialto::types::SessionName;
+use rialto_base::types::SessionName;
+use rialto_client::subscriber::{FeedCounters, OtherVenue};
 use std::fmt::Write as _;
 use std::io;
 

@@ -1,9 +1,9 @@
 //! A book and a message as people read them.
 
 use crate::cli::text::{grouped, money, time_of_day};
-use rialto::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
-use rialto::types::*;
-use rialto::wire::itch::{AnyMessage, Imbalance, ItchError, Message, Notice, Prefix};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{AnyMessage, Imbalance, ItchError, Message, Notice, Prefix};
+use rialto_client::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
 use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
 

@@ -5,7 +5,7 @@
 //! books.
 
 use crate::cli::text::{grouped, time_of_day};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 use std::fmt::{self, Display};
 

@@ -1,8 +1,8 @@
 //! What a text can mean as an id. The forms of the APIs are those that `docs/trading-api.md` describes.
 
-use rialto::config::{date_days, date_text};
-use rialto::exchange::identity::OrderId;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::config::{date_days, date_text};
+use rialto_exchange::identity::OrderId;
 use sha2::{Digest, Sha256};
 
 /// The last ten digits of a public trade id are the match number. The digits before them count days and incarnations.

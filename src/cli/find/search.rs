@@ -3,13 +3,13 @@
 use super::ids::{ApiId, Wanted};
 use super::{Day, Found, Logged, SHOWN_MAX};
 use crate::cli::record::act_text;
-use rialto::exchange::act::open::{Deed, Record, Recorder};
-use rialto::exchange::command::{Command, MessageBody};
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::identity::{DayCode, OrderKey};
-use rialto::exchange::roster::Roster;
-use rialto::tracker::{Step, Steps};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::open::{Deed, Record, Recorder};
+use rialto_exchange::command::{Command, MessageBody};
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::identity::{DayCode, OrderKey};
+use rialto_exchange::roster::Roster;
+use rialto_replay::tracker::{Step, Steps};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An order that has the id.

@@ -6,9 +6,9 @@ mod texts;
 use super::text::{counted, grouped, money, say};
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
-use rialto::config::lists::{LISTS, List};
-use rialto::config::rows::{RowFaults, Rows};
-use rialto::config::{Config, Fault, MEMBERS_MAX, Table, Value, serve};
+use rialto_control::config::lists::{LISTS, List};
+use rialto_control::config::rows::{RowFaults, Rows};
+use rialto_control::config::{Config, Fault, MEMBERS_MAX, Table, Value, serve};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Write};
@@ -153,7 +153,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     for (name, key) in a.operators.iter().zip(&keys.operators) {
         made.write(&a.dir.join(format!("operators/{name}.key")), format!("{key}\n"))?;
     }
-    let first_day = config.genesis(rialto::types::Nanos(0), b'A', 0);
+    let first_day = config.genesis(rialto_base::types::Nanos(0), b'A', 0);
     for firm in &keys.members {
         let text = sheet::of(&config, &values, (&first_day, config.register()), *firm)?;
         made.write(&a.dir.join(format!("members/{firm}.toml")), text)?;

@@ -1,9 +1,9 @@
-//! A member's sheet: its addresses, keys and accounts, as `rialto::client::Sheet` reads them.
+//! A member's sheet: its addresses, keys and accounts, as `rialto_client::Sheet` reads them.
 
 use anyhow::Context;
-use rialto::config::{Config, Table, Value, serve};
-use rialto::exchange::act::FirmName;
-use rialto::exchange::genesis::{Genesis, Register};
+use rialto_control::config::{Config, Table, Value, serve};
+use rialto_exchange::act::FirmName;
+use rialto_exchange::genesis::{Genesis, Register};
 use std::net::SocketAddrV4;
 use std::path::Path;
 

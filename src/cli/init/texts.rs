@@ -1,8 +1,8 @@
 //! What the files of a new venue say: example tables, the configuration of each node, and the secrets.
 
 use super::Arguments;
-use rialto::config::{Config, VOTERS_MAX};
-use rialto::exchange::act::FirmName;
+use rialto_control::config::{Config, VOTERS_MAX};
+use rialto_exchange::act::FirmName;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const SYMBOLS: &str =

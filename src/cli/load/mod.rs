@@ -7,11 +7,11 @@ use super::practice;
 use super::text::{counted, grouped, say};
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
-use rialto::clock::SystemClock;
-use rialto::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
-use rialto::load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
-use rialto::net::xdp::PathWish;
-use rialto::types::*;
+use rialto_base::clock::SystemClock;
+use rialto_base::types::*;
+use rialto_load::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
+use rialto_load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
+use rialto_net::xdp::PathWish;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -67,16 +67,16 @@ pub struct Arguments {
     #[arg(long, value_name = "FILE", requires = "user")]
     key_file: Vec<PathBuf>,
     /// Gateway address; for a cluster, one for each node. Then no configuration is read
-    #[arg(long, value_name = "IP:PORT", requires_all = ["key_file", "symbol"], conflicts_with = "config", value_parser = rialto::config::parse_address)]
+    #[arg(long, value_name = "IP:PORT", requires_all = ["key_file", "symbol"], conflicts_with = "config", value_parser = rialto_control::config::parse_address)]
     gateway: Vec<SocketAddrV4>,
     /// Multicast group of the feed's line A, with --gateway
-    #[arg(long, value_name = "IP:PORT", requires_all = ["gateway", "group_b", "request"], value_parser = rialto::config::parse_address)]
+    #[arg(long, value_name = "IP:PORT", requires_all = ["gateway", "group_b", "request"], value_parser = rialto_control::config::parse_address)]
     group_a: Option<SocketAddrV4>,
     /// The same for line B
-    #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto::config::parse_address)]
+    #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto_control::config::parse_address)]
     group_b: Option<SocketAddrV4>,
     /// The feed's repair server; for a cluster, one for each node
-    #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto::config::parse_address)]
+    #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto_control::config::parse_address)]
     request: Vec<SocketAddrV4>,
     /// Do not listen to the feed
     #[arg(long, conflicts_with = "group_a")]

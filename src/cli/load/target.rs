@@ -5,17 +5,17 @@ use crate::cli::order::read_key;
 use crate::cli::practice;
 use crate::cli::text::{grouped, money};
 use anyhow::{Context, ensure};
-use rialto::broker::{Broker, BrokerConfig, StartAt};
-use rialto::clock::SystemClock;
-use rialto::config::{Config, SessionConfig};
-use rialto::exchange::genesis::Genesis;
-use rialto::flow::SymbolFlow;
-use rialto::load::Driver;
-use rialto::net::facing;
-use rialto::net::xdp::ClientPorts;
-use rialto::store::{DayView, FileStorage, newest_days};
-use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
-use rialto::types::*;
+use rialto_base::clock::SystemClock;
+use rialto_base::types::*;
+use rialto_client::broker::{Broker, BrokerConfig, StartAt};
+use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
+use rialto_control::config::{Config, SessionConfig};
+use rialto_exchange::genesis::Genesis;
+use rialto_load::Driver;
+use rialto_load::flow::SymbolFlow;
+use rialto_net::facing;
+use rialto_net::xdp::ClientPorts;
+use rialto_store::{DayView, FileStorage, newest_days};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Sessions that are chosen at most: as many ports as AF_XDP takes.
@@ -186,7 +186,7 @@ fn sessions<'a>(
 fn today(config: &Config) -> Genesis {
     let stored = || {
         let day = newest_days(&FileStorage, &config.data).ok()?.0?;
-        rialto::replay::genesis(&DayView::open(&day.dir).ok()?).ok()
+        rialto_replay::replay::genesis(&DayView::open(&day.dir).ok()?).ok()
     };
     stored().unwrap_or_else(|| config.genesis(Nanos(0), b'A', 0))
 }

@@ -4,12 +4,12 @@
 
 use crate::cli::record::{outcome_text, plain, signer, why_text};
 use crate::cli::text::time_of_day;
-use rialto::exchange::act::{Act, Limit, Refusal};
-use rialto::exchange::command::{Command, KEEP_OLD, MessageBody, MessageHead, Mode};
-use rialto::exchange::event::{Event, EventBody, Shown};
-use rialto::exchange::genesis::Genesis;
-use rialto::store::Record;
-use rialto::types::{Nanos, Origin, Seq};
+use rialto_base::types::{Nanos, Origin, Seq};
+use rialto_exchange::act::{Act, Limit, Refusal};
+use rialto_exchange::command::{Command, KEEP_OLD, MessageBody, MessageHead, Mode};
+use rialto_exchange::event::{Event, EventBody, Shown};
+use rialto_exchange::genesis::Genesis;
+use rialto_store::Record;
 use std::io::{self, Write};
 
 /// A command of `day`.
@@ -127,14 +127,14 @@ pub fn print_event(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::exchange::command::kind;
-    use rialto::types::Price;
+    use rialto_base::types::Price;
+    use rialto_exchange::command::kind;
 
     /// Scripts read these lines. `lines.txt` has what 0.2.0 prints for the same records.
     #[test]
     fn each_kind_of_record_is_printed_as_released() {
         let example = include_str!("../../../rialto.toml");
-        let day = rialto::config::Config::parse("rialto.toml".as_ref(), example).unwrap();
+        let day = rialto_control::config::Config::parse("rialto.toml".as_ref(), example).unwrap();
         let (day, seq, mut out) = (day.genesis(Nanos(1 << 60), b'A', 1), Seq(2), Vec::new());
         let time = day.midnight.plus(1);
         // Every byte differs from its neighbours, so a field that is printed under another name shows.

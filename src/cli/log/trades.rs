@@ -5,11 +5,11 @@
 //! how records are read.
 
 use crate::cli::text::{grouped, money, signed_money, time_of_day, utc_text};
-use rialto::exchange::event::{Broken, Event, EventBody, Executed};
-use rialto::exchange::genesis::StoredGenesis;
-use rialto::exchange::roster::Roster;
-use rialto::store::Record;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Broken, Event, EventBody, Executed};
+use rialto_exchange::genesis::StoredGenesis;
+use rialto_exchange::roster::Roster;
+use rialto_store::Record;
 use std::io::{self, Write};
 
 const HEAD: &str = "time,match,symbol,price,shares,aggressor,buyer,buy_order,seller,sell_order,\

@@ -7,9 +7,11 @@ use super::requests::Answer;
 use super::session::Session;
 use crate::cli::text::counted;
 use anyhow::bail;
-use rialto::broker::{Change, Gone, OrderFilter, OrderState, OwnOrder, SendError, refusal_text};
-use rialto::clock::Clock;
-use rialto::types::*;
+use rialto_base::clock::Clock;
+use rialto_base::types::*;
+use rialto_client::broker::{
+    Change, Gone, OrderFilter, OrderState, OwnOrder, SendError, refusal_text,
+};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -154,8 +156,8 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::broker::OwnOrders;
-    use rialto::wire::ouch::{self, Outbound};
+    use rialto_base::wire::ouch::{self, Outbound};
+    use rialto_client::broker::OwnOrders;
 
     fn accepted(urn: u32) -> Outbound {
         Outbound::Accepted(ouch::Accepted {

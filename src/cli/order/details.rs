@@ -4,15 +4,15 @@
 //! narrow the cause down.
 
 use super::list::running_day;
-use rialto::broker::{FullWords, KindWords, RejectWords, Words, cancel_cause, reject_text};
-use rialto::config::Config;
-use rialto::exchange::event::{Barred, Event, EventBody, EventHead};
-use rialto::gateway::write_report;
-use rialto::store::{LogIndex, Reader};
-use rialto::types::*;
-use rialto::wire::ouch::{
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{
     Cross, GoodTill, Instructions, Outbound, REPORT_BYTES_MAX, refused_replace,
 };
+use rialto_client::broker::{FullWords, KindWords, RejectWords, Words, cancel_cause, reject_text};
+use rialto_control::config::Config;
+use rialto_exchange::event::{Barred, Event, EventBody, EventHead};
+use rialto_path::gateway::write_report;
+use rialto_store::{LogIndex, Reader};
 
 /// The event log from the start of this command on.
 pub(super) struct Tail {

@@ -4,10 +4,11 @@ use super::session::Session;
 use super::{Lifetime, OrderArguments, WRONG};
 use crate::cli::text::{parse_time, time_of_day};
 use clap::Args;
-use rialto::client::{self, Order};
-use rialto::config::date_days;
-use rialto::types::conflicts::{Asked, Conflict};
-use rialto::types::*;
+use rialto_base::types::conflicts::{Asked, Conflict};
+use rialto_base::types::*;
+use rialto_client as client;
+use rialto_client::Order;
+use rialto_control::config::date_days;
 use std::process::ExitCode;
 
 const SECOND_NS: u64 = 1_000_000_000;

@@ -6,16 +6,16 @@
 use super::details::{fee_text, fee_words};
 use super::output::{Output, add_kind, price_text, side_text};
 use crate::cli::text::{money, time_of_day};
-use rialto::broker::{KindWords, OwnOrders};
-use rialto::config::Config;
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::Genesis;
-use rialto::exchange::roster::Roster;
-use rialto::gateway::write_report;
-use rialto::replay::{genesis, stored_genesis};
-use rialto::store::{DayView, LogIndex, files, newest_days};
-use rialto::types::*;
-use rialto::wire::ouch::{GoodTill, REPORT_BYTES_MAX};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{GoodTill, REPORT_BYTES_MAX};
+use rialto_client::broker::{KindWords, OwnOrders};
+use rialto_control::config::Config;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::roster::Roster;
+use rialto_path::gateway::write_report;
+use rialto_replay::replay::{genesis, stored_genesis};
+use rialto_store::{DayView, LogIndex, files, newest_days};
 use serde_json::json;
 use std::collections::BTreeMap;
 

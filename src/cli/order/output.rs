@@ -2,12 +2,12 @@
 
 use super::details::{Details, fee_text};
 use crate::cli::text::{money, say, time_of_day};
-use rialto::broker::{NoticeWords, ResponseWords};
-use rialto::config::date_text;
-use rialto::types::*;
-use rialto::wire::ouch::{
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{
     Cross, GoodTill, Instructions, Notice, Outbound, Request, Response, refused_replace,
 };
+use rialto_client::broker::{NoticeWords, ResponseWords};
+use rialto_control::config::date_text;
 use serde_json::{Value, json};
 
 /// The form of the lines.

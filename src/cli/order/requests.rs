@@ -3,9 +3,9 @@
 use super::REFUSED;
 use super::session::Session;
 use anyhow::bail;
-use rialto::broker::{BrokerEvent, Sent, SettledBy, reject_text};
-use rialto::types::*;
-use rialto::wire::ouch::{Outbound, Response};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Outbound, Response};
+use rialto_client::broker::{BrokerEvent, Sent, SettledBy, reject_text};
 use serde_json::json;
 use std::process::ExitCode;
 

@@ -12,17 +12,17 @@ mod slow;
 use crate::cli::text::{grouped, with_causes};
 use feed::FeedAlarms;
 use frames::LostFrames;
-use rialto::clock::Clock;
-use rialto::config::Config;
-use rialto::counters::CounterSet;
-use rialto::exchange::command::Mode;
-use rialto::gateway::Refusals;
-use rialto::net::capture::CaptureCounters;
-use rialto::net::xdp::LINK_GONE;
-use rialto::status::Status;
-use rialto::store::LogIndex;
-use rialto::topology::Venue;
-use rialto::types::Nanos;
+use rialto_base::clock::Clock;
+use rialto_base::counters::CounterSet;
+use rialto_base::types::Nanos;
+use rialto_control::config::Config;
+use rialto_control::status::Status;
+use rialto_exchange::command::Mode;
+use rialto_net::capture::CaptureCounters;
+use rialto_net::xdp::LINK_GONE;
+use rialto_node::topology::Venue;
+use rialto_path::gateway::Refusals;
+use rialto_store::LogIndex;
 use slow::SlowAgents;
 use std::sync::Arc;
 
@@ -313,12 +313,12 @@ pub(super) fn begins(before: &mut bool, now: bool) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::gateway::{IngressCounters, Refusal, ResenderCounters, Why};
-    use rialto::retransmitter::RetransmitterCounters;
+    use rialto_path::gateway::{IngressCounters, Refusal, ResenderCounters, Why};
+    use rialto_path::retransmitter::RetransmitterCounters;
 
     #[test]
     fn a_nic_that_refuses_most_is_told_and_one_that_is_full_now_and_then_is_not() {
-        let nic = Arc::new(rialto::net::xdp::NicCounters::default());
+        let nic = Arc::new(rialto_net::xdp::NicCounters::default());
         let sets: [Arc<dyn CounterSet>; 1] = [nic.clone()];
         let mut alarms = Alarms::default();
         for (kicks, refused, told) in
@@ -348,7 +348,7 @@ mod tests {
         assert_eq!(alarms.refusals(&refusals, at(1)), None);
         let from = "10.0.0.9:4000".parse().unwrap();
         // What is no text must not get into a log.
-        let user = rialto::types::Alpha(*b"A\n\x1b[2J");
+        let user = rialto_base::types::Alpha(*b"A\n\x1b[2J");
         refusals.note(Refusal { user, from, why: Why::User });
         let line = alarms.refusals(&refusals, at(2)).unwrap();
         assert_eq!(
@@ -356,7 +356,7 @@ mod tests {
             "login refused: user \"A??[2J\" from 10.0.0.9:4000: no [[session]] of this trading day has this user; \
              `rialto admin add session` adds one at once"
         );
-        let user = rialto::types::User::new("ALFA01").unwrap();
+        let user = rialto_base::types::User::new("ALFA01").unwrap();
         (0..3).for_each(|_| refusals.note(Refusal { user, from, why: Why::Key }));
         assert_eq!(alarms.refusals(&refusals, at(11)), None);
         let line = alarms.refusals(&refusals, at(12)).unwrap();
@@ -374,7 +374,7 @@ mod tests {
     fn a_snapshot_that_is_too_old_for_a_restart_in_five_seconds_is_told_once() {
         let config = Config::parse("rialto.toml".as_ref(), crate::cli::practice::EXAMPLE).unwrap();
         let mut status: Status =
-            serde_json::from_str(include_str!("../../status/0.2.0.json")).unwrap();
+            serde_json::from_str(include_str!("../../control/status/0.2.0.json")).unwrap();
         let mut alarms = Alarms::default();
         for (seconds, is_told) in
             [(5, false), (6, true), (9, false), (4, false), (6, false), (2, false), (6, true)]

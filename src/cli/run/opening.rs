@@ -3,17 +3,17 @@
 use super::link::KeptLink;
 use super::{Arguments, STATUS_INTERVAL, load, node};
 use crate::cli::text::{say, with_causes};
-use rialto::admin::night::Night;
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::spoken as hours;
-use rialto::config::{Config, HOURS_FILE};
-use rialto::host::aside::leave_order_path;
-use rialto::host::sandbox::Sandbox;
-use rialto::store::{FileStorage, Storage, files};
-use rialto::topology::{
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_control::admin::night::Night;
+use rialto_control::config::spoken as hours;
+use rialto_control::config::{Config, HOURS_FILE};
+use rialto_control::host::aside::leave_order_path;
+use rialto_control::host::sandbox::Sandbox;
+use rialto_node::topology::{
     Joining, Next, StartError, Venue, missing_address, next_day, rehearse, timekeeper,
 };
-use rialto::types::Nanos;
+use rialto_store::{FileStorage, Storage, files};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 

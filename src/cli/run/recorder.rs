@@ -6,12 +6,12 @@
 //! reason to stop trading: the minute is missing.
 
 use crate::cli::minutes::{FILE, HEAD, Line};
-use rialto::agent::Duty;
-use rialto::config::date_text;
-use rialto::counters::Distribution;
-use rialto::status::{Percentiles, Recent};
-use rialto::topology::Venue;
-use rialto::types::Nanos;
+use rialto_base::agent::Duty;
+use rialto_base::counters::Distribution;
+use rialto_base::types::Nanos;
+use rialto_control::config::date_text;
+use rialto_control::status::{Percentiles, Recent};
+use rialto_node::topology::Venue;
 use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::Write;

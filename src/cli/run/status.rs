@@ -6,18 +6,18 @@
 use super::alarms::disk::Disk;
 use super::keeper::Shadows;
 use anyhow::Context;
-use rialto::agent::{IdleStrategy, RunnerHandle};
-use rialto::config::spoken as hours;
-use rialto::config::{AgentName, Config, DayTimes, ThreadConfig};
-use rialto::counters::Distribution;
-use rialto::exchange::command::{Mode, Phase};
-use rialto::host::sandbox::Sandbox;
-use rialto::status::{
+use rialto_base::agent::{IdleStrategy, RunnerHandle};
+use rialto_base::counters::Distribution;
+use rialto_base::types::Nanos;
+use rialto_control::config::spoken as hours;
+use rialto_control::config::{AgentName, Config, DayTimes, ThreadConfig};
+use rialto_control::host::sandbox::Sandbox;
+use rialto_control::status::{
     self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
 };
-use rialto::store::LogIndex;
-use rialto::topology::Venue;
-use rialto::types::Nanos;
+use rialto_exchange::command::{Mode, Phase};
+use rialto_node::topology::Venue;
+use rialto_store::LogIndex;
 use std::collections::BTreeMap;
 use std::path::Path;
 

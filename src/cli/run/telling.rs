@@ -2,12 +2,12 @@
 
 use super::{SECOND, day_name};
 use crate::cli::text::{grouped, say, size};
-use rialto::clock::Clock;
-use rialto::config::spoken as hours;
-use rialto::config::{Config, Durability};
-use rialto::host::sandbox::{Layer, Sandbox};
-use rialto::store::Medium;
-use rialto::topology::Venue;
+use rialto_base::clock::Clock;
+use rialto_control::config::spoken as hours;
+use rialto_control::config::{Config, Durability};
+use rialto_control::host::sandbox::{Layer, Sandbox};
+use rialto_node::topology::Venue;
+use rialto_store::Medium;
 
 /// A recovery longer than this is told with its parts.
 const TOLD_NS: u64 = 500_000_000;
@@ -18,7 +18,7 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     say!("day {}", facts.day.display());
     for why in &venue.path_refusals {
         match venue.path {
-            rialto::net::xdp::Path::Udp => {
+            rialto_net::xdp::Path::Udp => {
                 tracing::warn!("network.path {}: {why}", config.network.path)
             }
             _ => tracing::info!("network.path {}: {why}", config.network.path),

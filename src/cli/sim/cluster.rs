@@ -3,7 +3,7 @@
 use super::{Arguments, FAILURES_MAX, print_history};
 use crate::cli::plan::run_cluster_to_its_end;
 use anyhow::Context;
-use rialto::sim::cluster::{self, Counts};
+use rialto_sim::cluster::{self, Counts};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 

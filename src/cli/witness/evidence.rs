@@ -4,7 +4,7 @@
 //! mean. Writes are buffered: who keeps evidence is never killed, only told to end.
 
 use anyhow::{Context, bail, ensure};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};

@@ -4,11 +4,11 @@
 //! a message was sent.
 
 use super::evidence::EvidenceWriter;
-use rialto::broker::*;
-use rialto::exchange::command::GOOD_TILL_CANCELED;
-use rialto::net::Port;
-use rialto::types::*;
-use rialto::wire::ouch::{self, Outbound, REPORT_BYTES_MAX};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Outbound, REPORT_BYTES_MAX};
+use rialto_client::broker::*;
+use rialto_exchange::command::GOOD_TILL_CANCELED;
+use rialto_net::Port;
 
 /// The message that enters `order`. It is built here a second time, so that the audit also checks the library.
 pub fn enter(order: &NewOrder, urn: Urn) -> ouch::Inbound {

@@ -3,10 +3,10 @@
 //! Wraps any [`Port`]; changes nothing. What libraries drop as a repetition is compared here, so
 //! that a replayed report or a repaired message that differs from its first copy is noticed.
 
-use rialto::net::Port;
-use rialto::types::SessionName;
-use rialto::wire::mold::{self, Packet};
-use rialto::wire::session::PACKET_TAG_BYTES;
+use rialto_base::types::SessionName;
+use rialto_base::wire::mold::{self, Packet};
+use rialto_base::wire::session::PACKET_TAG_BYTES;
+use rialto_net::Port;
 use std::cell::RefCell;
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
@@ -149,7 +149,7 @@ impl<P: Port> Port for TapPort<P> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::wire::mold::PacketBuilder;
+    use rialto_base::wire::mold::PacketBuilder;
 
     fn packet(name: SessionName, sequence: u64, blocks: &[&[u8]]) -> Vec<u8> {
         let mut bytes = [0; 1_472];

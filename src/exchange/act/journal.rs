@@ -190,7 +190,7 @@ impl Journal {
 impl Record {
     /// For a bust: the last match before its own that stood then, and its price. Zeros where that is not known: a range by price
     /// may have left matches between its own.
-    pub(in crate::exchange) fn left_standing(&self) -> (MatchNumber, Price) {
+    pub(crate) fn left_standing(&self) -> (MatchNumber, Price) {
         match self.deed {
             Deed::Bust { number, standing, .. } => standing.of(number),
             Deed::BustRange { range, standing } if range.below.0 == 0 && range.above.0 == 0 => {

@@ -1,12 +1,13 @@
 //! What a `NewKey` says about the keys that it replaces, from core version 4 on. The rules are in `acts.md`, Keys.
 
 use super::{Deed, Record};
-use crate::types::User;
+use rialto_base::types::User;
 
 /// The field `key` of a `NewKey` that has not taken effect. The exchange then makes the new key's number of it, by an
 /// exclusive or with the act's time. So the record still has these values, and in older days they are 0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct OldKeys {
+#[doc(hidden)]
+pub struct OldKeys {
     /// Mark of the session's key in the leader's configuration; 0 = it has none.
     pub configured: u32,
     /// Mark of the key in force, without its highest bit; 0 = not known.
@@ -24,7 +25,6 @@ impl OldKeys {
         OldKeys { configured: key as u32, in_force, needs_second: key >> 63 == 1 }
     }
 
-    #[cfg(feature = "cli")]
     pub fn key(self) -> u64 {
         let high = u32::from(self.needs_second) << 31 | self.in_force & MARK;
         u64::from(high) << 32 | u64::from(self.configured)
@@ -33,7 +33,8 @@ impl OldKeys {
 
 impl Record {
     /// Of a `NewKey` that took effect.
-    pub(crate) fn replaced(&self) -> Option<OldKeys> {
+    #[doc(hidden)]
+    pub fn replaced(&self) -> Option<OldKeys> {
         let Deed::NewKey { key, .. } = self.deed else { return None };
         self.is_done().then(|| OldKeys::of(key ^ self.acted.time.0))
     }
@@ -41,12 +42,14 @@ impl Record {
 
 impl Deed {
     /// The standing deed which says that the key with this mark must never work again. It names no session.
-    pub(crate) fn revocation(mark: u32) -> Deed {
+    #[doc(hidden)]
+    pub fn revocation(mark: u32) -> Deed {
         Deed::NewKey { user: User::BLANK, key: (mark & MARK).into() }
     }
 
     /// True for a [`Deed::revocation`].
-    pub(crate) fn is_revocation(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_revocation(&self) -> bool {
         matches!(self, Deed::NewKey { user, .. } if user.is_blank())
     }
 }

@@ -14,7 +14,8 @@ mod words;
 pub use super::deeds::*;
 pub use super::record::{Outcome, Record};
 pub use journal::WAITING_MAX;
-pub(crate) use keys::OldKeys;
+#[doc(hidden)]
+pub use keys::OldKeys;
 pub use released::{Journal, Recorder, transfer_marks};
 
 /// All of [`act`](super::act), with a `Deed`, a `Record`, a `Journal` and a `Recorder` that have every deed and can grow.
@@ -26,4 +27,4 @@ pub mod open {
 }
 
 use super::{deeds, record};
-use crate::types::*;
+use rialto_base::types::*;

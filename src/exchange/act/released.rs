@@ -24,14 +24,14 @@ impl Journal {
     }
 
     /// The view of `all`, which is of the same day. O(acts), allocates.
-    pub(in crate::exchange) fn showing(genesis: &Genesis, all: &open::Journal) -> Journal {
+    pub(crate) fn showing(genesis: &Genesis, all: &open::Journal) -> Journal {
         let mut journal = Journal::of(genesis);
         journal.follow(all);
         journal
     }
 
     /// Adds the records of `all` that are new. Allocates nothing.
-    pub(in crate::exchange) fn follow(&mut self, all: &open::Journal) {
+    pub(crate) fn follow(&mut self, all: &open::Journal) {
         let new = &all.records()[self.open.records().len()..];
         new.iter().for_each(|record| self.push_open(*record));
     }

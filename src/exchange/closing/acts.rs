@@ -4,12 +4,12 @@
 //! with the number of changed values, not with the number of days. Must not know the next configuration.
 
 use super::{hex, read_hex};
-use crate::exchange::Exchange;
-use crate::exchange::act::*;
-use crate::exchange::event::Acted;
-use crate::exchange::genesis::Genesis;
-use crate::exchange::roster::{Place, Roster};
-use crate::types::*;
+use crate::Exchange;
+use crate::act::*;
+use crate::event::Acted;
+use crate::genesis::Genesis;
+use crate::roster::{Place, Roster};
+use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One value that a deed sets. The flags are true for a member's own.

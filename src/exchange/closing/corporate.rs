@@ -4,10 +4,10 @@
 //! in the holder's favour. Must not know the next day.
 
 use super::{Closing, read_money};
-use crate::exchange::act::Limit;
-use crate::exchange::genesis::TOTAL_MAX;
-use crate::exchange::roster::{Listing, Roster};
-use crate::types::*;
+use crate::act::Limit;
+use crate::genesis::TOTAL_MAX;
+use crate::roster::{Listing, Roster};
+use rialto_base::types::*;
 
 /// The split and the dividend of one symbol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,10 +4,10 @@
 //! day's names. Must not know the next configuration.
 
 use super::{Closing, ClosingError};
-use crate::exchange::Exchange;
-use crate::exchange::act::{Deed, Target};
-use crate::exchange::genesis::Register;
-use crate::types::*;
+use crate::Exchange;
+use crate::act::{Deed, Target};
+use crate::genesis::Register;
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 
 /// All that a day leaves to the next one.
@@ -119,7 +119,8 @@ fn pairs<const A: usize, const B: usize, T: FromIterator<(Alpha<A>, Alpha<B>)>>(
 
 impl Deed {
     /// Gives a deed that outlasts its day other names. False if it is about a symbol that gets none.
-    pub(crate) fn rename(
+    #[doc(hidden)]
+    pub fn rename(
         &mut self,
         symbol_of: impl Fn(Symbol) -> Option<Symbol>,
         account_of: impl Fn(AccountName) -> AccountName,

@@ -4,11 +4,11 @@
 //! the next day may number them otherwise. Must not know the next configuration.
 
 use super::{CorporateAction, hex, read_hex};
-use crate::exchange::Exchange;
-use crate::exchange::act::open::{Deed, Limit, Target};
-use crate::exchange::command::{Conditions, Enter};
-use crate::exchange::genesis::Carried;
-use crate::types::*;
+use crate::Exchange;
+use crate::act::open::{Deed, Limit, Target};
+use crate::command::{Conditions, Enter};
+use crate::genesis::Carried;
+use rialto_base::types::*;
 use std::collections::BTreeSet;
 
 /// An order that is still open when its day is over.

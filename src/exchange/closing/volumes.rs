@@ -1,7 +1,7 @@
 //! Each firm's volume, for its tier of fees on later days: the lines `volume` of the closing file.
 
-use crate::exchange::Exchange;
-use crate::exchange::genesis::Volume;
+use crate::Exchange;
+use crate::genesis::Volume;
 
 /// Those that Genesis has, then those of this day. None in a day without fees. O(volumes + firms x symbols + open orders).
 pub(super) fn volumes(exchange: &Exchange) -> Vec<Volume> {

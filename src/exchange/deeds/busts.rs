@@ -1,7 +1,7 @@
 //! What a bust says beside its match: the price that stands without it, and a range of matches.
 
 use super::values::Refusal;
-use crate::types::*;
+use rialto_base::types::*;
 
 layout! {
     /// What a symbol's price of record is without a match and all later ones. The exchange keeps no past matches, so the
@@ -82,7 +82,7 @@ impl MatchRange {
     }
 
     /// Follows the exchange's answer to the part with this number. A match that is busted already is passed over.
-    pub(in crate::exchange) fn advance(&mut self, number: MatchNumber, refusal: u8) {
+    pub(crate) fn advance(&mut self, number: MatchNumber, refusal: u8) {
         self.done = self.done.saturating_add((refusal == 0).into());
         if refusal == 0 || refusal == Refusal::Busted as u8 {
             self.through = number;

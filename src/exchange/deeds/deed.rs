@@ -9,7 +9,7 @@ use super::busts::{MatchRange, Standing};
 use super::short_test::ShortTest;
 use super::values::*;
 use crate::layout::{Field, Value};
-use crate::types::*;
+use rialto_base::types::*;
 
 /// A deed as it stands in a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

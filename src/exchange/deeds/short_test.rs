@@ -6,7 +6,7 @@
 use super::deed::{self, released::Deed};
 use super::values::{Limit, Target};
 use crate::layout::{Field, Value};
-use crate::types::{Locate, Symbol};
+use rialto_base::types::{Locate, Symbol};
 
 /// Whether a symbol is under the price test. The numbers are the digits of the feed's message `Y`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

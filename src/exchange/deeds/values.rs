@@ -1,7 +1,7 @@
 //! The values that deeds are made of, each with its bytes in a log.
 
 use crate::layout::{Field, Value};
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Name of an operator or of a member's risk officer.
 pub type Operator = Alpha<16>;

@@ -3,8 +3,8 @@
 //! An act makes [`ActReason`] for each part of its reason, then [`Enacted`] or [`Proposed`], then [`Acted`]. Its effects
 //! on feed, sessions and orders follow.
 
-use crate::exchange::deeds::{FirmName, Operator, Packed};
-use crate::types::*;
+use crate::deeds::{FirmName, Operator, Packed};
+use rialto_base::types::*;
 
 layout! {
     /// A part of an act's reason.

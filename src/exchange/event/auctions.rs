@@ -1,7 +1,7 @@
 //! The events of auctions, moving bands and breakers. All from core version 3 on; `trading.md` says when each is made.
 
 use super::Executed;
-use crate::types::*;
+use rialto_base::types::*;
 
 layout! {
     /// The matches of an auction are made.

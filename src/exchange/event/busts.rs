@@ -1,6 +1,6 @@
 //! The events of a bust. From core version 3 on; `trading.md` says when each is made.
 
-use crate::types::*;
+use rialto_base::types::*;
 
 layout! {
     /// One side of a busted match: shares, cash and fee have gone back. First the buyer's, then the seller's.

@@ -3,9 +3,9 @@
 //! `trading.md` says when each is made.
 
 use super::{Accepted, Event, EventBody, Executed, Replaced};
-use crate::exchange::command::Conditions;
-use crate::exchange::rules::Rules;
-use crate::types::*;
+use crate::command::Conditions;
+use crate::rules::Rules;
+use rialto_base::types::*;
 
 layout! {
     /// What Accepted or Replaced, which follows, does not say of its order. For readers of the log. It also comes before
@@ -108,7 +108,7 @@ impl Conditions {
 
     /// The `until` of an iceberg or a stop, for which [`Accepted`] has no field: its low 16 bits for the `zero` of the
     /// event's head, and its 17th bit for the highest one of [`Accepted::zero`].
-    pub(in crate::exchange) fn second_echo(&self, rules: Rules) -> ([u8; 2], u8) {
+    pub(crate) fn second_echo(&self, rules: Rules) -> ([u8; 2], u8) {
         let is_second = rules.echoes_all() && (self.peak.0 != 0 || self.stop.0 != 0);
         let [low, middle, high, _] = if is_second { self.until.to_le_bytes() } else { [0; 4] };
         ([low, middle], high << 7)

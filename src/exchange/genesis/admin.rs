@@ -4,7 +4,7 @@
 
 use super::stored::Reader;
 use super::*;
-use crate::exchange::record::Record;
+use crate::record::Record;
 use bytes::BufMut;
 
 /// Acts of a day at most.

@@ -1,7 +1,7 @@
 //! When a day's symbols stop matching: calls, moving bands, and the breakers of the market.
 
-use crate::exchange::state_hash::mix;
-use crate::types::*;
+use crate::state_hash::mix;
+use rialto_base::types::*;
 
 layout! {
     /// Calls and their auctions.
@@ -22,7 +22,8 @@ pub(crate) const FAILOVER_NS: u64 = 2_000_000_000;
 
 impl Auctions {
     /// The longest time that members get after an outage before a call ends, ns: that of a re-opening call, else a minute.
-    pub(crate) fn grace_ns(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn grace_ns(&self) -> u64 {
         let seconds = if self.reopening_seconds > 0 { self.reopening_seconds } else { 60 };
         u64::from(seconds) * 1_000_000_000
     }

@@ -1,7 +1,7 @@
 //! Orders that last several days: how many a day takes, and those that it gets from the day before.
 
-use crate::exchange::command::{Conditions, Enter};
-use crate::types::*;
+use crate::command::{Conditions, Enter};
+use rialto_base::types::*;
 
 /// Orders that outlive a day, at most: the command that begins the next day enters all of them.
 pub const LASTING_MAX: u32 = 100_000;

@@ -2,8 +2,8 @@
 
 use super::GenesisError;
 use super::stored::Reader;
-use crate::types::*;
 use bytes::BufMut;
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 
 /// Bytes of a company's name at most.

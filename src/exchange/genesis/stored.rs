@@ -4,7 +4,7 @@
 //! ([`StoredGenesis`]): a later release would write others. Layout: `exchange.md`, Genesis.
 
 use super::*;
-use crate::exchange::identity::Identities;
+use crate::identity::Identities;
 use bytes::{Buf, BufMut, TryGetError};
 use std::sync::Arc;
 
@@ -404,7 +404,7 @@ impl From<TryGetError> for GenesisError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::exchange::act::{Deed, Record};
+    use crate::act::{Deed, Record};
 
     fn sample() -> Genesis {
         Genesis {

@@ -4,8 +4,8 @@
 
 use super::stored::Reader;
 use super::*;
-use crate::exchange::deeds::WHOLE;
-use crate::exchange::fees::{Fees, RATE_MAX, Schedule};
+use crate::deeds::WHOLE;
+use crate::fees::{Fees, RATE_MAX, Schedule};
 use crate::layout::put;
 use bytes::BufMut;
 
@@ -145,7 +145,7 @@ impl Trading {
 
 impl Genesis {
     /// The first contradiction in [`Genesis::trading`], as a text for people.
-    pub(in crate::exchange) fn trading_fault(&self) -> Option<&'static str> {
+    pub(crate) fn trading_fault(&self) -> Option<&'static str> {
         let Trading { auctions, fees, pauses, breakers, lasting, .. } = &self.trading;
         let by_locate = |list: &[(Locate, u32)]| {
             let known = |locate: Locate| (1..=self.symbols.len()).contains(&locate.0.into());

@@ -1,31 +1,31 @@
 //! The moving band of a symbol and the breakers of the market, as state and snapshots keep them. `bands` has the rules.
 
-use crate::types::*;
+use rialto_base::types::*;
 
 /// Parts of a window.
-pub(in crate::exchange) const PARTS: usize = 10;
+pub(crate) const PARTS: usize = 10;
 
 /// The moving band of one symbol.
 #[derive(Clone, Copy)]
-pub(in crate::exchange) struct Window {
+pub(crate) struct Window {
     /// The symbol has a band.
-    pub(in crate::exchange) on: bool,
+    pub(crate) on: bool,
     /// 0 = not known yet.
-    pub(in crate::exchange) middle: Price,
+    pub(crate) middle: Price,
     /// Lowest and highest price of a match in continuous trading: inside the moving band, and inside the day's.
-    pub(in crate::exchange) band: (Price, Price),
+    pub(crate) band: (Price, Price),
     /// Sum of the prices of the matches, and their number; the newest part first.
-    pub(in crate::exchange) parts: [[u64; 2]; PARTS],
+    pub(crate) parts: [[u64; 2]; PARTS],
 }
 
 impl Window {
-    pub(in crate::exchange) fn new(on: bool) -> Window {
+    pub(crate) fn new(on: bool) -> Window {
         Window { on, middle: Price(0), band: (Price(0), Price::MAX), parts: [[0; 2]; PARTS] }
     }
 
     /// True when `price` is outside [`Window::band`].
     #[inline(always)]
-    pub(in crate::exchange) fn excludes(&self, price: Price) -> bool {
+    pub(crate) fn excludes(&self, price: Price) -> bool {
         price < self.band.0 || price > self.band.1
     }
 }
@@ -45,11 +45,10 @@ layout! {
 nested!(Breaker);
 
 impl Breaker {
-    pub(in crate::exchange) const NONE: Breaker =
-        Breaker { ends: Nanos(0), level: 0, halts: false };
+    pub(crate) const NONE: Breaker = Breaker { ends: Nanos(0), level: 0, halts: false };
 
     /// The ITCH reason while it halts the market.
-    pub(in crate::exchange) fn reason(&self) -> Option<Alpha<4>> {
+    pub(crate) fn reason(&self) -> Option<Alpha<4>> {
         self.halts.then_some(Alpha([b'M', b'W', b'C', b'0' + self.level]))
     }
 }

@@ -1,14 +1,14 @@
 //! The call of a symbol, as state and snapshots keep it. `calls` has the rules that change it.
 
 use crate::layout::{Field, Value};
-use crate::types::*;
+use rialto_base::types::*;
 
 /// The end of a call that has none yet.
-pub(in crate::exchange) const NO_END: Nanos = Nanos(0);
+pub(crate) const NO_END: Nanos = Nanos(0);
 /// The end of a call that an operator holds.
-pub(in crate::exchange) const HELD: Nanos = Nanos(u64::MAX - 1);
+pub(crate) const HELD: Nanos = Nanos(u64::MAX - 1);
 /// The end of a closing call that has no auction. It takes no orders, and its book may stay crossed.
-pub(in crate::exchange) const LAPSED: Nanos = Nanos(u64::MAX);
+pub(crate) const LAPSED: Nanos = Nanos(u64::MAX);
 
 /// How far a symbol is on the way from a call back to continuous trading.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -70,7 +70,7 @@ layout! {
 nested!(Call);
 
 impl Call {
-    pub(in crate::exchange) const NONE: Call = Call {
+    pub(crate) const NONE: Call = Call {
         ends: NO_END,
         volume: 0,
         said: 0,
@@ -85,12 +85,12 @@ impl Call {
     };
 
     /// A call that takes orders until `ends`.
-    pub(in crate::exchange) fn until(cross: u8, ends: Nanos) -> Call {
+    pub(crate) fn until(cross: u8, ends: Nanos) -> Call {
         Call { stage: Stage::Collecting, cross, ends, ..Call::NONE }
     }
 
     /// A call without an end.
-    pub(in crate::exchange) fn open(cross: u8) -> Call {
+    pub(crate) fn open(cross: u8) -> Call {
         Call::until(cross, NO_END)
     }
 }

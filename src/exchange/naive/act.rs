@@ -4,11 +4,11 @@ use super::controls::mark;
 use super::judge::refuse_if;
 use super::sweep::Asker;
 use super::{Account, Naive, Session};
-use crate::exchange::act::{self as released, open::*};
-use crate::exchange::command::Phase;
-use crate::exchange::event::*;
-use crate::exchange::genesis::{AccountSpec, SessionSpec, SymbolSpec};
-use crate::types::*;
+use crate::act::{self as released, open::*};
+use crate::command::Phase;
+use crate::event::*;
+use crate::genesis::{AccountSpec, SessionSpec, SymbolSpec};
+use rialto_base::types::*;
 
 /// Requests that wait at most.
 const REQUESTS_MAX: usize = 256;

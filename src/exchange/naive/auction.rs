@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::call::Stage;
 use super::{Cause, Naive, Order};
-use crate::exchange::act::Limit;
-use crate::exchange::command::{Mode, Phase};
-use crate::exchange::event::{Crossed, Imbalance};
-use crate::types::*;
+use crate::act::Limit;
+use crate::command::{Mode, Phase};
+use crate::event::{Crossed, Imbalance};
+use rialto_base::types::*;
 
 /// Prices that are tried one by one at most. A book may have 2^25.
 const TRIED_MAX: u32 = 2_048;

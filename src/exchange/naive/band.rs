@@ -2,10 +2,10 @@
 
 use super::auction::Outcome;
 use super::{Naive, SECOND};
-use crate::exchange::act::{Target, WHOLE};
-use crate::exchange::command::Phase;
-use crate::exchange::event::{BreakerLevels, BreakerReached, Collars, TradingAction};
-use crate::types::*;
+use crate::act::{Target, WHOLE};
+use crate::command::Phase;
+use crate::event::{BreakerLevels, BreakerReached, Collars, TradingAction};
+use rialto_base::types::*;
 
 /// Parts of a window.
 const PARTS: u64 = 10;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{Cause, Naive, Order};
-use crate::exchange::act::{Limit, Prevention, Target};
-use crate::exchange::event::*;
-use crate::types::*;
+use crate::act::{Limit, Prevention, Target};
+use crate::event::*;
+use rialto_base::types::*;
 
 /// Ticks of one price page.
 const PAGE_TICKS: u32 = 512;

@@ -1,10 +1,10 @@
 //! Calls: when they begin and end. And the steps, in which symbols do what one command is too short for.
 
 use super::{Cause, Day, Naive, Order, SECOND};
-use crate::exchange::command::{FLAG_POST_ONLY, Mode, Phase};
-use crate::exchange::event::{Collars, Imbalance};
-use crate::exchange::genesis::FAILOVER_NS;
-use crate::types::*;
+use crate::command::{FLAG_POST_ONLY, Mode, Phase};
+use crate::event::{Collars, Imbalance};
+use crate::genesis::FAILOVER_NS;
+use rialto_base::types::*;
 
 /// Units of a step.
 const STEP: u32 = 256;

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::order::{No, Pricing, barred};
 use super::{Naive, Order};
-use crate::exchange::act::*;
-use crate::exchange::event::{Barred, Shown};
-use crate::exchange::genesis::SymbolSpec;
-use crate::types::*;
+use crate::act::*;
+use crate::event::{Barred, Shown};
+use crate::genesis::SymbolSpec;
+use rialto_base::types::*;
 
 /// Everything that is in force beside the lists of Genesis. `bool` in a key: it is the member's own.
 #[derive(Clone, Default)]

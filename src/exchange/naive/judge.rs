@@ -3,11 +3,11 @@
 use super::Naive;
 use super::order::QUANTITY_END;
 use super::sweep::Asker;
-use crate::exchange::act::Refusal::*;
-use crate::exchange::act::open::*;
-use crate::exchange::command::{Mode, Phase};
-use crate::exchange::genesis::TOTAL_MAX;
-use crate::types::*;
+use crate::act::Refusal::*;
+use crate::act::open::*;
+use crate::command::{Mode, Phase};
+use crate::genesis::TOTAL_MAX;
+use rialto_base::types::*;
 
 /// Ticks from 0 to the highest price of a book at most.
 const TICKS_MAX: u32 = 1 << 25;

@@ -2,10 +2,10 @@
 
 use super::order::{No, Pricing, barred};
 use super::{Cause, Naive, Order};
-use crate::exchange::command::*;
-use crate::exchange::event::{Barred, CanceledBy, Conditioned, Restated};
-use crate::exchange::genesis::Carried;
-use crate::types::*;
+use crate::command::*;
+use crate::event::{Barred, CanceledBy, Conditioned, Restated};
+use crate::genesis::Carried;
+use rialto_base::types::*;
 
 /// Time in force: day.
 pub(super) const TIF_DAY: u8 = b'0';

@@ -1,7 +1,7 @@
 //! The naive exchange: the rules of `apply` written down as plainly as they can be.
 //!
 //! Consumes the same commands and produces the same events and the same state hash as
-//! [`Exchange`](crate::exchange::Exchange); the model tests compare them after every command. Nothing here
+//! [`Exchange`](crate::Exchange); the model tests compare them after every command. Nothing here
 //! is stored that can be worked out from something else: what an account holds, how much of its
 //! day limit is taken and which price pages are in use are summed over the open orders each time
 //! they are asked for. It is slow on purpose, and it stays: when both disagree, the rules decide.
@@ -29,13 +29,13 @@ mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::exchange::act::open::{Act, Limit, Record, Target};
-use crate::exchange::command::{Command, Mode, Phase, SymbolState};
-use crate::exchange::event::*;
-use crate::exchange::genesis::{Genesis, GenesisError, StoredGenesis};
-use crate::exchange::rules::Rules;
-use crate::exchange::state_hash;
-use crate::types::*;
+use crate::act::open::{Act, Limit, Record, Target};
+use crate::command::{Command, Mode, Phase, SymbolState};
+use crate::event::*;
+use crate::genesis::{Genesis, GenesisError, StoredGenesis};
+use crate::rules::Rules;
+use crate::state_hash;
+use rialto_base::types::*;
 
 /// Orders that one command may cancel; the rest goes on in Continue commands.
 const MASS_CANCEL_MAX: usize = 256;
@@ -186,7 +186,7 @@ pub struct Naive {
     controls: controls::Controls,
     records: Vec<Record>,
     /// Those of `records` that have a released deed.
-    released: Vec<crate::exchange::act::Record>,
+    released: Vec<crate::act::Record>,
     /// Those that wait, the next one first.
     sweeps: Vec<sweep::Sweep>,
     day: Day,

@@ -2,12 +2,12 @@
 
 use super::judge::refuse_if;
 use super::{Cause, Naive, Order};
-use crate::exchange::act::open::{Deed, Refusal, Target};
-use crate::exchange::event::{Broken, CanceledBy, Executed, Lacking};
-use crate::exchange::event::{Enacted, Looked};
-use crate::exchange::fees::Schedule;
-use crate::planted::{self, Bug};
-use crate::types::*;
+use crate::act::open::{Deed, Refusal, Target};
+use crate::event::{Broken, CanceledBy, Executed, Lacking};
+use crate::event::{Enacted, Looked};
+use crate::fees::Schedule;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// Open orders of a firm at most, if a bust is to cancel some of them.
 const BUST_ORDERS_MAX: usize = 4_096;

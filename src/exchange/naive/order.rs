@@ -2,10 +2,10 @@
 
 use super::kinds::{TIF_DAY, TIF_IOC, Way};
 use super::{Cause, Naive, Order, SECOND};
-use crate::exchange::act::Limit;
-use crate::exchange::command::*;
-use crate::exchange::event::{Accepted, Barred, CancelRefused, CanceledBy, EventBody, Replaced};
-use crate::types::*;
+use crate::act::Limit;
+use crate::command::*;
+use crate::event::{Accepted, Barred, CancelRefused, CanceledBy, EventBody, Replaced};
+use rialto_base::types::*;
 
 /// Order quantities stay below this.
 pub(super) const QUANTITY_END: u32 = 1_000_000;

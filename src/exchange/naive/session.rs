@@ -2,9 +2,9 @@
 
 use super::order::No;
 use super::{Cause, Day, MASS_CANCEL_MAX, Naive, Order};
-use crate::exchange::command::*;
-use crate::exchange::event;
-use crate::types::*;
+use crate::command::*;
+use crate::event;
+use rialto_base::types::*;
 
 /// Blocks further above the expected one than this are dropped (session.md 9).
 const JUMP_MAX: u64 = 65_536;

@@ -2,14 +2,14 @@
 
 use super::call::Stage;
 use super::{Cause, Naive, Order};
-use crate::exchange::act::open::{Deed, Limit, ShortTest, Target};
-use crate::exchange::event::{Enacted, NO_SESSION};
-use crate::types::*;
+use crate::act::open::{Deed, Limit, ShortTest, Target};
+use crate::event::{Enacted, NO_SESSION};
+use rialto_base::types::*;
 
 impl Naive {
     /// In 1/10,000 %.
     fn short_test_percent(&self) -> u64 {
-        let set = |record: &crate::exchange::act::Record| match record.deed.into() {
+        let set = |record: &crate::act::Record| match record.deed.into() {
             Deed::SetLimit { target: Target::Market, limit: Limit::Band, value, .. } => Some(value),
             _ => None,
         };

@@ -2,10 +2,10 @@
 
 use super::controls::mark;
 use super::{Cause, Naive};
-use crate::exchange::act::{FirmName, Target};
-use crate::exchange::command::{MassCancel, SwitchEntry};
-use crate::exchange::event::{CanceledBy, EntrySwitched, MassCanceled, Swept};
-use crate::types::*;
+use crate::act::{FirmName, Target};
+use crate::command::{MassCancel, SwitchEntry};
+use crate::event::{CanceledBy, EntrySwitched, MassCanceled, Swept};
+use rialto_base::types::*;
 
 /// A step ends when it has counted so much.
 const STEP: u32 = 1_024;

@@ -1,10 +1,10 @@
 //! Cases worked by hand from the rules: each command with the whole list of its events.
 
 use super::Naive;
-use crate::exchange::command::*;
-use crate::exchange::event::*;
-use crate::exchange::genesis::*;
-use crate::types::*;
+use crate::command::*;
+use crate::event::*;
+use crate::genesis::*;
+use rialto_base::types::*;
 
 /// Two firms of one account and session each; symbol AAA, tick 10, lot 1.
 fn genesis() -> Genesis {

@@ -1,11 +1,11 @@
 //! Reading the naive exchange: the same views as the fast one, its state hash, and `check`.
 
 use super::{Account, Day, Naive, Order};
-use crate::exchange::act::{Deed, Limit, Target};
-use crate::exchange::genesis::Genesis;
-use crate::exchange::state_hash;
-use crate::exchange::view::*;
-use crate::types::*;
+use crate::act::{Deed, Limit, Target};
+use crate::genesis::Genesis;
+use crate::state_hash;
+use crate::view::*;
+use rialto_base::types::*;
 
 impl Naive {
     /// The day as it was at its start.

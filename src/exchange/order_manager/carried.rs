@@ -9,13 +9,13 @@ use super::super::market::Call;
 use super::*;
 
 /// True when the order in `slot` is still good on the next day.
-pub(in crate::exchange) fn outlives_day(state: &State, slot: u32) -> bool {
+pub(crate) fn outlives_day(state: &State, slot: u32) -> bool {
     let order = state.books.arena.order(slot);
     order.is(kind::LASTING) && state.aside.extra(slot, order).last_date > state.trading.lasting.date
 }
 
 /// The order in `slot` as the next day gets it.
-pub(in crate::exchange) fn carried(state: &State, slot: u32) -> Carried {
+pub(crate) fn carried(state: &State, slot: u32) -> Carried {
     let order = state.books.arena.order(slot);
     let extra = state.aside.extra(slot, order);
     // A stop that was triggered and could not enter goes on as a limit order.
@@ -48,7 +48,7 @@ pub(in crate::exchange) fn carried(state: &State, slot: u32) -> Carried {
 }
 
 /// Enters an order of the day before, or tells its session that it is gone.
-pub(in crate::exchange) fn enter_carried<S: EventSink>(
+pub(crate) fn enter_carried<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     &Carried { session, order, conditions, earlier, void }: &Carried,

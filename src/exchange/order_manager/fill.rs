@@ -215,7 +215,7 @@ fn against_order<S: EventSink>(
 }
 
 /// The buy and the sell in `slots` trade in an auction. Returns the shares.
-pub(in crate::exchange) fn pair<S: EventSink>(
+pub(crate) fn pair<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     slots: [u32; 2],

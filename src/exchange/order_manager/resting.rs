@@ -211,11 +211,7 @@ pub(super) fn take_off<S: EventSink>(
 
 /// A triggered stop enters like a new order, or joins its symbol's call. It keeps its reference and its place in its session's list, so that a mass
 /// cancel that is under way still finds it.
-pub(in crate::exchange) fn enter_stop<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    slot: u32,
-) {
+pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) {
     let order = *state.books.arena.order(slot);
     let Order { locate, account, side, open: quantity, mut level, .. } = order;
     let (book, is_market) = (state.book(locate), order.is(kind::MARKET));

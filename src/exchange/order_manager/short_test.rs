@@ -12,18 +12,14 @@ pub(super) const FORBIDDEN: Cause =
     Cause { reason: CancelCode::REGULATION, by: CanceledBy::Terms, refused: None };
 
 /// Says on the feed whether a symbol is under the test.
-pub(in crate::exchange) fn say<S: EventSink>(
-    state: &State,
-    out: &mut Output<'_, S>,
-    locate: Locate,
-) {
+pub(crate) fn say<S: EventSink>(state: &State, out: &mut Output<'_, S>, locate: Locate) {
     let listing = state.market.roster.listing(locate);
     let deed = Deed::ShortTest { symbol: listing.spec.symbol, test: listing.short_test, locate };
     out.public(Enacted { deed: deed.pack() });
 }
 
 /// Starts or ends the test in a symbol, and says so.
-pub(in crate::exchange) fn set<S: EventSink>(
+pub(crate) fn set<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     locate: Locate,
@@ -38,7 +34,7 @@ pub(in crate::exchange) fn set<S: EventSink>(
 /// Follows the last match of an order or of an auction.
 #[cold]
 #[inline(never)]
-pub(in crate::exchange) fn after_matches<S: EventSink>(
+pub(crate) fn after_matches<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     locate: Locate,

@@ -4,7 +4,7 @@
 
 use super::super::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use super::*;
-use crate::types::conflicts::{Asked, Conflict};
+use rialto_base::types::conflicts::{Asked, Conflict};
 
 /// Peaks of an iceberg at most.
 const PEAKS_MAX: u64 = 50;

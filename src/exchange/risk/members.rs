@@ -31,7 +31,7 @@ pub(super) fn check_admitted(
 
 /// Refuses a limit price outside the collar of the account or its firm around `middle`, and keeps a market order inside it.
 #[inline(always)]
-pub(in crate::exchange) fn collar(
+pub(crate) fn collar(
     state: &State,
     (account, locate, side): (AccountSlot, Locate, Side),
     middle: Price,

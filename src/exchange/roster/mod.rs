@@ -11,7 +11,7 @@ use super::deeds::open;
 use super::genesis::{Genesis, SessionSpec, StoredGenesis, SymbolSpec, ladders};
 use super::names::Names;
 use super::ticks::Ladder;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// One symbol.
 #[derive(Clone, Debug)]

@@ -8,9 +8,9 @@ use super::super::command::MassCancel;
 use super::super::sweep_queue::{Owner, Sweep};
 use super::super::{Exchange, acts};
 use super::RestoreError::{self, Inconsistent};
-use crate::planted::{self, Bug};
-use crate::types::*;
 use bytes::{Buf, BufMut};
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// Stands for "no filter", and for "no session: an act".
 const NOTHING: u16 = u16::MAX;

@@ -12,8 +12,8 @@ use super::super::Exchange;
 use super::super::market::{Breaker, Call, Stage};
 use super::RestoreError::{self, Inconsistent, Length};
 use crate::layout::{Field, put};
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 /// Reads one field, and moves `bytes` on.
 pub(super) fn get<T: Field>(bytes: &mut &[u8]) -> Result<T, RestoreError> {

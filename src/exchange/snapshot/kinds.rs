@@ -7,8 +7,8 @@ use super::super::{Exchange, agenda};
 use super::RestoreError::{self, Inconsistent};
 use super::calls::get;
 use crate::layout::put;
-use crate::planted::{self, Bug};
-use crate::types::*;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 
 layout! {
     /// What an order with a kind has beyond an ordinary one.

@@ -145,7 +145,7 @@ impl Exchange {
             out.put_u8(market.roster.listing(locate).halt.is_some() as u8);
         }
         for slot in 0..sessions.count() {
-            let row = sessions.row(crate::types::SessionSlot(slot));
+            let row = sessions.row(rialto_base::types::SessionSlot(slot));
             out.put_u64_le(row.next_client_seq);
             out.put_u64_le(row.next_report);
             out.put_u64_le(row.login_time.0);

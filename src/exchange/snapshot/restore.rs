@@ -9,9 +9,9 @@ use super::super::order_manager::{OPTION_LARGE, OPTIONS_MARK};
 use super::super::{auction, check, state_hash};
 use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
-use crate::planted::{self, Bug};
-use crate::types::*;
 use bytes::Buf;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 

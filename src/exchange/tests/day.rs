@@ -3,10 +3,10 @@
 use super::super::fixture;
 use super::super::mass::STEP_ORDERS;
 use super::{Case, check, check_on};
-use crate::exchange::Exchange;
-use crate::exchange::command::Command;
-use crate::exchange::event::Event;
-use crate::types::*;
+use crate::Exchange;
+use crate::command::Command;
+use crate::event::Event;
+use rialto_base::types::*;
 
 #[test]
 fn genesis_says_the_opening_events_once() {

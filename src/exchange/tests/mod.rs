@@ -7,7 +7,6 @@ mod keep;
 mod members;
 mod orders;
 mod origins;
-#[cfg(feature = "cli")]
 mod oversight;
 mod refusals;
 mod sessions;
@@ -21,7 +20,7 @@ use super::command::Command;
 use super::event::{Event, EventBody, Executed};
 use super::fixture;
 use super::genesis::Genesis;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// One exchange under test.
 pub(super) struct Case {

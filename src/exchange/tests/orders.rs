@@ -2,7 +2,7 @@
 
 use super::super::fixture;
 use super::{Case, check};
-use crate::types::*;
+use rialto_base::types::*;
 
 #[test]
 fn a_day_order_rests_trades_or_does_both() {

@@ -2,9 +2,9 @@
 
 use super::cases::{meeting_rules, step};
 use super::*;
-use crate::exchange::genesis::CORE_VERSION;
-use crate::planted::Bug::{self, *};
-use crate::sim::oversight::{Breach, Oversight};
+use crate::genesis::CORE_VERSION;
+use crate::oversight::{Breach, Oversight};
+use rialto_base::planted::Bug::{self, *};
 
 /// Steps as in `docs/rules.md`; `300*` repeats one. So many orders need several steps, and a command can come between them.
 const FAULTS: [(Breach, Bug, &str); 8] = [
@@ -62,7 +62,7 @@ fn finds_the_faults_of_core_version_3_and_none_in_the_present_rules() {
 #[test]
 fn finds_each_planted_bug() {
     for (breach, bug, steps) in FAULTS {
-        crate::planted::plant(Some(bug));
+        rialto_base::planted::plant(Some(bug));
         assert_eq!(first_breach(CORE_VERSION, steps), Some(breach), "{bug:?}");
     }
 }

@@ -2,7 +2,7 @@
 
 use super::super::fixture;
 use super::{Case, check, check_on};
-use crate::types::{RejectCode, RejectReason as R};
+use rialto_base::types::{RejectCode, RejectReason as R};
 
 /// An order that has every fault behind check `n`: the reason of check `n` must win.
 #[test]
@@ -29,12 +29,12 @@ fn each_reason_in_the_order_of_the_checks() {
     ];
     let mut genesis = fixture::genesis();
     let mut halted = genesis.symbols[0];
-    halted.symbol = crate::types::Symbol::new("HALT").unwrap();
+    halted.symbol = rialto_base::types::Symbol::new("HALT").unwrap();
     genesis.symbols.push(halted);
     genesis.accounts[1].limits.order_notional_max.0 = 100_000_000;
     genesis.accounts[1].limits.day_shares_max = 250;
     let mut poor = genesis.accounts[0].clone();
-    poor.name = crate::types::AccountName::new("A3").unwrap();
+    poor.name = rialto_base::types::AccountName::new("A3").unwrap();
     poor.positions.clear();
     genesis.accounts.push(poor);
     let mut case = Case::open(&genesis);
@@ -188,7 +188,7 @@ fn full_tables_are_processing_errors_and_immediate_orders_still_pass() {
 fn funds_are_what_is_free() {
     let mut genesis = fixture::genesis();
     genesis.accounts[0].cash.0 = 100_000;
-    genesis.accounts[0].positions = vec![(crate::types::Locate(1), 10)];
+    genesis.accounts[0].positions = vec![(rialto_base::types::Locate(1), 10)];
     let mut case = check(
         &genesis,
         &[
@@ -230,7 +230,7 @@ fn funds_are_what_is_free() {
             ],
         )],
     );
-    let account = case.exchange.account(crate::types::AccountSlot(0)).unwrap();
+    let account = case.exchange.account(rialto_base::types::AccountSlot(0)).unwrap();
     assert_eq!((account.cash_free.0, account.cash_held.0), (40_000, 0));
     assert_eq!((account.positions[0].free, account.positions[0].held), (13, 0));
 }

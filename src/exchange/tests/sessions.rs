@@ -3,7 +3,7 @@
 use super::super::fixture;
 use super::super::mass::STEP_ORDERS;
 use super::{Case, check, check_on};
-use crate::types::*;
+use rialto_base::types::*;
 
 #[test]
 fn gaps_duplicates_and_jumps() {

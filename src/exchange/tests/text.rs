@@ -10,7 +10,7 @@
 use super::super::act::Prevention;
 use super::super::command::*;
 use super::super::event::*;
-use crate::types::*;
+use rialto_base::types::*;
 
 struct Words<'a>(Vec<&'a str>);
 

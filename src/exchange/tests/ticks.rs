@@ -3,7 +3,7 @@
 use super::super::fixture;
 use super::super::ticks::TickRange;
 use super::check;
-use crate::types::*;
+use rialto_base::types::*;
 
 /// AAPL: tick 0.01 below 2.00, 0.05 from there on.
 #[test]

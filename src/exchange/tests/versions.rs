@@ -1,9 +1,9 @@
 //! Core versions: a day keeps the rules and the records under which it began.
 
 use super::*;
-use crate::exchange::event::{EVENT_BYTES_MAX, EventHead};
-use crate::exchange::rules::{CORE_VERSION, Rules};
-use crate::exchange::{Exchange, snapshot};
+use crate::event::{EVENT_BYTES_MAX, EventHead};
+use crate::rules::{CORE_VERSION, Rules};
+use crate::{Exchange, snapshot};
 
 fn genesis(core_version: u16) -> Genesis {
     Genesis { core_version, ..fixture::genesis() }

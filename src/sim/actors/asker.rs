@@ -5,11 +5,11 @@
 //! seeds also under 300 other addresses, first one by one, then under many at once; now and then under one
 //! that cannot be answered.
 
-use crate::net::{MemoryNetwork, MemoryPort, Port};
-use crate::sim::plan::Plan;
-use crate::sim::{ASKER, Actor, Dice, GROUP_A, GROUP_B, REPAIR, Tally};
-use crate::types::*;
-use crate::wire::mold::{HEADER_BYTES, Header};
+use crate::plan::Plan;
+use crate::{ASKER, Actor, Dice, GROUP_A, GROUP_B, REPAIR, Tally};
+use rialto_base::types::*;
+use rialto_base::wire::mold::{HEADER_BYTES, Header};
+use rialto_net::{MemoryNetwork, MemoryPort, Port};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 const MS: u64 = 1_000_000;

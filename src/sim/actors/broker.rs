@@ -7,17 +7,17 @@
 use super::SharedOffice;
 use super::flow::{Flow, Wish, instructions};
 use super::kinds::{RUSH_BURST, Rush, vary};
-use crate::broker::*;
-use crate::net::{MemoryNetwork, MemoryPort};
-use crate::sim::observe::Shared;
-use crate::sim::observe::seen::{Believed, Concluded, Delivered};
-use crate::sim::plan::{Feature, Plan};
-use crate::sim::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
-use crate::types::*;
-use crate::wire::ouch::{
+use crate::observe::Shared;
+use crate::observe::seen::{Believed, Concluded, Delivered};
+use crate::plan::{Feature, Plan};
+use crate::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{
     Instructions, Notice, Outbound, REPORT_BYTES_MAX, Response, put_refused_replace,
     refused_replace,
 };
+use rialto_client::broker::*;
+use rialto_net::{MemoryNetwork, MemoryPort};
 use std::net::SocketAddrV4;
 
 const MS: u64 = 1_000_000;

@@ -4,14 +4,14 @@
 //! Prices are hot: most orders lie within a few ticks of one price, so that most of them meet. Must not
 //! know how a wish is sent.
 
-use crate::broker::*;
-use crate::config::Config;
-use crate::exchange::genesis::SymbolSpec;
-use crate::sim::Dice;
-use crate::sim::deeds::CENTRE;
-use crate::sim::plan::{Feature, Plan};
-use crate::types::*;
-use crate::wire::ouch::{Instructions, SelfMatch};
+use crate::Dice;
+use crate::deeds::CENTRE;
+use crate::plan::{Feature, Plan};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Instructions, SelfMatch};
+use rialto_client::broker::*;
+use rialto_control::config::Config;
+use rialto_exchange::genesis::SymbolSpec;
 
 /// What a broker wants.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +31,7 @@ pub enum Wish {
 }
 
 /// Post-only, a self-match prevention, both or neither.
-pub(in crate::sim) fn instructions(dice: &mut Dice) -> Instructions {
+pub(crate) fn instructions(dice: &mut Dice) -> Instructions {
     use SelfMatch::*;
     let self_match = dice.pick(&[None, Newest, Oldest, Both, Decrement]);
     Instructions::new(dice.percent(10), dice.percent(40).then_some(self_match))

@@ -3,12 +3,12 @@
 //! Consumes what it overhears; produces the same datagrams again, under their own source and under
 //! its own, altered ones, logins with a wrong key, requests under stolen names, and noise.
 
-use crate::net::MemoryNetwork;
-use crate::sim::plan::Plan;
-use crate::sim::{Actor, Dice, EXCHANGE, GATEWAY, REPAIR, Tally, hostile_host, user};
-use crate::types::*;
-use crate::wire::mold::{Header, PacketBuilder};
-use crate::wire::session::{Login, VERSION};
+use crate::plan::Plan;
+use crate::{Actor, Dice, EXCHANGE, GATEWAY, REPAIR, Tally, hostile_host, user};
+use rialto_base::types::*;
+use rialto_base::wire::mold::{Header, PacketBuilder};
+use rialto_base::wire::session::{Login, VERSION};
+use rialto_net::MemoryNetwork;
 use std::net::SocketAddrV4;
 
 /// See the module's head.

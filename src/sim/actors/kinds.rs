@@ -3,21 +3,21 @@
 //! Consumes a plain order and dice; produces its instructions, some of which exclude each other. Must not know how an order
 //! is sent.
 
-use crate::broker::{NewOrder, TimeInForce};
-use crate::exchange::genesis::SymbolSpec;
-use crate::sim::Dice;
-use crate::sim::deeds::CENTRE;
-use crate::types::*;
-use crate::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
+use crate::Dice;
+use crate::deeds::CENTRE;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
+use rialto_client::broker::{NewOrder, TimeInForce};
+use rialto_exchange::genesis::SymbolSpec;
 
 /// Orders of a rush that are sent together.
-pub(in crate::sim) const RUSH_BURST: u64 = 32;
+pub(crate) const RUSH_BURST: u64 = 32;
 /// Reason of Rejected: the symbol is in no call.
 const NO_CALL: u16 = 0x0014;
 const DAY_NS: u64 = 86_400_000_000_000;
 
 /// Makes a third of the orders of another kind, and a few of two kinds.
-pub(in crate::sim) fn vary(
+pub(crate) fn vary(
     dice: &mut Dice,
     spec: &SymbolSpec,
     now: Nanos,
@@ -60,7 +60,7 @@ pub(in crate::sim) fn vary(
 
 /// Once in a run a broker enters so many orders into a call that its auction needs several commands.
 #[derive(Default)]
-pub(in crate::sim) struct Rush {
+pub(crate) struct Rush {
     /// A rush that the end of its call cuts short is tried again.
     tries: u32,
     symbol: Symbol,
@@ -69,17 +69,17 @@ pub(in crate::sim) struct Rush {
 
 impl Rush {
     /// One that waits for a call. The default never begins.
-    pub(in crate::sim) fn waiting() -> Rush {
+    pub(crate) fn waiting() -> Rush {
         Rush { tries: 3, ..Rush::default() }
     }
 
     /// True while it has orders to send.
-    pub(in crate::sim) fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.left > 0
     }
 
     /// An accepted order for the running call says that there is one.
-    pub(in crate::sim) fn on_report(&mut self, dice: &mut Dice, report: &Outbound) {
+    pub(crate) fn on_report(&mut self, dice: &mut Dice, report: &Outbound) {
         match report {
             Outbound::Accepted(m)
                 if b"OH".contains(&m.cross) && self.tries > 0 && !self.is_on() =>
@@ -96,7 +96,7 @@ impl Rush {
 
     /// Its next order: a buy of one lot, seldom a sell of many. Most are for the auction, the others are on the feed. The
     /// id begins with `R`.
-    pub(in crate::sim) fn order(
+    pub(crate) fn order(
         &mut self,
         dice: &mut Dice,
         symbols: &[SymbolSpec],
@@ -118,7 +118,7 @@ impl Rush {
     }
 
     /// That order was sent.
-    pub(in crate::sim) fn sent(&mut self) {
+    pub(crate) fn sent(&mut self) {
         self.left -= 1;
         if self.left == 0 {
             self.tries = 0;

@@ -15,7 +15,7 @@ mod subscriber;
 
 use super::observe::{Observers, Shared};
 use super::{Actor, Cast, Stage};
-use crate::sim::{Feature, OPERATORS};
+use crate::{Feature, OPERATORS};
 use asker::Asker;
 use broker::BrokerActor;
 pub(super) use flow::instructions;

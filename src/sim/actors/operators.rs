@@ -4,17 +4,17 @@
 //! they have stopped, and help a member who is locked out. Now and then they send what the port must not take. Both worlds
 //! have them.
 
-use crate::admin::Venue;
-use crate::admin::wire::*;
-use crate::config::{AdminConfig, Config};
-use crate::exchange::act::*;
-use crate::exchange::genesis::SymbolSpec;
-use crate::net::{MemoryPort, Port};
-use crate::sim::deeds::{self, Names};
-use crate::sim::plan::MS;
-use crate::sim::{Actor, Dice, Tally, user};
-use crate::types::*;
-use crate::wire::session::RefusedCode;
+use crate::deeds::{self, Names};
+use crate::plan::MS;
+use crate::{Actor, Dice, Tally, user};
+use rialto_base::types::*;
+use rialto_base::wire::session::RefusedCode;
+use rialto_control::admin::Venue;
+use rialto_control::admin::wire::*;
+use rialto_control::config::{AdminConfig, Config};
+use rialto_exchange::act::*;
+use rialto_exchange::genesis::SymbolSpec;
+use rialto_net::{MemoryPort, Port};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddrV4;
@@ -138,7 +138,7 @@ impl Operators {
             },
             firms: sessions.map(|spec| (spec.user, firm(spec.firm))).collect(),
             guest: user(config.sessions.len()),
-            may_close: matches!(config.day.end, crate::config::DayEnd::After(_)),
+            may_close: matches!(config.day.end, rialto_control::config::DayEnd::After(_)),
             has_trading: config.trading.rules.any(),
             day: None,
             current: None,

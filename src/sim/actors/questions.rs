@@ -4,7 +4,7 @@
 //! them at the places where another part of the exchange answers, or where an answer is as long as it may
 //! be. Must not know ports.
 
-use crate::sim::Dice;
+use crate::Dice;
 
 /// A request that has no end of its own.
 pub const ALL: u16 = 0xFFFE;

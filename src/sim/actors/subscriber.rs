@@ -3,13 +3,13 @@
 //! Consumes the feed; writes down digests of its books for the observers, and what it was given that
 //! contradicts what it had. Joins late at times; after a crash it begins with message 1.
 
-use crate::net::{MemoryNetwork, MemoryPort, Port};
-use crate::sim::observe::seen::Mirrored;
-use crate::sim::observe::{DIGEST_EVERY, LOST, Shared};
-use crate::sim::plan::Plan;
-use crate::sim::{Actor, Dice, GROUP_A, GROUP_B, REPAIR, Tally, subscriber_host};
-use crate::subscriber::{BookMirror, FeedHandler, FeedListener, FeedOptions};
-use crate::types::*;
+use crate::observe::seen::Mirrored;
+use crate::observe::{DIGEST_EVERY, LOST, Shared};
+use crate::plan::Plan;
+use crate::{Actor, Dice, GROUP_A, GROUP_B, REPAIR, Tally, subscriber_host};
+use rialto_base::types::*;
+use rialto_client::subscriber::{BookMirror, FeedHandler, FeedListener, FeedOptions};
+use rialto_net::{MemoryNetwork, MemoryPort, Port};
 use std::net::SocketAddrV4;
 
 /// The books, and how far they are.

@@ -4,10 +4,10 @@
 
 use super::MS;
 use super::plan::Plan;
-use crate::cluster::{Instruction, Verb};
-use crate::config::Durability;
-use crate::net::memory::Line;
-use crate::sim::Dice;
+use crate::Dice;
+use rialto_control::config::Durability;
+use rialto_net::memory::Line;
+use rialto_node::cluster::{Instruction, Verb};
 use std::time::Duration;
 
 /// One thing that happens to the cluster.

@@ -5,19 +5,19 @@
 
 use super::clients::origin_of;
 use super::{Checked, SECOND, ensure};
-use crate::admin::wire::{ANSWER, Datagram};
-use crate::exchange::act::{self, Deed, Operator, Recorder};
-use crate::exchange::command::{Command, MessageBody, kind};
-use crate::exchange::event::{Event, EventBody, NO_SESSION};
-use crate::exchange::genesis::{GenesisReader, StoredGenesis};
-use crate::sim::actors::{FORGED, outcome_of};
-use crate::sim::observe::bytes;
-use crate::sim::observe::grants::derived_key;
-use crate::sim::observe::public::Public;
-use crate::sim::{Traded, key, user};
-use crate::store::{DayView, LogIndex, Reader, Record};
-use crate::types::*;
-use crate::wire::session::verify_accepted;
+use crate::actors::{FORGED, outcome_of};
+use crate::observe::bytes;
+use crate::observe::grants::derived_key;
+use crate::observe::public::Public;
+use crate::{Traded, key, user};
+use rialto_base::types::*;
+use rialto_base::wire::session::verify_accepted;
+use rialto_control::admin::wire::{ANSWER, Datagram};
+use rialto_exchange::act::{self, Deed, Operator, Recorder};
+use rialto_exchange::command::{Command, MessageBody, kind};
+use rialto_exchange::event::{Event, EventBody, NO_SESSION};
+use rialto_exchange::genesis::{GenesisReader, StoredGenesis};
+use rialto_store::{DayView, LogIndex, Reader, Record};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 

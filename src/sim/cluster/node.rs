@@ -6,24 +6,26 @@ use super::faults::{Loss, Moment};
 use super::ledger::{Cursor, Ledger, UNREADABLE};
 use super::plan::{HOT, MEMORY, Plan, host};
 use super::{Checked, MS, ensure};
-use crate::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
-use crate::board::EngineStatus;
-use crate::clock::Clock;
-use crate::cluster::home::{self, Force, Identity, Mark};
-use crate::cluster::view::View;
-use crate::cluster::{self, DayState, Place, Report, Shared, Tuning};
-use crate::config::{Config, MemberConfig};
-use crate::gateway::Entropy;
-use crate::net::memory::SenderCrashed;
-use crate::net::{AnyPort, MemoryNetwork};
-use crate::sim::Dice;
-use crate::sim::panics::panic_text;
-use crate::sim::world::clock::ProcessClock;
-use crate::store::{
+use crate::Dice;
+use crate::panics::panic_text;
+use crate::world::clock::ProcessClock;
+use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
+use rialto_base::clock::Clock;
+use rialto_base::types::Nanos;
+use rialto_control::config::{Config, MemberConfig};
+use rialto_net::memory::SenderCrashed;
+use rialto_net::{AnyPort, MemoryNetwork};
+use rialto_node::cluster::home::{self, Force, Identity, Mark};
+use rialto_node::cluster::view::View;
+use rialto_node::cluster::{self, DayState, Place, Report, Shared, Tuning};
+use rialto_node::topology::{
+    Assembly, Joined, Joining, Ports, Supervisor, Surroundings, close_day,
+};
+use rialto_path::board::EngineStatus;
+use rialto_path::gateway::Entropy;
+use rialto_store::{
     Day, DayView, MemoryStorage, SimulatedCrash, Storage, all_days, day_names, make_dir, original,
 };
-use crate::topology::{Assembly, Joined, Joining, Ports, Supervisor, Surroundings, close_day};
-use crate::types::Nanos;
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};

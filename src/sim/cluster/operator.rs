@@ -4,11 +4,11 @@
 
 use super::MS;
 use super::plan::{CONSOLE, Plan};
-use crate::cluster::view::View;
-use crate::cluster::{Console, Instruction, Report, Verb};
-use crate::config::{ClusterConfig, Config, Failover};
-use crate::net::{AnyPort, MemoryNetwork};
-use crate::sim::Dice;
+use crate::Dice;
+use rialto_control::config::{ClusterConfig, Config, Failover};
+use rialto_net::{AnyPort, MemoryNetwork};
+use rialto_node::cluster::view::View;
+use rialto_node::cluster::{Console, Instruction, Report, Verb};
 use std::net::SocketAddrV4;
 
 /// Time between two looks at the nodes.

@@ -1,11 +1,11 @@
 //! Plan: the cluster that a seed draws, and the configuration of each node.
 
 use super::{MS, SECOND};
-use crate::cluster::Tuning;
-use crate::config::{AgentName, Config, Durability, Failover};
-use crate::net::{LinkFaults, Way};
-use crate::sim::plan::{REFERENCE, ROOM_FOR_ACTS, admin_text, hex, threads, trading_text};
-use crate::sim::{Dice, GATEWAY_KEY, GROUP_A, GROUP_B, key, user};
+use crate::plan::{REFERENCE, ROOM_FOR_ACTS, admin_text, hex, threads, trading_text};
+use crate::{Dice, GATEWAY_KEY, GROUP_A, GROUP_B, key, user};
+use rialto_control::config::{AgentName, Config, Durability, Failover};
+use rialto_net::{LinkFaults, Way};
+use rialto_node::cluster::Tuning;
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;

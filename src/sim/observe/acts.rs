@@ -4,11 +4,11 @@
 //! exchange's matter.
 
 use super::{Faults, Sent};
-use crate::admin::wire::{ANSWER, Datagram, REQUEST, Wish};
-use crate::config::AdminConfig;
-use crate::exchange::Naive;
-use crate::exchange::act::Act;
-use crate::sim::actors::{FORGED, outcome_of};
+use crate::actors::{FORGED, outcome_of};
+use rialto_control::admin::wire::{ANSWER, Datagram, REQUEST, Wish};
+use rialto_control::config::AdminConfig;
+use rialto_exchange::Naive;
+use rialto_exchange::act::Act;
 
 /// One day's.
 #[derive(Default)]
@@ -46,7 +46,7 @@ impl Acts {
 }
 
 fn without_marks(act: Act) -> Act {
-    use crate::exchange::act::Deed::NewKey;
+    use rialto_exchange::act::Deed::NewKey;
     let Some(NewKey { user, .. }) = act.deed.deed() else { return act };
     Act { deed: NewKey { user, key: 0 }.pack(), ..act }
 }

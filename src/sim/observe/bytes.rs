@@ -4,9 +4,9 @@
 //! Consumes datagrams and events of the log; produces blocks and the bytes that must stand in them.
 //! Shares no code with `wire`, egress or publisher: what these do wrong must show here.
 
-use crate::exchange::act::open::Deed;
-use crate::exchange::event::{Event, EventBody};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::open::Deed;
+use rialto_exchange::event::{Event, EventBody};
 
 /// Bytes of a packet's head.
 const HEAD: usize = 20;

@@ -1,9 +1,9 @@
 //! Estates: what one day leaves to the next one. Cash and shares after splits and dividends, what acts have set, and orders.
 
-use crate::exchange::Naive;
-use crate::exchange::act::{Deed, Limit, Target};
-use crate::exchange::genesis::{Carried, Genesis, TOTAL_MAX};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::Naive;
+use rialto_exchange::act::{Deed, Limit, Target};
+use rialto_exchange::genesis::{Carried, Genesis, TOTAL_MAX};
 use std::collections::BTreeMap;
 
 /// One line for each thing.

@@ -8,8 +8,8 @@ use super::live::Live;
 use super::rhythm::{Beats, Ends, Rhythm};
 use super::stream::{Stream, hex};
 use super::{Faults, Sent};
-use crate::exchange::event::{Event, EventBody};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Event, EventBody};
 use std::ops::RangeInclusive;
 
 /// Longest packet.
@@ -416,7 +416,7 @@ impl FeedWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::{GROUP_A, GROUP_B, REPAIR};
+    use crate::{GROUP_A, GROUP_B, REPAIR};
 
     /// Heartbeats on these lines, a second apart; the rules that they break.
     fn broken(lines: &[FeedPath], next: impl Fn(usize) -> u64) -> Vec<&'static str> {

@@ -4,11 +4,11 @@
 //! Consumes nothing; produces one number over every event and entity. Must not know a venue.
 
 use super::Faults;
-use crate::exchange::command::Mode;
-use crate::exchange::event::{EVENT_BYTES_MAX, Event, EventBody};
-use crate::exchange::rules::{CORE_VERSION, Rules};
-use crate::exchange::state_hash::{self, CHAIN_START, SessionState};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::command::Mode;
+use rialto_exchange::event::{EVENT_BYTES_MAX, Event, EventBody};
+use rialto_exchange::rules::{CORE_VERSION, Rules};
+use rialto_exchange::state_hash::{self, CHAIN_START, SessionState};
 
 /// What the formula makes of `sample`, by core version from 1 on. A released one never changes: snapshots
 /// and event logs of its days would be none of this program's.

@@ -5,11 +5,11 @@
 
 use super::Faults;
 use super::estate::{self, Estate};
-use crate::exchange::Naive;
-use crate::exchange::command::Command;
-use crate::exchange::genesis::{Genesis, GenesisReader};
-use crate::store::{DayView, LogIndex, StoreError};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::Naive;
+use rialto_exchange::command::Command;
+use rialto_exchange::genesis::{Genesis, GenesisReader};
+use rialto_store::{DayView, LogIndex, StoreError};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

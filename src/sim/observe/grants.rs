@@ -5,12 +5,12 @@
 
 use super::Faults;
 use super::scene::Scene;
-use crate::admin::wire::mac;
-use crate::exchange::act::{Deed, FirmName, Limit, Target};
-use crate::exchange::genesis::Genesis;
-use crate::gateway::Rate;
-use crate::sim::{GATEWAY_KEY, user};
-use crate::types::*;
+use crate::{GATEWAY_KEY, user};
+use rialto_base::types::*;
+use rialto_control::admin::wire::mac;
+use rialto_exchange::act::{Deed, FirmName, Limit, Target};
+use rialto_exchange::genesis::Genesis;
+use rialto_path::gateway::Rate;
 use std::collections::BTreeSet;
 
 /// Of an act that was sequenced so long ago, the gateway knows.

@@ -6,8 +6,8 @@
 
 use super::Faults;
 use super::scene::{Calls, Scene};
-use crate::exchange::command::{Command, Mode, Phase};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::command::{Command, Mode, Phase};
 
 const MS: u64 = 1_000_000;
 /// Time between two Ticks.

@@ -5,8 +5,8 @@
 
 use super::Faults;
 use super::upstream::Taken;
-use crate::exchange::command::{Logoff, MessageHead};
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_exchange::command::{Logoff, MessageHead};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Numbers of a login that are remembered: more than can be under way.
@@ -107,8 +107,8 @@ impl Intake {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::observe::bytes::Head;
-    use crate::types::SessionSlot;
+    use crate::observe::bytes::Head;
+    use rialto_base::types::SessionSlot;
 
     #[test]
     fn a_message_that_never_got_to_the_log_shows() {

@@ -7,13 +7,13 @@
 use super::Faults;
 use super::probe::probe;
 use super::public::Public;
-use crate::exchange::command::{Command, MessageBody};
-use crate::exchange::event::{Event, EventHead};
-use crate::exchange::genesis::{Genesis, GenesisError, GenesisReader};
-use crate::exchange::{Exchange, Naive};
-use crate::store::{DayView, LogIndex};
-use crate::subscriber::BookDigest;
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_client::subscriber::BookDigest;
+use rialto_exchange::command::{Command, MessageBody};
+use rialto_exchange::event::{Event, EventHead};
+use rialto_exchange::genesis::{Genesis, GenesisError, GenesisReader};
+use rialto_exchange::{Exchange, Naive};
+use rialto_store::{DayView, LogIndex};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A record as it was read first.

@@ -5,7 +5,7 @@
 //! not. What an exchange that was down left unsaid is asked for, and is not judged here.
 
 use super::Faults;
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 
 /// So much later is not late: commit, engine and sender each wait for their turn.

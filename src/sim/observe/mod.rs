@@ -58,10 +58,10 @@ use super::{
     ADMIN, EXCHANGE, Evidence, Feature, GATEWAY, Happening, Observer, Plan, REPAIR, Tap, Traded,
     Violation, When,
 };
-use crate::config::{Config, DayEnd, Durability, Schedule};
-use crate::types::*;
 use day::DayWatch;
 use given_up::GivenUp;
+use rialto_base::types::*;
+use rialto_control::config::{Config, DayEnd, Durability, Schedule};
 use scene::{Calls, Scene};
 use std::net::SocketAddrV4;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -227,7 +227,7 @@ impl Observers {
             calls: config.trading.rules.auctions.map(|auctions| Calls {
                 opening_ns: u64::from(config.trading.opening_seconds) * 1_000_000_000,
                 closing_ns: u64::from(config.trading.closing_seconds) * 1_000_000_000,
-                wait_ns: crate::timer::end_wait_ns(auctions),
+                wait_ns: rialto_path::timer::end_wait_ns(auctions),
             }),
             repair_rate: config.feed.repair_bytes_per_second,
             hot_on_disk: plan.has(Feature::HotOnDisk),

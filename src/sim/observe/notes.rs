@@ -7,10 +7,10 @@ use super::Faults;
 use super::ledger::Ledger;
 use super::seen::{Believed, Concluded, Delivered, Mirrored};
 use super::session::SessionWatch;
-use crate::broker::SettledBy;
-use crate::exchange::view::OrderView;
-use crate::sim::user;
-use crate::types::*;
+use crate::user;
+use rialto_base::types::*;
+use rialto_client::broker::SettledBy;
+use rialto_exchange::view::OrderView;
 
 /// What was not judged yet.
 #[derive(Default)]

@@ -7,7 +7,7 @@
 //! which the exchange was down or stood still are excused from outside.
 
 use super::Faults;
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 
 const MS: u64 = 1_000_000;

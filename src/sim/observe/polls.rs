@@ -5,7 +5,7 @@
 //! many sessions as one poll serves: whoever else was due waits for the next. One instant of the
 //! simulation is one poll.
 
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 
 /// Sessions that one poll serves, where they are few (egress.rs).

@@ -9,13 +9,13 @@
 mod commands;
 mod crowd;
 
-use crate::exchange::act::{Act, Deed};
-use crate::exchange::command::{Command, MessageBody, Phase};
-use crate::exchange::event::Event;
-use crate::exchange::{Exchange, Naive};
-use crate::sim::{Dice, deeds};
-use crate::types::*;
+use crate::{Dice, deeds};
 use commands::command;
+use rialto_base::types::*;
+use rialto_exchange::act::{Act, Deed};
+use rialto_exchange::command::{Command, MessageBody, Phase};
+use rialto_exchange::event::Event;
+use rialto_exchange::{Exchange, Naive};
 use std::collections::VecDeque;
 
 /// Commands of one probe.

@@ -6,14 +6,14 @@
 //! so both worlds have it.
 
 use super::bytes;
-use crate::exchange::act::{Deed, Party};
-use crate::exchange::command::{Command, Phase};
-use crate::exchange::event::{Conditioned, Event, EventBody, Executed};
-use crate::exchange::genesis::Genesis;
-use crate::sim::Traded;
-use crate::sim::oversight::Oversight;
-use crate::subscriber::BookDigest;
-use crate::types::*;
+use crate::Traded;
+use rialto_base::types::*;
+use rialto_client::subscriber::BookDigest;
+use rialto_exchange::act::{Deed, Party};
+use rialto_exchange::command::{Command, Phase};
+use rialto_exchange::event::{Conditioned, Event, EventBody, Executed};
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::oversight::Oversight;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 

@@ -4,7 +4,7 @@
 //! know messages.
 
 use super::grants::Grant;
-use crate::types::*;
+use rialto_base::types::*;
 use std::collections::BTreeSet;
 
 /// A token, in the unit that buckets count in: a billion nanoseconds at one a second.

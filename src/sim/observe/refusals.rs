@@ -11,9 +11,9 @@ use super::session::SessionWatch;
 use super::stream::hex;
 use super::upstream::{is_valid_nonce, nonce_for};
 use super::{Faults, Sent};
-use crate::sim::{GATEWAY, user};
-use crate::types::*;
-use crate::wire::session;
+use crate::{GATEWAY, user};
+use rialto_base::types::*;
+use rialto_base::wire::session;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 

@@ -7,8 +7,8 @@
 
 use super::bytes::Head;
 use super::{Faults, Sent};
-use crate::sim::REPAIR;
-use crate::types::Nanos;
+use crate::REPAIR;
+use rialto_base::types::Nanos;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 

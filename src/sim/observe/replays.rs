@@ -7,7 +7,7 @@
 
 use super::Faults;
 use super::bytes::Head;
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 

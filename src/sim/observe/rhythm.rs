@@ -5,7 +5,7 @@
 //! or stood still are excused from outside.
 
 use super::Faults;
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 
 const MS: u64 = 1_000_000;
 /// Waits after the last message, and from one heartbeat to the next.

@@ -1,7 +1,7 @@
 //! What observers of a day must know beforehand: the configuration, as far as it says what must hold.
 
-use crate::config::AdminConfig;
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_control::config::AdminConfig;
 
 /// Lengths in a day with auctions, ns.
 #[derive(Clone, Copy, Default)]

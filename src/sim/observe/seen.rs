@@ -2,8 +2,8 @@
 //!
 //! Actors and observers share one of these. Entries are only added; the observers take them away.
 
-use crate::broker::SettledBy;
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_client::broker::SettledBy;
 use std::cell::RefCell;
 use std::rc::Rc;
 

@@ -14,11 +14,11 @@ use super::replays::Replays;
 use super::rhythm::{Beats, Ends, Rhythm};
 use super::stream::Stream;
 use super::upstream::Taken;
-use crate::exchange::event::{EndedBy, Event, EventBody, LoggedIn};
-use crate::sim::GATEWAY_KEY;
-use crate::types::*;
-use crate::wire::session;
+use crate::GATEWAY_KEY;
 use logins::Login;
+use rialto_base::types::*;
+use rialto_base::wire::session;
+use rialto_exchange::event::{EndedBy, Event, EventBody, LoggedIn};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -256,7 +256,7 @@ impl SessionWatch {
         }
         let keys = key.filter(|_| m.flags & 2 != 0);
         let keys = keys.map(|key| session::packet_keys(&key, &m.client_nonce, &m.server_nonce));
-        let user = crate::sim::user(self.slot.0 as usize);
+        let user = crate::user(self.slot.0 as usize);
         let nonces = [&m.client_nonce, &m.server_nonce];
         let token = session::login_token(&GATEWAY_KEY, self.slot, &user, m.generation, nonces);
         self.logins.push(Login {

@@ -6,10 +6,10 @@
 
 use super::bytes::{Head, PREVENTIONS, packet};
 use super::stream::hex;
-use crate::exchange::command::{self, Conditions, Login, Logoff, MessageBody, MessageHead};
-use crate::sim::GATEWAY_KEY;
-use crate::types::*;
-use crate::wire::session::{self, PacketKeys};
+use crate::GATEWAY_KEY;
+use rialto_base::types::*;
+use rialto_base::wire::session::{self, PacketKeys};
+use rialto_exchange::command::{self, Conditions, Login, Logoff, MessageBody, MessageHead};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -392,7 +392,7 @@ impl Fields<'_> {
 /// The block without the tag of an origin, and that origin; the block as it is if it has no valid one.
 fn without_origin(block: &[u8]) -> (Vec<u8>, Option<Origin>) {
     let mut plain = vec![0; block.len()];
-    match crate::wire::ouch::split_origin(block, &mut plain) {
+    match rialto_base::wire::ouch::split_origin(block, &mut plain) {
         Some((origin, plain)) => (plain.into(), Some(origin)),
         None => (block.into(), None),
     }

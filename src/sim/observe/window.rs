@@ -4,7 +4,7 @@
 //! produces the first one that the gateway had to drop. One that waited for room is let in when there is,
 //! by what was applied then and not when it came.
 
-use crate::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 
 /// Uncommitted messages of a session at most.

@@ -1,6 +1,6 @@
 //! Features: what a seed may switch on or off as a whole.
 
-use crate::sim::Dice;
+use crate::Dice;
 use std::str::FromStr;
 
 macro_rules! features {

@@ -3,8 +3,8 @@
 //! Each has a number that stays the same however many others are taken away.
 
 use super::{Feature, MS, Plan};
-use crate::guard::DEATHS_MAX;
-use crate::sim::Dice;
+use crate::Dice;
+use rialto_replay::guard::DEATHS_MAX;
 
 /// One thing that happens.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,10 +3,10 @@
 use super::{
     Feature, Features, MS, NetworkFaults, ORDERS_MIN, Plan, REFERENCE, Reduction, trading_text,
 };
-use crate::broker::Decimal;
-use crate::config::{AgentName, Durability};
-use crate::sim::{ADMIN, Dice, GATEWAY, GATEWAY_KEY, GROUP_A, GROUP_B, REPAIR, key, user};
-use crate::types::parse_price;
+use crate::{ADMIN, Dice, GATEWAY, GATEWAY_KEY, GROUP_A, GROUP_B, REPAIR, key, user};
+use rialto_base::types::parse_price;
+use rialto_client::broker::Decimal;
+use rialto_control::config::{AgentName, Durability};
 use std::fmt::Write;
 use std::net::SocketAddrV4;
 
@@ -20,7 +20,7 @@ const DAY_NS: u64 = 86_400_000_000_000;
 const START: u64 = 34_200_000_000_000;
 
 /// Lines of `[capacity]` in a plan with acts.
-pub(in crate::sim) const ROOM_FOR_ACTS: &str =
+pub(crate) const ROOM_FOR_ACTS: &str =
     "spare_symbols = 1\nspare_accounts = 2\nspare_sessions = 1\nacts_max = 4000\n";
 
 /// Who may act and void commands, and the bytes of their keys.
@@ -70,7 +70,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
 }
 
 /// The default placement, or each agent on a thread chosen at random; the archiver has its own.
-pub(in crate::sim) fn threads(dice: &mut Dice, spread: bool) -> Vec<Vec<usize>> {
+pub(crate) fn threads(dice: &mut Dice, spread: bool) -> Vec<Vec<usize>> {
     let last = AgentName::ALL.len() - 1;
     let count = dice.between(1, last as u64);
     let mut threads = vec![Vec::new(); count as usize];
@@ -231,7 +231,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
 }
 
 /// The operators. With an admin port at `listen` also that, and the risk officer of `firm`.
-pub(in crate::sim) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) -> String {
+pub(crate) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) -> String {
     let operator =
         |(name, byte)| format!("[[operator]]\nname = \"{name}\"\nkey = \"{}\"\n", hex(&[byte; 32]));
     let mut text = OPERATORS.map(operator).concat();
@@ -285,7 +285,7 @@ impl Houses {
     }
 }
 
-pub(in crate::sim) fn hex(bytes: &[u8]) -> String {
+pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text
@@ -295,7 +295,7 @@ pub(in crate::sim) fn hex(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use rialto_control::config::Config;
     use std::path::Path;
 
     #[test]

@@ -1,14 +1,14 @@
 //! The tables of the configuration that a seed with the feature `trading` has, in both worlds.
 
-use crate::sim::Dice;
+use crate::Dice;
 use std::fmt::Write;
 
 /// Line of each `[[symbol]]` of the index.
-pub(in crate::sim) const REFERENCE: &str = "reference = 10\n";
+pub(crate) const REFERENCE: &str = "reference = 10\n";
 
 /// All order types and calls; mostly fees, moving bands and breakers. `timed`: the day has hours, so it can have an opening
 /// and a closing call. `symbol` is the index. `firm` has a schedule of its own.
-pub(in crate::sim) fn trading_text(seed: u64, timed: bool, symbol: &str, firm: &str) -> String {
+pub(crate) fn trading_text(seed: u64, timed: bool, symbol: &str, firm: &str) -> String {
     let mut dice = Dice::new(seed, "trading rules");
     let [opening, closing] = [0; 2].map(|_| u8::from(dice.percent(70) && timed));
     let mut text = format!(

@@ -1,13 +1,13 @@
 //! The clock of one life of the exchange's process: anchored when it starts, like `SystemClock`.
 
-use crate::clock::Clock;
-use crate::types::Nanos;
+use rialto_base::clock::Clock;
+use rialto_base::types::Nanos;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 /// Moved by the world; during a start, when nobody moves it, each look at it takes ten microseconds.
 #[derive(Clone, Debug)]
-pub(in crate::sim) struct ProcessClock {
+pub(crate) struct ProcessClock {
     now: Arc<AtomicU64>,
     look_ns: Arc<AtomicU64>,
     /// The leads of the host's clock and of this handle over `now`, ns. Without the latter a start cannot move the clock.
@@ -17,7 +17,7 @@ pub(in crate::sim) struct ProcessClock {
 
 impl ProcessClock {
     /// Stands at `now`; looks take time until the first [`ProcessClock::set`].
-    pub(in crate::sim) fn new(now: u64) -> ProcessClock {
+    pub(crate) fn new(now: u64) -> ProcessClock {
         ProcessClock {
             now: Arc::new(now.into()),
             look_ns: Arc::new(10_000.into()),
@@ -27,19 +27,19 @@ impl ProcessClock {
     }
 
     /// A further clock of the same process, which begins at `time`. Looks take time again.
-    pub(in crate::sim) fn anchored(&self, time: Nanos) -> ProcessClock {
+    pub(crate) fn anchored(&self, time: Nanos) -> ProcessClock {
         self.look_ns.store(10_000, Ordering::Relaxed);
         let ahead = time.0.wrapping_sub(self.now.load(Ordering::Relaxed)).cast_signed();
         ProcessClock { ahead: Some(ahead), ..self.clone() }
     }
 
     /// The host's clock is wrong by `ns` from now on.
-    pub(in crate::sim) fn set_wall_error(&self, ns: i64) {
+    pub(crate) fn set_wall_error(&self, ns: i64) {
         self.wall_ahead.store(ns, Ordering::Relaxed);
     }
 
     /// Moves to `now`, never back.
-    pub(in crate::sim) fn set(&self, now: u64) {
+    pub(crate) fn set(&self, now: u64) {
         self.look_ns.store(0, Ordering::Relaxed);
         self.now.fetch_max(now, Ordering::Relaxed);
     }

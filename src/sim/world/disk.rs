@@ -9,8 +9,8 @@
 use super::World;
 use super::exchange::Exchange;
 use super::host::Host;
-use crate::exchange::event::Event;
-use crate::store::{LogIndex, Tier};
+use rialto_exchange::event::Event;
+use rialto_store::{LogIndex, Tier};
 use std::path::Path;
 
 /// Bytes of a segment's header.

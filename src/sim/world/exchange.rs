@@ -3,14 +3,14 @@
 use super::clock::ProcessClock;
 use super::poison::next_message;
 use super::{MS, World};
-use crate::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
-use crate::board::EngineStatus;
-use crate::config::{AgentName, Durability};
-use crate::sim::Happening;
-use crate::sim::panics::panic_text;
-use crate::store::{Control, Day, LogIndex};
-use crate::topology::{Assembly, Ending, Facts, close_day};
-use crate::types::*;
+use crate::Happening;
+use crate::panics::panic_text;
+use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
+use rialto_base::types::*;
+use rialto_control::config::{AgentName, Durability};
+use rialto_node::topology::{Assembly, Ending, Facts, close_day};
+use rialto_path::board::EngineStatus;
+use rialto_store::{Control, Day, LogIndex};
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub(super) struct Exchange {
     pub offset_ns: i64,
     status: Arc<EngineStatus>,
     ending: Ending,
-    supervisor: crate::topology::Supervisor,
+    supervisor: rialto_node::topology::Supervisor,
     pub facts: Facts,
     /// Last: agents hold mappings of its files.
     pub day: Day,

@@ -6,9 +6,9 @@
 
 use super::World;
 use super::host::Host;
-use crate::sim::Dice;
-use crate::store::{Bookmark, Followed, Follower, LogIndex, Start, UpTo};
-use crate::types::Seq;
+use crate::Dice;
+use rialto_base::types::Seq;
+use rialto_store::{Bookmark, Followed, Follower, LogIndex, Start, UpTo};
 use std::collections::BTreeMap;
 
 /// Of a hundred rounds in how many a program reads, and of a hundred turns how many end with its death.
@@ -140,7 +140,7 @@ enum Failure {
     Told(String),
 }
 
-fn checksum(record: &crate::store::Record<'_>) -> u32 {
+fn checksum(record: &rialto_store::Record<'_>) -> u32 {
     let sum = crc32c::crc32c(record.payload);
     let sum = crc32c::crc32c_append(sum, &record.time.0.to_le_bytes());
     crc32c::crc32c_append(sum, &record.kind.to_le_bytes())

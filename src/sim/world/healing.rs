@@ -5,9 +5,9 @@
 
 use super::exchange::Exchange;
 use super::{MS, World};
-use crate::config::DayEnd;
-use crate::sim::{CRASHES_MIN, Happening, ORDERS_MIN, Reduction, When};
-use crate::store::LogIndex;
+use crate::{CRASHES_MIN, Happening, ORDERS_MIN, Reduction, When};
+use rialto_control::config::DayEnd;
+use rialto_store::LogIndex;
 
 /// Healing must be over after so long: longer than any back-off and any dead time together.
 const HEALING_MAX: u64 = 60_000 * MS;

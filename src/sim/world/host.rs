@@ -1,12 +1,12 @@
 //! The machine of the exchange: its storage, and what the world does to it.
 
-use crate::guard::Place;
-use crate::sim::plan::Plan;
-use crate::store::{
+use crate::plan::Plan;
+use rialto_node::topology::StartError;
+use rialto_replay::guard::Place;
+use rialto_store::{
     DayView, Faults, HEADER_BYTES, LogIndex, MemoryStorage, PlainFile, ReadError, SimulatedCrash,
     Storage, StoreError, Tier,
 };
-use crate::topology::StartError;
 use std::any::Any;
 use std::io::Read;
 use std::path::{Path, PathBuf};

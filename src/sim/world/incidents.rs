@@ -2,10 +2,10 @@
 
 use super::poison::Poison;
 use super::{Ending, World};
-use crate::config::Durability;
-use crate::sim::plan::{Feature, Incident, What};
-use crate::sim::{Happening, broker_host, subscriber_host};
-use crate::store::{LogIndex, Tier};
+use crate::plan::{Feature, Incident, What};
+use crate::{Happening, broker_host, subscriber_host};
+use rialto_control::config::Durability;
+use rialto_store::{LogIndex, Tier};
 use std::net::Ipv4Addr;
 
 /// Rounds in which damage waits for a moment of its own, at most.

@@ -7,9 +7,9 @@
 
 use super::exchange::Exchange;
 use super::{MS, World};
-use crate::config::Durability;
-use crate::exchange::command::Mode;
-use crate::store::LogIndex;
+use rialto_control::config::Durability;
+use rialto_exchange::command::Mode;
+use rialto_store::LogIndex;
 
 /// Time between two looks.
 const LOOK_NS: u64 = 5 * MS;

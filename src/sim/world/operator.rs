@@ -2,10 +2,10 @@
 
 use super::host::Host;
 use super::{MS, OPERATOR, World};
-use crate::config::Config;
-use crate::exchange::command::Mode;
-use crate::sim::plan::{Incident, Plan, What, config_text};
-use crate::types::*;
+use crate::plan::{Incident, Plan, What, config_text};
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_exchange::command::Mode;
 use std::path::Path;
 
 /// A day is closed so long after its end was told to all, and everybody tells it within as long.

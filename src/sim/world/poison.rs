@@ -7,12 +7,12 @@
 
 use super::host::Host;
 use super::{MS, World};
-use crate::board::EngineStatus;
-use crate::exchange::command::kind;
-use crate::guard::{DEATHS_MAX, Guard, Place, Void, command_checksum, crash};
-use crate::sim::Happening;
-use crate::store::{Day, LogIndex};
-use crate::types::*;
+use crate::Happening;
+use rialto_base::types::*;
+use rialto_exchange::command::kind;
+use rialto_path::board::EngineStatus;
+use rialto_replay::guard::{DEATHS_MAX, Guard, Place, Void, command_checksum, crash};
+use rialto_store::{Day, LogIndex};
 use std::path::{Path, PathBuf};
 
 /// Halted, it is restarted at the operator's next look.

@@ -2,12 +2,12 @@
 
 use super::World;
 use super::snapshots::Follows;
-use crate::agent::Agent;
-use crate::applier::NoExchange;
-use crate::shadow::{Shadow, ShadowError};
-use crate::sim::Dice;
-use crate::sim::plan::{Feature, MS};
-use crate::types::Nanos;
+use crate::Dice;
+use crate::plan::{Feature, MS};
+use rialto_base::agent::Agent;
+use rialto_base::types::Nanos;
+use rialto_replay::applier::NoExchange;
+use rialto_replay::shadow::{Shadow, ShadowError};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Longer than any run.
@@ -63,7 +63,7 @@ impl World<'_> {
             shadow.fault().map(|f| (matches!(f, ShadowError::Diverged { .. }), f.to_string()));
         match (result, fault) {
             (Err(payload), _) => {
-                let text = crate::sim::panics::panic_text(payload);
+                let text = crate::panics::panic_text(payload);
                 self.violate("an agent panicked", format!("shadow: {text}"));
             }
             (Ok(_), Some((true, text))) => self.violate("the shadow came to another state", text),

@@ -6,8 +6,8 @@
 
 use super::host::Host;
 use super::{MS, World};
-use crate::store::LogIndex;
-use crate::types::*;
+use rialto_base::types::*;
+use rialto_store::LogIndex;
 use std::path::{Path, PathBuf};
 
 /// So many are kept.

@@ -6,17 +6,17 @@
 use super::clock::ProcessClock;
 use super::exchange::{Death, Exchange};
 use super::{MS, World};
-use crate::clock::Clock;
-use crate::config::Durability;
-use crate::engine::EngineError;
-use crate::gateway::Entropy;
-use crate::net::AnyPort;
-use crate::replay::ReplayError;
-use crate::sim::plan::Feature;
-use crate::sim::{ADMIN, Dice, EXCHANGE, GATEWAY, Happening, REPAIR, When};
-use crate::store::{LogIndex, Packer, ReadError, StoreError};
-use crate::topology::{Ports, StartError, Surroundings, assemble};
-use crate::types::*;
+use crate::plan::Feature;
+use crate::{ADMIN, Dice, EXCHANGE, GATEWAY, Happening, REPAIR, When};
+use rialto_base::clock::Clock;
+use rialto_base::types::*;
+use rialto_control::config::Durability;
+use rialto_net::AnyPort;
+use rialto_node::topology::{Ports, StartError, Surroundings, assemble};
+use rialto_path::engine::EngineError;
+use rialto_path::gateway::Entropy;
+use rialto_replay::replay::ReplayError;
+use rialto_store::{LogIndex, Packer, ReadError, StoreError};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 

@@ -5,7 +5,7 @@
 //! without a word, and a word that outlived its cause.
 
 use super::{MS, World};
-use crate::store::{LogIndex, Tier};
+use rialto_store::{LogIndex, Tier};
 
 /// An archive that stands still is told within so long.
 const TOLD_NS: u64 = 500 * MS;

@@ -4,14 +4,14 @@
 //! that serves the day, or else the archive.
 
 use super::UpTo;
-use crate::planted::{self, Bug};
-use crate::store::reader::Bound;
-use crate::store::record::Header;
-use crate::store::{
+use crate::reader::Bound;
+use crate::record::Header;
+use crate::{
     Bookmark, Control, DayView, Log, LogIndex, Mark, ReadError, Reader, Record, Storage,
     StoreError, confirmed,
 };
-use crate::types::Seq;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::Seq;
 use std::path::PathBuf;
 use std::sync::Arc;
 

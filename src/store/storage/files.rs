@@ -3,7 +3,7 @@
 //! Consumes and produces what [`Storage`] says, by plain system calls. Keeps nothing.
 
 use super::{FileSystem, Mapping, OpenMode, Storage, StorageFile};
-use crate::store::Medium;
+use crate::Medium;
 use memmap2::MmapOptions;
 use rustix::fs::{FlockOperation, FsWord, StatFs, flock, fstatfs};
 use rustix::io::Errno;

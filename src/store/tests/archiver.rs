@@ -195,7 +195,7 @@ impl SmallDisk {
         let mounted = disk.call(size, 0);
         if !mounted {
             std::mem::forget(disk);
-            crate::testing::skipped("mounting a tmpfs is not permitted here");
+            rialto_base::testing::skipped("mounting a tmpfs is not permitted here");
             return None;
         }
         Some(disk)

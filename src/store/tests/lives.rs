@@ -116,7 +116,7 @@ fn a_killed_process_loses_nothing_committed() {
     let mut seen = 0;
     for _ in 0..4 {
         let mut child = std::process::Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "store::tests::lives::child_that_writes_until_killed"])
+            .args(["--exact", "tests::lives::child_that_writes_until_killed"])
             .env("RIALTO_TEST_STORE_CHILD", dir.path())
             .stdout(std::process::Stdio::null())
             .spawn()

@@ -1,4 +1,4 @@
-//! The worked exchange of client/src/wire/session.md, made by the client itself: the page cannot drift.
+//! The worked exchange of src/base/wire/session.md, made by the client itself: the page cannot drift.
 //!
 //! `UPDATE_DOCS=1 cargo test --test it worked` writes it anew.
 
@@ -8,7 +8,7 @@ use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::types::*;
 use std::fmt::Write;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/client/src/wire/session.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/base/wire/session.md");
 const BEGIN: &str = "<!-- worked exchange: begin -->\n";
 const END: &str = "<!-- worked exchange: end -->\n";
 

@@ -3,9 +3,9 @@
 use super::*;
 use rialto::wire::levels::{self, TradingState, aggregated, bbo, candle};
 
-const AGGREGATED_PAGE: &str = include_str!("../../../client/src/wire/levels/aggregated.md");
-const BBO_PAGE: &str = include_str!("../../../client/src/wire/levels/bbo.md");
-const CANDLE_PAGE: &str = include_str!("../../../client/src/wire/levels/candle.md");
+const AGGREGATED_PAGE: &str = include_str!("../../../src/base/wire/levels/aggregated.md");
+const BBO_PAGE: &str = include_str!("../../../src/base/wire/levels/bbo.md");
+const CANDLE_PAGE: &str = include_str!("../../../src/base/wire/levels/candle.md");
 
 /// These standards have no locate.
 const PREFIX: itch::Prefix =

@@ -1,6 +1,6 @@
 //! Changes to bytes that break readers. The tests of the services include this file too.
 
-use rialto::random::SplitMix64;
+use rialto_base::random::SplitMix64;
 
 /// Numbers from a seed, in the shapes that are needed here.
 pub struct Random(SplitMix64);

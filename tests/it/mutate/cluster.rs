@@ -6,9 +6,9 @@
 
 use super::nodes::{COPY, Heard, KEY, Nodes, host};
 use super::{MUTATIONS, Random, Tally, mutate_some};
-use rialto::cluster::codecs::{MAC_BYTES, recode, signer};
-use rialto::cluster::{Role, Verb};
-use rialto::net::{BURST, DATAGRAM_BYTES_MAX, Taps};
+use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Taps};
+use rialto_node::cluster::codecs::{MAC_BYTES, recode, signer};
+use rialto_node::cluster::{Role, Verb};
 use std::collections::BTreeMap;
 
 /// Offsets in a datagram's head (cluster.md).

@@ -3,16 +3,16 @@
 
 use super::samples;
 use super::{MUTATIONS, Random, Tally, mutate_some};
-use rialto::admin::wire::{self as admin, Datagram, Topic, Wish};
-use rialto::exchange::act::{Deed, Why};
-use rialto::exchange::command::{COMMAND_BYTES_MAX, Command};
-use rialto::exchange::event::{EVENT_BYTES_MAX, Event};
-use rialto::exchange::genesis::{Genesis, GenesisError};
-use rialto::types::*;
-use rialto::wire::itch::{self, ItchError};
-use rialto::wire::mold::{self, BadPacket, Header, Packet};
-use rialto::wire::ouch::{self, Inbound, InboundError, Outbound, OutboundError};
-use rialto::wire::session::{self, Block};
+use rialto_base::types::*;
+use rialto_base::wire::itch::{self, ItchError};
+use rialto_base::wire::mold::{self, BadPacket, Header, Packet};
+use rialto_base::wire::ouch::{self, Inbound, InboundError, Outbound, OutboundError};
+use rialto_base::wire::session::{self, Block};
+use rialto_control::admin::wire::{self as admin, Datagram, Topic, Wish};
+use rialto_exchange::act::{Deed, Why};
+use rialto_exchange::command::{COMMAND_BYTES_MAX, Command};
+use rialto_exchange::event::{EVENT_BYTES_MAX, Event};
+use rialto_exchange::genesis::{Genesis, GenesisError};
 use std::collections::BTreeMap;
 
 /// A decoder, its samples, and what it may answer.
@@ -428,7 +428,7 @@ fn decode_response(bytes: &[u8]) -> &'static str {
 }
 
 fn notice_bytes(random: &mut Random) -> Vec<u8> {
-    use rialto::types::{MatchNumber, OrderRef, Quantity, Urn};
+    use rialto_base::types::{MatchNumber, OrderRef, Quantity, Urn};
     let (timestamp, urn, number) = (random.draw() >> 17, Urn(7), random.draw());
     let (shown_ref, quantity, reason) = (OrderRef(number), Quantity(100), *random.pick(b"RTS"));
     let notice = match random.one_in(2) {

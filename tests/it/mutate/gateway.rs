@@ -16,22 +16,22 @@ use super::oracle::{Facts, World};
 use super::samples;
 use super::{EXTREMES, MUTATIONS, Random, Tally, mutate_some};
 use crate::venue::{GATEWAY, GATEWAY_KEY, MS, Options, START, Venue, client::*, key, user};
-use rialto::agent::Agent;
-use rialto::counters::CounterSet;
-use rialto::exchange::Naive;
-use rialto::exchange::command::{Command, Mode, Phase, SymbolState, kind};
-use rialto::exchange::event::{Event, EventBody};
-use rialto::exchange::genesis::{AccountSpec, Capacities, Genesis, Limits};
-use rialto::gateway::{ASK_SLOTS, Rate};
-use rialto::net::{MemoryPort, Port};
-use rialto::store::{DayView, LogIndex};
-use rialto::timer::Schedule;
-use rialto::types::*;
-use rialto::wire::ouch::{Accepted, Outbound, Rejected};
-use rialto::wire::session::{
+use rialto_base::agent::Agent;
+use rialto_base::counters::CounterSet;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Accepted, Outbound, Rejected};
+use rialto_base::wire::session::{
     Block, FLAG_CANCEL_ON_DISCONNECT, FLAG_PACKET_MAC, PACKET_TAG_BYTES, challenge_nonce,
     packet_keys, seal_packet,
 };
+use rialto_exchange::Naive;
+use rialto_exchange::command::{Command, Mode, Phase, SymbolState, kind};
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::{AccountSpec, Capacities, Genesis, Limits};
+use rialto_net::{MemoryPort, Port};
+use rialto_path::gateway::{ASK_SLOTS, Rate};
+use rialto_path::timer::Schedule;
+use rialto_store::{DayView, LogIndex};
 use rows::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -394,7 +394,7 @@ impl Round {
             len
         });
         port.flush();
-        self.bytes.truncate(rialto::net::DATAGRAM_BYTES_MAX);
+        self.bytes.truncate(rialto_net::DATAGRAM_BYTES_MAX);
     }
 
     // ----- the sessions that nobody mutates -----
@@ -402,7 +402,7 @@ impl Round {
     /// One sells, one buys; both read what they were told.
     fn trade(&mut self) {
         let price = 500_000 + 100 * self.random.below(50) as u32;
-        let quiet = |order: &mut rialto::wire::ouch::Enter| {
+        let quiet = |order: &mut rialto_base::wire::ouch::Enter| {
             order.symbol = Symbol::new("MSFT").unwrap_or_default();
             order.tif = b'3';
         };

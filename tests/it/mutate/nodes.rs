@@ -1,14 +1,14 @@
 //! A cluster on one thread, with a network in memory: three voters and a copy. All datagrams of node 1 are kept.
 
 use crate::venue::{MS, START};
-use rialto::agent::Agent;
-use rialto::clock::{Clock, ManualClock};
-use rialto::cluster::{self, Console, Instruction, Level, Report, Shared, Tuning, Verb};
-use rialto::config::Config;
-use rialto::gateway::Entropy;
-use rialto::net::{AnyPort, MemoryNetwork, Taps};
-use rialto::store::{MemoryStorage, Storage};
-use rialto::topology::{Assembly, Joined, Joining, Ports, Surroundings};
+use rialto_base::agent::Agent;
+use rialto_base::clock::{Clock, ManualClock};
+use rialto_control::config::Config;
+use rialto_net::{AnyPort, MemoryNetwork, Taps};
+use rialto_node::cluster::{self, Console, Instruction, Level, Report, Shared, Tuning, Verb};
+use rialto_node::topology::{Assembly, Joined, Joining, Ports, Surroundings};
+use rialto_path::gateway::Entropy;
+use rialto_store::{MemoryStorage, Storage};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use std::sync::Arc;

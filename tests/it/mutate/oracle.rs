@@ -2,11 +2,11 @@
 //! be sequenced because of it. Plain and slow on purpose; shares no code with the gateway's own
 //! parsing. Must not know what the gateway did.
 
-use rialto::board::Binding;
-use rialto::types::*;
-use rialto::wire::session::{
+use rialto_base::types::*;
+use rialto_base::wire::session::{
     FLAG_PACKET_MAC, LOGIN_BYTES, challenge_nonce, login_hmac, packet_keys, packet_tag,
 };
+use rialto_path::board::Binding;
 use std::net::SocketAddrV4;
 
 /// What the oracle knows of one session: public facts of the venue, its key, the committed state.

@@ -4,14 +4,14 @@
 use super::samples;
 use super::{MUTATIONS, Random, Tally, mutate_some};
 use crate::venue::{MIDNIGHT, MS, Venue, client::*};
-use rialto::agent::Agent;
-use rialto::counters::CounterSet;
-use rialto::net::{MemoryPort, Port};
-use rialto::publisher::Released;
-use rialto::retransmitter::{AllowedNetwork, Rate, Retransmitter, RetransmitterConfig};
-use rialto::store::{DayView, LogIndex};
-use rialto::types::*;
-use rialto::wire::{itch, mold};
+use rialto_base::agent::Agent;
+use rialto_base::counters::CounterSet;
+use rialto_base::types::*;
+use rialto_base::wire::{itch, mold};
+use rialto_net::{MemoryPort, Port};
+use rialto_path::publisher::Released;
+use rialto_path::retransmitter::{AllowedNetwork, Rate, Retransmitter, RetransmitterConfig};
+use rialto_store::{DayView, LogIndex};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Beside the venue's own repair: this one has limits that requests reach.
@@ -73,7 +73,7 @@ pub fn run(seed: u64, count: u64) -> Tally {
         if bytes.is_empty() {
             bytes.push(0);
         }
-        bytes.truncate(rialto::net::DATAGRAM_BYTES_MAX);
+        bytes.truncate(rialto_net::DATAGRAM_BYTES_MAX);
         let from = if random.one_in(4) { random.below(ports.len()) } else { random.below(2) };
         ports[from].send(REPAIR, |out| {
             out[..bytes.len()].copy_from_slice(&bytes);

@@ -1,11 +1,11 @@
 //! Valid messages of every type, drawn at random: what mutants start from.
 
 use super::Random;
-use rialto::types::*;
-use rialto::wire::itch;
-use rialto::wire::mold::{self, Header, PacketBuilder};
-use rialto::wire::ouch::{self, Appendage, Inbound, Outbound};
-use rialto::wire::session::*;
+use rialto_base::types::*;
+use rialto_base::wire::itch;
+use rialto_base::wire::mold::{self, Header, PacketBuilder};
+use rialto_base::wire::ouch::{self, Appendage, Inbound, Outbound};
+use rialto_base::wire::session::*;
 
 pub const SYMBOLS: [&str; 4] = ["AAPL", "TSLA", "ZVZZT", ""];
 

@@ -1,11 +1,11 @@
 //! A client that does what it is told: every datagram by hand, everything received kept.
 
 use super::{GATEWAY, Venue, key, user};
-use rialto::net::{MemoryPort, Port};
-use rialto::types::*;
-use rialto::wire::mold::{self, END_OF_SESSION, Header, PacketBuilder};
-use rialto::wire::ouch::{self, Appendage, Inbound, Outbound};
-use rialto::wire::session::*;
+use rialto_base::types::*;
+use rialto_base::wire::mold::{self, END_OF_SESSION, Header, PacketBuilder};
+use rialto_base::wire::ouch::{self, Appendage, Inbound, Outbound};
+use rialto_base::wire::session::*;
+use rialto_net::{MemoryPort, Port};
 use std::net::SocketAddrV4;
 
 /// One datagram from the exchange.

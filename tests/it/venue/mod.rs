@@ -5,25 +5,25 @@ pub mod client;
 
 use client::RawClient;
 
-use rialto::agent::Agent;
-use rialto::board::{EngineStatus, SessionBoard};
-use rialto::clock::{Clock, ManualClock};
-use rialto::engine::{Engine, EngineError};
-use rialto::exchange::command::{COMMAND_BYTES_MAX, Command};
-use rialto::exchange::event::Event;
-use rialto::exchange::genesis::*;
-use rialto::gateway::*;
-use rialto::net::capture::{Capture, CycleStart};
-use rialto::net::{CapturedPort, MemoryNetwork, MemoryPort};
-use rialto::publisher::{Publisher, PublisherConfig};
-use rialto::retransmitter::{Retransmitter, RetransmitterConfig};
-use rialto::sequencer::Inbound;
-use rialto::store::*;
-use rialto::timer::{Schedule, Timer};
-use rialto::topology::{
+use rialto_base::agent::Agent;
+use rialto_base::clock::{Clock, ManualClock};
+use rialto_base::types::*;
+use rialto_exchange::command::{COMMAND_BYTES_MAX, Command};
+use rialto_exchange::event::Event;
+use rialto_exchange::genesis::*;
+use rialto_net::capture::{Capture, CycleStart};
+use rialto_net::{CapturedPort, MemoryNetwork, MemoryPort};
+use rialto_node::topology::{
     Front, FrontOptions, FrontPorts, Node, RecoveredDay, StartError, StartTimes, Switch,
 };
-use rialto::types::*;
+use rialto_path::board::{EngineStatus, SessionBoard};
+use rialto_path::engine::{Engine, EngineError};
+use rialto_path::gateway::*;
+use rialto_path::publisher::{Publisher, PublisherConfig};
+use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig};
+use rialto_path::sequencer::Inbound;
+use rialto_path::timer::{Schedule, Timer};
+use rialto_store::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

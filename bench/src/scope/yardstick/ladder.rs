@@ -8,7 +8,7 @@ use super::memory::table;
 use super::ranks::{EMPTY, RankSet, Ranks};
 use crate::stream::digest::{BookTotals, Fill};
 use crate::stream::{Action, Kind, Step};
-use rialto::table::soon;
+use rialto_base::table::soon;
 
 /// No order.
 const NONE: u32 = u32::MAX;

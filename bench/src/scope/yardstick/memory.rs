@@ -1,4 +1,4 @@
-//! Tables for random access, with 2 MiB pages under them where wanted. Those of the exchange (`rialto::table`) always have
+//! Tables for random access, with 2 MiB pages under them where wanted. Those of the exchange (`rialto_base::table`) always have
 //! them, and a yardstick must show what they bring.
 //!
 //! Must not know what the tables hold.

@@ -4,7 +4,7 @@
 use super::*;
 use crate::measure::{self, Prepared};
 use crate::stream::{Action, Kind, Stream};
-use rialto::random::SplitMix64;
+use rialto_base::random::SplitMix64;
 
 const SYMBOLS: u32 = 2;
 const PRICES: u32 = 70;

@@ -6,7 +6,7 @@
 mod nodes;
 
 use clap::Args;
-use rialto::host::wire::Bridge;
+use rialto_control::host::wire::Bridge;
 use serde_json::{Value, json};
 
 use super::args::{AgainstArgs, CommonArgs};

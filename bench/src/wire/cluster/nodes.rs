@@ -5,11 +5,11 @@ use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::RawFd;
 use std::time::Duration;
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::{Bridge, Side};
-use rialto::net::xdp::PathWish;
-use rialto::net::{Port, UdpPort};
-use rialto::store::{DayView, LogIndex};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::host::wire::{Bridge, Side};
+use rialto_net::xdp::PathWish;
+use rialto_net::{Port, UdpPort};
+use rialto_store::{DayView, LogIndex};
 
 use crate::wire::client::{Client, Outcome, SILENCE_NS};
 use crate::wire::login;

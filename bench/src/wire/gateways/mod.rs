@@ -11,10 +11,10 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use clap::{Args, value_parser};
-use rialto::clock::SystemClock;
-use rialto::config::Config;
-use rialto::host::aside::step_back;
-use rialto::net::{Port, UdpPort, xdp::PathWish};
+use rialto_base::clock::SystemClock;
+use rialto_control::config::Config;
+use rialto_control::host::aside::step_back;
+use rialto_net::{Port, UdpPort, xdp::PathWish};
 
 use super::client::{Client, Outcome, PATIENCE_NS, Seat, name};
 use super::cluster::{Yielding, free_ports};

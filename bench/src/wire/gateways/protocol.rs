@@ -2,10 +2,10 @@
 
 use std::io::{self, Write};
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::{Alpha, gregorian};
-use rialto::wire::ouch::{Enter, Inbound, decode_inbound};
-use rialto::wire::soup::{LoginRequest, Packet};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::{Alpha, gregorian};
+use rialto_base::wire::ouch::{Enter, Inbound, decode_inbound};
+use rialto_base::wire::soup::{LoginRequest, Packet};
 
 /// What a connection speaks.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -9,9 +9,9 @@ use std::ops::Range;
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::Duration;
 
-use rialto::net::{DATAGRAM_BYTES_MAX, Port};
-use rialto::types::SessionName;
-use rialto::wire::mold::{self, PacketBuilder};
+use rialto_base::types::SessionName;
+use rialto_base::wire::mold::{self, PacketBuilder};
+use rialto_net::{DATAGRAM_BYTES_MAX, Port};
 
 use super::protocol::{Protocol, Session};
 use crate::wire::client::{name, session_of};

@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rialto::agent::{Agent, Runner};
-use rialto::types::Nanos;
+use rialto_base::agent::{Agent, Runner};
+use rialto_base::types::Nanos;
 
 use super::rig::{Load, Rig, Stage};
 use super::{BATCH, IDLE, SINGLE};

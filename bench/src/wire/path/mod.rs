@@ -10,7 +10,7 @@ mod rig;
 use std::path::PathBuf;
 
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
+use rialto_base::clock::{Clock, SystemClock};
 
 use crate::real::Rules;
 use rig::{Load, Rig};

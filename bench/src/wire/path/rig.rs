@@ -9,16 +9,16 @@ use std::sync::Arc;
 
 use af_xdp::packet::{Address, Parser, Template, UdpChecksum};
 use af_xdp::{MacAddress, MemoryCard};
-use rialto::agent::{Agent, Runner, RunnerOptions};
-use rialto::clock::{Clock, ManualClock, SystemClock};
-use rialto::config::{AgentName, Config};
-use rialto::gateway::Entropy;
-use rialto::net::xdp::{Nic, PathWish};
-use rialto::net::{AnyPort, Port};
-use rialto::store::{Day, files};
-use rialto::topology::{Ports, Surroundings, assemble_as_run, budget_ns};
-use rialto::types::Nanos;
-use rialto::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::agent::{Agent, Runner, RunnerOptions};
+use rialto_base::clock::{Clock, ManualClock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_control::config::{AgentName, Config};
+use rialto_net::xdp::{Nic, PathWish};
+use rialto_net::{AnyPort, Port};
+use rialto_node::topology::{Ports, Surroundings, assemble_as_run, budget_ns};
+use rialto_path::gateway::Entropy;
+use rialto_store::{Day, files};
 use tempfile::TempDir;
 
 use crate::real::Rules;

@@ -4,10 +4,10 @@
 //! order's round trip ends when the kernel has its report, not when this thread gets the CPU to read it. It begins when
 //! the order is handed to the kernel; how late that was is told beside. Repeats nothing.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::{Port, UdpPort};
-use rialto::types::Nanos;
-use rialto::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_net::{Port, UdpPort};
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 

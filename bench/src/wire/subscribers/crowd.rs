@@ -2,7 +2,7 @@
 //!
 //! They see one line and repair nothing, so that each loss is seen. Must not know orders.
 
-use rialto::wire::mold::{self, Packet};
+use rialto_base::wire::mold::{self, Packet};
 use socket2::{Domain, Protocol, Socket, Type};
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::sync::atomic::Ordering;
@@ -140,8 +140,8 @@ fn join(group: SocketAddrV4, interface: Ipv4Addr) -> Result<UdpSocket, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::types::SessionName;
-    use rialto::wire::mold::PacketBuilder;
+    use rialto_base::types::SessionName;
+    use rialto_base::wire::mold::PacketBuilder;
 
     #[test]
     fn counts_what_is_missing_also_at_the_end() {

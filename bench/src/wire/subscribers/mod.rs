@@ -12,8 +12,8 @@ mod repair;
 mod told;
 
 use clap::Args;
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
 use std::net::SocketAddrV4;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::thread::ScopedJoinHandle;

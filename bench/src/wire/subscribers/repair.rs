@@ -3,11 +3,11 @@
 //! They use the library, as a firm's program does. One more, the reference, loses nothing: the messages that it had
 //! are the right ones. Must not know orders.
 
-use rialto::clock::{Clock, SystemClock};
-use rialto::net::{Port, UdpPort};
-use rialto::subscriber::{FeedHandler, FeedListener, FeedOptions};
-use rialto::types::Nanos;
-use rialto::wire::mold::Header;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_base::wire::mold::Header;
+use rialto_client::subscriber::{FeedHandler, FeedListener, FeedOptions};
+use rialto_net::{Port, UdpPort};
 use std::hash::{DefaultHasher, Hasher};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::RawFd;

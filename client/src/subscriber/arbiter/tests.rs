@@ -1,5 +1,5 @@
 use super::*;
-use crate::wire::mold::{END_OF_SESSION, HEARTBEAT, Header, PacketBuilder};
+use rialto_base::wire::mold::{END_OF_SESSION, HEARTBEAT, Header, PacketBuilder};
 
 const DAY_1: SessionName = SessionName { 0: *b"RIALTOA001" };
 const DAY_2: SessionName = SessionName { 0: *b"RIALTOA002" };

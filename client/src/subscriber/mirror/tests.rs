@@ -1,5 +1,5 @@
 use super::*;
-use crate::wire::itch::{
+use rialto_base::wire::itch::{
     Add, Canceled, Deleted, Directory, Executed, Prefix, Replaced, System, TradingAction,
 };
 

@@ -5,9 +5,9 @@
 
 use super::{SECOND, SnapshotError, SnapshotServer};
 use crate::subscriber::arbiter::{Arbiter, FeedListener};
-use crate::types::{Nanos, SessionName};
-use crate::wire::glimpse::EndOfSnapshot;
-use crate::wire::soup::{self, LoginRequest, Packet};
+use rialto_base::types::{Nanos, SessionName};
+use rialto_base::wire::glimpse::EndOfSnapshot;
+use rialto_base::wire::soup::{self, LoginRequest, Packet};
 use socket2::{Domain, Socket, Type};
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;

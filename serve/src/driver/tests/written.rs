@@ -1,9 +1,9 @@
 //! A random day in a data directory, written part by part as an exchange writes it.
 
 use crate::records::tests::Day as RandomDay;
-use rialto::exchange::command::{Command, Phase, kind};
-use rialto::store::{Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::command::{Command, Phase, kind};
+use rialto_store::{Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
 use std::path::Path;
 
 pub(crate) struct Written {

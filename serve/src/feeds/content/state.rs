@@ -4,9 +4,9 @@
 //! feed from its first message. Must not know who asks.
 
 use super::{Best, Content, price_level, shares};
-use rialto::config::FeedLevel;
-use rialto::types::*;
-use rialto::wire::levels::{MESSAGE_BYTES_MAX, aggregated, bbo};
+use rialto_base::types::*;
+use rialto_base::wire::levels::{MESSAGE_BYTES_MAX, aggregated, bbo};
+use rialto_control::config::FeedLevel;
 
 impl Content {
     /// Tells the newest system event, every symbol, every trading state, then all best prices or all price levels with

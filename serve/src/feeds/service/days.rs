@@ -4,10 +4,10 @@ use super::{Feeds, session_name};
 use crate::driver::Service;
 use crate::feeds::channel::Channel;
 use crate::feeds::content::Content;
-use rialto::clock::Clock;
-use rialto::exchange::genesis::Genesis;
-use rialto::net::Port;
-use rialto::store::{files, newest_days};
+use rialto_base::clock::Clock;
+use rialto_exchange::genesis::Genesis;
+use rialto_net::Port;
+use rialto_store::{files, newest_days};
 
 /// The feeds of a day that another one follows have this long to send their last messages.
 const LAST_WORDS_NS: u64 = 10_000_000_000;

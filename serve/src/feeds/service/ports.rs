@@ -1,8 +1,8 @@
 //! The ports of all feeds, as soon as they can be had: another process may send the feeds now.
 
 use crate::feeds::channel::Channel;
-use rialto::config::LevelConfig;
-use rialto::net::UdpPort;
+use rialto_control::config::LevelConfig;
+use rialto_net::UdpPort;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

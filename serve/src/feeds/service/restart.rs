@@ -8,9 +8,9 @@ use crate::feeds::channel::{Channel, RESENT_MESSAGES, first_resent};
 use crate::feeds::content::Content;
 use crate::feeds::history::{History, Newest};
 use crate::saved::{decode, encode};
-use rialto::config::FeedLevel;
-use rialto::exchange::genesis::Genesis;
-use rialto::net::Port;
+use rialto_control::config::FeedLevel;
+use rialto_exchange::genesis::Genesis;
+use rialto_net::Port;
 
 /// Messages of each feed in a state that is saved while the feeds run: 4 MiB, which are copied in a few ms. It is the
 /// smallest `repair_messages`.

@@ -6,8 +6,9 @@ use crate::driver::Driver;
 use crate::feeds::marks::Marks;
 use crate::feeds::service::session_name;
 use crate::saved::tests::assert_layout;
-use rialto::random::SplitMix64;
-use rialto::store::{self, Archiver, ArchiverOptions, CommitPolicy, DaySpec, LogIndex, Writer};
+use rialto_base::random::SplitMix64;
+use rialto_store as store;
+use rialto_store::{Archiver, ArchiverOptions, CommitPolicy, DaySpec, LogIndex, Writer};
 use std::path::PathBuf;
 
 /// Messages or datagrams of one feed.

@@ -4,7 +4,7 @@ use super::message::{Date, Message};
 use super::requests::Refusal;
 use super::{Host, status};
 use crate::gateways::{Io, SECOND};
-use rialto::types::Symbol;
+use rialto_base::types::Symbol;
 
 /// True for such a tag. `docs/fix.md` has their names.
 pub fn describes(tag: u32) -> bool {

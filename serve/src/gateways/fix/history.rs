@@ -10,7 +10,7 @@ use crate::gateways::report::{Ended, Order, Report};
 use crate::gateways::spool::{self, Spool};
 use crate::gateways::venue::Venue;
 use crate::saved::{decode, encode};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};

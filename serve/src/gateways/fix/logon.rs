@@ -5,7 +5,7 @@ use super::dictionary::check;
 use super::message::{Body, Frame, Header, Message, Time, frame};
 use super::run::NUMBER_MAX;
 use crate::gateways::SECOND;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 
 /// How far a client's SendingTime may be from the time of day.
 const LATENCY_NS_MAX: u64 = 120 * SECOND;

@@ -7,7 +7,7 @@ pub use body::{Body, Header, Value};
 use ironfix_tagvalue::checksum::format_checksum;
 use ironfix_tagvalue::{Decoder, SOH, calculate_checksum};
 use memchr::memmem::find;
-use rialto::types::{Nanos, gregorian};
+use rialto_base::types::{Nanos, gregorian};
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 

@@ -9,7 +9,7 @@ mod first_form;
 use super::message::Body;
 use crate::gateways::spool::Spool;
 use crate::saved::{decode, encode};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::Path;

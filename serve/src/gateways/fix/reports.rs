@@ -6,9 +6,9 @@ use super::message::{Body, Date, Message, Time, Value};
 use super::requests::Refusal;
 use crate::gateways::Io;
 use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Why};
-use rialto::broker::{Decimal, RejectWords, cancel_text};
-use rialto::exchange::event::Barred;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_client::broker::{Decimal, RejectWords, cancel_text};
+use rialto_exchange::event::Barred;
 use std::fmt::Display;
 
 /// In place of an OrderID.

@@ -12,9 +12,9 @@ use super::{Host, Version, descriptions, terms};
 use crate::config::Login;
 use crate::gateways::report::{Order, Terms, alias};
 use crate::gateways::{Io, SECOND};
-use rialto::broker::FORWARD_BYTES_MAX;
-use rialto::types::*;
-use rialto::wire::ouch::{self, Inbound, Request};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Inbound, Request};
+use rialto_client::broker::FORWARD_BYTES_MAX;
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 

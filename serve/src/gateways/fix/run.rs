@@ -9,7 +9,7 @@ use super::numbers::{Counts, Mark, Standing};
 use super::{Host, Logon};
 use crate::config::Login;
 use crate::gateways::{Io, SECOND};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 
 /// A host that takes over leaves room for so many messages that are no reports. The log gets a note after half as many.
 pub const SPARE: u64 = 1_000;

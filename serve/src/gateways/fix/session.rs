@@ -17,7 +17,7 @@ use crate::config::Login;
 use crate::gateways::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
 use crate::pace::Pace;
 use confirm::Confirmations;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -3,7 +3,7 @@
 use super::Version;
 use super::message::{Body, Message};
 use crate::gateways::venue::Venue;
-use rialto::types::*;
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 
 /// The venue's only trading session.

@@ -5,10 +5,10 @@ use super::reports::Cause;
 use super::requests::Refusal;
 use crate::gateways::report::{Order, Terms};
 use crate::gateways::{Io, SECOND};
-use rialto::broker::{NewOrder, TimeInForce};
-use rialto::client;
-use rialto::types::*;
-use rialto::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
+use rialto_client as client;
+use rialto_client::broker::{NewOrder, TimeInForce};
 
 const MARKET: u32 = Price::MARKET.0;
 const DAY: u8 = b'0';

@@ -4,10 +4,10 @@ use super::Orders;
 use crate::events::Entry;
 use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Terms, Why};
 use crate::gateways::venue::Venue;
-use rialto::exchange::act::Prevention;
-use rialto::exchange::event::{self, CanceledBy, ClientId, Event, EventBody};
-use rialto::tracker::{self, Request, Step};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::Prevention;
+use rialto_exchange::event::{self, CanceledBy, ClientId, Event, EventBody};
+use rialto_replay::tracker::{self, Request, Step};
 use std::io;
 
 const HALTED: u16 = RejectReason::Halted as u16;

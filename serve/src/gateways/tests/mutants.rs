@@ -7,9 +7,9 @@ use crate::gateways::reports::Reports;
 use crate::gateways::spool::Spool;
 use crate::gateways::uplink::Window;
 use crate::gateways::{End, Io, SECOND, fix, soup};
-use rialto::broker::FORWARD_BYTES_MAX;
-use rialto::wire::ouch::{self, Inbound, Request};
-use rialto::wire::soup::Packet;
+use rialto_base::wire::ouch::{self, Inbound, Request};
+use rialto_base::wire::soup::Packet;
+use rialto_client::broker::FORWARD_BYTES_MAX;
 use std::collections::BTreeSet;
 
 const NOW: &str = "20260306-15:00:01";

@@ -7,7 +7,7 @@
 use super::super::Parquet;
 use super::rows::{self, Open, Owner};
 use crate::records::accounts::*;
-use rialto::types::*;
+use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 

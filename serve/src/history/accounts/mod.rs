@@ -19,7 +19,7 @@ use crate::records::accounts::{Order, OrderKey, Status};
 use crate::values::Day;
 use axum::http::StatusCode;
 use index::Index;
-use rialto::types::*;
+use rialto_base::types::*;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};

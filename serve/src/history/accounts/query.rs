@@ -4,7 +4,7 @@ use crate::history::Span;
 use crate::http::Problem;
 use crate::records::accounts::{Execution, Order};
 use crate::values::Day;
-use rialto::types::*;
+use rialto_base::types::*;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;

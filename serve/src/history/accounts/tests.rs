@@ -11,8 +11,8 @@ use ::parquet::data_type::{ByteArrayType, Int64Type};
 use ::parquet::file::reader::{FileReader, SerializedFileReader};
 use ::parquet::file::writer::SerializedFileWriter;
 use ::parquet::schema::types::Type;
-use rialto::exchange::event::Event;
-use rialto::exchange::genesis::{Genesis, StoredGenesis};
+use rialto_exchange::event::Event;
+use rialto_exchange::genesis::{Genesis, StoredGenesis};
 use std::fmt::Debug;
 use std::fs::File;
 
@@ -215,7 +215,7 @@ fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
     let account = pair.accounts.account(name).unwrap();
     for (locate, position) in &account.ledger.positions {
         let first = pair.log.iter().find_map(|(_, _, event)| match event.body {
-            rialto::exchange::event::EventBody::Executed(e) if e.locate == *locate => Some(e.price),
+            rialto_exchange::event::EventBody::Executed(e) if e.locate == *locate => Some(e.price),
             _ => None,
         });
         let evening = position.basis().average(first.map(Into::into)).unwrap();

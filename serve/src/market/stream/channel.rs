@@ -4,7 +4,7 @@ use crate::config::DataLevel;
 use crate::http::Problem;
 use crate::market::routes::resolution;
 use crate::records::market::Resolution;
-use rialto::types::Symbol;
+use rialto_base::types::Symbol;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -8,8 +8,8 @@ use crate::records::Records;
 use crate::records::market::{Book, Level, Resolution, SymbolRecords};
 use crate::values::{Day, Time};
 use axum::extract::ws::Utf8Bytes;
-use rialto::config::Config as Hours;
-use rialto::types::{Price, Seq, Side};
+use rialto_base::types::{Price, Seq, Side};
+use rialto_control::config::Config as Hours;
 use serde::Serialize;
 
 /// Trades that a new client gets.
@@ -287,7 +287,7 @@ fn json(message: &impl Serialize) -> Utf8Bytes {
 mod tests {
     use super::*;
     use crate::records::market::{Candles, Ring, Statistics, Trade};
-    use rialto::types::*;
+    use rialto_base::types::*;
 
     #[test]
     fn a_bust_is_told_on_each_channel_that_it_changes() {

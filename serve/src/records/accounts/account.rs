@@ -2,11 +2,11 @@
 
 use super::{CHANGES_KEPT, DONE_OF_OTHERS_KEPT, EXECUTIONS_KEPT, SCANNED_MAX};
 use super::{Ledger, Order, OrderId, OrderKey};
-use rialto::exchange::act::Limit;
-use rialto::exchange::genesis::Limits;
-use rialto::exchange::roster;
-use rialto::tracker::{Fill, long_text};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::Limit;
+use rialto_exchange::genesis::Limits;
+use rialto_exchange::roster;
+use rialto_replay::tracker::{Fill, long_text};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -44,7 +44,7 @@ pub struct Execution {
     pub leaves: Quantity,
     /// True when the order was resting, and the match was not one of an auction.
     pub added: bool,
-    /// The exchange's letter: see [`rialto::tracker::liquidity_text`].
+    /// The exchange's letter: see [`rialto_replay::tracker::liquidity_text`].
     pub liquidity: u8,
     /// In 1/10,000 of the currency; below 0 = rebate.
     pub fee: i64,
@@ -453,7 +453,7 @@ fn page_of<'a, T: Copy + 'a>(
 mod tests {
     use super::super::tests::Pair;
     use super::*;
-    use rialto::exchange::event::{Event, EventBody, EventHead, Rejected};
+    use rialto_exchange::event::{Event, EventBody, EventHead, Rejected};
 
     /// Else a stranger could fill the list, and push the owner's orders out of it.
     #[test]

@@ -2,9 +2,9 @@
 
 use super::account::limits_of;
 use super::{Account, Accounts, Ledger};
-use rialto::exchange::act::open::{Deed, Target};
-use rialto::exchange::event::EntrySwitched;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::open::{Deed, Target};
+use rialto_exchange::event::EntrySwitched;
 use std::sync::Arc;
 
 impl Accounts {

@@ -4,7 +4,7 @@
 //! say what the shares of the morning have cost, so a day's [`Basis`] is a function of that price. Days can thus be read in
 //! any order, and the evening's average is exactly that of the next morning.
 
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 
 /// Binary places of an [`Average`].

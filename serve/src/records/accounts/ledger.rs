@@ -5,8 +5,8 @@
 //! by the same command.
 
 use super::{Basis, EXECUTIONS_KEPT, Holding, Lives, Move, Order};
-use rialto::exchange::event::{Broken, Executed};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Broken, Executed};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 

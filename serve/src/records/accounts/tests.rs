@@ -1,10 +1,10 @@
 //! The records of accounts against the exchange itself: random orders, then equal balances.
 
 use super::*;
-use rialto::exchange::Exchange;
-use rialto::exchange::command::*;
-use rialto::exchange::genesis::*;
-use rialto::random::SplitMix64;
+use rialto_base::random::SplitMix64;
+use rialto_exchange::Exchange;
+use rialto_exchange::command::*;
+use rialto_exchange::genesis::*;
 
 fn alpha<const N: usize>(text: &str) -> Alpha<N> {
     Alpha::new(text).unwrap()

@@ -1,7 +1,7 @@
 //! A symbol's call and the prices of its auctions, as the feed tells them.
 
-use rialto::exchange::event::{Collars, EventBody, Imbalance};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Collars, EventBody, Imbalance};
 use serde::{Deserialize, Serialize};
 
 /// Which auction.

@@ -1,7 +1,7 @@
 //! One symbol's book by price, and which prices changed lately.
 
 use super::{Change, ChangeKind, Ring};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,8 +4,8 @@
 //! If memory has dropped what a candle was made of, the candle keeps its prices.
 
 use super::{Candle, Resolution, SymbolRecords, Trade};
-use rialto::exchange::event::Broken;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::Broken;
 use serde::{Deserialize, Serialize};
 
 const SECOND: u64 = 1_000_000_000;

@@ -1,7 +1,7 @@
 //! Candles of a symbol, made from its trades.
 
 use super::{Ring, Trade};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 
 const SECOND: u64 = 1_000_000_000;

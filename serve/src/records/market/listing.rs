@@ -1,9 +1,9 @@
 //! A symbol for clients that know one price step for each symbol.
 
 use super::SymbolRecords;
-use rialto::exchange::genesis::SymbolSpec;
-use rialto::exchange::ticks::TickRange;
-use rialto::types::{Price, Side};
+use rialto_base::types::{Price, Side};
+use rialto_exchange::genesis::SymbolSpec;
+use rialto_exchange::ticks::TickRange;
 
 /// Of a symbol without any price, the coarsest step up to this one is told: 0.10. Clients round prices to the step, and
 /// a price that is refused does less harm than one that is moved far.
@@ -44,7 +44,7 @@ fn tick_near(ticks: &[TickRange], price: Option<Price>, price_max: Price) -> Opt
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::types::Locate;
+    use rialto_base::types::Locate;
 
     #[test]
     fn the_step_is_that_of_the_present_price() {

@@ -23,11 +23,11 @@ pub use statistics::Statistics;
 pub use trades::Trade;
 
 use busts::MatchTimes;
-use rialto::exchange::act::open::{Deed, Record, Target};
-use rialto::exchange::event::{Event, EventBody, TradingAction};
-use rialto::exchange::genesis::{Genesis, SymbolSpec};
-use rialto::exchange::roster::Roster;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::act::open::{Deed, Record, Target};
+use rialto_exchange::event::{Event, EventBody, TradingAction};
+use rialto_exchange::genesis::{Genesis, SymbolSpec};
+use rialto_exchange::roster::Roster;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! The table of the orders that the feed shows, by arena slot; and what each event changes at which price.
 
-use rialto::exchange::event::{Event, EventBody};
-use rialto::tracker::Slots;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Event, EventBody};
+use rialto_replay::tracker::Slots;
 use serde::{Deserialize, Serialize};
 
 /// One resting order, as far as the books need it.

@@ -1,7 +1,7 @@
 //! A symbol's figures of the day.
 
 use super::{Candle, Trade};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 
 /// Since the day's begin, without busted trades. Prices are `None` before the first trade.

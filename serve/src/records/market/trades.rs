@@ -1,8 +1,8 @@
 //! One trade, as the tape has it.
 
 use super::Cross;
-use rialto::exchange::event::{Event, EventBody, Executed};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_exchange::event::{Event, EventBody, Executed};
 use serde::{Deserialize, Serialize};
 
 /// A match: once, though both sides have an event.

@@ -3,9 +3,9 @@
 use super::*;
 use crate::records::accounts::{Basis, Order, OrderKey, Status};
 use crate::records::market::Halt;
-use rialto::exchange::act::*;
-use rialto::exchange::event::{Barred, CanceledBy};
-use rialto::exchange::genesis::Room;
+use rialto_exchange::act::*;
+use rialto_exchange::event::{Barred, CanceledBy};
+use rialto_exchange::genesis::Room;
 
 /// Slot of the session that [`Day::with_acts`] adds.
 const ADDED: usize = SESSIONS;

@@ -4,12 +4,12 @@ use super::acts::name;
 use super::*;
 use crate::records::accounts::{Filter, Lives, Order, Which};
 use crate::records::market::{Candles, Cross, Ring};
-use rialto::exchange::act::{Deed, Party, Target};
-use rialto::exchange::event::Executed;
-use rialto::exchange::fees::{Fees, Schedule};
-use rialto::exchange::genesis::*;
-use rialto::exchange::identity::Identities;
-use rialto::tracker::{Carryover, Tracker};
+use rialto_exchange::act::{Deed, Party, Target};
+use rialto_exchange::event::Executed;
+use rialto_exchange::fees::{Fees, Schedule};
+use rialto_exchange::genesis::*;
+use rialto_exchange::identity::Identities;
+use rialto_replay::tracker::{Carryover, Tracker};
 
 const SECOND: u64 = 1_000_000_000;
 const ALL: Filter =

@@ -7,7 +7,7 @@ use super::super::reading::{Reading, ReadingError};
 use super::super::rows::Batch;
 use super::server::Server;
 use super::tables::{self, Position, Stored};
-use rialto::types::Seq;
+use rialto_base::types::Seq;
 use std::path::Path;
 
 /// The database has a day of this name, and it is not the one of this host. Somebody has to decide.

@@ -19,9 +19,9 @@ use crate::progress::Work;
 use crate::{digests, finished};
 use anyhow::Context;
 use load::{Differs, Load};
-use rialto::clock::{Clock, SystemClock};
-use rialto::store::{DayView, FoundDay, LogIndex, all_days, files as disk};
-use rialto::types::Nanos;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::Nanos;
+use rialto_store::{DayView, FoundDay, LogIndex, all_days, files as disk};
 use server::{Server, explain};
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -279,7 +279,7 @@ fn is_of_the_day(error: &anyhow::Error) -> bool {
         None => {
             error.is::<Differs>()
                 || error.is::<ReadingError>()
-                || error.is::<rialto::store::StoreError>()
+                || error.is::<rialto_store::StoreError>()
                 || error.is::<std::io::Error>()
         }
     }

@@ -10,7 +10,7 @@ use crate::config::Config;
 use crate::database::{DatabaseError, open_reader};
 use crate::values::Time;
 use anyhow::{Context, ensure};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use std::collections::{BTreeMap, BTreeSet};

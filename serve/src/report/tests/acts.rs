@@ -64,7 +64,7 @@ fn the_adjustments_of_a_day_that_was_given_up_are_provisional() {
     let home = tempfile::tempdir().unwrap();
     let (day, data) = (store_acts(home.path(), DAY), home.path().join("data"));
     let mut closing = Closing::of(&day.exchange, Seq(1));
-    closing.close = rialto::exchange::closing::Close::GivenUp;
+    closing.close = rialto_exchange::closing::Close::GivenUp;
     fs::write(data.join(DAY).join("closing"), closing.encode()).unwrap();
     let report = report(&data, &home.path().join("reports"));
     assert_eq!(make(&report), Outcome::Reconciled);

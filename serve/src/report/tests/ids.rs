@@ -3,7 +3,7 @@
 use super::*;
 use crate::database::Writer;
 use crate::report::schema;
-use rialto::exchange::command::{Enter, MessageBody, MessageHead, Replace, body};
+use rialto_exchange::command::{Enter, MessageBody, MessageHead, Replace, body};
 
 /// Orders of [`store_with_origins`]. Each has three or five events, so transactions end at all places within them.
 const ORDERS: u32 = 150;

@@ -39,7 +39,7 @@ fn obligations_are_the_sums_of_the_matches_that_stand() {
         [(r#""2026-03-06":[1,2],"2026-03-10":[1,2]"#, "2026-03-10"), (r#""2026-03-06":[1,2]"#, "")]
     {
         let hours = format!(r#"{{"zone_offset_minutes":0,"begin":0,"calendar":{{{dates}}}}}"#);
-        fs::write(data.join(rialto::config::HOURS_FILE), hours).unwrap();
+        fs::write(data.join(rialto_control::config::HOURS_FILE), hours).unwrap();
         fs::remove_file(dir.join("settlement.csv")).unwrap();
         assert_eq!(report.finished(), None);
         make(&report);

@@ -14,7 +14,7 @@ use crate::database::{Health, keep_running};
 use crate::history::Parquet;
 use anyhow::{Context, anyhow, ensure};
 use client::{Client, one_line};
-use rialto::store::{day_names, files};
+use rialto_store::{day_names, files};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

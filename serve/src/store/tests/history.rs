@@ -12,11 +12,11 @@ use crate::records::market::{
     Book, Candle, Candles, Resolution, Ring, Statistics, SymbolRecords, Trade,
 };
 use crate::values::{DAY_NS, Day, Time, When};
-use rialto::clock::{Clock, SystemClock};
-use rialto::config::{Config, date_text};
-use rialto::exchange::genesis::{Genesis, SymbolSpec};
-use rialto::store::Bookmark;
-use rialto::types::*;
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::*;
+use rialto_control::config::{Config, date_text};
+use rialto_exchange::genesis::{Genesis, SymbolSpec};
+use rialto_store::Bookmark;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

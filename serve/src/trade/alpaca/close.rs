@@ -16,7 +16,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use futures_util::future::join_all;
-use rialto::types::parse_decimal;
+use rialto_base::types::parse_decimal;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;

@@ -7,9 +7,9 @@ use crate::records::MarketState;
 use crate::values::Time;
 use axum::Json;
 use axum::extract::State;
-use rialto::clock::Clock;
-use rialto::config::{Config, date_days, date_text};
-use rialto::types::Nanos;
+use rialto_base::clock::Clock;
+use rialto_base::types::Nanos;
+use rialto_control::config::{Config, date_days, date_text};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -96,7 +96,7 @@ pub async fn calendar(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::testing::MustReplace;
+    use rialto_base::testing::MustReplace;
     use std::path::Path;
 
     fn config(open: &str) -> Config {

@@ -13,7 +13,7 @@ use crate::records::accounts::{Lives, Order, Status, Which};
 use crate::values::{Time, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

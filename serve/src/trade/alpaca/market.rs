@@ -11,7 +11,7 @@ use crate::records::market::{Candle, Listing, Resolution, SymbolRecords, Trade};
 use crate::values::{Day, Time, When};
 use axum::Json;
 use axum::extract::{Path, State};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

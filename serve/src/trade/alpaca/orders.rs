@@ -14,7 +14,7 @@ use crate::records::accounts::Status;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use rialto::broker::OrderFilter;
+use rialto_client::broker::OrderFilter;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;

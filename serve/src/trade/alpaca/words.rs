@@ -1,8 +1,8 @@
 //! Ids and numbers as these clients know them.
 
 use crate::records::Records;
-use rialto::broker::Decimal;
-use rialto::types::{Locate, parse_decimal};
+use rialto_base::types::{Locate, parse_decimal};
+use rialto_client::broker::Decimal;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use std::fmt::Write;

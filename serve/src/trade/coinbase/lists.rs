@@ -15,7 +15,7 @@ use crate::values::{Day, Time};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::{Extension, Json};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;

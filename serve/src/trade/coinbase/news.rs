@@ -10,7 +10,7 @@ use crate::records::Records;
 use crate::records::accounts::{Execution, Order, Status, TooLate};
 use crate::records::market::{Level, Statistics, Trade};
 use crate::values::{Day, Time};
-use rialto::types::*;
+use rialto_base::types::*;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 //! two symbols never get one name.
 
 use crate::records::Records;
-use rialto::types::*;
+use rialto_base::types::*;
 
 /// The currency of all prices.
 pub const CURRENCY: &str = "USD";

@@ -4,7 +4,7 @@ pub use super::products::{CURRENCY, asset, locate, product};
 
 use crate::market::answers::side_text;
 use crate::records::market::Trade;
-use rialto::types::Side;
+use rialto_base::types::Side;
 
 /// Values of `stp`, each with its word on `/v1`. Coinbase has no `none`.
 pub const STP: [(&str, &str); 5] =

@@ -8,10 +8,10 @@ use crate::records::Records;
 use crate::records::accounts::{OrderKey, Terms};
 use crate::trade::desk::{Ask, UnderWay, Way};
 use crate::trade::entry::has_controls;
-use rialto::broker::{OrderFilter, SendError};
-use rialto::clock::Clock;
-use rialto::net::Port;
-use rialto::types::*;
+use rialto_base::clock::Clock;
+use rialto_base::types::*;
+use rialto_client::broker::{OrderFilter, SendError};
+use rialto_net::Port;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
@@ -102,7 +102,7 @@ impl<P: Port> Session<P> {
     }
 
     /// The newest sweep waits for this request, if it was taken.
-    fn requested(&mut self, sent: Result<rialto::broker::Sent, SendError>) {
+    fn requested(&mut self, sent: Result<rialto_client::broker::Sent, SendError>) {
         if let (Ok(sent), Some(sweep)) = (sent, self.sweeps.get_mut(&self.sweeps_begun)) {
             (sweep.waits, sweep.under_way) = (true, 1);
             self.sent.insert(

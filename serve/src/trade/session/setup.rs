@@ -4,9 +4,9 @@
 use super::cancels::LOOK_NS;
 use super::{Session, pace_of};
 use crate::trade::desk::{access, is_blocked};
-use rialto::broker::State;
-use rialto::net::Port;
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_client::broker::State;
+use rialto_net::Port;
 
 impl<P: Port> Session<P> {
     /// Takes a new setup from the desk at once, and follows the roster ten times a second.

@@ -4,8 +4,8 @@
 use super::cancels::AGAIN_NS;
 use super::{Message, Session};
 use crate::records::Records;
-use rialto::net::Port;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_net::Port;
 
 impl<P: Port> Session<P> {
     /// Follows the node's turns. False while this host is not active.
@@ -62,8 +62,8 @@ mod tests {
     use super::super::*;
     use crate::config::Active;
     use crate::node::{Node, tests::FRESH, tests::view};
-    use rialto::net::MemoryNetwork;
-    use rialto::status::State;
+    use rialto_control::status::State;
+    use rialto_net::MemoryNetwork;
     use std::net::Ipv4Addr;
     use tokio::sync::oneshot;
 

@@ -8,9 +8,9 @@ use super::cancels::{AGAIN_NS, LOOK_NS};
 use crate::notes;
 use crate::records::Records;
 use crate::records::accounts::TIMER_NOTE;
-use rialto::clock::Clock;
-use rialto::net::Port;
-use rialto::types::*;
+use rialto_base::clock::Clock;
+use rialto_base::types::*;
+use rialto_net::Port;
 use std::collections::BTreeMap;
 
 /// What a session has seen and sent of the deadlines.

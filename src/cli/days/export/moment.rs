@@ -2,8 +2,8 @@
 
 use crate::cli::text::parse_time;
 use anyhow::ensure;
-use rialto::config::date_days;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::config::date_days;
 
 const MINUTE_NS: i128 = 60_000_000_000;
 const DAY_NS: i128 = 1_440 * MINUTE_NS;

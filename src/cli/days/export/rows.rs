@@ -6,18 +6,18 @@ use crate::cli::log::lines::message;
 use crate::cli::record::{outcome_text, plain, why_text};
 use crate::cli::text::{money, signed_money, utc_text};
 use anyhow::Context;
-use rialto::admin::Match;
-use rialto::config::date_text;
-use rialto::exchange::act::open::{Deed, FirmName, Prevention, Record, Recorder, Target};
-use rialto::exchange::command::{Command, FLAG_POST_ONLY, MessageBody, MessageHead};
-use rialto::exchange::event::{Event, EventBody, FLAGS_ECHO};
-use rialto::exchange::genesis::StoredGenesis;
-use rialto::exchange::identity::OrderKey;
-use rialto::exchange::roster::Roster;
-use rialto::layout::Value;
-use rialto::store::{DayView, LogIndex, Reader};
-use rialto::tracker::{Tracker, canceled_by_text};
-use rialto::types::*;
+use rialto_base::types::*;
+use rialto_control::admin::Match;
+use rialto_control::config::date_text;
+use rialto_exchange::act::open::{Deed, FirmName, Prevention, Record, Recorder, Target};
+use rialto_exchange::command::{Command, FLAG_POST_ONLY, MessageBody, MessageHead};
+use rialto_exchange::event::{Event, EventBody, FLAGS_ECHO};
+use rialto_exchange::genesis::StoredGenesis;
+use rialto_exchange::identity::OrderKey;
+use rialto_exchange::layout::Value;
+use rialto_exchange::roster::Roster;
+use rialto_replay::tracker::{Tracker, canceled_by_text};
+use rialto_store::{DayView, LogIndex, Reader};
 use std::io::Write;
 
 const HEAD: &str = "day,event,command,received,sequenced,kind,user,account,symbol,side,order,urn,\
@@ -352,7 +352,7 @@ fn in_words((name, value): (&'static str, Value)) -> Vec<(&'static str, Value)> 
         ("last_date" | "expires" | "earlier" | "refused" | "by", 0) => Vec::new(),
         ("last_date", days) => vec![text(name, &date_text(days))],
         ("expires", ns) => vec![text(name, &utc_text(Nanos(ns)))],
-        ("refused", code) => vec![text(name, rialto::broker::reject_text(code as u16))],
+        ("refused", code) => vec![text(name, rialto_client::broker::reject_text(code as u16))],
         ("by", by) => vec![canceled_by_text(by as u8).map_or((name, value), |by| text(name, by))],
         ("flags", flags) => {
             let post_only = (flags as u8 & FLAG_POST_ONLY != 0).then(|| text("post_only", "yes"));

@@ -4,8 +4,8 @@
 
 use super::begins;
 use crate::cli::text::grouped;
-use rialto::status::Admin;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::status::Admin;
 
 /// Between two lines about requests that were turned away.
 const QUIET_NS: u64 = 10_000_000_000;

@@ -2,9 +2,9 @@
 
 use crate::cli::days::room::{ALARM_HOURS, Room, Watch};
 use crate::cli::text::size;
-use rialto::config::Config;
-use rialto::status;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::config::Config;
+use rialto_control::status;
 use std::path::Path;
 
 const MINUTE_NS: u64 = 60_000_000_000;

@@ -1,7 +1,7 @@
 //! Alarms of the feed: packets that the host does not take, and a line without a link.
 
-use rialto::status::Line;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_control::status::Line;
 use std::collections::BTreeMap;
 
 /// The feed leaves again when nothing was dropped for so long: three heartbeats.

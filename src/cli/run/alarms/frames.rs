@@ -4,8 +4,8 @@
 //! one line a minute at most.
 
 use crate::cli::text::grouped;
-use rialto::topology::CARD_COUNTERS;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
+use rialto_node::topology::CARD_COUNTERS;
 
 /// Agent, counter, and what happened to the frames that it counts.
 #[rustfmt::skip]
@@ -62,8 +62,8 @@ impl LostFrames {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto::counters::CounterSet;
-    use rialto::net::xdp::{CardCounters, NicCounters};
+    use rialto_base::counters::CounterSet;
+    use rialto_net::xdp::{CardCounters, NicCounters};
 
     #[test]
     fn each_cause_is_a_counter() {

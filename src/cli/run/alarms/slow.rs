@@ -5,8 +5,8 @@
 
 use super::begins;
 use crate::cli::text::grouped;
-use rialto::agent::{IdleStrategy, RunnerHandle};
-use rialto::types::Nanos;
+use rialto_base::agent::{IdleStrategy, RunnerHandle};
+use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 
 const MINUTE_NS: u64 = 60_000_000_000;

@@ -3,11 +3,11 @@
 //! Consumes H and A; produces L, and what an address asks for that is about to be displaced. Must not know orders.
 
 use super::{DEPTHS, GREEDY_REQUESTS, MS, RawClient, send};
-use crate::net::{MemoryPort, Port};
-use crate::sim::{GATEWAY, hostile_host, user};
-use crate::types::*;
-use crate::wire::mold::Header;
-use crate::wire::session::{Accepted, Challenge, LOGIN_BYTES, Login, VERSION};
+use crate::{GATEWAY, hostile_host, user};
+use rialto_base::types::*;
+use rialto_base::wire::mold::Header;
+use rialto_base::wire::session::{Accepted, Challenge, LOGIN_BYTES, Login, VERSION};
+use rialto_net::{MemoryPort, Port};
 use std::net::SocketAddrV4;
 
 /// Messages of a chat: its reports fill more packets than one request may be answered with.

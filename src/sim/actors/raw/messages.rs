@@ -4,10 +4,10 @@
 //! how he got the token.
 
 use super::{ALONE_NS, CHAT_REPORTS, RawClient};
-use crate::broker::{NewOrder, TimeInForce};
-use crate::sim::actors::flow::Wish;
-use crate::types::*;
-use crate::wire::ouch::{Appendage, Cancel, Enter, INBOUND_BYTES_MAX, Inbound, Replace};
+use crate::actors::flow::Wish;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{Appendage, Cancel, Enter, INBOUND_BYTES_MAX, Inbound, Replace};
+use rialto_client::broker::{NewOrder, TimeInForce};
 
 impl RawClient {
     /// A block that a library would send, or nearly.

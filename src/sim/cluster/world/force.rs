@@ -2,10 +2,10 @@
 
 use super::strikes::clients;
 use super::{LOOK_NS, Machine, World, of};
-use crate::cluster::{DayState, Role, day_name, day_number};
-use crate::sim::cluster::faults::Loss;
-use crate::sim::cluster::plan::host;
-use crate::sim::cluster::{Checked, MS};
+use crate::cluster::faults::Loss;
+use crate::cluster::plan::host;
+use crate::cluster::{Checked, MS};
+use rialto_node::cluster::{DayState, Role, day_name, day_number};
 
 /// The operator waits so long for a leader.
 const PATIENCE_NS: u64 = 800 * MS;

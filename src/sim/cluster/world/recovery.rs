@@ -1,11 +1,11 @@
 //! What the cluster must do after the faults end: answer orders, finish mass cancels and days, bring all nodes up to date.
 
 use super::{Machine, World};
-use crate::cluster::{Role, day_name};
-use crate::sim::Actor;
-use crate::sim::cluster::plan::START;
-use crate::sim::cluster::{Checked, SECOND, ensure};
-use crate::types::Nanos;
+use crate::Actor;
+use crate::cluster::plan::START;
+use crate::cluster::{Checked, SECOND, ensure};
+use rialto_base::types::Nanos;
+use rialto_node::cluster::{Role, day_name};
 
 /// The cluster has so long to recover after the last fault. A broker that is refused at the end of a trial day waits for
 /// up to 5 s, and may meet the end of another one.

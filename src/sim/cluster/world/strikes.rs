@@ -1,14 +1,14 @@
 //! Makes the faults that are due, as far as the cluster promises to survive them.
 
 use super::{Machine, World, of};
-use crate::cluster::{Instruction, Role, Verb};
-use crate::config::Durability;
-use crate::sim::cluster::faults::{Fault, Loss, Moment, Others};
-use crate::sim::cluster::node::Step;
-use crate::sim::cluster::operator::INSTRUCTION_NS;
-use crate::sim::cluster::plan::{BROKERS, CONSOLE, START, host};
-use crate::sim::cluster::{Checked, MS, SECOND};
-use crate::sim::{broker_host, subscriber_host};
+use crate::cluster::faults::{Fault, Loss, Moment, Others};
+use crate::cluster::node::Step;
+use crate::cluster::operator::INSTRUCTION_NS;
+use crate::cluster::plan::{BROKERS, CONSOLE, START, host};
+use crate::cluster::{Checked, MS, SECOND};
+use crate::{broker_host, subscriber_host};
+use rialto_control::config::Durability;
+use rialto_node::cluster::{Instruction, Role, Verb};
 use std::net::Ipv4Addr;
 
 /// A crash whose moment has not come after so long happens between two cycles.

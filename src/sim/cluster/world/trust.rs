@@ -1,12 +1,12 @@
 //! Faults that a node cannot see by itself: a wrong clock, a disk that has gone back, a line that is half broken.
 
 use super::{Machine, World};
-use crate::config::Failover;
-use crate::net::memory::Line;
-use crate::sim::cluster::faults::{Fault, Loss, Others};
-use crate::sim::cluster::plan::host;
-use crate::sim::cluster::{Checked, MS, SECOND, ensure};
-use crate::timekeeper::TOLERANCE_NS;
+use crate::cluster::faults::{Fault, Loss, Others};
+use crate::cluster::plan::host;
+use crate::cluster::{Checked, MS, SECOND, ensure};
+use rialto_control::config::Failover;
+use rialto_net::memory::Line;
+use rialto_node::timekeeper::TOLERANCE_NS;
 use std::time::Duration;
 
 /// How far the last part of a run is: one fault that stays until the healthy majority has answered each broker.

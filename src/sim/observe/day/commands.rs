@@ -5,14 +5,14 @@
 //! knows only what sessions were told.
 
 use super::{DayWatch, MS, few};
-use crate::exchange::act::Deed;
-use crate::exchange::command::{Command, Login, Logoff, MessageHead, SessionDown, Verdict};
-use crate::exchange::event::{Event, EventBody};
-use crate::exchange::genesis::Genesis;
-use crate::sim::GATEWAY;
-use crate::sim::observe::upstream::{Challenges, PassedOver};
-use crate::sim::observe::{Deaf, Faults};
-use crate::types::*;
+use crate::GATEWAY;
+use crate::observe::upstream::{Challenges, PassedOver};
+use crate::observe::{Deaf, Faults};
+use rialto_base::types::*;
+use rialto_exchange::act::Deed;
+use rialto_exchange::command::{Command, Login, Logoff, MessageHead, SessionDown, Verdict};
+use rialto_exchange::event::{Event, EventBody};
+use rialto_exchange::genesis::Genesis;
 
 /// The rule of everything that stands in the log for a client.
 const UNSENT: &str = "a command that no client sent";
@@ -140,7 +140,7 @@ impl DayWatch {
             let what = format!("command {seq}: off by {} ms: {login:?}", off / MS);
             faults.add("a login of another time", what);
         }
-        let user = crate::sim::user(slot);
+        let user = crate::user(slot);
         let mut key = Err(format!("its session does not exist, or is blocked: {login:?}"));
         // The newest first: a client may have sent the same nonces with a key that was refused.
         for (_, grant) in self.grants.possible(slot, login.received, faults).into_iter().rev() {

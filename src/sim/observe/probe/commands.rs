@@ -3,12 +3,12 @@
 //! Consumes the naive exchange, its resting orders and the last messages of the log; produces a command that is
 //! often at the edge of a rule. Must not know what becomes of it.
 
-use crate::exchange::Naive;
-use crate::exchange::command::*;
-use crate::exchange::genesis::SymbolSpec;
-use crate::exchange::view::OrderView;
-use crate::sim::Dice;
-use crate::types::*;
+use crate::Dice;
+use rialto_base::types::*;
+use rialto_exchange::Naive;
+use rialto_exchange::command::*;
+use rialto_exchange::genesis::SymbolSpec;
+use rialto_exchange::view::OrderView;
 
 /// An hour.
 const HOUR_NS: u64 = 3_600_000_000_000;

@@ -5,12 +5,12 @@
 
 use super::commands::{all_or_nothing, levels, login};
 use super::{CONTINUES, Pair};
-use crate::exchange::act::{Act, Deed, Target};
-use crate::exchange::command::*;
-use crate::exchange::genesis::SymbolSpec;
-use crate::sim::Dice;
-use crate::sim::deeds::{self, Names};
-use crate::types::*;
+use crate::Dice;
+use crate::deeds::{self, Names};
+use rialto_base::types::*;
+use rialto_exchange::act::{Act, Deed, Target};
+use rialto_exchange::command::*;
+use rialto_exchange::genesis::SymbolSpec;
 
 /// Orders that a crowd enters at most: more than two steps of a mass action cancel.
 const CROWD_MAX: u64 = 600;

@@ -3,10 +3,10 @@
 //! Consumes what the log says of them; answers whose a datagram or an L is. Must not know reports.
 
 use super::{ANSWER_NS, SessionWatch};
-use crate::exchange::event::LoggedIn;
-use crate::sim::observe::pace::Owed;
-use crate::types::*;
-use crate::wire::session::{self, PacketKeys};
+use crate::observe::pace::Owed;
+use rialto_base::types::*;
+use rialto_base::wire::session::{self, PacketKeys};
+use rialto_exchange::event::LoggedIn;
 use std::net::SocketAddrV4;
 
 /// One login of the session.

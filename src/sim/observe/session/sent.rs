@@ -5,12 +5,12 @@
 
 use super::logins::Login;
 use super::{ANSWER_NS, SessionWatch};
-use crate::sim::observe::bytes::{Head, packet};
-use crate::sim::observe::pace::Owed;
-use crate::sim::observe::stream::hex;
-use crate::sim::observe::{Faults, Sent};
-use crate::types::*;
-use crate::wire::session;
+use crate::observe::bytes::{Head, packet};
+use crate::observe::pace::Owed;
+use crate::observe::stream::hex;
+use crate::observe::{Faults, Sent};
+use rialto_base::types::*;
+use rialto_base::wire::session;
 
 /// Least time between two K, ns.
 const APPLIED_NS: u64 = 1_000_000;

@@ -5,7 +5,7 @@
 
 use super::world::World;
 use super::{Tier, die, enter, lock, stall_in};
-use crate::store::{Mapping, StorageFile};
+use crate::{Mapping, StorageFile};
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};

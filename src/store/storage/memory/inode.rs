@@ -6,7 +6,7 @@
 
 use super::Tier;
 use super::region::{PAGE_BYTES, Region};
-use crate::random::SplitMix64;
+use rialto_base::random::SplitMix64;
 use std::io;
 use std::sync::{Arc, Weak};
 

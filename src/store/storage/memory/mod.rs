@@ -23,7 +23,7 @@ mod tests;
 mod world;
 
 use super::{FileSystem, OpenMode, Storage, StorageFile};
-use crate::store::Medium;
+use crate::Medium;
 use file::{MemoryFile, What};
 use std::ffi::OsString;
 use std::fmt;

@@ -7,7 +7,7 @@
 use super::inode::Inode;
 use super::region::Region;
 use super::{Counts, Faults, Tier};
-use crate::random::SplitMix64;
+use rialto_base::random::SplitMix64;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::io;

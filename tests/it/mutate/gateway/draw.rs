@@ -24,7 +24,7 @@ impl Round {
             // An empty datagram is none on this network.
             bytes.push(0);
         }
-        bytes.truncate(rialto::net::DATAGRAM_BYTES_MAX);
+        bytes.truncate(rialto_net::DATAGRAM_BYTES_MAX);
         if self.kept.len() < 64 && self.random.one_in(16) {
             self.kept.push((slot, bytes.clone()));
         }
@@ -91,7 +91,7 @@ impl Round {
             }
             8 => {
                 let kind = random.below(8);
-                let mut report = vec![0; rialto::wire::ouch::REPORT_BYTES_MAX];
+                let mut report = vec![0; rialto_base::wire::ouch::REPORT_BYTES_MAX];
                 let len = samples::outbound(random, kind).encode(&mut report);
                 report.truncate(len);
                 samples::packet(name, sequence, &[report])

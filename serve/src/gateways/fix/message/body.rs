@@ -4,8 +4,8 @@ use super::{Message, Time};
 use crate::gateways::fix::Version;
 use ironfix_tagvalue::checksum::format_checksum;
 use ironfix_tagvalue::{SOH, calculate_checksum};
-use rialto::broker::Decimal;
-use rialto::types::{Alpha, Nanos};
+use rialto_base::types::{Alpha, Nanos};
+use rialto_client::broker::Decimal;
 use serde::{Deserialize, Serialize};
 
 /// What a field can hold.

@@ -3,7 +3,7 @@
 use super::{Body, Content, Counts, Mark, Sent, Standing};
 use crate::gateways::spool::{self, Spool};
 use crate::saved::{decode, encode};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use serde::Deserialize;
 use std::path::Path;
 

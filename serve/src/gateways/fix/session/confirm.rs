@@ -8,7 +8,7 @@ use crate::gateways::fix::message::Body;
 use crate::gateways::fix::numbers::Mark;
 use crate::gateways::fix::run::SPARE;
 use crate::notes;
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 
 /// A busy client is asked after so many messages, and not only once in a heartbeat interval.
 const UNCONFIRMED_MAX: u64 = 10_000;

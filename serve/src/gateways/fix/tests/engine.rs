@@ -2,7 +2,7 @@
 
 use crate::gateways::fix::Version;
 use crate::gateways::fix::message::{Body, Frame, Header, Message, Time, frame};
-use rialto::types::Nanos;
+use rialto_base::types::Nanos;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What it does with its numbers.

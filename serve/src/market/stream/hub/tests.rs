@@ -5,9 +5,9 @@ use crate::events::Entry;
 use crate::records::Records;
 use crate::records::tests::acts::{halt, name};
 use crate::records::tests::{Day, Row};
-use rialto::exchange::act::{Deed, Target};
-use rialto::exchange::command::{Command, Phase};
-use rialto::types::{Locate, Side, Symbol, parse_price};
+use rialto_base::types::{Locate, Side, Symbol, parse_price};
+use rialto_exchange::act::{Deed, Target};
+use rialto_exchange::command::{Command, Phase};
 use serde_json::Value;
 use std::cell::Cell;
 

@@ -1,0 +1,340 @@
+//! Reports in words, for people: one line each.
+//!
+//! Consumes decoded reports; produces text. Cold: nothing here belongs on an order path.
+
+mod kinds;
+
+pub use kinds::{KindWords, NoticeWords, cancel_cause};
+
+use std::fmt;
+
+use super::report::Report;
+use crate::types::*;
+use crate::wire::ouch::{Notice, Outbound, Request, Response};
+
+/// Shows a report as one line, such as `accepted: order 7 buys 100 ALPH at 10.05`.
+#[derive(Clone, Copy, Debug)]
+pub struct Words<'a>(pub &'a Outbound);
+
+/// As [`Words`], with what only the report's block says: an order's kind, and why a replace was refused. The block is that of
+/// `Broker::poll_with_bytes`.
+#[derive(Clone, Copy, Debug)]
+pub struct FullWords<'a>(pub &'a Outbound, pub &'a [u8]);
+
+/// Shows the answer to a mass cancel or to a switch of order entry as one line.
+#[derive(Clone, Copy, Debug)]
+pub struct ResponseWords<'a>(pub &'a Response);
+
+/// Shows every cause that a reject reason can have: [`reject_text`], and the controls that use the same number.
+#[derive(Clone, Copy, Debug)]
+pub struct RejectWords(pub u16);
+
+/// Shows a price or an amount of cash with its decimals, such as `10.05`.
+#[derive(Clone, Copy, Debug)]
+pub struct Decimal(pub u64);
+
+impl fmt::Display for Decimal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (whole, part) = (self.0 / 10_000, self.0 % 10_000);
+        if part.is_multiple_of(100) {
+            write!(f, "{whole}.{:02}", part / 100)
+        } else {
+            write!(f, "{whole}.{part:04}")
+        }
+    }
+}
+
+/// A limit price, or the word for market.
+struct Limit(Price);
+
+impl fmt::Display for Limit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Price::MARKET => f.write_str("market"),
+            Price(price) => Decimal(price as u64).fmt(f),
+        }
+    }
+}
+
+fn verb(side: Side) -> &'static str {
+    match side {
+        Side::Buy => "buys",
+        Side::Sell => "sells",
+    }
+}
+
+impl fmt::Display for Words<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Outbound::SystemEvent(m) if m.code == b'S' => f.write_str("the day begins"),
+            Outbound::SystemEvent(m) if m.code == b'E' => f.write_str("the day is over"),
+            Outbound::SystemEvent(m) => write!(f, "system event {:?}", m.code as char),
+            Outbound::Accepted(m) => {
+                write!(
+                    f,
+                    "accepted: order {} {} {} {} at {}",
+                    m.urn.0,
+                    verb(m.side),
+                    m.quantity.0,
+                    m.symbol,
+                    Limit(m.price)
+                )?;
+                match m.tif {
+                    b'3' if m.cross == b'N' => f.write_str(", immediate or cancel"),
+                    _ => write!(f, ", exchange's reference {}", m.order_ref.0),
+                }
+            }
+            Outbound::Replaced(m) => write!(
+                f,
+                "replaced: order {} takes the place of {} and {} {} {} at {}",
+                m.urn.0,
+                m.old_urn.0,
+                verb(m.side),
+                m.quantity.0,
+                m.symbol,
+                Limit(m.price)
+            ),
+            Outbound::Canceled(m) => write!(
+                f,
+                "canceled: order {} loses {} shares: {}",
+                m.urn.0,
+                m.decrement.0,
+                cancel_text(m.reason)
+            ),
+            Outbound::Executed(m) => write!(
+                f,
+                "executed: order {} trades {} at {}, match {}{}",
+                m.urn.0,
+                m.quantity.0,
+                Limit(m.price),
+                m.match_number.0,
+                match m.liquidity {
+                    b'A' => " (it was resting)",
+                    b'J' => " (it was resting, hidden)",
+                    b'O' => " (in the opening auction)",
+                    b'K' => " (in the re-opening auction)",
+                    b'C' => " (in the closing auction)",
+                    _ => "",
+                }
+            ),
+            Outbound::Rejected(m) => {
+                let why = RejectWords(m.reason);
+                write!(f, "rejected: order {}: {:#06X}, {why}", m.urn.0, m.reason)
+            }
+            Outbound::CancelRefused(m) => {
+                let why = "the venue is halted, or the symbol's auction is making its matches";
+                write!(f, "cancel refused: order {} stays open, as {why}", m.urn.0)
+            }
+            Outbound::QueryResponse(m) => write!(f, "next reference: {}", m.next_urn),
+            Outbound::NotApplied(m) if m.count == 1 => {
+                write!(f, "not applied: message {} was lost or not understood", m.from)
+            }
+            Outbound::NotApplied(m) => write!(
+                f,
+                "not applied: messages {} to {} were lost",
+                m.from,
+                m.from.saturating_add(m.count as u64).saturating_sub(1)
+            ),
+        }
+    }
+}
+
+impl fmt::Display for FullWords<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Report::of(*self.0, self.1).fmt(f)
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Report::Accepted(m, asked) => {
+                write!(f, "{}{}", Words(&Outbound::Accepted(m)), KindWords(&asked))
+            }
+            Report::Canceled(m, Some(reason)) if m.reason != CancelReason::User as u8 => {
+                write!(
+                    f,
+                    "canceled: order {} loses {} shares: the exchange cannot keep it: {reason:#06X}, {}",
+                    m.urn.0,
+                    m.decrement.0,
+                    RejectWords(reason)
+                )
+            }
+            Report::Canceled(m, Some(reason)) => write!(
+                f,
+                "canceled: order {} loses {} shares: its replace was refused: {reason:#06X}, {}",
+                m.urn.0,
+                m.decrement.0,
+                RejectWords(reason)
+            ),
+            Report::Restated(m) => NoticeWords(&Notice::Restated(m)).fmt(f),
+            Report::Broken(m) => NoticeWords(&Notice::Broken(m)).fmt(f),
+            Report::Done(response) => ResponseWords(&response).fmt(f),
+            other => match other.outbound() {
+                Some(report) => Words(&report).fmt(f),
+                None => write!(
+                    f,
+                    "a report of type '{}', which this release does not know",
+                    other.head().0.escape_ascii()
+                ),
+            },
+        }
+    }
+}
+
+impl fmt::Display for ResponseWords<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let whose = |account: AccountName| match account.is_blank() {
+            true => "this session".to_string(),
+            false => format!("account {account}"),
+        };
+        match self.0.request {
+            Request::MassCancel(m) => {
+                let side = match m.side.and_then(Side::from_letter) {
+                    Some(Side::Buy) => "buy ",
+                    Some(Side::Sell) => "sell ",
+                    None => "",
+                };
+                write!(f, "mass cancel done: {side}orders of {}", whose(m.firm))?;
+                if m.symbol.is_blank() { Ok(()) } else { write!(f, " in {}", m.symbol) }
+            }
+            Request::SwitchEntry(m) => {
+                let state = if m.enable { "enabled" } else { "disabled" };
+                write!(f, "order entry is {state} for {}", whose(m.firm))
+            }
+        }
+    }
+}
+
+impl fmt::Display for RejectWords {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(reject_text(self.0))?;
+        let other = OTHER_CAUSES.iter().find(|(reason, _)| *reason as u16 == self.0);
+        other.map_or(Ok(()), |(_, cause)| write!(f, "; or {cause}"))
+    }
+}
+
+/// Why an order lost open shares. Stored reports have these words, so they do not change.
+pub fn cancel_text(reason: u8) -> &'static str {
+    match reason {
+        b'U' => "as asked for",
+        b'I' => "no more shares to trade with at once",
+        b'K' => "no more shares within the market order's protection price",
+        b'Z' => "by the exchange (session ended, replace above the rate, or limit of matches)",
+        b'S' => "by an operator of the venue, or by the firm's risk officer",
+        b'Q' => "self-match prevention: it met an order of the same firm",
+        b'G' => "it is post-only, and would have traded at once",
+        b'D' => {
+            "the price test forbids this short sale: it must be a shown limit order above the best bid; without a bid or in a call, above the last price"
+        }
+        b'T' => "its time in force is over: the day has ended",
+        b'E' => "the day is over",
+        _ => "for a reason this program does not know",
+    }
+}
+
+/// Reasons of the standard that [`RejectReason`] does not have.
+const MORE_REASONS: [(RejectCode, &str); 5] = [
+    (RejectCode::ISO, "intermarket sweep orders are not offered"),
+    (RejectCode::MIN_QUANTITY, "minimum quantity must be the quantity, with immediate or cancel"),
+    (RejectCode::CROSS, "orders for a cross are not offered"),
+    (RejectCode::WOULD_TRADE, "the order is post-only, and would trade at the new price"),
+    (RejectCode::SHORT_TEST, "the price test forbids a short sale at the new price"),
+];
+
+const REASONS: [(RejectReason, &str); 19] = [
+    (
+        RejectReason::DestinationClosed,
+        "the market is closed, or does not accept orders at the moment",
+    ),
+    (RejectReason::Display, "display must be Y: hidden orders are not offered"),
+    (RejectReason::Halted, "the symbol or the venue is halted"),
+    (RejectReason::Side, "side must be B or S, or T or E for a short sale"),
+    (RejectReason::ProcessingError, "a table of the exchange is full; try later"),
+    (RejectReason::FirmNotAuthorised, "the account is unknown or not this firm's"),
+    (RejectReason::Other, "the message is not one that is offered here"),
+    (RejectReason::Quantity, "quantity must be 1 to 999,999 and a multiple of the lot"),
+    (
+        RejectReason::ReplaceNotAllowed,
+        "cannot be replaced now: the market is closed or the symbol is halted",
+    ),
+    (RejectReason::Symbol, "unknown symbol"),
+    (RejectReason::Price, "price is zero, off the tick, or market without immediate"),
+    (RejectReason::SharesThreshold, "more shares than the account may order at once"),
+    (RejectReason::MaxNotional, "more money than the account may order at once"),
+    (RejectReason::AggregateExposure, "not enough free cash or shares on the account"),
+    (RejectReason::CancelsOnly, "the venue accepts only cancels at the moment"),
+    (RejectReason::OrderType, "this order type is not offered"),
+    (RejectReason::VolumeLimit, "the account's shares for today are used up"),
+    (RejectReason::FatFinger, "price is outside the symbol's band"),
+    (RejectReason::PortRate, "too many messages per second; slow down"),
+];
+
+/// Causes for which the standard has no number of their own.
+const OTHER_CAUSES: [(RejectReason, &str); 10] = [
+    (RejectReason::Halted, "the symbol's auction is making its matches"),
+    (RejectReason::ReplaceNotAllowed, "its auction is making its matches"),
+    (RejectReason::OrderType, "not during a call, or not with these instructions together"),
+    (RejectReason::FirmNotAuthorised, "order entry is disabled, or the account is not verified"),
+    (RejectReason::SharesThreshold, "more than its firm may"),
+    (RejectReason::MaxNotional, "more than its firm may"),
+    (RejectReason::AggregateExposure, "the limit of open orders is reached"),
+    (RejectReason::CancelsOnly, "the symbol is restricted for the account or its firm"),
+    (RejectReason::VolumeLimit, "those of its firm"),
+    (RejectReason::FatFinger, "outside the collar of the account or its firm"),
+];
+
+/// All reasons with their words.
+fn reasons() -> impl Iterator<Item = (u16, &'static str)> {
+    let more = MORE_REASONS.iter().map(|(reason, text)| (reason.0, *text));
+    REASONS.iter().map(|(reason, text)| (*reason as u16, *text)).chain(more)
+}
+
+/// Why an order was refused, and what mends it. [`RejectWords`] adds the rarer causes. Source: `ouch.md`, reject reasons.
+pub fn reject_text(reason: u16) -> &'static str {
+    reasons()
+        .find(|(known, _)| *known == reason)
+        .map_or("for a reason this program does not know", |(_, text)| text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::ouch;
+
+    #[test]
+    fn a_report_is_one_plain_line() {
+        let report = Outbound::Executed(ouch::Executed {
+            timestamp: 0,
+            urn: Urn(7),
+            quantity: Quantity(40),
+            price: Price(10_0500),
+            liquidity: b'R',
+            match_number: MatchNumber(3),
+        });
+        assert_eq!(Words(&report).to_string(), "executed: order 7 trades 40 at 10.05, match 3");
+        let report = Outbound::Rejected(ouch::Rejected {
+            timestamp: 0,
+            urn: Urn(8),
+            reason: RejectReason::Symbol as u16,
+            cl_ord_id: ClOrdId::BLANK,
+        });
+        assert_eq!(Words(&report).to_string(), "rejected: order 8: 0x0017, unknown symbol");
+        assert_eq!(Decimal(12_3456).to_string(), "12.3456");
+    }
+
+    #[test]
+    fn the_client_without_the_library_has_the_same_words() {
+        let client = include_str!("../../../../examples/client.py");
+        let others = OTHER_CAUSES.map(|(reason, words)| (reason as u16, words));
+        for (reason, words) in reasons().chain(others) {
+            let line = format!("    0x{reason:04X}: {words:?},\n");
+            assert!(client.contains(&line), "{line}");
+        }
+        for reason in *b"UIKZTESQG" {
+            let line =
+                format!("    {:?}: {:?},\n", char::from(reason).to_string(), cancel_text(reason));
+            assert!(client.contains(&line), "{line}");
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Between two days: the port takes blocks for the next day, and says that everything else must wait.
+//!
+//! No log is open then. So a block is a record in the file `night` of the day that has ended, and the next Genesis has it as
+//! a standing deed. In a cluster the client gives it to each node, as any of them may make that Genesis.
+
+use super::access::{Access, AdminCounters, Stopped};
+use super::rows::Page;
+use super::wire::*;
+use crate::config::{AdminConfig, Config, OperatorConfig};
+use rialto_base::types::Nanos;
+use rialto_exchange::act::{Deed, FirmName, Record, Refusal};
+use rialto_exchange::closing::Closing;
+use rialto_exchange::event::Acted;
+use rialto_net::{Port, UdpPort};
+use rialto_store::{FileStorage, Storage, StoreError, newest_days};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+const FILE: &str = "night";
+
+/// The blocks that were given after the end of the day in `dir`, oldest first. Err: the file is damaged or cannot be read.
+pub fn blocks(storage: &dyn Storage, dir: &Path) -> Result<Vec<Record>, StoreError> {
+    let path = dir.join(FILE);
+    let bytes = match storage.read(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+        read => read.map_err(|error| StoreError::io("read", &path, error))?,
+    };
+    let records = bytes.chunks(Record::SIZE).map(|bytes| Record::read(bytes.first_chunk()?));
+    records
+        .collect::<Option<_>>()
+        .ok_or(StoreError::NotALog { path, why: "it must consist of records of acts".into() })
+}
+
+/// Answers a request of [`Topic::NextDay`]. On return without a refusal the block is on the disk.
+pub(super) fn take(
+    (storage, dir): (&dyn Storage, &Path),
+    operator: &OperatorConfig,
+    request: &Datagram,
+    is_firm: impl Fn(FirmName) -> bool,
+) -> Result<Page, Denial> {
+    let (wish, asked) = Wish::read(request.body).ok_or(Denial::Unreadable)?;
+    let Some(Deed::Block { firm, cancel, .. }) = asked.released() else {
+        return Err(Denial::DayEnded);
+    };
+    let refused = |refusal: Refusal| Ok(Page { refusal: refusal as u8, ..Page::default() });
+    if operator.firm.is_some_and(|own| own != firm) {
+        return refused(Refusal::NotAllowed);
+    } else if !is_firm(firm) {
+        return refused(Refusal::UnknownFirm);
+    }
+    let deed = Deed::Block { firm, cancel, own: operator.firm.is_some() };
+    let acted = Acted {
+        time: request.head.time,
+        by: operator.name,
+        member: operator.firm.unwrap_or_default(),
+        ..Acted::NONE
+    };
+    let mut all = blocks(storage, dir).or(Err(Denial::NotStored))?;
+    if all.iter().all(|earlier| earlier.deed != deed) {
+        all.push(Record { acted, deed, why: wish.why });
+        let bytes = Vec::from_iter(all.iter().flat_map(Record::bytes));
+        storage.write_durably(&dir.join(FILE), &bytes).or(Err(Denial::NotStored))?;
+    }
+    Ok(Page::default())
+}
+
+/// The admin port of a process that has no open day. Drop it before the day's own port opens.
+pub struct Night {
+    port: UdpPort,
+    access: Access,
+    counters: AdminCounters,
+    /// Of the day that has ended.
+    dir: PathBuf,
+    firms: Vec<FirmName>,
+    admin: AdminConfig,
+}
+
+impl Night {
+    /// `None` without `[admin]`, unless the newest day has ended, and if the address is in use. Reads that day's closing file.
+    pub fn open(config: &Config) -> Option<Night> {
+        let admin = config.admin.as_ref()?;
+        let dir =
+            newest_days(&FileStorage, &config.data).ok()?.0.filter(|day| day.ended.is_some())?.dir;
+        // Clients look for a port that the kernel chose in the last day's status.
+        let listen = if admin.listen.port() == 0 {
+            super::running(&config.data).ok()?.listen
+        } else {
+            admin.listen
+        };
+        let closing = FileStorage
+            .read(&dir.join("closing"))
+            .ok()
+            .and_then(|bytes| Closing::decode(&bytes).ok());
+        let added = closing.iter().flat_map(|closing| &closing.acts).filter_map(|act| {
+            match act.record.deed {
+                Deed::AddFirm { firm, .. } => Some(firm),
+                _ => None,
+            }
+        });
+        Some(Night {
+            port: UdpPort::bind(listen).ok()?,
+            access: Access::new(&admin.operators),
+            counters: AdminCounters::default(),
+            dir,
+            firms: added.chain(config.firms.iter().copied()).collect(),
+            admin: admin.clone(),
+        })
+    }
+
+    /// True while `config` has the same address and operators, and no further firm.
+    pub fn is_of(&self, config: &Config) -> bool {
+        config.admin.as_ref() == Some(&self.admin) && self.firms.ends_with(&config.firms)
+    }
+
+    /// Answers the requests that wait. `begins`: when the next day does; `None` on a node that does not lead.
+    pub fn serve(&mut self, now: Nanos, begins: Option<Nanos>) {
+        let Night { port, access, counters, dir, firms, .. } = self;
+        let mut answers = Vec::new();
+        port.receive(|bytes, from| {
+            let Some(request) = Datagram::read(bytes, REQUEST) else { return };
+            let other = match (
+                request.head.topic == Topic::NextDay as u8,
+                begins.map(|begins| now < begins),
+            ) {
+                (true, Some(false)) => Some(Denial::OtherDay),
+                (true, _) => None,
+                (false, Some(true)) => Some(Denial::DayEnded),
+                (false, _) => Some(Denial::NotLeader),
+            };
+            let (answer, key) = match access.check((&request, from), other, (now, now), counters) {
+                Err(Stopped::Dropped) => return,
+                Err(Stopped::Denied(denial, key)) => (Err(denial), key),
+                Ok(signer) => {
+                    let operator = access.operator(signer.index);
+                    (
+                        take((&FileStorage, dir), operator, &request, |firm| firms.contains(&firm)),
+                        Some(operator.key),
+                    )
+                }
+            };
+            answers.push((from, request.head.answered(answer, key, now)));
+        });
+        access.forget(now);
+        answers.iter().for_each(|(to, bytes)| super::server::send(port, *to, bytes));
+        port.flush();
+    }
+}

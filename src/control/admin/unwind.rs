@@ -1,0 +1,157 @@
+//! Sends the matches of an approved range to the exchange, one `BustPart` each.
+//!
+//! Consumes the range that the journal has under way, and the event log; produces commands. It keeps nothing that the log does
+//! not have, so the next process or leader goes on where the exchange stands. The exchange ignores a part that is not the next.
+
+use super::bust::{Match, NoMatch, near};
+use super::server::Links;
+use super::state::State;
+use super::tape::price_of;
+use rialto_base::types::*;
+use rialto_exchange::act::open::{Act, Deed, MatchRange, Party, Standing, Why};
+use rialto_exchange::command::Command;
+use rialto_exchange::event::{Event, EventBody, Executed};
+use rialto_path::sequencer::inbound::submit;
+use rialto_store::{LogIndex, Reader};
+use std::collections::VecDeque;
+
+/// Parts that wait for their answer at most: orders come between them, and acts have room in the ring.
+const AHEAD_MAX: usize = 32;
+/// Events that one cycle reads at most.
+const EVENTS_MAX: usize = 4_096;
+/// Parts are sent again when none was answered for so long: a change of leader may have lost them.
+const RESEND_NS: u64 = 150_000_000;
+
+/// See the module's head.
+#[derive(Default)]
+pub(super) struct Unwinder(Option<Walk>);
+
+/// The way through one range.
+struct Walk {
+    act: Seq,
+    /// `None` behind the range's last match, or after an error.
+    events: Option<Reader>,
+    /// The reader has come to the range's first match.
+    is_inside: bool,
+    first_side: Option<(SessionSlot, Executed)>,
+    /// The last price that the range leaves.
+    standing: (MatchNumber, Price),
+    /// The last match that has a part.
+    found: MatchNumber,
+    /// Parts without an answer. The first `sent` of them have gone to the sequencer.
+    parts: VecDeque<Act>,
+    sent: usize,
+    answered: Nanos,
+}
+
+impl Unwinder {
+    /// A cycle of a port that serves. Returns how much it did.
+    pub fn cycle(&mut self, state: &State, links: &mut Links, now: Nanos) -> usize {
+        let Some((act, range, standing)) = state.journal.range_under_way() else {
+            self.0 = None;
+            return 0;
+        };
+        let walk = self.0.take().filter(|walk| walk.act == act).unwrap_or_else(|| Walk {
+            act,
+            events: near(&links.log, last_event(links), |_, found| found.0 < range.first.0).ok(),
+            is_inside: false,
+            first_side: None,
+            standing: standing.of(range.first),
+            found: range.through,
+            parts: VecDeque::new(),
+            sent: 0,
+            answered: now,
+        });
+        let walk = self.0.insert(walk);
+        while walk.parts.front().is_some_and(|part| part.id < range.through.0) {
+            walk.parts.pop_front();
+            (walk.sent, walk.answered) = (walk.sent.saturating_sub(1), now);
+        }
+        if now.since(walk.answered) > RESEND_NS {
+            (walk.sent, walk.answered) = (0, now);
+        }
+        let read = walk.read(state, &range).unwrap_or_else(|_| {
+            walk.events = None;
+            0
+        });
+        if walk.events.is_none() && walk.found.0 < range.last.0 {
+            // The log does not give the last match. A part without parties is refused, which ends the range.
+            let nobody = Party { fee: 0, urn: Urn(0), account: Alpha::BLANK, user: Alpha::BLANK };
+            let (number, price, quantity, standing) =
+                (range.last, Price(0), Quantity(0), Standing::NONE);
+            walk.add(
+                number,
+                Deed::BustPart { number, price, quantity, buyer: nobody, seller: nobody, standing },
+            );
+        }
+        let unsent = walk.parts.iter().skip(walk.sent);
+        let sent = unsent
+            .take_while(|part| submit(&mut links.commands, &Command::Act(&part.bytes())).is_ok())
+            .count();
+        walk.sent += sent;
+        read + sent
+    }
+}
+
+fn last_event(links: &Links) -> Seq {
+    links.log.control().map_or(Seq(0), |control| control.committed(LogIndex::Event).seq)
+}
+
+impl Walk {
+    fn add(&mut self, number: MatchNumber, part: Deed) {
+        let (id, by, member) =
+            (std::mem::replace(&mut self.found, number).0, Alpha::BLANK, Alpha::BLANK);
+        self.parts.push_back(Act {
+            id,
+            by,
+            member,
+            lapse_seconds: 0,
+            deed: part.pack(),
+            why: Why::NONE,
+        });
+    }
+
+    /// Reads on until enough parts wait. Returns the events read.
+    fn read(&mut self, state: &State, range: &MatchRange) -> Result<usize, NoMatch> {
+        let symbol =
+            (range.symbol, state.roster.locate(range.symbol).ok_or(NoMatch::None(range.symbol))?);
+        for read in 0..EVENTS_MAX {
+            let Some(events) = self.events.as_mut().filter(|_| self.parts.len() < AHEAD_MAX) else {
+                return Ok(read);
+            };
+            let record =
+                events.next().map_err(NoMatch::Read)?.ok_or(NoMatch::Unknown(range.last.0))?;
+            let Some(event) = Event::decode(record.kind, record.payload) else { continue };
+            if let EventBody::Executed(report) = event.body
+                && let Some(first) = self.first_side.take()
+            {
+                let found = Match::of([first, (event.head.session, report)]).bust_in(&state.roster);
+                let Some(Deed::Bust { number, price, quantity, buyer, seller, .. }) = found else {
+                    return Err(NoMatch::Unknown(report.match_number.0));
+                };
+                let standing = Standing::before(number, self.standing);
+                self.add(
+                    number,
+                    Deed::BustPart { number, price, quantity, buyer, seller, standing },
+                );
+            }
+            let Some(price @ (number, at)) = price_of(&event, symbol) else { continue };
+            self.is_inside |= number.0 >= range.first.0;
+            match event.body {
+                _ if !self.is_inside => {}
+                _ if number.0 > range.last.0 || self.found == range.last => self.events = None,
+                EventBody::Executed(report) if range.has_price(at) => {
+                    self.first_side =
+                        (number.0 > self.found.0).then_some((event.head.session, report));
+                }
+                _ if state
+                    .journal
+                    .records()
+                    .iter()
+                    .any(|act| act.has_busted(range.symbol, price)) => {}
+                _ => self.standing = price,
+            }
+        }
+        Ok(EVENTS_MAX)
+    }
+}

@@ -1,0 +1,87 @@
+//! What a day starts with: the first record of its command log, made from a configuration.
+//!
+//! Consumes a [`Config`], a date and a time; produces a [`Genesis`]. Must not know the day before: `topology` carries
+//! balances and prices over.
+
+use super::{Config, DayEnd, civil_date, symbols};
+use rialto_base::types::{Nanos, Price, Symbol};
+use rialto_exchange::genesis::{CORE_VERSION, Genesis, GenesisError, ladders, pages_needed};
+
+impl Config {
+    /// First record of a day that starts at `now`.
+    pub fn genesis(&self, now: Nanos, incarnation: u8, hash_seed: u64) -> Genesis {
+        self.genesis_of(self.trading_day(now).0, now, incarnation, hash_seed)
+    }
+
+    /// First record of the day of date `days` that starts at `now`. Its times count from the midnight before its
+    /// beginning: of the day before `days` where it passes midnight, and in trials, whose dates are not the clock's,
+    /// the midnight before `now`.
+    pub fn genesis_of(&self, days: u64, now: Nanos, incarnation: u8, hash_seed: u64) -> Genesis {
+        let begins = self.open_day_times(days).begins;
+        let trial = matches!(self.day.end, DayEnd::After(_));
+        let (_, midnight) = self.trading_day(if trial { now } else { begins.min(now) });
+        let (_, _, _, day_of_year) = civil_date(days);
+        let mut genesis = Genesis {
+            core_version: CORE_VERSION,
+            midnight,
+            day_of_year,
+            incarnation,
+            feed_name: self.name,
+            hash_seed,
+            capacities: self.capacities,
+            symbols: self.symbols.clone(),
+            firms: self.firms.clone(),
+            accounts: self.accounts.clone(),
+            sessions: self.sessions.iter().map(|s| s.spec).collect(),
+            tick_ranges: self.tick_ranges.clone(),
+            references: Vec::new(),
+            // A program may have put other accounts into it.
+            openings: match self.openings.len() == self.accounts.len() {
+                true => self.openings.clone(),
+                false => Vec::new(),
+            },
+            admin: self.administration(),
+            trading: self.trading_of(days),
+        };
+        self.set_bands(&mut genesis, |_, _| None);
+        genesis
+    }
+
+    /// Makes the price bands of a Genesis of this configuration anew. `last`: reference price that the symbol brings
+    /// with it, given the configured one; without any that one counts.
+    #[doc(hidden)]
+    pub fn set_bands(&self, genesis: &mut Genesis, last: impl Fn(Symbol, Price) -> Option<Price>) {
+        symbols::set_bands(genesis, &self.symbols, &self.bands, last);
+    }
+
+    /// A sentence if the band of some symbol, around its configured reference, has more prices than its book can hold at once.
+    /// O(symbols).
+    pub fn pages_warning(&self) -> Option<String> {
+        let ladders = Vec::from_iter(ladders(&self.symbols, &self.tick_ranges));
+        let needs = self.bands.iter().filter(|band| band.percent > 0).map(|band| {
+            let at = usize::from(band.locate.0) - 1;
+            let (spec, ladder) = (&self.symbols[at], &ladders[at]);
+            let (low, high) =
+                ladder.band((spec.price_min, spec.price_max), band.reference, band.percent);
+            (pages_needed(ladder, low, high), spec.symbol)
+        });
+        let most = self.capacities.price_pages_max as usize;
+        let (pages, symbol) = needs.max_by_key(|need| need.0).filter(|need| need.0 > most)?;
+        Some(format!(
+            "the band of {symbol} needs capacity.price_pages_max = {pages}. With {most}, orders inside it can be rejected \
+             (0x000A), most likely in a call"
+        ))
+    }
+
+    /// Whether a day can begin with these values, as the exchange judges it. Copies no accounts: they may be hundreds
+    /// of MB.
+    pub(super) fn check_genesis(&mut self) -> Result<(), GenesisError> {
+        let room = self.room();
+        let accounts = std::mem::take(&mut self.accounts);
+        let mut genesis = self.genesis_of(0, Nanos(0), self.incarnation, 0);
+        (genesis.accounts, genesis.admin.room) = (accounts, room);
+        let checked = genesis.check();
+        self.accounts = genesis.accounts;
+        checked
+    }
+}

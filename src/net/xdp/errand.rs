@@ -1,0 +1,88 @@
+//! The duty off the order path: asks the kernel for what ports and the other two duties need to know.
+//!
+//! Consumes the kernel's answers; produces Ethernet addresses, the state of the link, counts, and marks for the ports
+//! whose ordinary sockets have something. Must not touch a frame, nor share a thread with the order path.
+
+use super::beside::{Beside, tell_ready};
+use super::counters::{CardCounters, LINK_GONE, NicCounters};
+use super::neighbours::pack;
+use super::nic::NicShared;
+use af_xdp::{CardLosses, Copying, LinkState, Neighbours, Statistics};
+use rialto_base::agent::Agent;
+use rialto_base::types::Nanos;
+use std::os::fd::{AsFd, OwnedFd};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Time between two looks at the kernel's neighbour table.
+const REFRESH_NS: u64 = 100_000_000;
+
+/// What has time: who has which Ethernet address, whether something came through the kernel, whether
+/// there is a link, and what the kernel lost. Each costs system calls, which the duties must not make.
+pub struct Errand {
+    pub(super) shared: Arc<NicShared>,
+    pub(super) neighbours: Neighbours,
+    /// Of the card below a VLAN interface, which counts the losses.
+    pub(super) below: Option<Neighbours>,
+    pub(super) kernel: Vec<Beside>,
+    /// Readable when something has come to one of them that was not told yet.
+    pub(super) arrivals: OwnedFd,
+    /// The queues' sockets once more, to be asked for statistics.
+    pub(super) sockets: Vec<OwnedFd>,
+    pub(super) copying: Copying,
+    pub(super) counters: Arc<NicCounters>,
+    pub(super) card: Arc<CardCounters>,
+    /// The card's own counts at the last look.
+    pub(super) losses: Option<CardLosses>,
+    pub(super) next_refresh: Nanos,
+}
+
+impl Errand {
+    /// What the card has lost, updated every 100 ms.
+    pub fn card_counters(&self) -> Arc<CardCounters> {
+        self.card.clone()
+    }
+
+    fn count_losses(&mut self) {
+        let below = self.below.as_mut().and_then(|card| card.link().ok().and(card.card_losses()));
+        let Some(now) = below.or(self.neighbours.card_losses()) else { return };
+        // Some drivers count from 0 again after a reset.
+        if let Some(before) = self.losses.replace(now) {
+            self.card.frames_missed.add(now.missed.saturating_sub(before.missed));
+            self.card.frames_damaged.add(now.damaged.saturating_sub(before.damaged));
+        }
+    }
+}
+
+impl Agent for Errand {
+    fn name(&self) -> &'static str {
+        "nic_errand"
+    }
+
+    fn duty_cycle(&mut self, now: Nanos) -> usize {
+        if now >= self.next_refresh {
+            self.next_refresh = now.plus(REFRESH_NS);
+            self.shared.table.refresh(&mut self.neighbours, false);
+            // Where the kernel does not say, it is not down.
+            self.counters.link_down.set(match self.neighbours.link() {
+                Ok(LinkState::Up) | Err(_) => 0,
+                Ok(LinkState::Down) => 1,
+                Ok(LinkState::Gone) => LINK_GONE,
+            });
+            self.count_losses();
+            if let Some(mac) = self.neighbours.own_mac() {
+                self.shared.own_mac.store(pack(mac), Ordering::Relaxed);
+            }
+        } else if self.shared.table.has_wanted() {
+            self.shared.table.refresh(&mut self.neighbours, true);
+        }
+        tell_ready(self.arrivals.as_fd(), &self.kernel);
+        self.shared.looked.store(now.0, Ordering::Relaxed);
+        0
+    }
+
+    fn housekeeping(&mut self, _now: Nanos) {
+        let told = self.sockets.iter().filter_map(|fd| Statistics::read(fd.as_fd()).ok());
+        self.counters.kernel_lost.set(told.map(|s| s.lost(self.copying)).sum());
+    }
+}

@@ -1,0 +1,466 @@
+//! A NIC's queues and the ports on them: from opening to the start of the duties that move frames.
+//!
+//! ```text
+//!             lane of frames                       lanes of frames, most urgent first
+//!  Receive  -----------------> port (in place)     port (written in place) ---------> Transmit
+//!     ^    <----------------- emptied frames             <--------- empty frames ----    |
+//!  RX ring, fill ring                                              TX ring, completion ring, kick
+//! ```
+//!
+//! Payloads are never copied: frames travel, and each has one owner. With everybody on one thread the
+//! lanes cost some ns; the same ports work when agents have threads of their own.
+
+use super::beside::epoll;
+use super::counters::NicCounters;
+use super::errand::Errand;
+use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES};
+use super::neighbours::{NeighbourTable, pack, unpack};
+use super::receive::Receive;
+use super::transmit::Transmit;
+use super::{Attachment, Path, XdpError, XdpPort};
+use crate::UdpPort;
+use crate::capture::{Capture, CapturedPort};
+use crate::port::{BURST, Port};
+use af_xdp::packet::Parser;
+use af_xdp::{
+    Config, Filter, HugePages, Interface, Link, LinkState, MacAddress, MemoryCard, Mode,
+    Neighbours, Opened, Pages, Rx, Socket, SocketConfig, Tx, Umem, UmemConfig,
+};
+use rialto_base::counters::CounterSet;
+use rialto_base::types::Nanos;
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+/// How long a queue may take to transmit a probe after it was opened.
+const PROBE: Duration = Duration::from_secs(1);
+/// How long the link may be away after the program came, and then its address.
+#[doc(hidden)]
+pub const LINK_AWAY: Duration = Duration::from_secs(60);
+
+/// What a NIC is opened for.
+#[derive(Clone, Debug)]
+pub struct NicConfig {
+    /// Its interface. For a VLAN interface, see [`Attachment`].
+    pub interface: String,
+    /// Queues to receive on; the first one transmits. A datagram on another queue reaches us through
+    /// the kernel.
+    pub queues: Vec<u32>,
+    /// Rungs of the ladder that may be taken, in this order.
+    pub modes: Vec<Mode>,
+    /// Datagrams to these addresses are taken from the kernel's path, at most 16. None: the NIC only transmits.
+    pub destinations: Vec<SocketAddrV4>,
+    /// Preferred busy polling: only with a thread that never parks.
+    pub busy_poll: bool,
+}
+
+/// An interface with sockets on its queues. Make the ports, then [`Nic::start`].
+pub struct Nic {
+    pub(super) shared: Arc<NicShared>,
+    rx: Vec<Rx>,
+    tx: Tx,
+    /// Transmitting halves of the other queues: their sockets must live.
+    others: Vec<Tx>,
+    /// Descriptors of all sockets once more, for who asks for statistics.
+    sockets: Vec<OwnedFd>,
+    /// `None`: the queues are in memory.
+    link: Option<Link>,
+    parser: Parser,
+    neighbours: Neighbours,
+    /// Of the card, if the interface is a VLAN on it.
+    below: Option<Neighbours>,
+    mode: Mode,
+    /// Addresses of the interface before it was opened.
+    addresses: Vec<Ipv4Addr>,
+    capture: Option<Capture>,
+    /// Rungs that were refused, and why.
+    pub refused: Vec<String>,
+}
+
+/// What ports and duties know of the NIC.
+pub(super) struct NicShared {
+    pub(super) umem: Umem,
+    pub(super) interface: Interface,
+    pub(super) table: NeighbourTable,
+    pub(super) plan: Mutex<Plan>,
+    pub(super) poll_fd: Arc<OwnedFd>,
+    pub(super) destinations: Vec<SocketAddrV4>,
+    /// The interface's Ethernet address now, packed. The errand keeps it up to date.
+    pub(super) own_mac: AtomicU64,
+    /// When the errand last looked at the kernel's sockets, ns of the runners' clock.
+    pub(super) looked: AtomicU64,
+    /// The duties write them. Ports read whether the interface was removed.
+    pub(super) counters: Arc<NicCounters>,
+}
+
+impl Nic {
+    /// Opens the queues in the first mode that is allowed and works, loads and attaches the program,
+    /// and proves that frames leave. Sockets and program belong to the calling thread's network
+    /// namespace.
+    pub fn open(config: &NicConfig) -> Result<Nic, XdpError> {
+        Nic::open_telling(config, |_, _| {})
+    }
+
+    /// The same. `tell_link` hears the interface's name when its link goes away as the program comes, and
+    /// how long it is waited for at most.
+    pub fn open_telling(
+        config: &NicConfig,
+        tell_link: fn(&str, Duration),
+    ) -> Result<Nic, XdpError> {
+        Nic::open_keeping(config, &mut None, &mut |state| {
+            if state == LinkState::Down {
+                tell_link(&config.interface, LINK_AWAY);
+            }
+        })
+    }
+
+    /// The same, without a reset of the card if `kept` holds the program of an earlier opening: see
+    /// [`af_xdp::open_keeping`]. `tell` hears when the link goes down, and when it is back.
+    pub fn open_keeping(
+        config: &NicConfig,
+        kept: &mut Option<Link>,
+        tell: &mut dyn FnMut(LinkState),
+    ) -> Result<Nic, XdpError> {
+        let interface = Interface::named(&config.interface)?;
+        let Attachment { device, vlan, stripping_card } = Attachment::of(&interface)?;
+        let stripped = stripping_card.map(XdpError::StripsTags);
+        let mut modes = config.modes.clone();
+        modes.retain(|mode| stripped.is_none() || *mode == Mode::Generic);
+        let stripped = match stripped {
+            Some(error) if modes.is_empty() => return Err(error),
+            other => other.filter(|_| modes != config.modes).map(|error| error.to_string()),
+        };
+        let filter = match &config.destinations[..] {
+            [] => Filter::nothing(),
+            destinations => Filter::new(destinations, vlan)?.only_tagged().timed(),
+        };
+        let sockets_config = Config {
+            queues: config.queues.clone(),
+            frame_size: CHUNK_BYTES,
+            modes,
+            receive_frames: RECEIVE_FRAMES,
+            transmit_frames: TRANSMIT_FRAMES,
+            share_umem: config.queues.len() > 1,
+            busy_poll: config.busy_poll.then(Default::default),
+            probe: Some(PROBE),
+            ..Config::new(&device.name, filter)
+        };
+        let opened = af_xdp::open_keeping(&sockets_config, kept, LINK_AWAY, tell)?;
+        let refused = opened.refused.iter().map(|r| format!("{}: {}", Path::of(r.mode), r.reason));
+        let refused = stripped.into_iter().chain(refused).collect();
+        let Opened { sockets, link, mode, .. } = opened;
+        let addresses = interface.addresses.iter().map(|address| address.ip).collect();
+        let nic = Nic::over(sockets, interface, mode, &config.destinations)?;
+        let below = vlan.map(|_| Neighbours::open(&device, 0)).transpose()?;
+        let parser = Parser { vlan, ..nic.parser };
+        Ok(Nic { link: Some(link), addresses, refused, below, parser, ..nic })
+    }
+
+    /// A NIC without a kernel, for benchmarks and tests: its frames come from and go to the returned card. It needs no
+    /// privilege. `own` is its Ethernet address, and `peer` is the one host that it can send to. Its ports may have any
+    /// address: the kernel's sockets beside them are on loopback.
+    pub fn in_memory(
+        own: MacAddress,
+        destinations: &[SocketAddrV4],
+        peer: (Ipv4Addr, MacAddress),
+    ) -> Result<(Nic, MemoryCard), XdpError> {
+        let (nic, mut cards) = Nic::in_memory_with(1, own, destinations, peer)?;
+        Ok((nic, cards.remove(0)))
+    }
+
+    /// The same with so many queues, and a card for each.
+    pub(super) fn in_memory_with(
+        queues: u32,
+        own: MacAddress,
+        destinations: &[SocketAddrV4],
+        peer: (Ipv4Addr, MacAddress),
+    ) -> Result<(Nic, Vec<MemoryCard>), XdpError> {
+        let interface = Interface { mac: own, mtu: 1_500, ..Interface::named("lo")? };
+        let umem = Umem::new(&UmemConfig {
+            frame_size: CHUNK_BYTES,
+            frame_count: queues * (RECEIVE_FRAMES + TRANSMIT_FRAMES),
+            huge_pages: HugePages::Never,
+        })?;
+        let (receive_frames, transmit_frames) = (RECEIVE_FRAMES, TRANSMIT_FRAMES);
+        let config = SocketConfig { receive_frames, transmit_frames, ..SocketConfig::default() };
+        let pairs = (0..queues).map(|_| Socket::in_memory(&interface, &umem, &config));
+        let (sockets, cards) = pairs.collect::<Result<_, _>>()?;
+        let nic = Nic::over(sockets, interface, Mode::NativeZeroCopy, destinations)?;
+        nic.shared.table.know(peer.0, peer.1);
+        // Nothing comes through the kernel, so no errand need run, and no duty looks in its place.
+        nic.shared.looked.store(u64::MAX, Ordering::Relaxed);
+        Ok((nic, cards))
+    }
+
+    /// A NIC of these sockets, without a program. The first socket transmits.
+    fn over(
+        sockets: Vec<Socket>,
+        interface: Interface,
+        mode: Mode,
+        destinations: &[SocketAddrV4],
+    ) -> Result<Nic, XdpError> {
+        let (mut rx, mut txs) = (Vec::new(), Vec::new());
+        for socket in sockets {
+            let (receive, transmit) = socket.split();
+            rx.push(receive);
+            txs.push(transmit);
+        }
+        let mut tx = txs.remove(0);
+        let spare = std::iter::from_fn(|| tx.reserve()).collect();
+        let neighbours = Neighbours::open(&interface, 1)?;
+        let sockets = rx.iter().map(|rx| rx.as_fd().try_clone_to_owned());
+        let sockets = sockets.collect::<std::io::Result<_>>()?;
+        let poll_fd = epoll(rx.iter().map(|rx| (rx.as_fd().as_raw_fd(), 0)), libc::EPOLLIN)?;
+        let plan = Plan {
+            endpoints: Vec::new(),
+            lanes: Vec::new(),
+            kernel: Vec::new(),
+            spare,
+            burst: BURST,
+            started: false,
+        };
+        let shared = NicShared {
+            umem: rx[0].umem().clone(),
+            table: NeighbourTable::new(interface.mtu),
+            own_mac: AtomicU64::new(pack(interface.mac)),
+            interface,
+            plan: Mutex::new(plan),
+            poll_fd: Arc::new(poll_fd),
+            destinations: destinations.to_vec(),
+            looked: AtomicU64::new(0),
+            counters: Arc::default(),
+        };
+        Ok(Nic {
+            shared: Arc::new(shared),
+            rx,
+            tx,
+            others: txs,
+            sockets,
+            link: None,
+            parser: Parser { verify_udp_checksum: true, ..Parser::default() },
+            neighbours,
+            below: None,
+            mode,
+            addresses: Vec::new(),
+            capture: None,
+            refused: Vec::new(),
+        })
+    }
+
+    /// The path that datagrams take, as it is told.
+    pub fn path(&self) -> Path {
+        Path::of(self.mode)
+    }
+
+    /// Whether the frames lie on huge pages.
+    pub fn on_huge_pages(&self) -> bool {
+        self.shared.umem.pages() == Pages::Huge
+    }
+
+    /// Captures what passes the queues and the kernel's sockets beside them. Before the first port.
+    pub fn set_capture(&mut self, capture: Capture) {
+        self.capture = Some(capture);
+    }
+
+    /// A port at `address`, which must be one of the destinations. The first one that receives is the
+    /// one whose thread has the receiving duty, and is woken by any frame; the others' threads are woken
+    /// by frames of their own. Its address is bound in the kernel
+    /// too: nobody else can take it, and what does not come by the queues comes through there.
+    pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(*address.ip(), || UdpPort::bind(address))?;
+        self.port(address, socket.timed(), true, (self.parser.vlan, 64))
+    }
+
+    /// A port at the address of `socket`, which must be one of the destinations, for datagrams that the first port's
+    /// agent waits for. Make it after the other ports that receive. Its frames are sent before reports. It receives also
+    /// while the first port is flooded or does not read. `is_woken`: its frames wake its thread, for two system calls.
+    /// A thread that never sleeps, or that has the first port, does not need that.
+    pub fn adopt(&mut self, socket: UdpPort, is_woken: bool) -> Result<XdpPort, XdpError> {
+        let mut port = self.port(socket.local(), socket, true, (self.parser.vlan, 64))?;
+        port.urgency(0);
+        self.shared.plan().protect_last(is_woken);
+        Ok(port)
+    }
+
+    /// A port that receives `group`, which must be one of the destinations. The kernel's socket
+    /// beside it holds the membership.
+    pub fn join(&mut self, group: SocketAddrV4, own: Ipv4Addr) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(own, || UdpPort::join(group, own))?;
+        self.port(group, socket, true, (self.parser.vlan, 1))
+    }
+
+    /// A port that sends to groups from `own` address, at most `ttl` routers far.
+    pub fn multicast_sender(&mut self, own: Ipv4Addr, ttl: u8) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(own, || UdpPort::multicast_sender(own, u32::from(ttl)))?;
+        self.sender(own, socket, (self.parser.vlan, ttl))
+    }
+
+    /// The same from an address of any VLAN of the card, or of none: see [`Attachment::vlan`]. The kernel's socket beside it is
+    /// a [`UdpPort::line`].
+    pub fn line(&mut self, own: Ipv4Addr, vlan: Option<u16>, ttl: u8) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(own, || UdpPort::line(own, u32::from(ttl)))?;
+        self.sender(own, socket, (vlan, ttl))
+    }
+
+    fn sender(
+        &mut self,
+        own: Ipv4Addr,
+        socket: UdpPort,
+        headers: (Option<u16>, u8),
+    ) -> Result<XdpPort, XdpError> {
+        let local = SocketAddrV4::new(own, socket.local().port());
+        let mut port = self.port(local, socket, false, headers)?;
+        port.urgency(0);
+        Ok(port)
+    }
+
+    /// Opens a kernel's socket that needs the address `own`. A network manager removes the interface's addresses while
+    /// its link is down, and adds them some time after it is back. So an address that the interface had is waited for.
+    fn socket(
+        &self,
+        own: Ipv4Addr,
+        open: impl Fn() -> std::io::Result<UdpPort>,
+    ) -> std::io::Result<UdpPort> {
+        const PAUSE: Duration = Duration::from_millis(10);
+        if self.link.is_none() {
+            return UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0));
+        }
+        let is_missing = |error: std::io::Error| error.kind() == ErrorKind::AddrNotAvailable;
+        let mut waited = Duration::ZERO;
+        loop {
+            match open() {
+                // A membership that fails says "no such device".
+                Err(error)
+                    if self.addresses.contains(&own)
+                        && waited < LINK_AWAY
+                        && (error.kind() == ErrorKind::AddrNotAvailable
+                            || UdpSocket::bind((own, 0)).is_err_and(is_missing)) => {}
+                result => return result,
+            }
+            std::thread::sleep(PAUSE);
+            waited += PAUSE;
+        }
+    }
+
+    fn port(
+        &mut self,
+        local: SocketAddrV4,
+        socket: UdpPort,
+        receives: bool,
+        (vlan, ttl): (Option<u16>, u8),
+    ) -> Result<XdpPort, XdpError> {
+        if receives && !self.shared.destinations.contains(&local) {
+            return Err(XdpError::NotADestination(local));
+        }
+        if receives && vlan.is_some() {
+            // The kernel would give the socket what comes for its address on any other VLAN.
+            socket.stay_on(self.shared.interface.index);
+        }
+        let tap = self.capture.as_ref().map(|capture| {
+            let name = format!("{}-kernel", self.shared.interface.name);
+            capture.tap(&name, "kernel's sockets beside the queues; headers made up")
+        });
+        let socket = CapturedPort::new(socket, tap);
+        XdpPort::new(self.shared.clone(), local, socket, receives, (vlan, ttl))
+    }
+
+    /// The duties: receive before the agents that read, transmit behind those that write, and one for
+    /// a thread that has time. No port can be made afterwards. Err: the host has no descriptor left.
+    pub fn start(self) -> Result<Duties, XdpError> {
+        let copying = self.tx.copying();
+        let Nic { shared, rx, mut tx, others, sockets, link, parser, neighbours, capture, .. } =
+            self;
+        let counters = shared.counters.clone();
+        let mut plan = shared.plan();
+        plan.started = true;
+        let (endpoints, burst) = (std::mem::take(&mut plan.endpoints), plan.burst);
+        let mut lanes = std::mem::take(&mut plan.lanes);
+        let kernel = std::mem::take(&mut plan.kernel);
+        plan.spare.drain(..).for_each(|frame| tx.cancel(frame));
+        drop(plan);
+        lanes.sort_by_key(|lane| lane.urgency);
+        let readiness = |how| {
+            let fds = kernel.iter().enumerate().map(|(at, beside)| (beside.fd, at as u64));
+            epoll(fds, libc::EPOLLIN | how)
+        };
+        // The errand hears of each arrival once: it sleeps while a port does not read. The receiving
+        // duty, which looks seldom, sees what is there.
+        let (arrivals, present) = (readiness(libc::EPOLLET)?, readiness(0)?);
+        // The two duties may stand on two threads: each has a tap of its own.
+        let tap = || {
+            let name = &shared.interface.name;
+            capture.as_ref().map(|capture| capture.tap(name, "AF_XDP queues"))
+        };
+        let (received, sent) = (tap(), tap());
+        let receive = Receive {
+            rx,
+            turn: 0,
+            endpoints,
+            burst,
+            parser,
+            own_mac: shared.interface.mac,
+            link,
+            counters: counters.clone(),
+            others,
+            tap: received,
+            shared: shared.clone(),
+            kernel: kernel.clone(),
+            present,
+        };
+        let transmit = Transmit { tx, lanes, owes: false, counters: counters.clone(), tap: sent };
+        let park_fds = vec![arrivals.as_raw_fd()];
+        let next_refresh = Nanos(0);
+        let told = counters.clone();
+        let errand = Errand {
+            shared,
+            neighbours,
+            below: self.below,
+            kernel,
+            arrivals,
+            sockets,
+            copying,
+            counters: told,
+            card: Arc::default(),
+            losses: None,
+            next_refresh,
+        };
+        Ok(Duties { receive, transmit, errand, park_fds, counters })
+    }
+}
+
+/// What [`Nic::start`] gives.
+pub struct Duties {
+    /// First of its thread: the gateway's ingress behind it.
+    pub receive: Receive,
+    /// Last of its thread: publisher and egress before it.
+    pub transmit: Transmit,
+    /// On a thread without haste.
+    pub errand: Errand,
+    /// What that thread may park on.
+    pub park_fds: Vec<RawFd>,
+    /// Counters of all three.
+    pub counters: Arc<NicCounters>,
+}
+
+impl Duties {
+    /// Counters, for whoever prints them.
+    pub fn counters(&self) -> Arc<dyn CounterSet> {
+        self.counters.clone()
+    }
+}
+
+impl NicShared {
+    /// The interface's Ethernet address, as the errand has seen it last.
+    #[inline]
+    pub(super) fn own_mac(&self) -> MacAddress {
+        unpack(self.own_mac.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn plan(&self) -> std::sync::MutexGuard<'_, Plan> {
+        // Only set-up holds it, and a panic there ends the start.
+        self.plan.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+    }
+}

@@ -1,0 +1,219 @@
+//! The start of a node: finds its identity and its Raft file, follows a request of `force`, and makes its two agents.
+
+use super::file::{self, RaftFile, State, Survivor};
+use super::group::{Group, Voters};
+use super::home::{self, Force, Identity};
+use super::link::{Link, digest};
+use super::member::Member;
+use super::peer::Peer;
+use super::place::Place;
+use super::report::Report;
+use super::settings::Settings;
+use super::shared::Shared;
+use crate::timekeeper::Timekeeper;
+use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
+use rialto_exchange::rules::CORE_VERSION;
+use rialto_net::AnyPort;
+use rialto_store::{Storage, StoreError, original};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+/// The two ports of a node.
+pub struct Ports {
+    /// Raft's messages, and the answers to this node's fetches.
+    pub raft: AnyPort,
+    /// Reports, the fetches of other nodes, and the console.
+    pub peer: AnyPort,
+}
+
+/// What the simulator varies.
+#[derive(Clone, Copy, Debug)]
+pub struct Tuning {
+    /// Entries that a new Raft file holds; at least 64.
+    pub ring_slots: u32,
+    /// All voters have the same first timeout, so that votes split.
+    pub same_timeouts: bool,
+}
+
+/// Three quarters of them hold 80,000 orders under load: a third of a second at the peak.
+const RING_SLOTS: u32 = 8_184;
+const _: () = assert!(file::file_bytes(RING_SLOTS) as u64 <= RAFT_FILE_BYTES);
+
+impl Default for Tuning {
+    fn default() -> Tuning {
+        Tuning { ring_slots: RING_SLOTS, same_timeouts: false }
+    }
+}
+
+impl Report {
+    /// The report of a node with this configuration that has not done anything yet.
+    pub fn of_config(config: &Config, cluster: &ClusterConfig) -> Report {
+        let short = |bytes: &[u8]| {
+            u64::from_le_bytes(digest(&cluster.key, bytes)[..8].try_into().expect("8 of 32 bytes"))
+        };
+        let operators = config.operators.iter().map(|o| format!("operator {} {:?}", o.name, o.key));
+        let sessions = config.sessions.iter().map(|session| {
+            let mut allow = session.allow.clone();
+            allow.sort_unstable();
+            format!("session {} {:?} {allow:?}", session.spec.user.text(), session.key)
+        });
+        let signers = config.admin.iter().flat_map(|admin| &admin.operators).map(|signer| {
+            let mut allow = signer.allow.clone();
+            allow.sort_unstable();
+            format!("signer {} {:?} {:?} {allow:?}", signer.name, signer.key, signer.firm)
+        });
+        let mut lines: Vec<String> = operators.chain(signers).chain(sessions).collect();
+        lines.sort_unstable();
+        lines.push(format!("gateway {:?}", config.gateway.key));
+        lines.extend(config.services_key.map(|key| format!("services {key:?}")));
+        lines.extend(config.audit.key.map(|key| format!("audit {key:?}")));
+        let zone = config.zone.as_ref().map(|zone| zone.name().to_string());
+        let hours =
+            (config.schedule, config.day.begin, config.day.end, zone, config.zone_offset_minutes);
+        let next = |after: &u64| config.calendar.as_ref()?.next(after + 1);
+        let days = std::iter::successors(next(&0), next);
+        let calendar: Vec<_> =
+            days.map(|day| config.day_times(day).map(|times| times.market)).collect();
+        let rules = (config.durability, cluster.failover, cluster.election_ms, hours, calendar);
+        let mut rules = format!("{} {rules:?}", config.name.text());
+        if let Some(admin) = &config.admin {
+            rules += &format!(" {} {}", admin.two_people, admin.request_seconds);
+        }
+        if config.later().two_people_keys {
+            rules += " two_people_keys";
+        }
+        let calls = [config.trading.opening_seconds, config.trading.closing_seconds];
+        if calls != [0; 2] {
+            rules += &format!(" calls {calls:?}");
+        }
+        Report {
+            id: cluster.node,
+            venue: short(config.name.text().as_bytes()),
+            keys: short(lines.join("\n").as_bytes()),
+            rules: short(rules.as_bytes()),
+            core_version: CORE_VERSION,
+            group: Group { voters: Voters::of(cluster.voters.iter().copied()), ..Group::default() },
+            ..Report::default()
+        }
+    }
+}
+
+/// Opens the node of `config`, whose `[cluster]` is `cluster`. `hot` is the root of the hot tier. `force` is the request that
+/// waits; a day that it gives up must have its mark already. Err: a file cannot be read or written, or `force` would now lose commands.
+pub fn open(
+    (config, cluster): (&Config, &ClusterConfig),
+    (storage, hot): (&Arc<dyn Storage>, &Path),
+    ports: Ports,
+    tuning: Tuning,
+    (force, keeper): (Option<Force>, Timekeeper),
+) -> Result<(Member, Peer), StoreError> {
+    let (files, data) = (&**storage, config.data.as_path());
+    let random = || files.random().map_err(|e| StoreError::io("make an id for", data, e));
+    for dir in [data, hot] {
+        rialto_store::make_dir(files, dir)?;
+    }
+    let mut report = Report::of_config(config, cluster);
+    home::refuse_diverged(files, data)?;
+    let stored = Identity::read(files, data)?;
+    let mut identity = match stored {
+        Some(identity) => identity,
+        None => Identity { home: random()?, group: report.group, hot: 0 },
+    };
+    let fresh = State { home: identity.home, slots: tuning.ring_slots, ..State::default() };
+    let mut content =
+        identity.survivor(files, data, hot)?.ok_or(fresh.emptied(identity.group, random()?));
+    let place = home::place(storage, data)?;
+    let state = content.as_mut().map_or_else(|state| state, |found| &mut found.state);
+    if state.group.generation == 0 {
+        state.group = report.group;
+    }
+    if original::copy_id(files, data).is_some() {
+        (report.copied, state.id) = (1, random()?);
+    }
+    report.kept = content.as_ref().map(Survivor::end).unwrap_or_default();
+    if let Some(force) = force
+        && !follow(force, &mut content, cluster.node, place, random()?)
+    {
+        Force::remove(files, data)?;
+        let why =
+            "the node has lost its Raft file since `rialto cluster force`. Run that command again";
+        return Err(StoreError::NotALog { path: data.into(), why: why.into() });
+    }
+    identity.group = content.as_ref().map_or_else(|state| state.group, Survivor::group);
+    identity.hot = home::root_checksum(files, hot);
+    // A node whose disk is full must still start. The peer stores a newer group when it can.
+    if stored.is_none_or(|stored| stored.hot != identity.hot) {
+        // A file that the new root has from earlier must not count.
+        home::remove(files, hot, file::NAME)?;
+        identity.write(files, data)?;
+    }
+    let kept = stored.filter(|stored| stored.hot == identity.hot).unwrap_or(identity);
+
+    let syncs = config.durability == Durability::Disk;
+    let (dir, other) = if syncs { (data, hot) } else { (hot, data) };
+    let path = dir.join(file::NAME);
+    let file = RaftFile::create(files, &path, content, syncs);
+    let file = file.map_err(|error| StoreError::io("create", &path, error))?;
+    // The other file is out of date as soon as this node confirms anything.
+    home::remove(files, other, file::NAME)?;
+    Force::remove(files, data)?;
+    // Only now does no file say any more that the node has forgotten nothing.
+    original::renew(files, data);
+    let settings = Settings::new(config, cluster);
+
+    (report.group, report.place, report.clock_unchecked) = (identity.group, place, 1);
+    let now = keeper.read().steady;
+    let shared = Arc::new(Shared {
+        board: Default::default(),
+        settings: settings.clone().into(),
+        stop: Default::default(),
+        closed: Default::default(),
+        turn: 0.into(),
+        term: 0.into(),
+        closing_turn: 0.into(),
+        leaves: false.into(),
+        storage: storage.clone(),
+        data: data.into(),
+        in_memory: (!syncs).then(|| file.handle()),
+    });
+    let numbers = Arc::new(AtomicU64::new(now.0));
+    let link = |port| Link::new(port, &settings.keys, cluster.node, numbers.clone());
+    let member = Member::new(
+        cluster,
+        link(ports.raft),
+        file,
+        report,
+        shared.clone(),
+        (tuning, random()?),
+        now,
+    );
+    Ok((member, Peer::new(settings.clone(), link(ports.peer), kept, shared, keeper)))
+}
+
+/// Makes node `own` the only voter of a new generation. False: it may lack commands, and the operator has not accepted that.
+fn follow(
+    force: Force,
+    content: &mut Result<Survivor, State>,
+    own: u8,
+    place: Place,
+    origin: u64,
+) -> bool {
+    let state = content.as_ref().map_or_else(|state| *state, |found| found.state);
+    if state.group.generation > force.after && state.joined != 0 {
+        return true; // an earlier start did it
+    }
+    let newest = Group { cluster: force.cluster, generation: force.after, ..state.group };
+    let mut group = newest.next(origin, Voters::of([own]), place);
+    group.after_loss = group.after_loss.max(force.with_loss);
+    match content {
+        _ if force.with_loss != 0 => *content = Err(state.founding(group)),
+        // The entries stay, and so does the term: the day continues.
+        Ok(found) if found.has_everything(own, &place) => {
+            let base = file::Point { voters: group.voters, ..state.base };
+            found.state = State { group, base, leader: own, ..state };
+        }
+        _ => return false,
+    }
+    true
+}

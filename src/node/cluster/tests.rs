@@ -1,0 +1,366 @@
+//! The parts of a node by themselves. `sim --cluster` tests them together.
+
+use super::entry::{self, Draft, Entry, VoterChange};
+use super::file::{Point, RaftFile, State, Survivor};
+use super::group::{Change, review};
+use super::link::{Kind, Link, RaftCounters};
+use super::*;
+use raft::eraftpb::{Message, MessageType};
+use rialto_base::types::{Nanos, Seq};
+use rialto_net::{AnyPort, MemoryNetwork, Port};
+use rialto_store::{MemoryStorage, Storage};
+use std::net::SocketAddrV4;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+const FILE: &str = "/memory/raft";
+
+fn place(seq: u64) -> Place {
+    Place { day: day_number("2026-12-23"), log: 7, seq: Seq(seq), state: DayState::Open }
+}
+
+/// The entry with the one command after `after`.
+fn commands(after: u64) -> Vec<u8> {
+    let mut draft = Draft::new(place(after), Nanos(0));
+    draft.push((3, 2), Nanos(0x0102), |out| out.copy_from_slice(b"ab"));
+    draft.take().unwrap()
+}
+
+fn group(voters: &[u8]) -> Group {
+    Group::default().next(9, Voters::of(voters.iter().copied()), place(0))
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[test]
+fn days_are_ordered_as_their_names() {
+    let names = ["2026-12-23", "2026-12-23-B", "2026-12-23-Z", "2026-12-24"];
+    assert!(names.map(day_number).is_sorted_by(|a, b| a < b));
+    assert_eq!(names.map(|name| day_name(day_number(name))), names);
+}
+
+/// Nodes of two releases talk to each other during an upgrade.
+#[test]
+fn an_append_has_the_documented_bytes() {
+    let entries = vec![message::to_raft(6, 2, &commands(4))].into();
+    let sent = Message {
+        msg_type: MessageType::MsgAppend,
+        term: 2,
+        log_term: 1,
+        index: 5,
+        commit: 4,
+        entries,
+        ..Message::default()
+    };
+    let mut out = [0; link::BODY_BYTES_MAX];
+    let len = message::encode(&sent, 0xAA, &mut out);
+    let head = "0000aa00000000000000020000000000000001000000000000000500000000000000\
+                040000000000000000000000000000000000000000000000";
+    let entry =
+        "0200000000000000220043414a51000700000004000000000000000102010000000000000100030002006162";
+    assert_eq!(hex(&out[..len]), format!("{head}{entry}"));
+    assert_eq!(message::decode(&out[..len]), Some((sent, 0xAA)));
+    assert!(
+        (0..len)
+            .filter(|cut| message::decode(&out[..*cut]).is_some())
+            .eq([message::MessageHead::SIZE])
+    );
+}
+
+#[test]
+fn full_appends_are_padded_to_one_size_and_short_ones_are_not() {
+    let padded = |size| {
+        let mut draft = Draft::new(place(0), Nanos(0));
+        draft.push((3, size), Nanos(0), |out| out.fill(0));
+        let entries = vec![message::to_raft(1, 1, &draft.take().unwrap())].into();
+        let sent =
+            Message { msg_type: MessageType::MsgAppend, term: 1, entries, ..Message::default() };
+        let mut out = [0xFF; link::BODY_BYTES_MAX];
+        let len = message::encode(&sent, 1, &mut out);
+        let len = message::pad(&mut out, len);
+        assert_eq!(message::decode(&out[..len]), Some((sent, 1)));
+        len
+    };
+    assert_eq!([70, 1_100, 1_180, GENESIS_BYTES_MAX].map(padded), [170, 1_284, 1_284, 1_284]);
+}
+
+#[test]
+fn a_link_drops_and_counts_what_is_not_new_and_signed() {
+    let network = MemoryNetwork::new();
+    let [one, two]: [SocketAddrV4; 2] = ["10.0.0.1:1", "10.0.0.2:1"].map(|a| a.parse().unwrap());
+    let link = |address, key: u8, id, number| {
+        Link::new(
+            AnyPort::Memory(network.bind(address).unwrap()),
+            &[[key; 32]; 2],
+            id,
+            Arc::new(AtomicU64::new(number)),
+        )
+    };
+    let (mut receiver, c) = (link(two, 1, 2, 1), RaftCounters::default());
+    let mut deliver = |mut sender: Link, to| {
+        sender.send((to, two), Kind::Report, |_| 0);
+        sender.port.flush();
+        let mut taken = 0;
+        receiver.receive([&c.received, &c.wrong_mac, &c.old_number, &c.malformed], |_, _, _| {
+            taken += 1;
+            Ok(())
+        });
+        [taken, c.wrong_mac.get(), c.old_number.get(), c.malformed.get()]
+    };
+    assert_eq!(deliver(link(one, 1, 1, 100), 2), [1, 0, 0, 0]);
+    assert_eq!(deliver(link(one, 9, 1, 101), 2), [0, 1, 0, 0]);
+    assert_eq!(deliver(link(one, 1, 1, 100), 2), [0, 1, 1, 0]);
+    assert_eq!(deliver(link(one, 1, 1, 101), 3), [0, 1, 1, 1]);
+    // After a restart with a clock that was set back.
+    let restarted = link(one, 1, 1, 5);
+    restarted.pass(100);
+    assert_eq!(deliver(restarted, 2), [1, 1, 1, 1]);
+}
+
+/// A file of a first voter with the entries 2 to `last` of term 1.
+fn file(storage: &MemoryStorage, voters: &[u8], last: u64) -> RaftFile {
+    storage.create_dir_all(Path::new("/memory")).unwrap();
+    let state = State { slots: 64, ..State::default() }.founding(group(voters));
+    let mut file = RaftFile::create(storage, Path::new(FILE), Err(state), false).unwrap();
+    (2..=last).for_each(|index| file.append(&message::to_raft(index, 1, &commands(index - 2))));
+    file.save().unwrap();
+    file
+}
+
+fn survivor(storage: &MemoryStorage) -> Option<Survivor> {
+    Survivor::read(storage, Path::new(FILE)).unwrap()
+}
+
+#[test]
+fn a_crash_leaves_the_beginning_of_one_log() {
+    let storage = MemoryStorage::new(1, Path::new("/memory"));
+    let mut file = file(&storage, &[1, 2, 3], 10);
+    let found = || survivor(&storage).map(|found| (found.state.last, found.state.term));
+    file.append(&message::to_raft(11, 1, &commands(9)));
+    assert_eq!(found(), Some((10, 1)), "an entry counts when the state is saved");
+    // A new leader replaces entry 6. The old entries after it are still in the ring.
+    file.append(&message::to_raft(6, 2, &[]));
+    assert_eq!(found(), Some((6, 2)));
+    file.state.commit = 6;
+    file.save().unwrap();
+    let (path, state) = (Path::new(FILE), file.state.count % 2 * 4_096 + 20);
+    storage.damage(path, state, 1);
+    assert_eq!(survivor(&storage).unwrap().state.commit, 1, "the other copy of the state");
+    storage.damage(path, state, 1);
+    storage.damage(path, 8_192 + 4 * 1_280 + 40, 1);
+    assert!(found().is_none(), "a file that lacks a committed entry is lost");
+}
+
+#[test]
+fn the_ring_keeps_what_is_not_applied() {
+    let storage = MemoryStorage::new(1, Path::new("/memory"));
+    let mut file = file(&storage, &[1], 65);
+    assert_eq!((file.room_after(65), file.compact(&place(0))), (0, false));
+    (0..5).for_each(|_| file.applied = file.entry_after(&file.applied).1);
+    assert!(file.compact(&place(0)));
+    assert_eq!(
+        (file.room_after(65), file.state.base),
+        (5, Point { index: 6, place: place(5), ..file.applied })
+    );
+}
+
+#[test]
+fn only_one_of_two_voters_has_everything() {
+    let has_everything = |voters: &[u8], change: Option<(u8, [u8; 3])>| {
+        let storage = MemoryStorage::new(1, Path::new("/memory"));
+        let mut file = file(&storage, voters, 3);
+        if let Some((id, ids)) = change {
+            file.append(&message::to_raft(
+                4,
+                1,
+                &entry::changing(VoterChange { origin: 9, id, ids }),
+            ));
+            file.save().unwrap();
+        }
+        survivor(&storage).unwrap().has_everything(2, &place(0))
+    };
+    assert!(has_everything(&[1, 2], None));
+    assert!(!has_everything(&[1, 2, 3], None));
+    // The leader may have committed these changes, and continued without node 2.
+    assert!(!has_everything(&[1, 2], Some((3, [1, 2, 3]))));
+    assert!(!has_everything(&[1, 2], Some((2, [1, 0, 0]))));
+}
+
+#[test]
+fn a_voter_without_its_file_waits_for_every_other_voter() {
+    let group = group(&[1, 2, 3]);
+    let state = State::default().emptied(group, 77);
+    let own = Report { id: 1, group, place: place(5), ..Report::default() };
+    let teller = |id, term, last_term, last_index| Report {
+        id,
+        joined: 1,
+        seen: 77,
+        term,
+        last_term,
+        last_index,
+        ..own
+    };
+    let (two, three) = (teller(2, 6, 4, 90), teller(3, 5, 5, 80));
+    let waits = |others: &[Report]| review(&state, &own, others, (true, 3), 1).is_none();
+    assert!(waits(&[two]));
+    assert!(waits(&[two, Report { seen: 76, ..three }]), "a report from before the loss");
+    assert!(waits(&[two, Report { joined: 0, ..three }]), "two have lost their file during a day");
+    let Some(Change::Restart(told)) = review(&state, &own, &[two, three], (true, 3), 1) else {
+        panic!()
+    };
+    assert_eq!((told.term, told.vote, told.floor_term, told.floor_index), (6, 1, 5, 80));
+
+    // Between two days nothing can be missing: a new group begins.
+    let ended = Place { state: DayState::Ended, ..place(5) };
+    let others = [Report { place: ended, ..two }, Report { joined: 0, ..three }];
+    let Some(Change::Restart(founded)) = review(&state, &own, &others, (true, 3), 1) else {
+        panic!()
+    };
+    assert_eq!((founded.group.generation, founded.base.place), (2, ended));
+}
+
+#[test]
+fn a_voter_that_missed_a_removal_cannot_tell_the_other_what_it_has_forgotten() {
+    // Nodes 1 and 3 have committed entry 4 and the removal of node 3. Node 2 hears of that in a report.
+    let mut file = file(&MemoryStorage::new(1, Path::new("/memory")), &[1, 2, 3], 3);
+    assert!(!file.lacks_change_of_voters());
+    file.state.group.voters = Voters { index: 5, ids: [1, 2, 0] };
+    file.append(&message::to_raft(4, 1, &commands(2)));
+    assert!(file.lacks_change_of_voters());
+
+    let group = file.state.group;
+    let own = Report { id: 1, group, place: place(5), ..Report::default() };
+    let joins = |forgotten| {
+        let two = Report { id: 2, joined: 1, seen: 77, forgotten, ..own };
+        review(&State::default().emptied(group, 77), &own, &[two], (true, 3), 1).is_some()
+    };
+    assert_eq!([joins(1), joins(0)], [false, true]);
+
+    let removal = VoterChange { origin: 9, id: 3, ids: [1, 2, 0] };
+    file.append(&message::to_raft(5, 1, &entry::changing(removal)));
+    assert!(!file.lacks_change_of_voters(), "it need not know that the entry is committed");
+}
+
+#[test]
+fn an_accepted_loss_outlasts_a_generation_that_began_no_day() {
+    let start = Place { state: DayState::Ended, ..place(5) };
+    let group = Group { start, after_loss: 2, ..group(&[1]) };
+    for (place, skipped) in [(start, 2), (Place { day: day_number("2026-12-24"), ..start }, 0)] {
+        let own = Report { id: 1, group, place, ..Report::default() };
+        let change = review(&State::default().emptied(group, 77), &own, &[], (true, 3), 1);
+        let Some(Change::Restart(founded)) = change else { panic!() };
+        assert_eq!(founded.group.after_loss, skipped);
+    }
+}
+
+#[test]
+fn no_generation_begins_by_itself_before_the_one_that_it_follows() {
+    let group = Group { start: Place { state: DayState::Ended, ..place(5) }, ..group(&[1]) };
+    // The only voter has an empty disk, and has heard of the generation from a copy without any day.
+    let [own, copy] = [1, 2].map(|id| Report { id, group, ..Report::default() });
+    let founds =
+        |copy| review(&State::default().emptied(group, 77), &own, &[copy], (true, 3), 1).is_some();
+    assert!(!founds(copy));
+    assert!(founds(Report { place: group.start, ..copy }));
+}
+
+#[test]
+fn a_generation_that_began_by_itself_gives_way_to_a_forced_one_of_its_number() {
+    let (old, ended) = (group(&[1, 2, 3]), Place { state: DayState::Ended, ..place(5) });
+    let by_itself = Group { founders: [7; 24], ..old.next(10, old.voters, ended) };
+    let forced = Group { after_loss: 1, ..old.next(11, Voters::of([2]), ended) };
+    let hears = |(id, group), place, (other, heard)| {
+        let own = Report { id, group, place, joined: 1, ..Report::default() };
+        let other = Report { id: other, group: heard, ..own };
+        assert!(!other.is_foreign_to(&own));
+        review(&State { id: 77, ..State::default() }.founding(group), &own, &[other], (true, 3), 1)
+    };
+    assert!(hears((2, forced), ended, (1, by_itself)).is_none());
+    let Some(Change::Restart(copy)) = hears((1, by_itself), ended, (2, forced)) else { panic!() };
+    assert_eq!((copy.group, copy.joined), (forced, 0));
+    let next_day = Place { day: day_number("2026-12-24"), ..place(1) };
+    assert!(matches!(hears((1, by_itself), next_day, (2, forced)), Some(Change::Foreign(_))));
+    assert!(forced.is_foreign_to(&Group { origin: 12, ..forced }), "two that were forced");
+}
+
+#[test]
+fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
+    let ended = Place { state: DayState::Ended, ..place(32) };
+    let mut fetcher = fetch::Fetcher::default();
+    fetcher.take(fetch::Answer::End(ended, 7), 1, &mut log::DayLog::new(ended), Nanos(0));
+    assert_eq!(fetcher.end_hash, None);
+}
+
+#[test]
+fn a_hash_of_the_day_before_is_not_compared_with_one_of_today() {
+    let engine = rialto_path::board::EngineStatus::default();
+    let mut hashes = hashes::Hashes::default();
+    let mut compare = |place: Place, own_tick: u64, (tick, tick_hash): (u64, u64)| {
+        let report =
+            |id, tick| Report { id, place, tick: Seq(tick), tick_hash, ..Report::default() };
+        hashes.compare(&engine, &report(1, own_tick), &[report(2, tick), report(3, tick)], Nanos(0))
+    };
+    // The new day's engine runs, and all three still report the end of the day before.
+    assert_eq!(compare(Place { state: DayState::Ended, ..place(18) }, 0, (18, 0xAA)), None);
+    let today = Place { day: day_number("2026-12-24"), ..place(18) };
+    engine.note_tick(Seq(18), 0xBB);
+    assert_eq!(compare(today, 18, (18, 0xBB)), None);
+    engine.note_tick(Seq(19), 0xBB);
+    assert_eq!(compare(today, 19, (19, 0xCC)), Some(Stop::Diverged { command: Seq(19), from: 2 }));
+}
+
+#[test]
+fn a_batch_is_full_before_it_outgrows_a_datagram() {
+    let (mut draft, size) =
+        (Draft::new(place(0), Nanos(9)), rialto_exchange::command::PLAIN_COMMAND_BYTES_MAX);
+    while draft.has_room() {
+        draft.push((1, size), Nanos(8), |out| out.fill(1));
+    }
+    let bytes = draft.take().unwrap();
+    let Some(Entry::Commands(batch)) = Entry::decode(&bytes) else { panic!() };
+    assert!(
+        batch
+            .commands(3)
+            .map(|(seq, stamp, _)| (seq.0, stamp.time.0))
+            .eq((1..=14).map(|seq| (seq, 9)))
+    );
+    assert_eq!((draft.end(), draft.take()), (place(14), None));
+}
+
+#[test]
+fn a_note_of_divergence_refuses_a_start_even_if_it_cannot_be_read() {
+    let (data, storage) = (tempfile::tempdir().unwrap(), rialto_store::files());
+    let refusal = || home::refuse_diverged(&*storage, data.path()).err().map(|e| e.to_string());
+    assert_eq!(refusal(), None);
+    home::note_diverged(&*storage, data.path(), "its state differs").unwrap();
+    assert!(refusal().unwrap().contains("its state differs"));
+    let note = data.path().join("diverged");
+    std::fs::remove_file(&note).unwrap();
+    std::fs::create_dir(&note).unwrap();
+    assert!(refusal().unwrap().contains("diverged"));
+}
+
+#[test]
+fn the_time_is_the_majoritys_then_the_agreed_one_then_the_first_after_the_log() {
+    let at = |seconds: i64| {
+        let ns = seconds * 1_000_000_000;
+        clocks::Clocks { host: ns, trusted: ns, ..Default::default() }
+    };
+    let agreed = |seconds| clocks::Clocks { is_agreed: true, ..at(seconds) };
+    for (voters, last, time) in [
+        (vec![agreed(10), at(900), at(904)], Some(0), Some(900)),
+        (vec![at(10), agreed(900)], Some(0), Some(900)),
+        (vec![at(900), at(60), at(-10)], Some(0), Some(60)),
+        (vec![at(10), at(900)], None, None),
+        (vec![at(10)], Some(0), None),
+    ] {
+        assert_eq!(
+            clocks::cluster_time(&voters, last),
+            time.map(|time| at(time).host),
+            "{voters:?}"
+        );
+    }
+}

@@ -1,0 +1,439 @@
+//! Raft itself: gives messages, ticks and proposals to tikv's `RawNode`, stores what it asks for, and sends its messages.
+//!
+//! It guards the crate against a node that has forgotten entries and against a full ring. Must not know who may lead.
+
+use super::entry::{self, Entry, VoterChange};
+use super::file::{Point, RaftFile, State};
+use super::group::Voters;
+use super::link::{Kind, Link};
+use super::log::DayLog;
+use super::message;
+use super::place::Place;
+use raft::eraftpb::{ConfChange, ConfChangeType, Message, MessageType};
+use raft::{ProgressState, RawNode, SnapshotStatus, StateRole};
+use rialto_base::planted::{self, Bug};
+use rialto_control::config::ClusterConfig;
+use rialto_net::Port;
+use std::io;
+
+/// Ticks in `cluster.election_ms`. A leader sends a heartbeat at each one.
+pub(super) const ELECTION_TICKS: usize = 10;
+/// A snapshot that was not confirmed is sent again after so many ticks.
+const SNAPSHOT_TICKS: u64 = 3;
+/// Bytes of entries in one message, unless a single entry is longer.
+const MESSAGE_BYTES: u64 = 1_100;
+/// Messages to one follower without an answer, for each 4 ms of the round trip. They fit into a receive buffer of the kernel's default size.
+const IN_FLIGHT_MAX: usize = 128;
+/// The same for the longest round trip and the largest buffer: as many as a leader has entries under way.
+pub(super) const WINDOW_MAX: usize = 2_048;
+/// The longest timeout: several round trips of 2 s, in ticks of 2 ms.
+const TIMEOUT_TICKS_MAX: usize = 1 << 14;
+/// Entries applied in one cycle.
+const APPLY_MAX: usize = 32;
+
+/// A node's Raft. It does nothing while the file's state is not `joined`.
+pub(super) struct Voter {
+    /// `None` only while it is replaced.
+    node: Option<RawNode<RaftFile>>,
+    own: u8,
+    /// A snapshot that waits until the log has the commands up to its place.
+    snapshot: Option<(Message, Place)>,
+    ticks: u64,
+    /// The last leader has asked for votes, and has an older log than this node.
+    pub outlives_leader: bool,
+    /// Heartbeats in a row that commit entries which this node does not have.
+    beyond_log: usize,
+    /// A leader has another entry where this node has a committed one.
+    pub is_contradicted: bool,
+    /// Messages that may be on their way to one follower.
+    in_flight_max: usize,
+    /// The voters that have said that they take a padded append.
+    pub take_padding: Voters,
+}
+
+impl Voter {
+    pub fn new(own: u8, file: RaftFile) -> Voter {
+        Voter {
+            node: Some(raw_node(own, file)),
+            own,
+            snapshot: None,
+            ticks: 0,
+            outlives_leader: false,
+            beyond_log: 0,
+            is_contradicted: false,
+            in_flight_max: IN_FLIGHT_MAX,
+            take_padding: Voters::default(),
+        }
+    }
+
+    fn node(&self) -> &RawNode<RaftFile> {
+        self.node.as_ref().expect("replaced within one call")
+    }
+
+    fn node_mut(&mut self) -> &mut RawNode<RaftFile> {
+        self.node.as_mut().expect("replaced within one call")
+    }
+
+    pub fn raft(&self) -> &raft::Raft<RaftFile> {
+        &self.node().raft
+    }
+
+    pub fn file(&self) -> &RaftFile {
+        self.node().store()
+    }
+
+    pub fn file_mut(&mut self) -> &mut RaftFile {
+        self.node_mut().mut_store()
+    }
+
+    pub fn state(&self) -> &State {
+        &self.file().state
+    }
+
+    /// Drops the Raft log, and continues with `state`.
+    pub fn restart(&mut self, state: State) -> io::Result<()> {
+        self.file_mut().state = state;
+        self.file_mut().restart_at(state.base);
+        self.resume(*self.state())
+    }
+
+    /// Continues with `state` and the entries of the file.
+    pub fn resume(&mut self, state: State) -> io::Result<()> {
+        let mut file = self.node.take().expect("replaced within one call").raft.r.raft_log.store;
+        file.state = state;
+        let saved = file.save();
+        *self = Voter::new(self.own, file);
+        saved
+    }
+
+    /// Raft leaves a leader in office that has applied its own removal. It takes no proposals.
+    pub fn leads(&self) -> bool {
+        self.raft().state == StateRole::Leader && self.raft().promotable()
+    }
+
+    /// Term and index of the last entry.
+    pub fn last(&self) -> (u64, u64) {
+        (self.raft().raft_log.last_term(), self.raft().raft_log.last_index())
+    }
+
+    /// Term and index of the newest log that the node was told of when it joined.
+    pub fn floor(&self) -> (u64, u64) {
+        (self.state().floor_term, self.state().floor_index)
+    }
+
+    /// True for a leader that is not handing over, and has applied every entry. One of them is of its own term.
+    pub fn is_established(&self) -> bool {
+        let is_applied = self.file().applied.index == self.last().1 || planted::is(Bug::ServeEarly);
+        self.leads() && self.raft().lead_transferee.is_none() && is_applied
+    }
+
+    /// True if a leader may propose: a few entries fit, and no change of voters is under way.
+    pub fn has_room(&self) -> bool {
+        let (file, last) = (self.file(), self.raft().raft_log.last_index());
+        last - file.applied.index < u64::from(file.state.slots / 4)
+            && file.room_after(last) > 4
+            && (!self.raft().has_pending_conf() || planted::is(Bug::ServeEarly))
+    }
+
+    /// Of a leader: true if voter `id` receives entries as they are made.
+    pub fn replicates_to(&self, id: u8) -> bool {
+        // After a snapshot Raft probes until the next entry, and at night there is none.
+        self.raft()
+            .prs()
+            .get(id.into())
+            .is_some_and(|p| p.state == ProgressState::Replicate || p.matched == self.last().1)
+    }
+
+    /// The place that the log must reach before this node can continue with entries.
+    pub fn wanted(&self) -> Place {
+        let applied = self.file().applied.place;
+        self.snapshot.as_ref().map_or(applied, |(_, place)| applied.later(*place))
+    }
+
+    /// Takes a message of another voter.
+    pub fn step(&mut self, message: Message) {
+        let (last, floor) = (self.last(), self.floor());
+        let end = message.index + message.entries.len() as u64;
+        self.outlives_leader |= message.msg_type == MessageType::MsgRequestPreVote
+            && message.from == u64::from(self.state().leader)
+            && (message.log_term, message.index) < last;
+        let is_dropped = match message.msg_type {
+            _ if self.state().joined == 0 => true,
+            // The node may have confirmed entries that this candidate lacks.
+            MessageType::MsgRequestVote | MessageType::MsgRequestPreVote => {
+                (message.log_term, message.index) < floor
+            }
+            MessageType::MsgTimeoutNow => last < floor || !self.fits_election(),
+            // The leader remembers more of this node than it has. Raft would panic.
+            MessageType::MsgHeartbeat => {
+                self.beyond_log = if message.commit > last.1 { self.beyond_log + 1 } else { 0 };
+                self.beyond_log > 0
+            }
+            MessageType::MsgAppend if self.contradicts(&message) => {
+                self.is_contradicted = true;
+                true
+            }
+            // The ring is full. An append that does not follow the last entry is rejected, and needs no room.
+            MessageType::MsgAppend => message.index <= last.1 && self.file().room_after(end) == 0,
+            // Raft takes the snapshot when the commands are here. A newer one each time would never be reached.
+            MessageType::MsgSnapshot => {
+                if self.snapshot.as_ref().is_none_or(|(waiting, _)| waiting.term < message.term) {
+                    let point = Point::get(&message.get_snapshot().data).unwrap_or_default();
+                    self.snapshot = Some((message, point.place));
+                }
+                return;
+            }
+            _ => false,
+        };
+        if !is_dropped {
+            // The only error is an answer from a node that is no voter any more.
+            let _ = self.node_mut().step(message);
+        }
+    }
+
+    /// True if a present leader has an entry of a later term where this node's entries are committed. Raft rules that
+    /// out, unless a majority has gone back to an earlier state together.
+    fn contradicts(&self, append: &Message) -> bool {
+        let Point { index, term, .. } = self.file().applied;
+        let entries = append.entries.iter().map(|entry| (entry.index, entry.term));
+        let mut named = entries.chain([(append.index, append.log_term)]);
+        append.term >= self.raft().term && named.any(|entry| entry.0 <= index && entry.1 > term)
+    }
+
+    /// True if the leader's heartbeats prove that this node has lost entries that it had confirmed. A few of them may be
+    /// from before a loss that it knows of.
+    pub fn has_forgotten(&self) -> bool {
+        self.beyond_log > ELECTION_TICKS && !planted::is(Bug::TrustsDisk)
+    }
+
+    /// A leader becomes a follower in its term.
+    pub fn step_down(&mut self) {
+        let raft = &mut self.node_mut().raft;
+        raft.become_follower(raft.term, raft::INVALID_ID);
+    }
+
+    /// Of a leader, before each tick: its window, and its wait for answers, grow with the longest round trip. The window is
+    /// at least `room`, the datagrams that each voter's port holds: followers that pause then find all that they have missed.
+    pub fn allow_for(&mut self, room: usize, round_trip_ms: usize, round_trip_ticks: usize) {
+        let window =
+            (IN_FLIGHT_MAX * (1 + round_trip_ms / 4).next_power_of_two()).max(room).min(WINDOW_MAX);
+        let is_new = std::mem::replace(&mut self.in_flight_max, window) != window;
+        // Of so many ticks, those of one election timeout count. They are spread evenly.
+        let span = ELECTION_TICKS + 2 * round_trip_ticks;
+        let waits = self.ticks as usize * ELECTION_TICKS % span >= ELECTION_TICKS;
+        let (voters, raft) = (self.file().applied.voters, &mut self.node_mut().raft);
+        if is_new || window > IN_FLIGHT_MAX {
+            voters.iter().for_each(|id| raft.adjust_max_inflight_msgs(id.into(), window));
+        }
+        raft.election_elapsed = raft.election_elapsed.saturating_sub(waits.into());
+    }
+
+    /// Voter `id` has a new Raft file: it no longer has what it confirmed.
+    pub fn forget_progress(&mut self, id: u8) {
+        let next = self.last().1 + 1;
+        if let Some(progress) = self.node_mut().raft.mut_prs().get_mut(id.into()) {
+            progress.matched = 0;
+            progress.become_probe();
+            progress.next_idx = next;
+        }
+    }
+
+    /// Takes the entry as committed that left this node as the only voter, once a report says so. Nobody else is left
+    /// to tell it. It has that very entry, because both of two voters store what is committed.
+    pub fn commit_last_removal(&mut self) {
+        let voters = self.state().group.voters;
+        if voters.iter().eq([self.own]) && voters.index <= self.last().1 {
+            self.node_mut().raft.raft_log.commit_to(voters.index);
+        }
+    }
+
+    /// True if the ring has room for the first entry of a new leader.
+    pub fn fits_election(&self) -> bool {
+        self.file().room_after(self.last().1) > 0
+    }
+
+    /// One tick. Without a heartbeat for `timeout` ticks the node asks for votes, if it `may_ask`.
+    pub fn tick(&mut self, timeout: usize, may_ask: bool) {
+        self.ticks += 1;
+        let (repeats, voters) =
+            (self.ticks.is_multiple_of(SNAPSHOT_TICKS), self.file().applied.voters);
+        // A single voter wins without a message that could be held back.
+        if self.state().joined == 0 || !(may_ask || self.leads() || voters.count() > 1) {
+            return;
+        }
+        let node = self.node_mut();
+        // Raft draws its timeouts at random. Given ones split fewer votes, and simulated runs repeat.
+        node.raft.set_randomized_election_timeout(timeout.min(TIMEOUT_TICKS_MAX));
+        node.tick();
+        if repeats && node.raft.state == StateRole::Leader {
+            voters.iter().for_each(|id| node.report_snapshot(id.into(), SnapshotStatus::Failure));
+        }
+    }
+
+    /// Asks for votes now.
+    pub fn campaign(&mut self) {
+        self.node_mut().campaign().expect("a local message is always taken");
+    }
+
+    /// Sends a heartbeat now, if the node leads.
+    pub fn ping(&mut self) {
+        self.node_mut().ping();
+    }
+
+    /// Begins to hand over to voter `id`. Raft gives up after an election timeout.
+    pub fn hand_over(&mut self, id: u8) {
+        self.node_mut().transfer_leader(id.into());
+    }
+
+    /// Proposes an entry. The node leads, and is not handing over.
+    pub fn propose(&mut self, entry: Vec<u8>) {
+        assert!(self.last() >= self.floor(), "a voter that has forgotten entries does not lead");
+        self.node_mut().propose(Vec::new(), entry).expect("a leader takes proposals");
+    }
+
+    /// The same for a change of voters.
+    pub fn propose_change(&mut self, change: VoterChange) {
+        let proposed = self.node_mut().propose_conf_change(entry::changing(change), conf(&change));
+        proposed.expect("a leader takes proposals");
+    }
+
+    /// Stores what Raft has changed and sends its messages; returns how many. Requests for votes leave only if the
+    /// node `may_ask`. Err: the disk does not take the Raft file.
+    pub fn flush(
+        &mut self,
+        link: &mut Link,
+        config: &ClusterConfig,
+        log: &DayLog,
+        may_ask: bool,
+    ) -> io::Result<usize> {
+        let syncs = self.snapshot.is_some() && self.node_mut().store().syncs;
+        if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.keeps(place, syncs)) {
+            self.node_mut().step(snapshot).expect("a snapshot is no answer");
+        }
+        let (take_padding, node) = (self.take_padding, self.node_mut());
+        if !node.has_ready() {
+            return Ok(0);
+        }
+        let (State { id, joined, .. }, mut sent) = (node.store().state, 0);
+        let mut send = |mut messages: Vec<Message>| {
+            // Those to one node follow each other, as a bundle needs.
+            messages.sort_by_key(|message| message.to);
+            for (at, message) in messages.iter().enumerate() {
+                assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
+                let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask
+                    || messages.get(at + 1).is_some_and(|next| is_implied(message, next));
+                if let Some(to) = config.member(message.to as u8).filter(|_| !is_held) {
+                    link.send((to.id, to.raft), Kind::Raft, |out| {
+                        let len = message::encode(message, id, out);
+                        if take_padding.has(to.id) { message::pad(out, len) } else { len }
+                    });
+                    sent += 1;
+                }
+            }
+            link.port.flush();
+        };
+        let mut ready = node.ready();
+        // A leader's entries travel while it waits for its disk. In memory it stores them first: if it is killed, it
+        // then has all that the others have, and can be elected again.
+        if node.store().syncs {
+            send(ready.take_messages());
+        }
+        let (leader, hard) = (node.raft.leader_id as u8, node.raft.hard_state());
+        let file = node.mut_store();
+        let before = file.state;
+        (file.state.term, file.state.vote) = (hard.term, hard.vote as u8);
+        let keeps_vote = before.vote == 0 || before.vote == file.state.vote;
+        assert!(
+            hard.term > before.term || hard.term == before.term && keeps_vote,
+            "one vote in a term"
+        );
+        if let Some(point) = Point::get(&ready.snapshot().data) {
+            assert!(log.place.reaches(&point.place), "rule 4: a snapshot needs its commands");
+            file.restart_at(point);
+            file.save()?;
+        }
+        ready.entries().iter().for_each(|entry| file.append(entry));
+        file.state.commit = hard.commit;
+        file.state.leader = if leader == 0 { before.leader } else { leader };
+        let promises = |state: &State| (state.term, state.vote, state.leader);
+        let has_entries = !ready.entries().is_empty() && !planted::is(Bug::ConfirmBeforeStore);
+        if has_entries || promises(&file.state) != promises(&before) {
+            file.compact(&log.archived());
+            file.save()?;
+        }
+        send(ready.take_messages());
+        send(ready.take_persisted_messages());
+        send(node.advance_append(ready).take_messages());
+        let applied = node.store().applied.index.min(node.raft.raft_log.committed);
+        node.advance_apply_to(applied);
+        Ok(sent)
+    }
+
+    /// Frees slots of a ring that is nearly full, also while no entry arrives.
+    pub fn make_room(&mut self, log: &DayLog) -> io::Result<()> {
+        let file = self.file_mut();
+        let is_tight = file.room_after(file.state.last) < u64::from(file.state.slots / 8);
+        if is_tight && file.compact(&log.archived()) { file.save() } else { Ok(()) }
+    }
+
+    /// Gives committed entries to `log`, as far as it takes them; returns how many.
+    pub fn apply(&mut self, log: &mut DayLog) -> usize {
+        let node = self.node_mut();
+        let mut committed = node.raft.raft_log.committed;
+        if planted::is(Bug::AppendBeforeCommit) {
+            committed = node.store().state.last;
+        }
+        let mut done = 0;
+        while node.store().applied.index < committed && done < APPLY_MAX {
+            let before = node.store().applied;
+            let (entry, after) = node.store().entry_after(&before);
+            if !log.apply(&entry, after.term) {
+                break;
+            }
+            if let (Entry::Voters(change), true) = (entry, after.voters != before.voters) {
+                node.apply_conf_change(&conf(&change)).expect("a change leaves a voter");
+            }
+            node.mut_store().applied = after;
+            done += 1;
+        }
+        if done > 0 {
+            node.advance_apply_to(node.store().applied.index.min(node.raft.raft_log.committed));
+        }
+        done
+    }
+}
+
+/// True if `next` confirms all that `message` does. So a burst of appends gets one answer.
+fn is_implied(message: &Message, next: &Message) -> bool {
+    let confirms = |m: &Message| m.msg_type == MessageType::MsgAppendResponse && !m.reject;
+    confirms(message)
+        && confirms(next)
+        && (message.to, message.term) == (next.to, next.term)
+        && message.index <= next.index
+}
+
+fn conf(change: &VoterChange) -> ConfChange {
+    let adds = change.ids.contains(&change.id);
+    let change_type = if adds { ConfChangeType::AddNode } else { ConfChangeType::RemoveNode };
+    ConfChange { change_type, node_id: change.id.into(), ..ConfChange::default() }
+}
+
+fn raw_node(own: u8, file: RaftFile) -> RawNode<RaftFile> {
+    let config = raft::Config {
+        id: own.into(),
+        applied: file.applied.index,
+        election_tick: ELECTION_TICKS,
+        heartbeat_tick: 1,
+        min_election_tick: ELECTION_TICKS,
+        max_election_tick: TIMEOUT_TICKS_MAX + 1,
+        max_size_per_msg: MESSAGE_BYTES,
+        max_inflight_msgs: IN_FLIGHT_MAX,
+        check_quorum: true,
+        pre_vote: true,
+        // The next entry or heartbeat tells the followers what is committed. That halves the datagrams.
+        skip_bcast_commit: true,
+        ..raft::Config::default()
+    };
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    RawNode::new(&config, file, &logger).expect("the constants above are valid")
+}

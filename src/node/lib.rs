@@ -1,0 +1,5 @@
+//! A running node.
+
+pub mod topology;
+pub mod cluster;
+pub mod timekeeper;

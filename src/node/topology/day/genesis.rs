@@ -1,0 +1,219 @@
+//! Which Genesis a day has: the one in its log, or a new one that continues the last closed day.
+//!
+//! Consumes the configuration and what the last closed day left; produces the Genesis that counts. Must not
+//! know agents.
+
+use super::OpenDay;
+use super::acts::ActNotes;
+use super::calendar::{DayPlan, next_day};
+use super::carry::carry;
+use super::loss::Loss;
+use super::{changes, closing, identities, key_changes};
+use crate::topology::{CarryError, Next, StartError, keys};
+use rialto_base::types::*;
+use rialto_control::config::{Config, date_days};
+use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
+use rialto_exchange::genesis::{Administration, Genesis, Link, Register, StoredGenesis};
+use rialto_replay::applier::{NoExchange, read_genesis};
+use rialto_replay::chain::{Seal, SealState};
+use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+impl OpenDay {
+    /// The Genesis that counts: the log's, else one of the configuration with what the last closed day
+    /// left. True when the configuration has changes that wait for the next day.
+    pub fn begin(
+        &mut self,
+        config: &Config,
+        now: Nanos,
+        hash_seed: u64,
+    ) -> Result<(StoredGenesis, bool), StartError> {
+        let Some((stored, _)) = &self.recovered.genesis else {
+            let stored = make(config, &self.storage, &self.plan, now, hash_seed)?;
+            self.recovered.genesis = Some((stored.clone(), Seq(0)));
+            return Ok((stored, false));
+        };
+        key_changes::note(&*self.storage, self.recovered.day.dir(), stored.genesis(), config, now)?;
+        Ok((
+            stored.clone(),
+            !changes::since(stored.genesis(), &as_of_day(config, stored)).is_empty(),
+        ))
+    }
+}
+
+/// `config` under the names of the day `stored`.
+pub(in crate::topology) fn as_of_day<'a>(
+    config: &'a Config,
+    stored: &StoredGenesis,
+) -> Cow<'a, Config> {
+    let names = BTreeSet::from_iter(stored.genesis().accounts.iter().map(|account| account.name));
+    config.named_as(stored.register(), |name| names.contains(&name))
+}
+
+/// The balances that `left` gives to the next day, and `config` under that day's names.
+pub(super) fn as_of_next_day(config: &Config, left: Handover) -> (Cow<'_, Config>, Closing) {
+    let (closing, register) = left.into_next_day();
+    let names = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
+    (config.named_as(&register, |name| names.contains(&name)), closing)
+}
+
+/// The Genesis of the new day `plan`, with what the last closed day left.
+pub(in crate::topology) fn make(
+    config: &Config,
+    storage: &Arc<dyn Storage>,
+    plan: &DayPlan,
+    now: Nanos,
+    hash_seed: u64,
+) -> Result<StoredGenesis, StartError> {
+    if config.is_partial() {
+        return Err(StartError::Partial);
+    }
+    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
+    let (fresh, register) = if let Some(closed) = &plan.from {
+        let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
+        if plan.incarnation > b'A'
+            && let Some(loss) = Loss::after(config, &**storage, closed)?
+        {
+            loss.apply(storage, closed, &mut left.closing, now)?;
+        }
+        let next = continued(config, &**storage, (closed, left), (plan.days, of), &mut notes)?;
+        notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
+        notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
+        notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+        next
+    } else {
+        (of(config), config.register().clone())
+    };
+    let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
+    let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
+    let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
+    Ok(StoredGenesis::continuing(&fresh, identities, register, link.transpose()?)?)
+}
+
+/// The link of the day after `closed`. A seal that is missing or wrong does not stop trading: the link records it.
+fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, StoreError> {
+    let Some(closed) = closed else { return Ok(Link::NONE) };
+    let day = Alpha::new(&closed.date).unwrap_or_default();
+    match Seal::read(storage, &closed.dir) {
+        Ok(Some(seal)) if seal.statement.state != SealState::Open => {
+            return Ok(Link { day, digest: seal.statement.digest() });
+        }
+        Ok(_) => tracing::warn!("day {day} is not sealed: the audit chain begins after it"),
+        Err(error @ StoreError::Io { .. }) => return Err(error),
+        Err(error) => tracing::error!("{error}. The audit chain begins again after day {day}"),
+    }
+    Ok(Link { day, ..Link::NONE })
+}
+
+/// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.
+pub(in crate::topology) fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
+    let references: BTreeMap<Symbol, Price> = day
+        .references
+        .iter()
+        .map(|r| (day.symbols[r.locate.0 as usize - 1].symbol, r.price))
+        .collect();
+    config.set_bands(fresh, |symbol, _| references.get(&symbol).copied());
+}
+
+/// The Genesis and the register of the date `days`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
+/// configuration.
+fn continued(
+    config: &Config,
+    storage: &dyn Storage,
+    (closed, mut left): (&FoundDay, Handover),
+    (days, fresh): (u64, impl Fn(&Config) -> Genesis),
+    notes: &mut ActNotes,
+) -> Result<(Genesis, Register), StartError> {
+    let day = closed.dir.clone();
+    match closed.ended {
+        Some(_) if left.close != Close::Over => {
+            return Err(StartError::Carry { day, cause: CarryError::NotOver });
+        }
+        Some(noted) if noted != left.state_hash => {
+            let replayed = left.state_hash;
+            return Err(StartError::EndedElsewhere { day, replayed, noted });
+        }
+        _ => {}
+    }
+    // A day that was given up can begin again on its own date. Then splits and dividends wait for the end of that day.
+    let date = closed.date.get(..10).and_then(date_days);
+    if closed.ended.is_none() && date == Some(days) {
+        (left.closing.actions, left.closing.adjustments) = (Vec::new(), Vec::new());
+        let unknown = std::mem::take(&mut left.next_names).into_keys();
+        notes.ended.extend(unknown.map(|symbol| {
+            format!("the renaming or delisting of {symbol}: its day was given up. Repeat it")
+        }));
+    }
+    let (config, left) = with_later_acts(config, storage, closed, left)?;
+    let next = carry(&config, &left, fresh(&config), notes)
+        .map_err(|cause| StartError::Carry { day, cause })?;
+    Ok((next, config.register().clone()))
+}
+
+/// [`as_of_next_day`] with what the other files of `day` add to its acts.
+fn with_later_acts<'a>(
+    config: &'a Config,
+    storage: &dyn Storage,
+    day: &FoundDay,
+    mut left: Handover,
+) -> Result<(Cow<'a, Config>, Closing), StoreError> {
+    key_changes::correct(storage, &day.dir, &mut left.closing)?;
+    let blocks = rialto_control::admin::night::blocks(storage, &day.dir)?;
+    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting { record, configured: 0 }));
+    Ok(as_of_next_day(config, left))
+}
+
+/// Refuses a new day whose Genesis could not be made, before anything of it is written. Where the closed day has no
+/// closing balances yet, it is judged later, when they are made.
+pub(in crate::topology) fn accept(
+    config: &Config,
+    storage: &dyn Storage,
+    plan: &DayPlan,
+    now: Nanos,
+) -> Result<(), StartError> {
+    if config.is_partial() {
+        return Err(StartError::Partial);
+    }
+    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
+    let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
+    let Some(left) = closing::read(storage, &closed.dir)? else { return Ok(()) };
+    Ok(continued(config, storage, (closed, left), (plan.days, of), &mut ActNotes::default())?
+        .0
+        .check()?)
+}
+
+/// What carrying from the last closed day into a day that begins `now` would say: for whoever wants to
+/// know hours before.
+pub fn rehearse(config: &Config, storage: &Arc<dyn Storage>, now: Nanos) -> Result<(), StartError> {
+    let (Next::Open(plan) | Next::Wait { plan, .. }) = next_day(config, &**storage, now)?;
+    let Some(closed) = &plan.from else { return Ok(()) };
+    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
+    let left = closing::of_day(storage, closed, false)?;
+    continued(config, &**storage, (closed, left), (plan.days, of), &mut ActNotes::default())
+        .map(drop)
+}
+
+/// How the acts that are in force differ from `config`, and which of them the next day will keep. Reads the newest day.
+/// If that is open and can have acts, its commands behind the last snapshot are applied, with the memory of an exchange.
+pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes, StartError> {
+    let mut notes = ActNotes::default();
+    let Some(day) = newest_days(&**storage, &config.data)?.0 else { return Ok(notes) };
+    if !closing::is_written(&**storage, &day.dir) {
+        let view = DayView::open_in(storage.clone(), &day.dir)?;
+        match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
+            Ok((stored, _)) if stored.genesis().admin != Administration::default() => {}
+            Ok(_) | Err(NoExchange::NotBegun) => return Ok(notes),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let (config, left) =
+        with_later_acts(config, &**storage, &day, closing::of_day(storage, &day, false)?)?;
+    let config = &*config;
+    // `rehearse` reports balances that have no place.
+    if let Ok(next) = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes) {
+        notes.warnings.extend(keys::locked_out(config, &**storage, &next.admin.standing));
+    }
+    Ok(notes)
+}

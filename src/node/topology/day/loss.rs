@@ -1,0 +1,112 @@
+//! A declared loss: an operator says that the venue went on after the end of a day's log, and that this part is gone.
+//!
+//! The next day then has new session names, and the orders end, because any of them may have traded or been canceled.
+//! `restore` and `force` declare it with the day's file `lost`. On one machine `venue.incarnation` does it too.
+
+use super::calendar::DayPlan;
+use super::{closing, consent};
+use crate::topology::StartError;
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_exchange::act::{Deed, Record, Target, Why};
+use rialto_exchange::closing::{Closing, Lasting};
+use rialto_exchange::event::Acted;
+use rialto_store::{FoundDay, Storage, StoreError};
+use std::path::Path;
+use std::sync::Arc;
+
+/// Three letters: the incarnation; `K` if orders are kept; `E` if the day had ended. Otherwise `-`.
+const FILE: &str = "lost";
+
+/// What follows a day after a loss.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Loss {
+    /// The next day has this incarnation, or a later one.
+    pub incarnation: u8,
+    /// Orders that last several days are carried, and the market begins halted.
+    pub keeps_orders: bool,
+}
+
+impl Loss {
+    /// Why `config` cannot keep orders.
+    pub fn cannot_keep(config: &Config) -> Option<&'static str> {
+        config.admin.is_none().then_some(
+            "--keep-orders needs [admin]: the market begins halted, and an operator resumes it",
+        )
+    }
+
+    /// Declares the loss of all that followed `day`. Returns the incarnation, which is none that the day has seen.
+    pub fn declare(self, storage: &dyn Storage, day: &FoundDay) -> Result<u8, StartError> {
+        let unseen = consent::wanted(storage, &day.dir, &DayPlan::of_name(&day.date))? as u8;
+        let before =
+            Loss::read(storage, &day.dir, day.ended.is_some())?.map_or(0, |loss| loss.incarnation);
+        let (letter, path) = (self.incarnation.max(unseen).max(before), day.dir.join(FILE));
+        if letter > b'Z' {
+            return Err(StoreError::NotALog { path, why: "no incarnation follows Z".into() }.into());
+        }
+        let flag = |is, letter| if is { letter } else { b'-' };
+        let text = [letter, flag(self.keeps_orders, b'K'), flag(day.ended.is_some(), b'E'), b'\n'];
+        storage
+            .write_durably(&path, &text)
+            .map_err(|error| StoreError::io("write", &path, error))?;
+        Ok(letter)
+    }
+
+    /// What the file of the day in `dir` declares. A node that has completed the day from the others has lost nothing.
+    pub(super) fn read(
+        storage: &dyn Storage,
+        dir: &Path,
+        has_ended: bool,
+    ) -> Result<Option<Loss>, StoreError> {
+        let path = dir.join(FILE);
+        match storage.read(&path).as_deref() {
+            Ok(&[incarnation @ b'B'..=b'Z', keeps, ended, b'\n']) => Ok((!has_ended
+                || ended == b'E')
+                .then_some(Loss { incarnation, keeps_orders: keeps == b'K' })),
+            Ok(_) => Err(StoreError::NotALog { path, why: "it must contain three letters".into() }),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(StoreError::io("read", &path, error.kind().into())),
+        }
+    }
+
+    /// The loss after the closed `day`, by its file or by `config`.
+    pub(in crate::topology) fn after(
+        config: &Config,
+        storage: &dyn Storage,
+        day: &FoundDay,
+    ) -> Result<Option<Loss>, StartError> {
+        let (noted, incarnation) =
+            (Loss::read(storage, &day.dir, day.ended.is_some())?, config.incarnation);
+        let is_configured = config.cluster.is_none()
+            && day.ended.is_some()
+            && incarnation > noted.map_or(b'A', |loss| loss.incarnation)
+            && char::from(incarnation)
+                >= consent::wanted(storage, &day.dir, &DayPlan::of_name(&day.date))?;
+        let keeps_orders = noted.is_some_and(|loss| loss.keeps_orders);
+        Ok(if is_configured { Some(Loss { incarnation, keeps_orders }) } else { noted })
+    }
+
+    /// Changes `left`, which `day` leaves to a day that begins at `time`. Cost: to keep the orders of a day that was given
+    /// up, applies its commands again from its last snapshot on.
+    pub(super) fn apply(
+        self,
+        storage: &Arc<dyn Storage>,
+        day: &FoundDay,
+        left: &mut Closing,
+        time: Nanos,
+    ) -> Result<(), StartError> {
+        if !self.keeps_orders {
+            left.orders.iter_mut().for_each(|order| order.void = true);
+            return Ok(());
+        }
+        if day.ended.is_none() {
+            left.keep_orders(closing::applied(storage, day)?.0.exchange());
+        }
+        let acted = Acted { time, by: Alpha::new("RECOVERY").unwrap_or_default(), ..Acted::NONE };
+        let why =
+            Why::new("orders were kept after a loss: brokers must reconcile").unwrap_or_default();
+        let deed = Deed::Halt { target: Target::Market, code: Alpha::BLANK };
+        left.acts.push(Lasting { record: Record { acted, deed, why }, configured: 0 });
+        Ok(())
+    }
+}

@@ -1,0 +1,249 @@
+//! The life of a day. This file opens one, with its logs recovered, before any agent exists.
+//!
+//! In order: `calendar` names the day; `carry`, `acts`, `trading` and `genesis` begin a new one; `recover` continues an open one;
+//! `consent`, `loss`, `promise` and `give_up` handle one whose end was lost; `ending`, `close`, `closing` and `identities` end it. `changes`,
+//! `ignored` and `key_changes` compare it with the configuration. `joined` begins or gives up the day of a cluster.
+//!
+//! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
+//! is refused, or given up for its next incarnation where the operator agreed. Must not know agents.
+
+pub(super) mod acts;
+pub(super) mod calendar;
+pub(super) mod carry;
+pub(super) mod changes;
+pub(super) mod close;
+pub(super) mod closing;
+mod consent;
+pub(super) mod ending;
+pub(super) mod genesis;
+mod give_up;
+pub(super) mod identities;
+pub(super) mod ignored;
+mod joined;
+mod key_changes;
+pub(super) mod loss;
+pub(super) mod promise;
+pub(super) mod recover;
+mod lasting;
+
+pub(super) use joined::{give_up_day, remove_unserved, write_first_records};
+
+use crate::cluster::home::Mark;
+use crate::topology::{Next, StartError};
+use calendar::{DayPlan, next_day};
+use recover::RecoveredDay;
+use rialto_base::clock::Clock;
+use rialto_control::config::{Config, Durability, HotTier};
+use rialto_control::host::needs::hot_bytes_min;
+use rialto_replay::applier::NoExchange;
+use rialto_store::{
+    CommitPolicy, Cut, Day, DaySpec, FoundDay, Medium, Storage, files, newest_days, original,
+    retire_ended_days,
+};
+use std::path::Path;
+use std::sync::Arc;
+
+/// The day that a start serves.
+pub struct OpenDay {
+    /// Its logs.
+    pub recovered: RecoveredDay,
+    /// Commands found.
+    pub found: u64,
+    /// Torn tail that was cut off the command log.
+    pub cut: Option<Cut>,
+    /// Its name and its times.
+    pub plan: DayPlan,
+    /// Where its files are.
+    pub storage: Arc<dyn Storage>,
+}
+
+/// Whether the newest day has begun and is not over: a start goes on with it.
+pub(super) fn goes_on(config: &Config) -> bool {
+    let newest = newest_days(&*files(), &config.data);
+    newest.is_ok_and(|(newest, _)| newest.is_some_and(|day| day.ended.is_none()))
+}
+
+/// Opens the day whose turn it is and recovers both logs. Hot tiers of days that are over are given
+/// back. `before_new_day` is called when a day that does not exist yet has been accepted. `is_joined`: a node of a
+/// cluster opens the day that it has.
+pub fn open_day(
+    config: &Config,
+    storage: Arc<dyn Storage>,
+    hot: &Path,
+    clock: impl Clock + Clone,
+    is_joined: bool,
+    before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
+) -> Result<OpenDay, StartError> {
+    let now = clock.now();
+    if config.audit.seals && !is_joined {
+        close::finish_sealed(&storage, &config.data)?;
+    }
+    let plan = match next_day(config, &*storage, now)? {
+        Next::Open(plan) => plan,
+        Next::Wait { until, plan } => {
+            return Err(StartError::BetweenDays { until, date: plan.name() });
+        }
+    };
+    let dir = config.data.join(plan.name());
+    match Mark::read(&*storage, &dir)? {
+        Some(Mark::Begins | Mark::Begun) if !is_joined => {
+            return Err(StartError::ClusterDay { day: dir });
+        }
+        None if is_joined => return Err(NoExchange::NotBegun.into()),
+        _ => {}
+    }
+    let declared = loss::Loss::read(&*storage, &dir, false)?.filter(|_| !is_joined);
+    let agreed = declared.map(|loss| Config {
+        incarnation: loss.incarnation.max(config.incarnation),
+        ..config.clone()
+    });
+    let config = agreed.as_ref().unwrap_or(config);
+    match open_planned(
+        config,
+        storage.clone(),
+        hot,
+        &clock,
+        (plan.clone(), is_joined),
+        before_new_day,
+    ) {
+        Ok(opened) => {
+            let (dir, plan) = (opened.recovered.day.dir(), &opened.plan);
+            if let Some(letter) = consent::note_left_over(&*storage, dir, plan, config)? {
+                tracing::warn!(
+                    "venue.incarnation = \"{letter}\" is not needed: {} has lost nothing and \
+                     continues as \"{}\". You can remove the line",
+                    dir.display(),
+                    char::from(plan.incarnation)
+                );
+            }
+            if !is_joined {
+                note_original(&opened);
+            }
+            Ok(opened)
+        }
+        Err(StartError::MemoryLost { day, wanted }) if char::from(config.incarnation) >= wanted => {
+            give_up::complete(&spec(config, &storage, hot, &plan), config, clock.clone())?;
+            let left = FoundDay { date: plan.name(), dir: day.clone(), ended: None };
+            let mut anew = plan.anew(config, now, left);
+            anew.skip_taken_back(config, &*storage);
+            tracing::warn!(
+                "{} is closed, as its newest records are lost; {} begins with the balances after \
+                 its last archived command",
+                day.display(),
+                anew.name()
+            );
+            open_planned(config, storage, hot, &clock, (anew, false), before_new_day)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Warns if the day, or the one from which it begins, is a copy. A cluster has its own rules for that.
+fn note_original(opened: &OpenDay) {
+    let (storage, dir) = (&*opened.storage, opened.recovered.day.dir());
+    let is_copy = original::copy_id(storage, dir).is_some();
+    let from =
+        opened.plan.from.as_ref().filter(|_| opened.found == 0 && opened.plan.incarnation == b'A');
+    if is_copy || from.is_some_and(|day| original::copy_id(storage, &day.dir).is_some()) {
+        tracing::warn!(
+            "the data directory is a copy. If the venue has run since it was made, numbers are used twice: stop \
+             the venue, and declare the loss with a new letter as venue.incarnation"
+        );
+    }
+    if !is_copy {
+        original::renew(storage, dir);
+    }
+}
+
+fn open_planned(
+    config: &Config,
+    storage: Arc<dyn Storage>,
+    hot: &Path,
+    clock: &impl Clock,
+    (plan, is_joined): (DayPlan, bool),
+    before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
+) -> Result<OpenDay, StartError> {
+    if !storage.exists(&config.data.join(plan.name())) {
+        genesis::accept(config, &*storage, &plan, clock.now())?;
+        before_new_day()?;
+    }
+    let now = clock.now();
+    let spec = spec(config, &storage, hot, &plan);
+    for ended in retire_ended_days(&spec, now) {
+        let (day, hot) = (ended.day.display(), ended.hot.display());
+        match ended.outcome {
+            Ok(true) => tracing::info!("{day} is over: its hot tier {hot} was removed"),
+            Ok(false) => tracing::warn!(
+                "{day} is over, but its archive is incomplete: the missing records are in {hot}"
+            ),
+            Err(error) => {
+                tracing::warn!("{day} is over, but its hot tier {hot} cannot be removed: {error}")
+            }
+        }
+    }
+    let day = Day::open(&spec, now)?;
+    refuse_degraded(config, day.medium(), day.hot_dir())?;
+    let policy = match config.durability {
+        // A cluster's log has committed commands only.
+        Durability::Disk if !is_joined => CommitPolicy::Disk,
+        Durability::Disk | Durability::Memory => CommitPolicy::Memory,
+    };
+    let mut recovered = RecoveredDay::open(day, policy, &config.operators, now)?;
+    recovered.is_raft_synced = is_joined && config.durability == Durability::Disk;
+    if is_joined && recovered.genesis.is_none() {
+        return Err(NoExchange::NotBegun.into());
+    }
+    let day = &recovered.day;
+    // A node of a cluster fetches what it has lost.
+    let lost = !is_joined
+        && promise::was_memory(&*storage, day.dir())
+        && day.may_lack_records(&recovered.commands);
+    // Only the memory of the original shows that a day has lost nothing.
+    let is_copy = |dir: &Path| original::copy_id(&*storage, dir).is_some();
+    let is_declared = !is_joined
+        && recovered.genesis.is_some()
+        && config.incarnation > plan.incarnation
+        && char::from(config.incarnation) >= consent::wanted(&*storage, day.dir(), &plan)?
+        && (!day.was_in_memory()
+            || is_copy(day.dir())
+            || plan.from.as_ref().is_some_and(|before| is_copy(&before.dir))
+            || loss::Loss::read(&*storage, day.dir(), false)?.is_some());
+    if lost || is_declared || give_up::is_given_up(&*storage, day.dir())? {
+        let wanted = consent::wanted(&*storage, day.dir(), &plan)?;
+        let day = day.dir().to_path_buf();
+        if char::from(config.incarnation) >= wanted {
+            give_up::note(&*storage, recovered)?;
+        }
+        return Err(StartError::MemoryLost { day, wanted });
+    }
+    let found = recovered.commands.next_seq.0 - 1;
+    let cut = recovered.commands.cut.take();
+    recovered.take_back_events_of_crash()?;
+    Ok(OpenDay { recovered, found, cut, plan, storage })
+}
+
+/// Err: the hot tier in `dir` lies on a disk, and the configuration does not allow that.
+pub(super) fn refuse_degraded(
+    config: &Config,
+    medium: Medium,
+    dir: &Path,
+) -> Result<(), StartError> {
+    match &config.hot {
+        _ if medium != Medium::Degraded || config.degraded_allowed => Ok(()),
+        HotTier::Auto => Err(StartError::NoRoom { mib: hot_bytes_min(config) >> 20 }),
+        HotTier::Directory(_) => Err(StartError::Degraded { path: dir.to_path_buf() }),
+    }
+}
+
+fn spec(config: &Config, storage: &Arc<dyn Storage>, hot: &Path, plan: &DayPlan) -> DaySpec {
+    DaySpec {
+        storage: storage.clone(),
+        data: config.data.clone(),
+        hot: hot.to_path_buf(),
+        name: config.name.text(),
+        date: plan.name(),
+        archive: true,
+        segment_bytes: config.segment_bytes,
+        hot_segments_max: config.hot_segments_max,
+    }
+}

@@ -1,0 +1,194 @@
+//! Joining: a node of a cluster while it has no open day.
+//!
+//! It runs Raft and fetches on the caller's thread. The leader reads the calendar and proposes the next day. When that
+//! day's Genesis is committed or fetched, the node writes it, and can then be assembled as one machine is. Consumes the
+//! configuration and two ports; produces the cluster's agents for that day. Must not know threads or sockets.
+
+use super::assemble::{LatePorts, assemble_late};
+use super::day::{self, calendar, genesis};
+use super::{Assembly, StartError, Surroundings, Switch};
+use crate::cluster::home::{Force, Mark};
+use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning};
+use crate::timekeeper::Timekeeper;
+use rialto_base::agent::Agent;
+use rialto_base::clock::Clock;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::{Nanos, Seq};
+use rialto_control::config::Config;
+use rialto_store::{Storage, StoreError, day_names, newest_days};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The calendar is read so often by a leader that waits for the next day.
+const CALENDAR_NS: u64 = 100_000_000;
+/// A step that has failed is tried again after so long. Somebody may correct the configuration, or make room.
+const RETRY_NS: u64 = 2_000_000_000;
+
+/// What a step has reached.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Joined {
+    /// The node has no open day. The step did this much work.
+    NotYet(usize),
+    /// The node leads, and the next day begins later.
+    Waits {
+        /// When.
+        until: Nanos,
+        /// Its name.
+        day: String,
+    },
+    /// The node has an open day: assemble it.
+    Ready,
+}
+
+/// See the module's head.
+pub struct Joining {
+    pub(super) member: Member,
+    pub(super) peer: Peer,
+    /// Judges the host's clock, with the other voters. The day's clock must begin at its time.
+    pub keeper: Timekeeper,
+    storage: Arc<dyn Storage>,
+    hot: PathBuf,
+    /// When a day was last planned or written, and how long the next attempt waits.
+    pause: (Nanos, u64),
+}
+
+impl Joining {
+    /// True if a start with `config` joins a cluster. A day that one machine has begun runs to its end without one.
+    pub fn applies(config: &Config, storage: &dyn Storage) -> Result<bool, StartError> {
+        if config.cluster.is_none() {
+            return Ok(false);
+        }
+        match newest_days(storage, &config.data)?.0.filter(|day| day.ended.is_none()) {
+            Some(open) => Ok(Mark::read(storage, &open.dir)?.is_some()),
+            None => Ok(true),
+        }
+    }
+
+    /// Opens the node of `config`, for which [`Joining::applies`] holds. `hot` is the root of the hot tier. First it
+    /// completes what an earlier process has left: a day that was given up, or a request of `force`.
+    pub fn open(
+        config: &Config,
+        clock: impl Clock + Clone + Send + 'static,
+        (storage, hot): (Arc<dyn Storage>, &Path),
+        ports: cluster::Ports,
+        tuning: Tuning,
+    ) -> Result<Joining, StartError> {
+        let cluster = config.cluster.as_ref().expect("the caller has checked `applies`");
+        // Before the node takes part in a day that it could not open.
+        if let Some(found) = hot.ancestors().find_map(|dir| storage.file_system(dir).ok()) {
+            day::refuse_degraded(config, found.medium, hot)?;
+        }
+        if config.audit.seals {
+            day::close::finish_sealed(&storage, &config.data)?;
+        }
+        let force = Force::read(&*storage, &config.data, clock.wall())?;
+        if let Some(name) = day_names(&*storage, &config.data)?.pop()
+            && Mark::read(&*storage, &config.data.join(&name))? == Some(Mark::Begins)
+        {
+            day::remove_unserved(config, &*storage, hot, &name)?;
+        }
+        if let Some(open) = newest_days(&*storage, &config.data)?.0.filter(|d| d.ended.is_none()) {
+            if force.is_some_and(|force| force.with_loss != 0) && !planted::is(Bug::SameIncarnation)
+            {
+                Mark::GivenUp.write(&*storage, &open.dir)?;
+            }
+            if Mark::read(&*storage, &open.dir)? == Some(Mark::GivenUp) {
+                day::give_up_day(config, &storage, hot, &open.date, clock.clone())?;
+            }
+        }
+        let keeper = super::timekeeper(config, &storage, clock);
+        let (mut member, peer) = cluster::open(
+            (config, cluster),
+            (&storage, hot),
+            ports,
+            tuning,
+            (force, keeper.clone()),
+        )?;
+        if let Some(day) = newest_days(&*storage, &config.data)?.0
+            && super::Loss::after(config, &*storage, &day)?.is_some()
+        {
+            member.set_restored();
+        }
+        Ok(Joining { member, peer, keeper, storage, hot: hot.into(), pause: (Nanos(0), 0) })
+    }
+
+    /// What the node's agents share with its supervisor.
+    pub fn shared(&self) -> &Arc<Shared> {
+        self.member.shared()
+    }
+
+    /// One cycle of both agents. Err: the next day cannot be made or written. The node goes on, and a later step tries
+    /// again. `config` may be newer than the one that the node was opened with.
+    pub fn step(&mut self, config: &Config, clock: &impl Clock) -> Result<Joined, StartError> {
+        if self.member.place().is_open() && self.member.new_day().is_none() {
+            return Ok(Joined::Ready);
+        }
+        let now = clock.now();
+        let done = self.member.duty_cycle(now) + self.peer.duty_cycle(now);
+        let is_due = now < self.pause.0 || now.since(self.pause.0) >= self.pause.1;
+        if !is_due || self.shared().stop().is_some() {
+            return Ok(Joined::NotYet(done));
+        }
+        let joined = self.next_day(config, clock, done);
+        self.member.set_day_failed(joined.is_err());
+        if joined.is_err() {
+            self.pause = (now, RETRY_NS);
+        }
+        joined
+    }
+
+    /// Writes the day that the cluster has begun, or proposes one. `done` is the work of this step so far.
+    fn next_day(
+        &mut self,
+        config: &Config,
+        clock: &impl Clock,
+        done: usize,
+    ) -> Result<Joined, StartError> {
+        if let Some(new) = self.member.new_day() {
+            day::write_first_records(config, &self.storage, &self.hot, new, clock)?;
+            *self.member.new_day() = None;
+            return Ok(Joined::Ready);
+        }
+        if !self.member.wants_day() {
+            return Ok(Joined::NotYet(done));
+        }
+        let (previous, group) = (self.member.place(), self.member.group());
+        let losses = (group.start == previous).then_some(group.after_loss);
+        let time = self.keeper.read().time;
+        let plan = match calendar::next_of_cluster(config, &*self.storage, time, losses)? {
+            calendar::Next::Open(plan) => plan,
+            calendar::Next::Wait { until, plan } => {
+                self.pause = (clock.now(), CALENDAR_NS);
+                return Ok(Joined::Waits { until, day: plan.name() });
+            }
+        };
+        if !self.member.is_core_known() {
+            return Err(StartError::OlderVoters);
+        }
+        let random =
+            || self.storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
+        let stored = genesis::make(config, &self.storage, &plan, time, random()?)?;
+        let payloads: Vec<&[u8]> = stored.payloads(GENESIS_BYTES_MAX).collect();
+        let head = DayHead {
+            previous,
+            day: cluster::day_number(&plan.name()),
+            command_log: random()?,
+            event_log: random()?,
+            segment_bytes: config.segment_bytes,
+            genesis: Seq(payloads.len() as u64),
+        };
+        self.member.begin_day(head, &payloads, time);
+        Ok(Joined::NotYet(1))
+    }
+
+    /// Assembles the open day, after a step has returned [`Joined::Ready`]. Its front is silent until the node leads.
+    pub fn assemble<C: Clock + Clone + Send + 'static>(
+        self,
+        config: &Config,
+        surroundings: Surroundings<C>,
+    ) -> Result<Assembly, StartError> {
+        let Surroundings { clock, storage, hot, ports, entropy } = surroundings;
+        let ports = LatePorts::Open((ports, None));
+        assemble_late(config, clock, (storage, &hot), ports, entropy, &Switch::silent(), Some(self))
+    }
+}

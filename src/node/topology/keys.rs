@@ -1,0 +1,146 @@
+//! The gateways' common key: the configured one, or the one that is kept in the data directory.
+//!
+//! Tokens, and the keys that acts give out, are computed from it, so it outlives a restart.
+//! Gateways on several machines need the same one, which then stands in the configuration. This file also finds the
+//! sessions whose keys do not work: those of another common key, and those that an operator has replaced.
+
+use super::StartError;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::{Nanos, User};
+use rialto_control::config::{Config, key_mark};
+use rialto_exchange::act::{Deed, Record, SERVICES_KEY_NUMBER};
+use rialto_path::gateway::Entropy;
+use rialto_replay::chain::Key;
+use rialto_replay::guard::parse_hex;
+use rialto_store::{Storage, StoreError, day_names};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::path::Path;
+
+const FILE: &str = "gateway.key";
+/// In a day's directory, a line for each common key so far: the time of its first use in ns, a tab, and its mark.
+const HISTORY: &str = "gateway.marks";
+
+/// The key that signs the seals. Without a configured one it is derived from `gateway`, which all nodes share.
+pub(super) fn audit_key(config: &Config, gateway: &[u8; 32]) -> Key {
+    config.audit.key.as_ref().map_or_else(|| Key::derived(gateway), Key::new)
+}
+
+/// The key. The first start without a configured one draws it and writes it, for its owner's eyes only.
+pub(super) fn gateway_key(
+    config: &Config,
+    storage: &dyn Storage,
+    entropy: &mut Entropy,
+) -> Result<[u8; 32], StartError> {
+    if let Some(key) = config.gateway.key {
+        return Ok(key);
+    }
+    let path = config.data.join(FILE);
+    match storage.read(&path) {
+        Ok(bytes) => {
+            let text = std::str::from_utf8(&bytes).ok().map(str::trim);
+            return text.and_then(parse_hex).ok_or_else(|| {
+                let why =
+                    "it must contain a key of 64 hexadecimal digits. If you remove the file, the \
+                     next start makes a new key, clients have to log in again, and each session whose key \
+                     `rialto admin` gave out needs a new one";
+                StoreError::NotALog { path, why: why.into() }.into()
+            });
+        }
+        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        Err(error) => return Err(StoreError::io("read", &path, error).into()),
+    }
+    let mut key = [0; 32];
+    for chunk in key.chunks_exact_mut(8) {
+        chunk.copy_from_slice(&super::assemble::draw(entropy)?.to_le_bytes());
+    }
+    let text: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
+    storage
+        .write_secretly(&path, format!("{text}\n").as_bytes())
+        .map_err(|error| StoreError::io("write", &path, error))?;
+    Ok(key)
+}
+
+/// The sessions whose configured key is one that `acts` revoke or have replaced. Two hashes for each session.
+pub(super) fn revoked_sessions(config: &Config, acts: &[Record]) -> BTreeSet<User> {
+    let standing = acts.iter().map(|act| act.deed).filter(Deed::is_revocation);
+    // Today's acts get their revocations only when the day closes.
+    let replaced = acts.iter().filter_map(Record::replaced).filter(|keys| keys.in_force != 0);
+    let revocations = standing.chain(replaced.map(|keys| Deed::revocation(keys.in_force)));
+    let revocations: BTreeSet<_> = revocations.map(|deed| deed.pack().0).collect();
+    let has = |user, key| revocations.contains(&Deed::revocation(key_mark(user, key)).pack().0);
+    let sessions =
+        config.sessions.iter().filter(|_| !revocations.is_empty() && !planted::is(Bug::TrustsKeys));
+    let revoked = sessions.filter(|s| has(s.spec.user, &s.key) || has(User::BLANK, &s.key));
+    revoked.map(|session| session.spec.user).collect()
+}
+
+/// The lines of [`HISTORY`] in the newest day that has the file. They only explain a fault, so damaged ones are left out.
+fn history(config: &Config, storage: &dyn Storage) -> Vec<(Nanos, u32)> {
+    let mut days = day_names(storage, &config.data).unwrap_or_default().into_iter().rev();
+    let bytes = days.find_map(|day| storage.read(&config.data.join(day).join(HISTORY)).ok());
+    let line = |line: &str| {
+        let (since, mark) = line.split_once('\t')?;
+        Some((Nanos(since.parse().ok()?), mark.parse().ok()?))
+    };
+    String::from_utf8_lossy(&bytes.unwrap_or_default()).lines().filter_map(line).collect()
+}
+
+/// Notes that the day in `dir` is served with the common key `key` from `now` on. A full disk stops no start for this.
+pub(super) fn note_use(
+    config: &Config,
+    storage: &dyn Storage,
+    dir: &Path,
+    key: &[u8; 32],
+    now: Nanos,
+) {
+    let (mut lines, mark) = (history(config, storage), key_mark(User::BLANK, key));
+    match lines.last() {
+        Some(&(_, last)) if last != mark => lines.push((now, mark)),
+        Some(_) if storage.exists(&dir.join(HISTORY)) => return,
+        Some(_) => {}
+        None => lines.push((Nanos(0), mark)),
+    }
+    let lines = Vec::from_iter(lines.iter().map(|(since, mark)| format!("{}\t{mark}\n", since.0)));
+    if let Err(error) = storage.write_durably(&dir.join(HISTORY), lines.concat().as_bytes()) {
+        tracing::warn!("{} cannot be written: {error}", dir.join(HISTORY).display());
+    }
+}
+
+/// Sentences about the sessions that cannot log in with the key that their brokers have. `acts` are those in force, the
+/// oldest first.
+pub(super) fn locked_out(config: &Config, storage: &dyn Storage, acts: &[Record]) -> Vec<String> {
+    let given = acts.iter().filter(|act| act.is_done() && !act.deed.is_revocation());
+    let given = given.filter_map(|act| match act.deed {
+        Deed::AddSession { key: SERVICES_KEY_NUMBER, .. } => None,
+        Deed::AddSession { user, .. } | Deed::NewKey { user, .. } => Some((user, act.acted.time)),
+        _ => None,
+    });
+    let given: BTreeMap<User, Nanos> = given.collect();
+    let revoked =
+        revoked_sessions(config, acts).into_iter().filter(|user| !given.contains_key(user));
+    let mut faults = Vec::from_iter(revoked.map(|user| {
+        format!("session {user} cannot log in: an operator has replaced its configured key. Configure a new one")
+    }));
+    if given.is_empty() {
+        return faults;
+    }
+    let path = config.data.join(FILE);
+    let stored = || parse_hex(String::from_utf8(storage.read(&path).ok()?).ok()?.trim());
+    let mark = config.gateway.key.or_else(stored).map(|key| key_mark(User::BLANK, &key));
+    let history = history(config, storage);
+    let had_other =
+        |at| history.iter().rfind(|line| line.0 <= at).is_some_and(|line| Some(line.1) != mark);
+    let users =
+        Vec::from_iter(given.iter().filter(|(_, at)| had_other(**at)).map(|(user, _)| user.text()));
+    if !users.is_empty() {
+        faults.push(format!(
+            "gateway.key has changed, so the keys that `rialto admin` gave to these sessions do not work: {}. \
+             Bring the old key back, or run `rialto admin new-key` for each. A venue without gateway.key in its \
+             configuration keeps it in {}",
+            users.join(", "),
+            path.display()
+        ));
+    }
+    faults
+}

@@ -1,0 +1,533 @@
+//! Topology: a checked configuration -> agents, links, threads, in flow order. The only place where
+//! agents meet.
+//!
+//! Consumes [`Config`]; produces a running [`Venue`]. Everything that can fail fails here, before
+//! the first thread spins: addresses, logs, recovery, Genesis. [`assemble()`] does the same without
+//! threads, and takes everything from outside through [`Surroundings`]. It puts a venue's two parts
+//! together: the node works on every machine at all times, the front where clients are served.
+
+mod admin;
+mod assemble;
+mod budgets;
+mod capture;
+mod cards;
+mod day;
+mod error;
+mod front;
+mod groups;
+mod host;
+mod join;
+mod keys;
+mod lines;
+mod node;
+mod notes;
+mod place;
+mod resting;
+mod supervisor;
+mod switch;
+#[cfg(test)]
+mod tests;
+mod way;
+
+pub use assemble::{
+    Assembly, ClusterParts, Facts, PlacedAgent, Ports, Surroundings, assemble, assemble_as_run,
+};
+pub use budgets::{BUDGETS_US, budget_ns};
+pub use cards::CARD_COUNTERS;
+pub use day::acts::ActNotes;
+pub use day::calendar::{DayPlan, Next, next_day, taken_back};
+pub use day::carry::CarryError;
+pub use day::close::{close_day, close_sealed_day, finish_sealed};
+pub use day::ending::Ending;
+pub use day::genesis::{act_notes, rehearse};
+pub use day::identities::{IDENTITIES_FILE, identities_bytes};
+pub use day::ignored::ignored_values;
+pub use day::loss::Loss;
+pub use day::{OpenDay, open_day};
+pub use error::StartError;
+pub use host::{hot_place, hot_tier};
+pub use join::{Joined, Joining};
+pub use notes::{host_notes, missing_address};
+pub use supervisor::{Supervisor, last_time, timekeeper};
+
+/// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
+#[doc(hidden)]
+pub use {
+    assemble::assemble_behind,
+    day::recover::RecoveredDay,
+    front::{Front, FrontOptions, FrontPorts},
+    node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes},
+    switch::Switch,
+};
+
+use crate::cluster::home::Mark;
+use crate::cluster::{DayState, Shared};
+use capture::Recorder;
+use cards::{At, CardDuties};
+use groups::{GroupClaim, Listening};
+use lines::Lines;
+use place::{COLD_PARK_NS, PATIENT, Placement, Waiting, thread_name};
+use resting::Resting;
+use rialto_base::agent::{
+    Agent, AgentPanic, Gate, Runner, RunnerHandle, RunnerOptions, usable_cores,
+};
+use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::counters::{CounterSet, Distribution};
+use rialto_base::types::Nanos;
+use rialto_control::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxWish};
+use rialto_control::host::Live;
+use rialto_control::host::aside::give_way;
+use rialto_control::host::realtime::{Locked, isolated, lock_memory};
+use rialto_control::host::sandbox::Sandbox;
+use rialto_net::Port;
+use rialto_net::capture::{CaptureCounters, CycleStart};
+use rialto_net::xdp::Path;
+use rialto_path::board::EngineStatus;
+use rialto_path::gateway::Refusals;
+use rialto_path::publisher::Released;
+use rialto_replay::chain::SharedSealer;
+use rialto_store::{Control, Day, FileStorage, Packer, give_back_unwritten};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// A running venue.
+pub struct Venue {
+    runners: Vec<RunnerHandle>,
+    stop: Arc<AtomicBool>,
+    day: Day,
+    /// What the start found.
+    pub facts: Facts,
+    /// Where the engine stands.
+    pub status: Arc<EngineStatus>,
+    /// Datagram arrived -> report handed to the socket.
+    pub inside: Arc<Distribution>,
+    /// Datagram arrived -> ingress takes it.
+    pub queue_wait: Arc<Distribution>,
+    /// Counters of the agents.
+    pub counters: Vec<Arc<dyn CounterSet>>,
+    /// How far the feed has left.
+    pub released: Released,
+    /// Where the end of the day stands.
+    pub ending: Ending,
+    /// Logins that were refused.
+    pub refusals: Arc<Refusals>,
+    /// The way that datagrams take.
+    pub path: Path,
+    /// The way that Raft's datagrams take, on a node of a cluster.
+    pub raft_path: Option<Path>,
+    /// Better ways that were tried, and why each was refused.
+    pub path_refusals: Vec<String>,
+    /// Whether the memory for packets is on huge pages. `None`: ordinary sockets, which have none.
+    pub packets_on_huge_pages: Option<bool>,
+    /// What this host does not give the threads that the configuration asks for, a sentence each.
+    pub host_notes: Vec<String>,
+    /// Memory that stays in memory.
+    pub memory_locked: Locked,
+    /// On a node of a cluster.
+    pub cluster: Option<Arc<Shared>>,
+    /// With an admin port.
+    pub admin: Option<rialto_control::admin::Summary>,
+    lines: Option<Lines>,
+    recorder: Option<Recorder>,
+    sealer: Option<SharedSealer>,
+    /// No other venue of this host can have the feed's groups.
+    _groups: GroupClaim,
+    /// For the first second, where the start did not wait so long.
+    listening: Mutex<Option<Listening>>,
+    clock: SystemClock,
+    /// What the process decides beside the agents.
+    pub supervisor: Supervisor,
+}
+
+/// A thread whose agents have their budgets.
+fn spawn(
+    name: impl Into<String>,
+    agents: Vec<Box<dyn Agent + Send>>,
+    options: RunnerOptions,
+) -> std::io::Result<RunnerHandle> {
+    Runner::new(name, agents, options).with_budgets(budget_ns).start()
+}
+
+/// Threads that wait at the gate. A start that fails lets them through to their end: asleep for ever
+/// they would hold the day's files.
+struct Started {
+    handles: Vec<RunnerHandle>,
+    recorder: Option<Recorder>,
+    stop: Arc<AtomicBool>,
+    gate: Arc<Gate>,
+}
+
+impl Started {
+    fn push(&mut self, handle: RunnerHandle) {
+        self.handles.push(handle);
+    }
+
+    /// Lets them run.
+    fn release(mut self) -> (Vec<RunnerHandle>, Option<Recorder>) {
+        self.gate.open();
+        (std::mem::take(&mut self.handles), self.recorder.take())
+    }
+}
+
+impl Drop for Started {
+    fn drop(&mut self) {
+        if self.handles.is_empty() && self.recorder.is_none() {
+            return;
+        }
+        self.stop.store(true, Ordering::Release);
+        self.gate.open();
+        // What made the start fail is the error to tell.
+        rialto_base::agent::join_all(std::mem::take(&mut self.handles)).ok();
+        if let Some(recorder) = self.recorder.take() {
+            recorder.end();
+        }
+    }
+}
+
+/// Locks the process' memory as the configuration wishes; what could not be is a note, or no start.
+fn lock(config: &Config, notes: &mut Vec<String>) -> Result<Locked, StartError> {
+    let spins = config.threads.iter().any(|thread| thread.idle == Idle::Spin);
+    match config.host.lock_memory {
+        LockMemory::Off => Ok(Locked::Nothing),
+        LockMemory::Auto if !spins => Ok(Locked::Nothing),
+        wish => match lock_memory() {
+            Ok(locked) => Ok(locked),
+            Err(cause) if wish == LockMemory::On => {
+                let what =
+                    "[host] lock_memory = \"on\" (needs CAP_IPC_LOCK or LimitMEMLOCK=infinity)";
+                Err(StartError::Host { what, cause })
+            }
+            Err(error) => {
+                notes.push(format!(
+                    "memory is not locked: {error}. This needs CAP_IPC_LOCK or \
+                     LimitMEMLOCK=infinity"
+                ));
+                Ok(Locked::Nothing)
+            }
+        },
+    }
+}
+
+impl Venue {
+    /// Starts everything; returns when the venue serves.
+    pub fn start(config: &Config, clock: SystemClock) -> Result<Venue, StartError> {
+        Venue::start_in(config, clock, &mut Sandbox::new(SandboxWish::Off, Vec::new()))
+    }
+
+    /// As [`Venue::start`]; then the process is inside `sandbox` and can start no further venue. A start that is
+    /// refused gives back the memory that it took.
+    pub fn start_in(
+        config: &Config,
+        clock: SystemClock,
+        sandbox: &mut Sandbox,
+    ) -> Result<Venue, StartError> {
+        Venue::start_joined(config, clock, sandbox, &mut Vec::new(), None)
+    }
+
+    /// As [`Venue::start_in`], without a reset of the cards whose XDP programs `kept` holds from an earlier start: see
+    /// [`af_xdp::open_keeping`].
+    /// `joined`: the node of a cluster that has an open day; it serves when it leads.
+    pub fn start_joined(
+        config: &Config,
+        clock: SystemClock,
+        sandbox: &mut Sandbox,
+        kept: &mut Vec<af_xdp::Link>,
+        joined: Option<Joining>,
+    ) -> Result<Venue, StartError> {
+        Venue::open(config, clock, sandbox, kept, joined).inspect_err(|_| {
+            // Another process may have the data directory: then there is nothing to give back.
+            let _ = give_back_unwritten(&FileStorage, &config.data);
+        })
+    }
+
+    fn open(
+        config: &Config,
+        clock: SystemClock,
+        sandbox: &mut Sandbox,
+        kept: &mut Vec<af_xdp::Link>,
+        joined: Option<Joining>,
+    ) -> Result<Venue, StartError> {
+        let goes_on = day::goes_on(config);
+        let members = config.cluster.as_ref().filter(|_| joined.is_some());
+        let groups = match GroupClaim::new(&config.feed, members.map(|cluster| cluster.node)) {
+            Ok(claim) => claim,
+            // The same venue started twice is told by its port. A day that members trade on goes on.
+            Err(taken) => match host::port_in_use(config) {
+                Some(in_use) => return Err(in_use),
+                None if !goes_on => return Err(taken),
+                None => {
+                    tracing::error!("{taken}");
+                    GroupClaim::default()
+                }
+            },
+        };
+        let mut listening = Listening::begin(config);
+        if let Some(listening) = &mut listening
+            && !goes_on
+        {
+            listening.wait()?;
+        }
+        // Before the day is opened, so that a start that fails here leaves nothing behind.
+        let admin_port =
+            admin::bind(config).map_err(|error| host::port_in_use(config).unwrap_or(error))?;
+        let capture = capture::capture(config);
+        let (mut assembly, way) =
+            host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
+        if let Some(listening) = &mut listening {
+            listening.set_own(way.senders);
+            members.into_iter().for_each(|cluster| listening.set_members(cluster));
+        }
+        let clock = clock.ahead_by(assembly.facts.clock_ahead_ns);
+        // Behind the assembly: each of its ports has its lanes by now.
+        let packets_on_huge_pages = way.cards.iter().map(|card| card.nic.on_huge_pages()).min();
+        let mut duties = CardDuties::start(way.cards).map_err(|cause| StartError::Host {
+            what: "cannot start AF_XDP",
+            cause: std::io::Error::other(cause),
+        })?;
+        let lines = Lines::watch(way.lines, &duties.nics)?;
+        let writer = capture::writer(config, capture)?;
+        let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
+        let mut placement = Placement::of(config, &usable, &isolated(&Live::host()));
+        let memory_locked = lock(config, &mut placement.notes)?;
+        let raised = placement.raise();
+        // Threads inherit what their maker has given up.
+        let hot = assembly.day.hot_dir();
+        let mut dirs = vec![config.data.as_path(), hot.parent().unwrap_or(hot)];
+        dirs.extend(config.capture.as_ref().map(|capture| capture.directory.as_path()));
+        sandbox.before_threads(&dirs)?;
+        let stop = Arc::new(AtomicBool::new(false));
+        let gate = Arc::new(Gate::default());
+        let plain = || RunnerOptions {
+            gate: Some(gate.clone()),
+            scheduling: raised.own,
+            idle: PATIENT,
+            park_ns_max: COLD_PARK_NS,
+            ..RunnerOptions::new(clock, stop.clone())
+        };
+        let mut runners =
+            Started { handles: Vec::new(), recorder: None, stop: stop.clone(), gate: gate.clone() };
+        if let Some(mut preparer) = assembly.preparer.take() {
+            // New pages are dear: those that the logs need are made before anybody trades.
+            while preparer.duty_cycle(clock.now()) > 0 {}
+            // On a thread of its own: a slow fdatasync of the archiver must not delay the segment
+            // that the order path writes next.
+            let preparer = Box::new(preparer.with_rests());
+            let handle = spawn("rialto-preparer", vec![preparer], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
+        if let Some(sealer) = &sealer {
+            let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        if assembly.genesis.trading.lasting.orders_max > 0 {
+            let carrier = day::identities::Carrier::new(&assembly.day, give_way);
+            let handle = spawn("rialto-carrier", vec![Box::new(carrier)], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        if config.later().pack {
+            let packer = Packer::new(&assembly.day, give_way);
+            assembly.counters.push(packer.counters());
+            let handle = spawn("rialto-packer", vec![Box::new(packer)], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        let (mut cluster, mut raft_fd) = (None, None);
+        if let Some(ClusterParts { peer, shared, raft_fd: fd }) = assembly.cluster.take() {
+            let options =
+                RunnerOptions { park_fds: peer.poll_fd().into_iter().collect(), ..plain() };
+            let handle = spawn("rialto-peer", vec![Box::new(peer)], options)
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+            (cluster, raft_fd) = (Some(shared), fd);
+        }
+        let mut summary = None;
+        if let Some((service, port)) = assembly.admin.take().zip(admin_port) {
+            let park_fds = port.poll_fd().into_iter().collect();
+            let options = RunnerOptions { park_fds, park_ns_max: admin::PARK_NS, ..plain() };
+            let server = service.at(port);
+            summary = Some(server.summary());
+            let handle = spawn("rialto-admin", vec![Box::new(server)], options)
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        runners.recorder = writer.map(|writer| Recorder::start(writer, plain())).transpose()?;
+        if let Some(recorder) = &runners.recorder {
+            assembly.counters.push(recorder.counters.clone());
+        }
+        if !duties.errands.is_empty() {
+            let options =
+                RunnerOptions { park_fds: std::mem::take(&mut duties.park_fds), ..plain() };
+            let handle = spawn("rialto-nic", std::mem::take(&mut duties.errands), options)
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+            assembly.counters.append(&mut duties.counters);
+        }
+        for (thread, scheduling) in config.threads.iter().zip(&placement.scheduling) {
+            let waiting = Waiting::of(thread, config.durability);
+            let mut options = RunnerOptions {
+                core: thread.cpu,
+                idle: waiting.idle,
+                park_ns_max: waiting.park_ns,
+                cycle_budget_ns: thread.cycle_budget_ns,
+                scheduling: *scheduling,
+                stages: config.observe.stages,
+                ..plain()
+            };
+            let mut placed: Vec<Box<dyn Agent + Send>> = Vec::new();
+            if runners.recorder.is_some() {
+                placed.push(Box::new(CycleStart));
+            }
+            let has = |name| thread.agents.contains(&name);
+            options.park_fds.extend(raft_fd.filter(|_| has(AgentName::Sequencer)));
+            placed.extend(duties.take(At::Start, &thread.agents));
+            for found in assembly.take(&thread.agents) {
+                options.park_fds.extend(found.poll_fd);
+                // Nobody waits for the archive at level `memory`: it writes in pieces, and rests between them.
+                let rests =
+                    found.name == AgentName::Archiver && config.durability == Durability::Memory;
+                placed.push(if rests { Box::new(Resting::new(found.agent)) } else { found.agent });
+                placed.extend(duties.take(At::After, &[found.name]));
+            }
+            placed.extend(duties.take(At::End, &thread.agents));
+            let handle = spawn(thread_name(thread), placed, options)
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        // This thread comes down first: soon somebody spins before everybody else, and the filter
+        // lets nobody change his class.
+        drop(raised);
+        sandbox.after_threads()?;
+        let (runners, recorder) = runners.release();
+        Ok(Venue {
+            runners,
+            stop,
+            day: assembly.day,
+            facts: assembly.facts,
+            status: assembly.status,
+            inside: assembly.inside,
+            queue_wait: assembly.queue_wait,
+            counters: assembly.counters,
+            released: assembly.released,
+            ending: assembly.ending,
+            refusals: assembly.refusals,
+            path: way.path,
+            raft_path: cluster.as_ref().map(|_| way.raft),
+            path_refusals: way.why,
+            packets_on_huge_pages,
+            host_notes: placement.notes,
+            memory_locked,
+            cluster,
+            admin: summary,
+            lines,
+            recorder,
+            sealer,
+            _groups: groups,
+            listening: Mutex::new(listening),
+            clock,
+            supervisor: assembly.supervisor,
+        })
+    }
+
+    /// The venue's own clock. Its day goes by it: times in the logs, on the feed and in [`Facts`].
+    pub fn clock(&self) -> SystemClock {
+        self.clock
+    }
+
+    /// Looks whether somebody has set the host's wall clock; call it now and then. Market hours follow it when it is
+    /// trusted. Returns how far it is ahead of [`Venue::clock`], ns, when that has changed by a second or more.
+    pub fn follow_wall_clock(&self) -> Option<i64> {
+        self.supervisor.follow_clock(&self.clock)
+    }
+
+    /// False once any thread has ended.
+    pub fn is_running(&self) -> bool {
+        !self.stop.load(Ordering::Acquire) && self.runners.iter().all(|r| !r.is_finished())
+    }
+
+    /// Another venue that sends to the feed's groups, heard in the first second after a start that did not wait
+    /// for it: what [`StartError::GroupTaken`] says.
+    pub fn other_venue(&self) -> Option<StartError> {
+        let mut listening = self.listening.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = listening.as_mut()?.look().err();
+        if found.is_some() || listening.as_ref().is_some_and(Listening::is_over) {
+            *listening = None;
+        }
+        found
+    }
+
+    /// How the feed's lines are now, as in `status.json`. Some system calls, if a line has a way of its own.
+    pub fn lines(&self) -> BTreeMap<String, rialto_control::status::Line> {
+        self.lines.as_ref().map(Lines::status).unwrap_or_default()
+    }
+
+    /// Threads, for their counters.
+    pub fn runners(&self) -> &[RunnerHandle] {
+        &self.runners
+    }
+
+    /// Counters of the capture, if there is one.
+    pub fn capture(&self) -> Option<Arc<CaptureCounters>> {
+        self.recorder.as_ref().map(|recorder| recorder.counters.clone())
+    }
+
+    /// False when somebody has removed the hot tier's files: [`Venue::stop`] archives everything, and the next
+    /// start has it. One system call.
+    pub fn has_hot_tier(&self) -> bool {
+        self.day.has_hot_dir()
+    }
+
+    /// The control page: marks of both logs.
+    pub fn control(&self) -> &Arc<Control> {
+        self.day.control()
+    }
+
+    /// False once the day is over, told and was served for `linger_ns`: [`Ending::is_served`]. Then
+    /// [`Venue::end`].
+    pub fn is_served(&self, linger_ns: u64, now: Nanos) -> bool {
+        self.ending.is_served(self.facts.ready, linger_ns, now)
+    }
+
+    /// Goes silent: ends the threads; no message says so. Err: one had panicked. Afterwards the
+    /// archive has everything, as far as the disk takes it; false when it has not.
+    pub fn stop(self) -> Result<bool, AgentPanic> {
+        self.close(false)
+    }
+
+    /// As [`Venue::stop`], and a day that is over is noted as ended, so that the next one can begin.
+    pub fn end(self) -> Result<bool, AgentPanic> {
+        self.close(true)
+    }
+
+    fn close(self, end: bool) -> Result<bool, AgentPanic> {
+        self.stop.store(true, Ordering::Release);
+        let joined = rialto_base::agent::join_all(self.runners);
+        if let Some(recorder) = self.recorder {
+            recorder.end();
+        }
+        joined?;
+        let mut over = end && self.status.day_over().is_some();
+        if end && self.cluster.is_some_and(|cluster| cluster.closed() == Some(DayState::GivenUp)) {
+            // The next start closes it.
+            over = false;
+            if let Err(error) = Mark::GivenUp.write(self.day.storage(), self.day.dir()) {
+                tracing::warn!("{error}");
+            }
+        }
+        let sealer = self.sealer.and_then(SharedSealer::take);
+        match close_sealed_day(self.day, over.then_some(&*self.status), sealer) {
+            Ok(true) => return Ok(true),
+            Ok(false) => {
+                tracing::warn!("the archive is incomplete: some records are only in the hot tier")
+            }
+            Err(error) => tracing::warn!(
+                "the archive is incomplete: some records are only in the hot tier: {error}"
+            ),
+        }
+        Ok(false)
+    }
+}

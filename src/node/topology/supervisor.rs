@@ -1,0 +1,115 @@
+//! What the process of a day decides beside its agents: which time counts, and when the day has been served.
+//!
+//! `rialto run` and the simulators call the same code. Must not know threads, or what is printed.
+
+use super::day::calendar::TAKEN_BACK;
+use super::{Ending, Facts};
+use crate::cluster::Shared;
+use crate::timekeeper::{ABSENCE_NS, Timekeeper, lead};
+use rialto_base::clock::Clock;
+use rialto_base::types::Nanos;
+use rialto_control::config::{Config, DayEnd, date_days};
+use rialto_path::board::SessionBoard;
+use rialto_store::{DayView, FoundDay, LogIndex, Storage, newest_days};
+use std::path::Path;
+use std::sync::Arc;
+
+const SECOND: u64 = 1_000_000_000;
+/// A day that a start or a new leader finds over is served for at least so long.
+const LINGER_NS_MIN: u64 = SECOND / 5;
+
+/// The timekeeper of a process that has not opened its day. Cost: may read the last segment of the newest day.
+pub fn timekeeper(
+    config: &Config,
+    storage: &Arc<dyn Storage>,
+    clock: impl Clock + Send + 'static,
+) -> Timekeeper {
+    // The start itself reports a day that cannot be read. A restart during a recent day must not wait for the disk.
+    let newest = newest_days(&**storage, &config.data).ok().and_then(|days| days.0).filter(|day| {
+        let date = day.date.get(..10).and_then(date_days).unwrap_or(0);
+        day.ended.is_some() || clock.now().since(config.midnight(date)) > ABSENCE_NS / 2
+    });
+    let last = newest.and_then(|day| believed_time(config, storage, &day)).unwrap_or_default();
+    Timekeeper::open(clock, (storage.clone(), &config.data), last, !config.test_keys)
+}
+
+/// The time of the last command of `day`, or its date if a wrong clock has ended it: a later
+/// day was taken back. A late end alone proves nothing. It follows each long outage, whose clock was confirmed.
+fn believed_time(config: &Config, storage: &Arc<dyn Storage>, day: &FoundDay) -> Option<Nanos> {
+    let last = last_time(storage, &day.dir)?;
+    let midnight =
+        day.date.get(..10).and_then(date_days).map_or(last, |date| config.midnight(date));
+    let names = storage.list(&config.data).unwrap_or_default();
+    let mut taken = names.iter().filter_map(|name| name.to_str()?.strip_suffix(TAKEN_BACK));
+    Some(if taken.any(|name| name > day.date.as_str()) { midnight } else { last })
+}
+
+/// The time of the last command of the day in `dir`; `None` if it cannot be read. Cost: reads a segment.
+pub fn last_time(storage: &Arc<dyn Storage>, dir: &Path) -> Option<Nanos> {
+    let view = DayView::open_in(storage.clone(), dir).ok()?;
+    let mut reader = view.log(LogIndex::Command).reader().ok()?;
+    reader.seek_seq(view.last(LogIndex::Command).ok()?).ok()?;
+    Some(reader.next().ok()??.time)
+}
+
+/// See the module's head.
+#[derive(Clone)]
+pub struct Supervisor {
+    /// How long the day is served after its end, ns.
+    pub linger_ns: u64,
+    keeper: Timekeeper,
+    board: Arc<SessionBoard>,
+    ending: Ending,
+    cluster: Option<Arc<Shared>>,
+    /// The turn in which the front serves, and when that was first seen.
+    turn: (u32, Nanos),
+}
+
+impl Supervisor {
+    pub(super) fn new(
+        (config, facts): (&Config, &Facts),
+        keeper: Timekeeper,
+        (board, ending): (Arc<SessionBoard>, Ending),
+        cluster: Option<Arc<Shared>>,
+    ) -> Supervisor {
+        // Nobody waits for the end of such a day, but for the next one.
+        let linger_ns = config.day.linger_ns.min(match config.day.end {
+            DayEnd::Never => SECOND,
+            _ if facts.ended_late => 5 * SECOND,
+            _ => u64::MAX,
+        });
+        Supervisor { linger_ns, keeper, board, ending, cluster, turn: (0, facts.ready) }
+    }
+
+    /// Gives market hours the trusted time, and logins also the host's. `clock` is the venue's own. Returns how far the
+    /// trusted time is ahead of it, ns, when that has changed by a second or more.
+    pub fn follow_clock(&self, clock: &impl Clock) -> Option<i64> {
+        let (before, reading, after) = (clock.now(), self.keeper.read(), clock.now());
+        if after.since(before) > SECOND / 10 {
+            return None; // this thread was stopped meanwhile: the next look measures better
+        }
+        self.board.set_clock_doubt(lead(reading.host, reading.time));
+        let ahead = lead(reading.time, before);
+        let has_moved = ahead.abs_diff(self.board.wall_ahead()) >= SECOND;
+        has_moved.then(|| self.board.set_wall_ahead(ahead)).map(|()| ahead)
+    }
+
+    /// How far the host's clock was ahead of the trusted time at the last look, ns.
+    pub fn clock_doubt_ns(&self) -> i64 {
+        self.board.clock_doubt()
+    }
+
+    /// True when the day is over and was served, so that the process can close it. A leader first ends the day's log on
+    /// all nodes. Call it some 50 times a second.
+    pub fn is_done(&mut self, now: Nanos) -> bool {
+        let is_served =
+            |since| self.ending.is_served(since, self.linger_ns.max(LINGER_NS_MIN), now);
+        let Some(cluster) = &self.cluster else { return !is_served(self.turn.1) };
+        match cluster.serving_turn() {
+            Some(turn) if turn != self.turn.0 => self.turn = (turn, now),
+            Some(turn) if !is_served(self.turn.1) => cluster.close_day(turn),
+            _ => {}
+        }
+        cluster.closed().is_some()
+    }
+}

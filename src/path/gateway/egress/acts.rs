@@ -1,0 +1,55 @@
+//! Acts: what operators change about sessions during the day.
+//!
+//! Consumes the deeds that took effect, and follows them in a [`Roster`]; produces each session's [`Grant`] on the board,
+//! from which ingress and resender learn it. Sends nothing, and allocates nothing. The exchange ends the sessions that an
+//! act concerns, with events of their own.
+
+use super::Egress;
+use super::table::Table;
+use crate::board::Grant;
+use rialto_base::clock::Clock;
+use rialto_base::types::SessionSlot;
+use rialto_exchange::act::{Deed, Target};
+use rialto_exchange::roster::{Access, Roster};
+use rialto_net::Port;
+
+impl<P: Port, C: Clock> Egress<P, C> {
+    /// From now on sessions are as `roster` and the acts after it say. It is that of the place in the event log from
+    /// which egress reads: of Genesis, or of the snapshot. Before [`Egress::resume`] and [`Egress::recover`].
+    pub fn follow_acts(&mut self, roster: Roster) {
+        self.table.roster = Some(roster);
+        self.table.grant_all();
+    }
+}
+
+impl Table {
+    /// Follows a deed that took effect. O(sessions) if it is about sessions.
+    pub(super) fn enact(&mut self, deed: &Deed) {
+        let Some(roster) = &mut self.roster else { return };
+        roster.apply(deed);
+        if let Deed::AddSession { .. }
+        | Deed::NewKey { .. }
+        | Deed::Block { .. }
+        | Deed::Unblock { .. }
+        | Deed::SetLimit { target: Target::Session(_), .. } = deed
+        {
+            self.grant_all();
+        }
+    }
+
+    /// Puts the grants that have changed on the board.
+    fn grant_all(&mut self) {
+        let Some(roster) = &self.roster else { return };
+        let sessions = roster.sessions.iter().zip(&mut self.clients);
+        for (slot, (access, client)) in (0..).map(SessionSlot).zip(sessions) {
+            let Access { spec, key: key_number, allow, rate, burst } = *access;
+            let blocked = roster.firms[usize::from(spec.firm)].blocked();
+            let grant = Grant { user: spec.user, blocked, key_number, rate, burst, allow };
+            if self.credentials.follow(slot, grant) {
+                let terms = self.credentials.of(slot);
+                (client.name, client.key) = (terms.name, terms.key);
+                self.board.set_grant(slot, &grant);
+            }
+        }
+    }
+}

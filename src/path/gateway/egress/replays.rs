@@ -1,0 +1,95 @@
+//! Replays: recent reports once more, for clients that miss some (session.md 15).
+//!
+//! Consumes requests that ingress checked; produces datagrams from memory, within each session's rate, and requests
+//! to the resender for what is older. Must not hold up live reports.
+
+use super::Egress;
+use super::table::Table;
+use crate::gateway::asks::{self, Ask, ReplayAsk};
+use crate::gateway::client::{REPLAYS_MAX, Replay};
+use crate::gateway::packets::{self, DATAGRAM_BYTES, REPORTS_PER_DATAGRAM};
+use rialto_base::clock::Clock;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
+use rialto_net::Port;
+
+/// Replay packets per duty cycle: a replay may not hold up live reports (8 x about 1 us).
+const REPLAY_PACKETS: usize = 8;
+
+impl<P: Port, C: Clock> Egress<P, C> {
+    /// Takes one request: what memory has is sent from there, older reports are the resender's.
+    pub(super) fn begin_replay(&mut self, ask: ReplayAsk, now: Nanos) {
+        let kept = self.table.memory.kept();
+        let packets_max = self.table.replay_packets_max;
+        let Some(client) = self.table.clients.get_mut(ask.session.0 as usize) else { return };
+        let known = ask.from >= 1 && ask.from < client.next_report;
+        client.replay_bytes.pass(now);
+        let bytes = client.replay_bytes.level();
+        let open = client.bound || client.served;
+        let stale = !open || client.generation != ask.generation;
+        if stale || !known || bytes < DATAGRAM_BYTES {
+            self.counters.replay_refused.add(1);
+            return;
+        }
+        let end = client.next_report.min(ask.from + ask.count as u64);
+        if client.next_report - ask.from <= kept && ask.from >= client.remembered_from {
+            if client.replays.len() == REPLAYS_MAX {
+                self.counters.replay_refused.add(1);
+                return;
+            }
+            let next = ask.from + planted::is(Bug::ReplaySkipsOne) as u64;
+            client.replays.push_back(Replay { next, end, packets: packets_max });
+            if !client.replaying {
+                client.replaying = true;
+                self.table.replaying.push_back(ask.session);
+            }
+            return;
+        }
+        // No more than the answer can need: the rate is one of bytes, not of requests.
+        let packets = (end - ask.from).div_ceil(REPORTS_PER_DATAGRAM).min(packets_max as u64);
+        let bytes_max = bytes.min(packets * DATAGRAM_BYTES);
+        // Nor beyond what was there when he asked: the resender may have read on, past the binding's end.
+        let count = (end - ask.from) as u16;
+        let handed = Ask::Replay(ReplayAsk { count, bytes_max: bytes_max as u32, ..ask });
+        if asks::push(&mut self.replays, handed) {
+            client.replay_bytes.take(bytes_max);
+            self.counters.replay_handed_on.add(1);
+        } else {
+            self.counters.replay_lost.add(1);
+        }
+    }
+
+    /// Sends up to `REPLAY_PACKETS` packets, the sessions in turn.
+    #[inline(never)]
+    pub(super) fn replay(&mut self) -> usize {
+        let mut sent = 0;
+        while sent < REPLAY_PACKETS {
+            let Some(slot) = self.table.replaying.pop_front() else { break };
+            let Table { clients, memory, replaying, .. } = &mut self.table;
+            let client = &mut clients[slot.0 as usize];
+            // A binding's end and a new login clear its requests.
+            let Some(&Replay { next: from, end, packets }) = client.replays.front() else {
+                client.replaying = false;
+                continue;
+            };
+            replaying.push_back(slot);
+            let oldest = client.next_report.saturating_sub(memory.kept());
+            let oldest = oldest.max(client.remembered_from);
+            // Beyond the rate: silence, the client asks again.
+            if from < oldest || !client.replay_bytes.take(DATAGRAM_BYTES) {
+                client.replays.pop_front();
+                continue;
+            }
+            let next = packets::send_reports(&mut self.port, client, memory, slot, from, end);
+            self.counters.replayed_reports.add(next - from);
+            self.counters.replay_packets.add(1);
+            sent += 1;
+            if next < end && packets > 1 {
+                client.replays[0] = Replay { next, end, packets: packets - 1 };
+            } else {
+                client.replays.pop_front();
+            }
+        }
+        sent
+    }
+}

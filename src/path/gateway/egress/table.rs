@@ -1,0 +1,263 @@
+//! Table: what egress knows of every session, and which of them have something to do.
+//!
+//! Consumes committed events; produces reports in memory, the [`SessionBoard`], and lists of the sessions that are to
+//! be served. Sends nothing.
+
+use super::BATCH;
+use super::deadlines::Deadlines;
+use crate::board::{Binding, Grant, SessionBoard};
+use crate::gateway::GatewayConfig;
+use crate::gateway::client::{Client, address_of};
+use crate::gateway::credentials::Credentials;
+use crate::gateway::reports::ReportMemory;
+use crate::gateway::translate::{encode_report, report_of, write_report};
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::REPORT_BYTES_MAX;
+use rialto_exchange::event::{Event, EventBody, EventHead, LoggedIn};
+use rialto_exchange::roster::Roster;
+use rialto_store::Record;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// The sessions, and who of them has something to do.
+pub(super) struct Table {
+    pub(super) board: Arc<SessionBoard>,
+    pub(super) credentials: Credentials,
+    /// `None`: acts change no session.
+    pub(super) roster: Option<Roster>,
+    pub(super) clients: Box<[Client]>,
+    pub(super) memory: ReportMemory,
+    pub(super) deadlines: Deadlines,
+    /// Sessions with reports to send in this cycle, in the order of their first ones: whose message came first
+    /// is answered first.
+    pub(super) dirty: VecDeque<SessionSlot>,
+    /// Sessions with a deadline that is due in this very cycle, in the same order.
+    pub(super) urgent: VecDeque<SessionSlot>,
+    /// Sessions with a replay under way.
+    pub(super) replaying: VecDeque<SessionSlot>,
+    /// Commands whose reports go out in this cycle, for the latency.
+    pub(super) measured: Vec<Seq>,
+    midnight: Nanos,
+    pub(super) epoch: u32,
+    pub(super) replay_packets_max: u16,
+    /// The day is over, and not all have been told so yet.
+    pub(super) ending: bool,
+}
+
+impl Table {
+    /// Nothing read yet.
+    pub(super) fn new(config: &GatewayConfig, board: Arc<SessionBoard>) -> Table {
+        let sessions = config.sessions.len();
+        let kept = config.reports_kept.max(2 * BATCH);
+        let clients = config.sessions.iter().map(|s| Client::new(s, config));
+        let users = config.sessions.iter().map(|s| s.user).take_while(|user| !user.is_blank());
+        for (slot, user) in (0..).map(SessionSlot).zip(users) {
+            board.set_grant(slot, &Grant::configured(user));
+        }
+        Table {
+            board,
+            roster: None,
+            credentials: Credentials::new(config),
+            clients: clients.collect(),
+            memory: ReportMemory::new(sessions, kept),
+            deadlines: Deadlines::new(sessions),
+            dirty: VecDeque::with_capacity(sessions),
+            urgent: VecDeque::with_capacity(sessions),
+            replaying: VecDeque::with_capacity(sessions),
+            measured: Vec::with_capacity(BATCH),
+            midnight: config.midnight,
+            epoch: config.epoch,
+            replay_packets_max: config.replay_packets_max.min(u16::MAX as usize) as u16,
+            ending: false,
+        }
+    }
+
+    /// Takes the event of `record` into the tables, if it is an ordinary one: of ours, no rare report, and not about a
+    /// session itself. False: nothing was done, and it is for [`Table::note`]. `live` as there.
+    #[inline(always)]
+    pub(super) fn note_ordinary(&mut self, record: &Record<'_>, live: Option<Nanos>) -> bool {
+        let kept = Event::decode_with(
+            record.kind,
+            record.payload,
+            #[cfg_attr(not(debug_assertions), inline(always))]
+            |event| {
+                use EventBody::{Applied, Enacted, EntrySwitched, LoggedIn, MassCanceled};
+                use EventBody::{Broken, Restated, SessionEnded, SessionMark};
+                match event.body {
+                    LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
+                    Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
+                    Restated(_) | Broken(_) => None,
+                    _ => Some(self.keep_report(event, record.time)),
+                }
+            },
+        );
+        let (Some(Some(is_kept)), Some(head)) = (kept, EventHead::get(record.payload)) else {
+            return false;
+        };
+        self.advance(&head, is_kept, live, |_| {});
+        true
+    }
+
+    /// Takes any event into the tables. `live`: the time of this cycle, or `None` in recovery.
+    #[inline(never)]
+    pub(super) fn note(&mut self, event: &Event, time: Nanos, live: Option<Nanos>) {
+        if let EventBody::Enacted(enacted) = &event.body
+            && let Some(deed) = enacted.deed.deed()
+        {
+            self.enact(&deed);
+        }
+        let is_kept = self.keep_any(event, time);
+        self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
+    }
+
+    /// Puts the report that `event` is into memory; false if [`report_of`] makes none of it.
+    #[inline(always)]
+    fn keep_report(&mut self, event: &Event, time: Nanos) -> bool {
+        let EventHead { session, report: number, .. } = event.head;
+        if number == 0 || usize::from(session.0) >= self.clients.len() {
+            return false;
+        }
+        let Some(report) = report_of(event, time.since(self.midnight)) else { return false };
+        self.memory.put(
+            session,
+            number,
+            #[inline(always)]
+            |out| encode_report(event, &report, out),
+        );
+        true
+    }
+
+    /// The same for a report of any kind.
+    fn keep_any(&mut self, event: &Event, time: Nanos) -> bool {
+        let EventHead { session, report: number, .. } = event.head;
+        let is_report = number != 0 && usize::from(session.0) < self.clients.len();
+        let mut bytes = [0; REPORT_BYTES_MAX];
+        let len = write_report(event, time.since(self.midnight), &mut bytes);
+        let Some(len) = len.filter(|_| is_report) else { return false };
+        self.memory.put(session, number, |out| {
+            out[..len].copy_from_slice(&bytes[..len]);
+            len
+        });
+        true
+    }
+
+    /// Moves the numbers of the event's session, calls `between`, and moves the session's deadlines. `is_kept`: the event
+    /// is a report in memory.
+    #[inline(always)]
+    fn advance(
+        &mut self,
+        head: &EventHead,
+        is_kept: bool,
+        live: Option<Nanos>,
+        between: impl FnOnce(&mut Table),
+    ) {
+        let slot = head.session;
+        // `NO_SESSION` is beyond every table.
+        let Some(client) = self.clients.get_mut(slot.0 as usize) else { return };
+        let moved = head.applied > client.applied;
+        client.applied = client.applied.max(head.applied);
+        if is_kept {
+            client.next_report = head.report + 1;
+            if client.bound && live.is_some() && !client.dirty {
+                client.dirty = true;
+                self.dirty.push_back(slot);
+            }
+        }
+        // Numbers before bindings: whoever sees a binding sees at least its numbers.
+        self.board.advance(slot, client.applied, client.next_report);
+        between(self);
+        let Some(now) = live else { return };
+        let client = &mut self.clients[slot.0 as usize];
+        if moved {
+            client.applied_moved(now);
+        }
+        if head.report != 0
+            && client.bound
+            && self.measured.last() != Some(&head.command)
+            && self.measured.len() < BATCH
+        {
+            self.measured.push(head.command);
+        }
+        self.deadlines.note(slot.0 as usize, client.deadline());
+    }
+
+    /// What an event says about its session itself, which exists.
+    fn note_session(&mut self, event: &Event, live: Option<Nanos>) {
+        let slot = event.head.session;
+        let client = &mut self.clients[slot.0 as usize];
+        match &event.body {
+            EventBody::LoggedIn(login) => {
+                let login = self.credentials.complete(slot, login);
+                // Its key was withdrawn by a restart, or by an act that overtook the login: nothing more goes there,
+                // and the timer ends the session.
+                let withdrawn = self.credentials.withdrawn(slot, &login);
+                client.log_in(&login, event.head.applied, live.filter(|_| !withdrawn));
+                client.bound = !withdrawn;
+                // Heard before it is bound: the timer may run on another thread, and ends who is bound and was
+                // last heard long ago.
+                if let Some(now) = live {
+                    self.board.hear(slot, now);
+                }
+                let binding = binding_of(&login);
+                self.board.bind(slot, &Binding { bound: !withdrawn, withdrawn, ..binding });
+            }
+            EventBody::SessionEnded(ended) => {
+                let (_, binding) = self.board.binding(slot);
+                client.end(ended, live);
+                // Who logged in with a key that was withdrawn gets no reports any more.
+                client.served &= !binding.withdrawn;
+                let served = client.served;
+                self.board
+                    .bind(slot, &Binding { bound: false, withdrawn: false, served, ..binding });
+            }
+            EventBody::SessionMark(mark) if mark.code == b'E' => {
+                self.ending = true;
+                self.board.end_day();
+            }
+            EventBody::Applied(_) => {
+                if let Some(now) = live.filter(|_| !planted::is(Bug::AnsweredLater)) {
+                    client.want_applied(now);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Notes it when nobody is left whom the end has to be told. Cost: O(sessions).
+    #[cold]
+    pub(super) fn end_told(&mut self, now: Nanos) {
+        if !self.clients.iter().any(Client::owes_end) {
+            self.ending = false;
+            self.board.tell_end(now);
+        }
+    }
+
+    /// The session's deadline may have come nearer, perhaps to this cycle.
+    pub(super) fn schedule(&mut self, slot: SessionSlot, now: Nanos) {
+        if let Some(client) = self.clients.get_mut(slot.0 as usize) {
+            let deadline = client.deadline();
+            self.deadlines.note(slot.0 as usize, deadline);
+            if deadline <= now && !client.urgent {
+                client.urgent = true;
+                self.urgent.push_back(slot);
+            }
+        }
+    }
+}
+
+fn binding_of(login: &LoggedIn) -> Binding {
+    Binding {
+        bound: true,
+        withdrawn: false,
+        served: false,
+        generation: login.generation,
+        flags: login.flags,
+        dead_time_ms: login.dead_time_ms,
+        token: login.token,
+        address: address_of(login),
+        client_nonce: login.client_nonce,
+        server_nonce: login.server_nonce,
+        login_time: login.login_time,
+    }
+}

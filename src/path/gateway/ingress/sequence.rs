@@ -1,0 +1,214 @@
+//! Sequencing: the blocks and logoffs of bound sessions become commands.
+//!
+//! Consumes checked datagrams whose turn has come; produces commands, each block with its verdict, and asks for K.
+//! Drops duplicates, impossible jumps, and what is beyond the rate. Must not know addresses or MACs.
+
+use super::{FLIGHT_NS, IngressState};
+use crate::gateway::asks::Ask;
+use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
+use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
+use crate::sequencer::Commands;
+use rialto_base::types::*;
+use rialto_base::wire::mold::{self, Blocks, Header};
+use rialto_exchange::command::{Command, Logoff, MessageHead, Verdict};
+
+/// Most blocks that one datagram can hold (all empty).
+const BLOCKS_MAX: usize = (mold::PAYLOAD_BYTES_MAX - mold::HEADER_BYTES) / mold::LENGTH_BYTES;
+const _: () = assert!(BLOCKS_MAX < UNCOMMITTED_MAX);
+
+/// A datagram of a bound session whose shape is good.
+#[derive(Clone, Copy)]
+pub(super) struct Datagram<'a> {
+    pub(super) slot: SessionSlot,
+    pub(super) header: Header,
+    /// All of it but the MAC.
+    pub(super) bytes: &'a [u8],
+    /// When it reached the host; if that is not known, when it was taken from the port.
+    pub(super) received: Nanos,
+    /// Blocks that are sequenced, or duplicates: the room ended behind them. 0 = not yet admitted.
+    pub(super) taken: u16,
+}
+
+/// How a datagram's turn ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Turn {
+    Done,
+    /// There was room for so many blocks of it (as [`Datagram::taken`]).
+    NoRoom(u16),
+}
+
+impl<C: Commands> IngressState<C> {
+    /// The turn of one datagram.
+    #[inline]
+    pub(super) fn sequence(&mut self, datagram: Datagram<'_>, now: Nanos) -> Turn {
+        let Datagram { slot, header, .. } = datagram;
+        match header.count {
+            mold::HEARTBEAT => {
+                self.counters.heartbeats.add(1);
+                if header.sequence > self.board.applied(slot).saturating_add(1) {
+                    self.ask(Ask::Applied(slot));
+                }
+                Turn::Done
+            }
+            mold::END_OF_SESSION => self.sequence_logoff(slot, header.sequence, now),
+            _ => self.sequence_messages(datagram, now),
+        }
+    }
+
+    fn sequence_logoff(&mut self, slot: SessionSlot, client_next: u64, now: Nanos) -> Turn {
+        if self.board.halted() {
+            self.counters.halted.add(1);
+            return Turn::Done;
+        }
+        let applied = self.board.applied(slot);
+        let session = &mut self.sessions[slot.0 as usize];
+        session.pending.settle(applied);
+        if client_next != session.pending.through().saturating_add(1) {
+            self.ask(Ask::Applied(slot));
+            return Turn::Done;
+        }
+        let generation = session.binding.generation;
+        let received = self.burst.polled;
+        // No rate holds logoffs: repeats that come before the commit may not fill the log.
+        let under_way = session.logoff_pushed.is_some_and(|(g, next, at)| {
+            (g, next) == (generation, client_next) && received.since(at) < FLIGHT_NS
+        });
+        if under_way {
+            self.counters.logoffs_under_way.add(1);
+            return Turn::Done;
+        }
+        let logoff = Logoff { session: slot, zero: [0; 2], generation, client_next, received };
+        if !self.commands.put(&Command::Logoff(logoff), now) {
+            return Turn::NoRoom(0);
+        }
+        session.logoff_pushed = Some((generation, client_next, received));
+        self.counters.logoffs.add(1);
+        Turn::Done
+    }
+
+    /// Number, rate and verdict of the blocks of one datagram; `bytes` were parsed before.
+    #[inline]
+    fn sequence_messages(&mut self, datagram: Datagram<'_>, now: Nanos) -> Turn {
+        let Datagram { slot, header, bytes, received, taken } = datagram;
+        let count = header.count as u64;
+        if self.board.halted() {
+            self.counters.halted.add(count - u64::from(taken));
+            self.ask(Ask::Applied(slot));
+            return Turn::Done;
+        }
+        if !self.commands.has_room() {
+            return Turn::NoRoom(taken);
+        }
+        let skip = match taken {
+            0 => match self.admit_messages(slot, header, self.burst.polled) {
+                Some(duplicates) => duplicates,
+                None => return Turn::Done,
+            },
+            taken => taken,
+        };
+        let generation = self.sessions[slot.0 as usize].binding.generation;
+        let defaults = self.defaults;
+        let mut blocks = Blocks::of_parsed(bytes, header.count);
+        if skip > 0 {
+            blocks.nth(usize::from(skip) - 1);
+        }
+        for (at, block) in (skip..header.count).zip(blocks) {
+            if !self.commands.has_room() {
+                return Turn::NoRoom(at);
+            }
+            let client_seq = header.sequence.saturating_add(u64::from(at));
+            let session = &mut self.sessions[slot.0 as usize];
+            let is_throttled = !session.throttle.admit_block();
+            session.pending.push(client_seq);
+            let head = MessageHead {
+                session: slot,
+                verdict: Verdict::Ok as u8,
+                body: 0, // written with the body
+                generation,
+                client_seq,
+                received,
+            };
+            let commands = &mut self.commands;
+            let plain = match is_throttled {
+                false => with_body(
+                    block,
+                    defaults,
+                    #[cfg_attr(not(debug_assertions), inline(always))]
+                    |body| commands.put(&Command::Message(head, body), now),
+                ),
+                true => None,
+            };
+            let put = plain.unwrap_or_else(|| self.put_any(head, block, is_throttled, now));
+            debug_assert!(put, "there was room");
+            self.counters.messages.add(1);
+        }
+        Turn::Done
+    }
+
+    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is a request about many
+    /// orders, or has an origin or instructions. False = no room.
+    #[inline(never)]
+    fn put_any(&mut self, head: MessageHead, block: &[u8], is_throttled: bool, now: Nanos) -> bool {
+        let defaults = self.defaults;
+        let (mut verdict, mut body) = body_of(block, defaults, self.conditions);
+        let mut origin = None;
+        if verdict == Verdict::Malformed
+            && let Some(found) = body_and_origin_of(block, defaults, self.conditions)
+        {
+            // The logs of an older day have no place for it. The order is the same without it.
+            (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));
+        }
+        if is_throttled {
+            verdict = Verdict::Throttled;
+        }
+        match verdict {
+            Verdict::Ok => {}
+            Verdict::Malformed => self.counters.malformed_messages.add(1),
+            Verdict::Throttled => self.counters.throttled_messages.add(1),
+        }
+        let head = MessageHead { verdict: verdict as u8, ..head };
+        let command = match &origin {
+            None => Command::Message(head, body),
+            Some(origin) => Command::MessageFrom(head, body, origin),
+        };
+        self.commands.put(&command, now)
+    }
+
+    /// Whether blocks of this datagram are sequenced, and how many duplicates stand before them;
+    /// `None` = none are.
+    #[inline]
+    fn admit_messages(&mut self, slot: SessionSlot, header: Header, polled: Nanos) -> Option<u16> {
+        let count = u64::from(header.count);
+        let applied = self.board.applied(slot);
+        let session = &mut self.sessions[slot.0 as usize];
+        session.pending.settle(applied);
+        if session.catches_up_until.is_some_and(|until| polled >= until) {
+            session.catches_up_until = None;
+            session.throttle.drop_extra();
+        }
+        let gap_max = if session.catches_up_until.is_some() { 0 } else { JUMP_MAX };
+
+        // Numbers first .. first + count; those at or below one that is under way are duplicates, too:
+        // sequenced again they would do nothing, and take tokens and room from what is new.
+        let through = session.pending.through();
+        let duplicates = through.saturating_add(1).saturating_sub(header.sequence).min(count);
+        let fresh = count - duplicates;
+        let first_fresh = header.sequence.saturating_add(duplicates);
+        let jump = fresh > 0 && first_fresh - 1 > through.saturating_add(gap_max);
+        self.counters.duplicates.add(duplicates);
+        self.counters.jumps.add(if jump { fresh } else { 0 });
+        // What is under way is answered when it is committed.
+        if header.sequence <= applied || jump {
+            self.ask(Ask::Applied(slot));
+        }
+        if fresh == 0 || jump {
+            return None;
+        }
+        let session = &mut self.sessions[slot.0 as usize];
+        if !session.pending.admits(fresh) || !session.throttle.admit_datagram(polled, fresh) {
+            self.counters.floods.add(1);
+            return None;
+        }
+        Some(duplicates as u16)
+    }
+}

@@ -1,0 +1,176 @@
+//! Room that is lacking at one moment and there at the next.
+
+use super::*;
+use crate::gateway::{Rate, SessionConfig, UNCOMMITTED_MAX};
+use rialto_base::ring::{Consumer, ring};
+use rialto_base::wire::mold::PacketBuilder;
+use rialto_base::wire::session::make_token;
+use rialto_exchange::command::Command;
+use rialto_net::{MemoryNetwork, MemoryPort};
+use std::cell::Cell;
+use std::net::Ipv4Addr;
+
+const GATEWAY: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 1), 9_000);
+const NOW: Nanos = Nanos(1_735_810_200_000_000_000);
+const SESSIONS: u16 = 2;
+
+/// Takes commands as the test says.
+struct Room {
+    left: usize,
+    /// So many questions are answered before the one to which the answer is no.
+    until_no: Cell<Option<usize>>,
+    /// Session and client sequence of each message.
+    put: Vec<(u16, u64)>,
+}
+
+impl Commands for Room {
+    const NAME: &'static str = "room";
+
+    fn has_room(&self) -> bool {
+        let until = self.until_no.get();
+        self.until_no.set(until.and_then(|n| n.checked_sub(1)));
+        self.left > 0 && until != Some(0)
+    }
+
+    fn put(&mut self, command: &Command<'_>, _now: Nanos) -> bool {
+        let Command::Message(head, _) = command else { panic!("{command:?}") };
+        self.put.push((head.session.0, head.client_seq));
+        self.left -= 1;
+        true
+    }
+}
+
+/// An ingress with two bound sessions, and their clients.
+struct Gate {
+    ingress: Ingress<MemoryPort, Room>,
+    clients: Vec<MemoryPort>,
+    asks: Consumer,
+}
+
+impl Gate {
+    fn new(left: usize) -> Gate {
+        Gate::with_rate(left, Rate { per_second: 1_000_000, burst: 100_000 })
+    }
+
+    fn with_rate(left: usize, rate: Rate) -> Gate {
+        let network = MemoryNetwork::new();
+        let board = SessionBoard::new(usize::from(SESSIONS));
+        let mut config = GatewayConfig::new(GATEWAY, [0x55; 32], Nanos(0));
+        let mut clients = Vec::new();
+        for slot in 0..SESSIONS {
+            let address = SocketAddrV4::new(Ipv4Addr::new(10, 0, 1, 1), 5_000 + slot);
+            let token = token(slot);
+            let bound = Binding { bound: true, generation: 1, token, address, ..Binding::NONE };
+            board.bind(SessionSlot(slot), &bound);
+            clients.push(network.bind(address).unwrap());
+            config.sessions.push(SessionConfig {
+                user: User::new(&format!("FIRM{slot}")).unwrap(),
+                name: SessionName::new(&format!("DOWN{slot}")).unwrap(),
+                key: [1; 32],
+                allow: Vec::new(),
+                rate,
+                open: true,
+            });
+        }
+        let room = Room { left, until_no: Cell::new(None), put: Vec::new() };
+        let (asks, taken) = ring(1_024);
+        let port = network.bind(GATEWAY).unwrap();
+        let ingress = Ingress::new(&config, port, room, asks, board);
+        Gate { ingress, clients, asks: taken }
+    }
+
+    /// One datagram of session `slot` with the messages `first` and following.
+    fn send(&mut self, slot: u16, first: u64, count: usize) {
+        let port = &mut self.clients[usize::from(slot)];
+        port.send(GATEWAY, |out| {
+            let mut packet = PacketBuilder::new(out, token(slot), first);
+            for _ in 0..count {
+                assert!(packet.push(1, |block| block[0] = b'Q'));
+            }
+            packet.finish()
+        });
+        port.flush();
+    }
+
+    fn cycle(&mut self) -> &[(u16, u64)] {
+        self.ingress.duty_cycle(NOW);
+        &self.ingress.state.commands.put
+    }
+}
+
+fn token(slot: u16) -> Token {
+    make_token(SessionSlot(slot), 7).unwrap()
+}
+
+#[test]
+fn nobody_overtakes_whoever_waits_for_room() {
+    let mut gate = Gate::new(100);
+    gate.send(0, 1, 2);
+    gate.send(1, 1, 1);
+    // Asked before the datagram, before its first and before its second block; then there is room
+    // again, as when another thread empties the ring.
+    gate.ingress.state.commands.until_no.set(Some(2));
+    assert_eq!(gate.cycle(), [(0, 1), (0, 2), (1, 1)]);
+}
+
+#[test]
+fn repeats_of_what_is_under_way_take_neither_room_nor_tokens() {
+    // A datagram takes tokens of the second bucket: 8.
+    let mut gate = Gate::with_rate(100, Rate { per_second: 1, burst: 4 });
+    for _ in 0..5 {
+        gate.send(0, 1, 4);
+    }
+    gate.send(0, 3, 4);
+    gate.send(0, 7, 2);
+    assert_eq!(gate.cycle(), (1..=8).map(|sequence| (0, sequence)).collect::<Vec<_>>());
+    // Their answer comes with the commit: nobody asks for K.
+    assert!(gate.asks.pop(|_, _| ()).is_none());
+}
+
+#[test]
+fn what_waits_for_room_counts_as_under_way() {
+    let mut gate = Gate::new(512);
+    gate.send(0, 1, 300);
+    assert_eq!(gate.cycle().len(), 300);
+    // The second finds room for a part; the first comes once more, before anything is applied.
+    gate.send(0, 301, 450);
+    gate.send(0, 1, 300);
+    assert_eq!(gate.cycle().len(), 512);
+    gate.ingress.state.commands.left = 10_000;
+    let put = gate.cycle();
+    assert!(put.len() <= UNCOMMITTED_MAX, "{}", put.len());
+    assert_eq!(put, (1..=750).map(|sequence| (0, sequence)).collect::<Vec<_>>());
+}
+
+#[test]
+fn a_new_turn_takes_again_what_the_last_one_lost_and_drops_what_it_held() {
+    // A datagram takes tokens of the second bucket: 8.
+    let mut gate = Gate::with_rate(6, Rate { per_second: 1, burst: 4 });
+    gate.send(0, 1, 8);
+    gate.send(1, 1, 1);
+    assert_eq!(gate.cycle().len(), 6, "the rest waits for room");
+    // Two were committed.
+    gate.ingress.state.board.advance(SessionSlot(0), 2, 1);
+    gate.ingress.state.commands = Room { left: 100, until_no: Cell::new(None), put: Vec::new() };
+    gate.ingress.take_over(2, NOW);
+    assert_eq!(gate.cycle(), []);
+    gate.send(0, 1, 8);
+    assert_eq!(gate.cycle(), (3..=8).map(|sequence| (0, sequence)).collect::<Vec<_>>());
+}
+
+#[test]
+fn for_a_second_after_a_take_over_a_client_catches_up_in_order_and_above_its_burst() {
+    let mut gate = Gate::with_rate(10_000, Rate { per_second: 1, burst: 4 });
+    gate.ingress.take_over(2, NOW);
+    gate.send(0, 301, 1);
+    assert_eq!(gate.cycle(), []);
+    assert_eq!(asks::pop(&mut gate.asks), Some(Ask::Applied(SessionSlot(0))));
+    gate.send(0, 1, 301);
+    gate.ingress.duty_cycle(NOW.plus(999_000_000));
+    let counters = gate.ingress.counters();
+    assert_eq!((counters.messages.get(), counters.throttled_messages.get()), (301, 0));
+
+    gate.send(0, 400, 6);
+    gate.ingress.duty_cycle(NOW.plus(1_000_000_000));
+    assert_eq!((counters.messages.get(), counters.throttled_messages.get()), (307, 2));
+}

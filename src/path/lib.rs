@@ -1,0 +1,19 @@
+//! The order path: the agents that an order passes, in that order.
+//!
+//! ```text
+//! gateway::ingress -> sequencer::inbound -> [command log] -> engine -> sequencer::outbound -> [event log]
+//!                                                 [event log] -> gateway::egress, publisher, retransmitter
+//! ```
+//!
+//! The [`timer`] turns time into commands. On the [`board`], agents show their state to other threads.
+//!
+//! Agents meet in the logs and in rings. `rialto-node` connects them, and gives them threads. Between a frame and its answer
+//! they do not allocate, lock or print.
+
+pub mod gateway;
+pub mod sequencer;
+pub mod engine;
+pub mod publisher;
+pub mod retransmitter;
+pub mod timer;
+pub mod board;

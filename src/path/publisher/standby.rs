@@ -1,0 +1,99 @@
+//! A publisher whose front is switched on and off: where it stands while silent, and how it takes over.
+//!
+//! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`] messages in
+//! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
+
+use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, with_message};
+use rialto_base::types::{Nanos, Seq};
+use rialto_base::wire::itch::AnyMessage;
+use rialto_exchange::event::EventHead;
+use rialto_net::Port;
+use rialto_store::ReadError;
+use std::collections::VecDeque;
+
+/// The last messages that the publisher has read, each with its command, oldest first.
+pub(super) struct Recent(VecDeque<(Seq, AnyMessage)>);
+
+impl Recent {
+    fn new() -> Recent {
+        Recent(VecDeque::with_capacity(RESENT_MESSAGES as usize))
+    }
+
+    /// Keeps the next message and forgets the oldest. Does not allocate.
+    #[inline]
+    pub(super) fn push(&mut self, command: Seq, message: AnyMessage) {
+        if self.0.len() == RESENT_MESSAGES as usize {
+            self.0.pop_front();
+        }
+        self.0.push_back((command, message));
+    }
+}
+
+impl<P: Port> Publisher<P> {
+    /// Instead of [`Publisher::resume`] for a front that starts silent: goes to [`RESENT_MESSAGES`] before the released
+    /// number, or before the end of the log if that is nearer or no number is known. Cost and errors are the same.
+    pub fn start_silent(&mut self) -> Result<(), ReadError> {
+        let released = self.released.get();
+        self.recent = Some(Recent::new());
+        self.seek_message(|highest| {
+            let last = if released > 0 { released.min(highest) } else { highest };
+            (last + 1).saturating_sub(RESENT_MESSAGES).max(1)
+        })?;
+        Ok(())
+    }
+
+    /// A cycle of a silent front: reads on, and stops before the first message that the leader has not released.
+    /// Returns the records read.
+    pub fn follow_silently(&mut self) -> Result<usize, ReadError> {
+        let released = self.released.get();
+        let recent = self.recent.get_or_insert_with(Recent::new);
+        for read in 0..RECORDS_PER_CYCLE {
+            let Some(record) = self.reader.next()? else { return Ok(read) };
+            let head = EventHead::get(record.payload).expect("an event has a head");
+            if head.feed >= self.packet.next() {
+                if head.feed > released {
+                    let (position, seq) = (record.position, record.seq);
+                    self.reader.seek_record(position, seq);
+                    return Ok(read);
+                }
+                assert_eq!(head.feed, self.packet.next(), "feed numbers leave no gap");
+                let keep = |message| recent.push(head.command, message);
+                self.ended |= with_message(&record, self.config.midnight, keep);
+                self.packet.restart(head.feed + 1);
+            }
+            if let Some(progress) = &mut self.progress {
+                progress.read(record.seq, head.command);
+            }
+        }
+        Ok(RECORDS_PER_CYCLE)
+    }
+
+    /// A turn begins: sends the messages in memory again, about 30 packets a line. The next cycles send what follows
+    /// them, and a heartbeat or the end of session.
+    pub fn take_over(&mut self, now: Nanos) {
+        let Publisher { lines, packet, packets, counters, recent, .. } = self;
+        let Recent(recent) = recent.get_or_insert_with(Recent::new);
+        // A packet that an earlier turn left open is dropped here. Its messages are among the recent ones.
+        let first = packet.next() - recent.len() as u64;
+        let before = *packets;
+        let mut send = |bytes: &[u8]| {
+            *packets += 1;
+            counters.bytes.add(bytes.len() as u64);
+            lines.send(bytes);
+        };
+        packet.restart(first);
+        for (command, message) in recent.iter() {
+            packet.push(*command, message.size(), |out| _ = message.encode(out), &mut send);
+        }
+        packet.flush(&mut send);
+        lines.flush();
+        self.left = first - 1;
+        self.note_left(before);
+        self.heartbeat = Heartbeat::new();
+        if self.packets > before {
+            self.heartbeat.on_message(now);
+        }
+        self.end_said = None;
+        self.released.forget_end();
+    }
+}
