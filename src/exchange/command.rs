@@ -4,7 +4,7 @@
 //! sequence number and time stand in the record's header, not here. Must not know sockets, OUCH
 //! bytes or files: the gateway translates, the sequencer copies the payload without reading it.
 
-use super::deeds::{Act, Prevention};
+use crate::act::deeds::{Act, Prevention};
 use rialto_base::types::*;
 
 /// Orders of this many shares and more are refused. Source: OUCH 5.0, Enter Order, Quantity.

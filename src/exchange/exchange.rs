@@ -5,23 +5,27 @@
 //! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
 
 use super::act::{Act, Journal, open};
-use super::aside::Aside;
 use super::command::*;
 use super::event::*;
-use super::genesis::{Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec};
-use super::market::{Day, LAPSED, Market, Stage};
-use super::matching::Books;
-use super::order_index::OrderIndex;
-use super::output::{Numbers, Output};
-use super::roster::{Place, Roster};
-use super::rules::Rules;
-use super::session::{CANCEL_ON_DISCONNECT, Sessions};
 use super::state::State;
-use super::state_hash;
-use super::sweep_queue::Sweeps;
-use super::view::{AccountView, LevelView, OrderView, SessionView};
-use super::wallet::Wallet;
-use super::{acts, agenda, bands, calls, controls, mass, order_manager, steps, sweep};
+use crate::act::roster::{Place, Roster};
+use crate::act::{apply as acts, controls};
+use crate::auction::{bands, calls};
+use crate::book::aside::Aside;
+use crate::book::matching::Books;
+use crate::day::genesis::{
+    Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec,
+};
+use crate::day::rules::Rules;
+use crate::money::wallet::Wallet;
+use crate::orders::order_index::OrderIndex;
+use crate::orders::session::{CANCEL_ON_DISCONNECT, Sessions};
+use crate::orders::sweep_queue::Sweeps;
+use crate::orders::{agenda, mass, order_manager, steps, sweep};
+use crate::state::market::{Day, LAPSED, Market, Stage};
+use crate::state::output::{Numbers, Output};
+use crate::state::state_hash;
+use crate::state::view::{AccountView, LevelView, OrderView, SessionView};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use std::sync::OnceLock;
@@ -414,7 +418,7 @@ impl Exchange {
     /// Panics with what is wrong when any invariant of the whole state does not hold: books, lists,
     /// index, holds, conservation of cash and shares, the entity sum. For tests; O(everything).
     pub fn check(&self) {
-        super::check::check(self.genesis(), &self.state, &self.sessions);
+        crate::state::check::check(self.genesis(), &self.state, &self.sessions);
     }
 }
 
@@ -674,7 +678,7 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     bands::say_levels(state, out);
     for (locate, listing) in state.locates().zip(&state.market.roster.symbols) {
         if state.market.roster.short_test_percent > 0
-            || listing.short_test != super::deeds::ShortTest::Off
+            || listing.short_test != crate::act::deeds::ShortTest::Off
         {
             order_manager::short_test::say(state, out, locate);
         }

@@ -1,23 +1,25 @@
 //! The deterministic exchange: commands in, events out.
 //!
-//! Consumes [`command::Command`]s with their sequence and time, produces [`event::Event`]s in an
-//! [`event::EventSink`]. No I/O, no clock, no randomness, no floating point, no recursion: the same
-//! commands give the same events and the same state hash on any machine. The rules, check by check,
-//! stand in `exchange.md`. Must not know sockets, bytes of OUCH or ITCH, files or configuration.
+//! [`Exchange::apply`] takes a [`command::Command`] with its number and time, and gives [`event::Event`]s to an
+//! [`event::EventSink`]. There is no I/O, no clock, no randomness, no floating point and no recursion. So the same commands give
+//! the same events and the same state hash on any machine. The rules, check by check, are in `exchange.md`.
 //!
-//! In flow order: [`exchange`] (sequence, verdict) -> `order_manager` -> `risk` (checks; `market`,
-//! `names`, [`ticks`]) -> `wallet` -> [`matching`] (`order_book`, `price_level`, `page_map`, [`arena`]) ->
-//! `output` (numbers, [`state_hash`]) -> sink. `session` and `order_index` find sessions and orders,
-//! [`ahead`] asks for the memory of coming commands, `mass` does what takes more than one command,
-//! `check` proves in tests that all of it fits;
-//! [`snapshot`] is the way out and back in as bytes, [`closing`] what a day leaves to the next one.
-//! `acts` applies what operators do ([`act`], [`roster`], `controls`, `sweep`; their rules: `acts.md`).
-//! [`fees`], `calls`, `auction`, `bands`, `bust`, `aside` (with `forest`), `agenda` and `steps` have the rules of `trading.md`.
-//! [`rules`] names what each core version changed, `sound` which values of [`genesis`] can be a day,
-//! `memory` what the tables take.
+//! | folder | subject |
+//! |---|---|
+//! | `exchange.rs`, `command.rs`, `event/` | `apply`, and what goes in and comes out |
+//! | `orders/` | sessions, risk checks, the order manager, work in steps |
+//! | `book/` | the order books, and matching |
+//! | `money/` | the wallet and fees |
+//! | `auction/` | calls, auctions, moving bands, breakers |
+//! | `act/` | what operators change while the market runs |
+//! | `state/` | the whole state, its hash, views and snapshots |
+//! | `day/` | Genesis, the rules of each core version, the closing balances |
+//! | `naive/`, `oversight.rs` | a simple second exchange and a supervisor's checks, for tests |
 //!
-//! No module names one that names it, also not through others (`tests/it/tidy.rs`). The values of logs are lowest, then
-//! `state` and its parts, then the rules that change it.
+//! An order goes from `exchange.rs` to `orders/order_manager.rs`. That asks `orders/risk.rs`, holds cash or shares in
+//! `money/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
+//!
+//! No module of a folder names one that names it, also not through others (`tests/it/tidy.rs`).
 #![forbid(unsafe_code)]
 
 // First, for its macros.
@@ -25,63 +27,34 @@
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod layout;
 
-pub mod act;
-mod acts;
-mod agenda;
-pub mod ahead;
-pub mod arena;
-mod aside;
-mod auction;
-mod bands;
-mod bust;
-mod calls;
-mod check;
-pub mod closing;
-pub mod command;
-mod controls;
-mod deeds;
-pub mod event;
-#[allow(clippy::module_inception)] // the file is named after the thing, as the others are
 pub mod exchange;
-pub mod fees;
+pub mod command;
+pub mod event;
+
+mod orders;
+mod book;
+mod money;
+mod auction;
+pub mod act;
+mod state;
+mod day;
+
+pub mod naive;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod oversight;
 #[cfg(any(test, feature = "fixture"))]
 #[doc(hidden)]
 pub mod fixture;
-mod forest;
-pub mod genesis;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod identity;
-mod market;
-pub mod mass;
-pub mod matching;
-mod memory;
-pub mod naive;
-mod names;
-pub mod order_book;
-mod order_index;
-mod order_manager;
-mod output;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod oversight;
-mod page_map;
-mod price_level;
-mod record;
-mod risk;
-pub mod roster;
-pub mod rules;
-mod session;
-mod state;
-pub mod snapshot;
-mod sound;
-pub mod state_hash;
-mod steps;
-mod sweep;
-mod sweep_queue;
 #[cfg(test)]
-pub(crate) mod tests;
-pub mod ticks;
-pub mod view;
-mod wallet;
+mod tests;
 
+pub use act::roster;
+pub use book::{arena, matching, order_book, ticks};
+pub use day::{closing, genesis, rules};
 pub use exchange::Exchange;
+pub use money::fees;
 pub use naive::Naive;
+#[doc(hidden)]
+pub use orders::identity;
+pub use orders::{ahead, mass};
+pub use state::{snapshot, state_hash, view};

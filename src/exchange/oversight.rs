@@ -4,9 +4,9 @@
 //! exchange works: the naive model follows the same rules as the core, and so cannot find a rule that is wrong.
 
 use crate::act::open::Deed;
+use crate::act::roster::{Place, Roster};
+use crate::day::genesis::Genesis;
 use crate::event::{Conditioned, Event, EventBody, Executed, Rejected};
-use crate::genesis::Genesis;
-use crate::roster::{Place, Roster};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -166,11 +166,11 @@ fn modules_name_only_what_the_table_of_their_crate_allows() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
-/// That would be a way round the tables.
+/// That would be a way round the tables. The exchange has none.
 #[test]
 fn no_module_re_exports_from_another_one() {
     let mut faults = Vec::new();
-    for file in sources().into_iter().filter(|file| module_path(file).len() > 1) {
+    for file in sources().into_iter().filter(|file| matches!(&module_path(file)[..], [layer, _, ..] if layer != "exchange")) {
         for line in code_only(&std::fs::read_to_string(&file).unwrap()).lines().map(str::trim) {
             if line.starts_with("pub use crate::") || line.starts_with("pub use super::super") {
                 faults.push(format!("{}: {line}", file.display()));
@@ -199,20 +199,36 @@ fn code_beside_the_engine_names_only_the_data_of_the_exchange() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
+/// Its folders are subjects, not layers: a command carries a deed, and a deed cancels orders. So this rule is about their modules.
 #[test]
 fn modules_of_the_exchange_form_no_circle() {
-    let mut names = BTreeMap::<String, BTreeSet<String>>::new();
-    for file in sources_below("src/exchange") {
-        let module = module_path(&file);
-        let Some(own) = module.get(1) else { continue }; // lib.rs declares only
-        for named in named_modules(&product_code(&file), &module) {
-            let other = named.get(1).filter(|_| named[0] == "exchange");
-            // lib.rs re-exports `Exchange` and `Naive` from the modules of these names.
-            let other = other.map(|name| name.to_lowercase()).filter(|other| other != own);
-            names.entry(own.clone()).or_default().extend(other);
+    const FOLDERS: &[&str] = &["orders", "book", "money", "auction", "act", "state", "day"];
+    let files = sources_below("src/exchange");
+    let modules = BTreeSet::from_iter(files.iter().map(|file| module_path(file)));
+    // `orders::risk` for all that is below it, `event` for all below that, and `act` for what `act/mod.rs` re-exports.
+    let unit = |path: &[String]| match path {
+        [_, folder, module, ..] if FOLDERS.contains(&folder.as_str()) && modules.contains(&path[..3]) => {
+            Some(format!("{folder}::{module}"))
         }
+        // lib.rs re-exports `Exchange` and `Naive` from the modules of these names.
+        [layer, top, ..] if layer == "exchange" => Some(top.to_lowercase()),
+        _ => None,
+    };
+    let mut names = BTreeMap::<String, BTreeSet<String>>::new();
+    for file in &files {
+        let module = module_path(file);
+        let Some(own) = unit(&module) else { continue }; // lib.rs declares only
+        // A module names its own children without a root.
+        let code = product_code(file);
+        let children = modules.iter().filter(|child| child.split_last().unwrap().1 == module);
+        let children = children.filter(|child| code.contains(&format!("use {}::", child.last().unwrap())));
+        let named = named_modules(&code, &module).into_iter().chain(children.cloned());
+        let others = named.filter_map(|path| unit(&path)).filter(|other| *other != own);
+        names.entry(own.clone()).or_default().extend(others);
     }
-    assert!(names["order_manager"].contains("risk"), "imports were not found");
+    let unknown = Vec::from_iter(names.values().flatten().filter(|name| !names.contains_key(*name)));
+    assert!(unknown.is_empty(), "name these by their folders, not by the re-exports of lib.rs: {unknown:?}");
+    assert!(names["orders::order_manager"].contains("orders::risk"), "imports were not found");
     // Remove the modules that name none of the rest, and those that none of the rest names. Only circles stay.
     loop {
         let before = names.clone();

@@ -5,11 +5,11 @@
 //! allocates after [`Journal::of`]. Must not know what a deed does.
 
 use super::super::event::{EventBody, Looked};
-use super::super::genesis::Genesis;
-use super::super::names::Names;
-use super::super::state_hash::fold;
 use super::open::{Deed, MatchRange, Record, Standing};
 use super::*;
+use crate::day::genesis::Genesis;
+use crate::state::names::Names;
+use crate::state::state_hash::fold;
 
 /// Requests that wait at most.
 pub const WAITING_MAX: usize = 256;

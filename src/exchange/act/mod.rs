@@ -6,25 +6,31 @@
 //!
 //! These four types are closed, and leave out the deeds that came after 0.3.0. [`open`] has the ones that know all deeds.
 
+pub(crate) mod apply;
+pub(crate) mod bust;
+pub(crate) mod controls;
+pub(crate) mod deeds;
+pub(crate) mod events;
+pub(crate) mod record;
+pub mod roster;
 mod journal;
 mod keys;
 mod released;
 mod words;
 
-pub use super::deeds::*;
-pub use super::record::{Outcome, Record};
+pub use deeds::*;
 pub use journal::WAITING_MAX;
 #[doc(hidden)]
 pub use keys::OldKeys;
+pub use record::{Outcome, Record};
 pub use released::{Journal, Recorder, transfer_marks};
 
 /// All of [`act`](super::act), with a `Deed`, a `Record`, a `Journal` and a `Recorder` that have every deed and can grow.
 pub mod open {
-    pub use super::deeds::open::{Deed, MatchRange, Standing};
-    pub use super::journal::{Journal, Recorder};
-    pub use super::record::open::Record;
     pub use super::*;
+    pub use crate::act::deeds::open::{Deed, MatchRange, Standing};
+    pub use crate::act::journal::{Journal, Recorder};
+    pub use crate::act::record::open::Record;
 }
 
-use super::{deeds, record};
 use rialto_base::types::*;

@@ -4,7 +4,7 @@
 
 use super::{Accepted, Event, EventBody, Executed, Replaced};
 use crate::command::Conditions;
-use crate::rules::Rules;
+use crate::day::rules::Rules;
 use rialto_base::types::*;
 
 layout! {

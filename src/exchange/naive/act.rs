@@ -6,8 +6,8 @@ use super::sweep::Asker;
 use super::{Account, Naive, Session};
 use crate::act::{self as released, open::*};
 use crate::command::Phase;
+use crate::day::genesis::{AccountSpec, SessionSpec, SymbolSpec};
 use crate::event::*;
-use crate::genesis::{AccountSpec, SessionSpec, SymbolSpec};
 use rialto_base::types::*;
 
 /// Requests that wait at most.

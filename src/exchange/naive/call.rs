@@ -2,8 +2,8 @@
 
 use super::{Cause, Day, Naive, Order, SECOND};
 use crate::command::{FLAG_POST_ONLY, Mode, Phase};
+use crate::day::genesis::FAILOVER_NS;
 use crate::event::{Collars, Imbalance};
-use crate::genesis::FAILOVER_NS;
 use rialto_base::types::*;
 
 /// Units of a step.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::order::{No, Pricing, barred};
 use super::{Naive, Order};
 use crate::act::*;
+use crate::day::genesis::SymbolSpec;
 use crate::event::{Barred, Shown};
-use crate::genesis::SymbolSpec;
 use rialto_base::types::*;
 
 /// Everything that is in force beside the lists of Genesis. `bool` in a key: it is the member's own.

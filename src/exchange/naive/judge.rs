@@ -6,7 +6,7 @@ use super::sweep::Asker;
 use crate::act::Refusal::*;
 use crate::act::open::*;
 use crate::command::{Mode, Phase};
-use crate::genesis::TOTAL_MAX;
+use crate::day::genesis::TOTAL_MAX;
 use rialto_base::types::*;
 
 /// Ticks from 0 to the highest price of a book at most.

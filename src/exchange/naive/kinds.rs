@@ -3,8 +3,8 @@
 use super::order::{No, Pricing, barred};
 use super::{Cause, Naive, Order};
 use crate::command::*;
+use crate::day::genesis::Carried;
 use crate::event::{Barred, CanceledBy, Conditioned, Restated};
-use crate::genesis::Carried;
 use rialto_base::types::*;
 
 /// Time in force: day.

@@ -31,10 +31,10 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::act::open::{Act, Limit, Record, Target};
 use crate::command::{Command, Mode, Phase, SymbolState};
+use crate::day::genesis::{Genesis, GenesisError, StoredGenesis};
+use crate::day::rules::Rules;
 use crate::event::*;
-use crate::genesis::{Genesis, GenesisError, StoredGenesis};
-use crate::rules::Rules;
-use crate::state_hash;
+use crate::state::state_hash;
 use rialto_base::types::*;
 
 /// Orders that one command may cancel; the rest goes on in Continue commands.

@@ -5,7 +5,7 @@ use super::{Cause, Naive, Order};
 use crate::act::open::{Deed, Refusal, Target};
 use crate::event::{Broken, CanceledBy, Executed, Lacking};
 use crate::event::{Enacted, Looked};
-use crate::fees::Schedule;
+use crate::money::fees::Schedule;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 

@@ -2,8 +2,8 @@
 
 use super::Naive;
 use crate::command::*;
+use crate::day::genesis::*;
 use crate::event::*;
-use crate::genesis::*;
 use rialto_base::types::*;
 
 /// Two firms of one account and session each; symbol AAA, tick 10, lot 1.

@@ -2,9 +2,9 @@
 
 use super::{Account, Day, Naive, Order};
 use crate::act::{Deed, Limit, Target};
-use crate::genesis::Genesis;
-use crate::state_hash;
-use crate::view::*;
+use crate::day::genesis::Genesis;
+use crate::state::state_hash;
+use crate::state::view::*;
 use rialto_base::types::*;
 
 impl Naive {

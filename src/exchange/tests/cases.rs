@@ -3,12 +3,12 @@
 //! `published.csv` names the source of each example. An empty cell there means that the source does not say.
 
 use super::super::act::{Act, Deed, Outcome::Done, Party, Record, ShortTest, Target, open};
-use super::super::closing::Closing;
-use super::super::fees::{Fees, Schedule};
-use super::super::genesis::{Genesis, Pauses, Reference};
 use super::acts::name;
 use super::trading::genesis;
 use super::*;
+use crate::day::closing::Closing;
+use crate::day::genesis::{Genesis, Pauses, Reference};
+use crate::money::fees::{Fees, Schedule};
 use std::collections::BTreeMap;
 
 fn price(text: &str) -> Price {

@@ -1,11 +1,11 @@
 //! Genesis, phases, halts, the end of the day.
 
 use super::super::fixture;
-use super::super::mass::STEP_ORDERS;
 use super::{Case, check, check_on};
 use crate::Exchange;
 use crate::command::Command;
 use crate::event::Event;
+use crate::orders::mass::STEP_ORDERS;
 use rialto_base::types::*;
 
 #[test]

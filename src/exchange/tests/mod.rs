@@ -19,7 +19,7 @@ use super::Exchange;
 use super::command::Command;
 use super::event::{Event, EventBody, Executed};
 use super::fixture;
-use super::genesis::Genesis;
+use crate::day::genesis::Genesis;
 use rialto_base::types::*;
 
 /// One exchange under test.

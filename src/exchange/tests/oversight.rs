@@ -2,7 +2,7 @@
 
 use super::cases::{meeting_rules, step};
 use super::*;
-use crate::genesis::CORE_VERSION;
+use crate::day::genesis::CORE_VERSION;
 use crate::oversight::{Breach, Oversight};
 use rialto_base::planted::Bug::{self, *};
 

@@ -1,8 +1,8 @@
 //! Sequences, verdicts, logins, cancel on disconnect.
 
 use super::super::fixture;
-use super::super::mass::STEP_ORDERS;
 use super::{Case, check, check_on};
+use crate::orders::mass::STEP_ORDERS;
 use rialto_base::types::*;
 
 #[test]

@@ -1,8 +1,8 @@
 //! Ticks by price range.
 
 use super::super::fixture;
-use super::super::ticks::TickRange;
 use super::check;
+use crate::book::ticks::TickRange;
 use rialto_base::types::*;
 
 /// AAPL: tick 0.01 below 2.00, 0.05 from there on.

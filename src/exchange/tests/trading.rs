@@ -2,10 +2,10 @@
 
 use super::super::act::{Deed, Outcome::*, Party, Refusal, Target};
 use super::super::event::Barred;
-use super::super::fees::{Fees, Schedule};
-use super::super::genesis::*;
 use super::acts::name;
 use super::*;
+use crate::day::genesis::*;
+use crate::money::fees::{Fees, Schedule};
 
 const SECOND: u64 = 1_000_000_000;
 

@@ -1,9 +1,10 @@
 //! Core versions: a day keeps the rules and the records under which it began.
 
 use super::*;
+use crate::Exchange;
+use crate::day::rules::{CORE_VERSION, Rules};
 use crate::event::{EVENT_BYTES_MAX, EventHead};
-use crate::rules::{CORE_VERSION, Rules};
-use crate::{Exchange, snapshot};
+use crate::state::snapshot;
 
 fn genesis(core_version: u16) -> Genesis {
     Genesis { core_version, ..fixture::genesis() }

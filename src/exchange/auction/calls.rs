@@ -1,0 +1,290 @@
+//! Calls: when a symbol stops matching, and when its auction is due.
+//!
+//! Consumes phases, halts, pauses, acts and the time of Ticks; changes each symbol's [`Call`] and says so on the feed. The
+//! table stands in `trading.md`. `steps` makes the auction. O(1) for each symbol.
+
+use super::price::{Clearing, is_crossed};
+use crate::book::aside::Queue;
+use crate::command::{Mode, Phase};
+use crate::day::genesis::FAILOVER_NS;
+use crate::event::*;
+use crate::orders::agenda;
+use crate::state::State;
+use crate::state::market::{Call, LAPSED, NO_END, Stage};
+use crate::state::output::Output;
+use rialto_base::types::*;
+
+const NANOS_PER_SECOND: u64 = 1_000_000_000;
+
+/// `seconds` from now, or when members have had their time after an outage if that is later; plus a random part.
+fn after<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, seconds: u32) -> Nanos {
+    let delay = state.trading.auctions.map(|rules| rules.delay(state.seed, out.command(), locate));
+    let time = out.time().plus(u64::from(seconds) * NANOS_PER_SECOND);
+    time.max(state.agenda.usable).plus(delay.unwrap_or(0))
+}
+
+/// The end of a call whose time has come.
+fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
+    after(state, out, locate, 0)
+}
+
+/// The end of a re-opening call that begins now; `None` = the day has no such calls.
+fn reopening<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
+    let seconds = state.trading.auctions.map(|rules| rules.reopening_seconds).filter(|&s| s > 0)?;
+    Some(after(state, out, locate, seconds))
+}
+
+/// Gives a symbol this call, and says its state.
+pub(crate) fn set<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    locate: Locate,
+    call: Call,
+) {
+    *state.call_mut(locate) = call;
+    agenda::refresh(state, locate);
+    out.public(state.market.trading_action(locate));
+}
+
+/// The call that the phase gives a symbol that has none.
+pub(crate) fn of_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Call {
+    let queues = state.aside.of(locate);
+    match state.market.phase {
+        Phase::OpeningCall => Call::open(b'O'),
+        Phase::ClosingCall => Call::open(b'C'),
+        Phase::Closed if queues.has(Queue::CloseMarket) || queues.has(Queue::CloseLimit) => {
+            let call = in_phase(state, out, locate, Call::open(b'C'));
+            if call.ends == LAPSED { Call::NONE } else { call }
+        }
+        _ => Call::NONE,
+    }
+}
+
+/// The call that follows a complete auction. Only the collars of a closing auction leave a crossed book.
+pub(crate) fn after_auction<S: EventSink>(
+    state: &State,
+    out: &Output<'_, S>,
+    locate: Locate,
+) -> Call {
+    match is_crossed(state, locate) {
+        true => in_phase(state, out, locate, Call::until(b'C', LAPSED)),
+        false => of_phase(state, out, locate),
+    }
+}
+
+/// What the phase makes of a call that takes orders.
+fn in_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, call: Call) -> Call {
+    let (market, soon) = (&state.market, soon(state, out, locate));
+    let (cross, ends) = match (market.phase, call.cross) {
+        (Phase::OpeningCall, b'C') => (b'O', NO_END),
+        (Phase::OpeningCall, cross) => (cross, NO_END),
+        (Phase::Open, b'O') => (b'O', soon),
+        (Phase::Open, b'C') => (b'H', soon),
+        // One that has no end, or lost it in the opening call, ends with the opening auctions.
+        (Phase::Open, _) if call.ends == NO_END => (b'H', soon),
+        (Phase::ClosingCall, _) => (b'C', NO_END),
+        (Phase::Closed, _) => (b'C', if market.roster.closed { out.time() } else { soon }),
+        (Phase::Open | Phase::PreOpen, cross) => (cross, call.ends),
+    };
+    let mut next = Call { cross, ends, ..call };
+    if cross == b'C' && call.cross != b'C' && state.rules.collars_every_call() {
+        (next.passed, next.extensions) = (Price(0), 0);
+    }
+    if state.rules.usable_calls() {
+        let is_unusable = market.symbol(locate).halted || state.agenda.missed_close;
+        next.ends = match call.ends {
+            _ if market.phase == Phase::Closed && (is_unusable || call.ends == LAPSED) => LAPSED,
+            _ if market.roster.closed => ends,
+            LAPSED => ends,
+            promised => ends.max(promised),
+        };
+    }
+    next
+}
+
+/// The phase has changed.
+pub(crate) fn follow_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+    for locate in state.locates() {
+        let call = *state.call(locate);
+        match call.stage {
+            Stage::None => {
+                let call = of_phase(state, out, locate);
+                if call != Call::NONE {
+                    set(state, out, locate, call);
+                }
+            }
+            Stage::Collecting => *state.call_mut(locate) = in_phase(state, out, locate, call),
+            Stage::Due | Stage::Matching | Stage::Clearing => {}
+        }
+        agenda::refresh(state, locate);
+    }
+}
+
+/// Before a command that can end a call. Only its stamp shows an outage: it may have waited in the timer's ring meanwhile.
+#[inline(never)]
+pub(crate) fn watch_pace<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
+    if state.agenda.is_paced && state.market.mode == Mode::Normal {
+        follow_outage(state, out);
+    }
+}
+
+/// If members could not trade for longer than a failover takes, they get as much time before any timed call ends, at most
+/// that of a re-opening call.
+pub(crate) fn follow_outage<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
+    let Some(auctions) = state.trading.auctions.filter(|_| state.rules.usable_calls()) else {
+        return;
+    };
+    let away_ns = out.time().since(state.agenda.served);
+    if state.agenda.served.0 == 0 || away_ns <= FAILOVER_NS || state.market.roster.closed {
+        return;
+    }
+    state.agenda.usable =
+        state.agenda.usable.max(out.time().plus(away_ns.min(auctions.grace_ns())));
+    for locate in state.locates() {
+        let (soon, call) = (soon(state, out, locate), state.call_mut(locate));
+        if call.ends != NO_END {
+            call.ends = call.ends.max(soon);
+        }
+    }
+}
+
+/// Follows a change of a symbol's halts; returns what the feed is to say. `was_halted`: before the change.
+pub(crate) fn follow_halt<S: EventSink>(
+    state: &mut State,
+    out: &Output<'_, S>,
+    locate: Locate,
+    was_halted: bool,
+) -> TradingAction {
+    let (halted, usable_calls) = (state.market.symbol(locate).halted, state.rules.usable_calls());
+    let (phase, ends) = (state.market.phase, reopening(state, out, locate));
+    let call = state.call_mut(locate);
+    match (call.stage, phase, ends.filter(|_| was_halted && !halted)) {
+        (Stage::None, Phase::Open, Some(ends)) => *call = Call::until(b'H', ends),
+        (Stage::Collecting, Phase::Open, Some(ends)) if call.ends != NO_END => {
+            call.ends = call.ends.max(ends);
+        }
+        (Stage::Collecting, Phase::OpeningCall | Phase::ClosingCall, Some(ends))
+            if usable_calls =>
+        {
+            call.ends = call.ends.max(ends);
+        }
+        (Stage::Collecting, Phase::Closed, _) if halted && usable_calls => call.ends = LAPSED,
+        _ => {}
+    }
+    agenda::refresh(state, locate);
+    state.market.trading_action(locate)
+}
+
+/// The same for each symbol that is not halted itself, with its message, when a halt of the market has begun or ended.
+pub(crate) fn follow_market_halt<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+    for locate in state.locates() {
+        state.market.refresh(locate);
+        if state.market.roster.listing(locate).halt.is_none() {
+            let action = follow_halt(state, out, locate, true);
+            out.public(action);
+        }
+    }
+}
+
+/// An order would trade beyond `passed`, an end of the moving band.
+pub(crate) fn pause<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    locate: Locate,
+    passed: Price,
+) {
+    let action = state.market.trading_action(locate);
+    out.public(TradingAction { state: b'P', reason: Alpha(*b"LUDP"), ..action });
+    let ends = reopening(state, out, locate).expect("Genesis was checked");
+    let (lower, upper) = state.around(locate, passed);
+    let call = Call { passed, lower, upper, ..Call::until(b'H', ends) };
+    say_collars(state, out, locate, &call);
+    set(state, out, locate, call);
+}
+
+/// Lets a call whose auction is due go on, if a halt, a mode, a phase or an outage has come between.
+pub(crate) fn postpone<S: EventSink>(
+    state: &mut State,
+    out: &Output<'_, S>,
+    locate: Locate,
+) -> bool {
+    let (call, market) = (Call { stage: Stage::Collecting, ..*state.call(locate) }, &state.market);
+    let own = if call.cross == b'C' { Phase::Closed } else { Phase::Open };
+    let may_begin = market.phase == own
+        && market.mode == Mode::Normal
+        && !market.symbol(locate).halted
+        && call.ends <= out.time();
+    if may_begin || !state.rules.auctions_wait() {
+        return false;
+    }
+    *state.call_mut(locate) = in_phase(state, out, locate, call);
+    true
+}
+
+/// A call whose auction is due, with its collars; `None` = it has none. A call that an operator ends has none.
+pub(crate) fn with_collars(state: &State, locate: Locate) -> Option<Call> {
+    let call = *state.call(locate);
+    if !state.rules.collars_every_call() {
+        return (call.passed.0 > 0 && call.cross == b'H').then_some(call);
+    }
+    if call.ends == NO_END || state.market.roster.closed {
+        return None;
+    }
+    let of_band =
+        |(lower, upper)| Call { passed: state.window(locate).middle, lower, upper, ..call };
+    if call.passed.0 > 0 { Some(call) } else { state.moving_band(locate).map(of_band) }
+}
+
+/// Extends `call`, which is [`with_collars`], if `clearing` asks for it and the rules allow it.
+pub(crate) fn extend<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    locate: Locate,
+    mut call: Call,
+    clearing: &Clearing,
+) -> bool {
+    let most = state.trading.auctions.map_or(0, |rules| rules.extensions_max);
+    let Some(ends) = reopening(state, out, locate).filter(|_| call.extensions < most) else {
+        return false;
+    };
+    let is_pause = call.cross == b'H' && state.call(locate).passed.0 > 0;
+    let [buys, sells] = clearing.market.map(|shares| is_pause && shares > clearing.volume());
+    if buys || clearing.price.is_some_and(|price| price > call.upper) {
+        call.upper = state.around(locate, call.upper).1;
+    } else if sells || clearing.price.is_some_and(|price| price < call.lower) {
+        call.lower = state.around(locate, call.lower).0;
+    } else {
+        return false;
+    }
+    (call.stage, call.ends, call.extensions) = (Stage::Collecting, ends, call.extensions + 1);
+    say_collars(state, out, locate, &call);
+    // In older days the phase may have moved on while the auction was due.
+    let keeps_phase = state.rules.auctions_wait();
+    *state.call_mut(locate) = if keeps_phase { call } else { in_phase(state, out, locate, call) };
+    true
+}
+
+fn say_collars<S: EventSink>(state: &State, out: &mut Output<'_, S>, locate: Locate, call: &Call) {
+    let Call { passed: reference, lower, upper, extensions: extension, .. } = *call;
+    let symbol = state.market.symbol(locate).spec.symbol;
+    out.public(Collars { symbol, reference, upper, lower, locate, extension, zero: 0 });
+}
+
+/// At a Tick: finds the auctions that are due, and in a new second asks the other calls for their imbalance.
+pub(crate) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
+    let market = &state.market;
+    let may_end =
+        market.mode == Mode::Normal && matches!(market.phase, Phase::Open | Phase::Closed);
+    for locate in state.locates() {
+        if state.call(locate).stage != Stage::Collecting || state.market.symbol(locate).halted {
+            continue;
+        }
+        let call = state.call_mut(locate);
+        if may_end && call.ends != NO_END && call.ends <= now {
+            call.stage = Stage::Due;
+        } else {
+            call.asked |= is_new_second;
+        }
+        agenda::refresh(state, locate);
+    }
+}

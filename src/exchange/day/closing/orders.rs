@@ -1,0 +1,79 @@
+//! The orders that last into the next day.
+//!
+//! Consumes the exchange at its close; produces the lines `order` of the closing file. Sessions stand there by name, because
+//! the next day may number them otherwise. Must not know the next configuration.
+
+use super::{CorporateAction, hex, read_hex};
+use crate::Exchange;
+use crate::act::open::{Deed, Limit, Target};
+use crate::command::{Conditions, Enter};
+use crate::day::genesis::Carried;
+use rialto_base::types::*;
+use std::collections::BTreeSet;
+
+/// An order that is still open when its day is over.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OpenOrder {
+    /// Its session.
+    pub user: User,
+    /// As [`Carried::order`].
+    pub order: Enter,
+    /// Peak, stop price and last date.
+    pub conditions: Conditions,
+    /// Its reference on this day.
+    pub reference: OrderRef,
+    /// Its symbol has a split or a dividend, or an operator has set its reference price on this day.
+    pub void: bool,
+}
+
+/// In queue order. O(acts + open orders).
+pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<OpenOrder> {
+    let done = exchange.acts().records().iter().filter(|record| record.is_done());
+    let repriced = done.filter_map(|record| match record.deed {
+        Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {
+            Some(symbol)
+        }
+        _ => None,
+    });
+    let adjusted = actions.iter().filter(|action| action.done).map(|action| action.symbol);
+    let changed: BTreeSet<Symbol> = repriced.chain(adjusted).collect();
+    let named = |Carried { session, order, conditions, earlier, .. }| OpenOrder {
+        user: exchange.roster().sessions[usize::from(session.0)].spec.user,
+        order,
+        conditions,
+        reference: earlier,
+        void: changed.contains(&order.symbol),
+    };
+    exchange.lasting().into_iter().map(named).collect()
+}
+
+impl OpenOrder {
+    /// `B 100 ALPH at 10.0000 for account A001`.
+    pub fn text(&self) -> String {
+        let Enter { side, quantity, symbol, price, account, .. } = self.order;
+        let limit = price <= Price::MAX.0.into();
+        let price = if limit { money_text(price) } else { "market".into() };
+        format!("{} {} {symbol} at {price} for account {account}", char::from(side), quantity.0)
+    }
+
+    /// The fields of its line. The second one is for people; programs read the bytes.
+    pub(super) fn line(&self) -> String {
+        let mut bytes = [0; Enter::SIZE + Conditions::SIZE];
+        self.order.put(&mut bytes);
+        self.conditions.put(&mut bytes[Enter::SIZE..]);
+        let state = if self.void { "void" } else { "open" };
+        format!("{}\t{}\t{}\t{state}\t{}", self.user, self.text(), self.reference.0, hex(&bytes))
+    }
+
+    pub(super) fn read(fields: &[&str]) -> Option<OpenOrder> {
+        let [user, _, reference, state, bytes, ..] = *fields else { return None };
+        let bytes: [u8; Enter::SIZE + Conditions::SIZE] = read_hex(bytes)?;
+        Some(OpenOrder {
+            user: User::new(user)?,
+            order: Enter::get(&bytes)?,
+            conditions: Conditions::get(&bytes[Enter::SIZE..])?,
+            reference: OrderRef(reference.parse().ok()?),
+            void: state != "open",
+        })
+    }
+}

@@ -1,0 +1,158 @@
+//! Mass actions in bounded steps: cancel on disconnect, and the end of the day.
+//!
+//! One command cancels at most [`STEP_ORDERS`] orders; what remains goes on with each Continue, which
+//! the sequencer issues while `continue_wanted`. Meanwhile the owner's entry is closed, so the work
+//! only shrinks.
+
+pub use super::agenda::STEP_ORDERS;
+
+use super::order_manager::{Cause, cancel_all, outlives_day};
+use super::{agenda, steps, sweep};
+use crate::book::arena::{NONE, kind};
+use crate::command::{Mode, Phase};
+use crate::event::*;
+use crate::state::State;
+use crate::state::market::Day;
+use crate::state::output::Output;
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
+
+const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
+const EXPIRED: Cause = Cause::new(CancelReason::Closed, CanceledBy::EndOfDay);
+
+/// Starts the mass cancel of a session.
+pub(crate) fn cancel_session<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    session: SessionSlot,
+) {
+    if out.sessions.row(session).entry_closed {
+        return; // one goes on already
+    }
+    if state.is_frozen() {
+        if out.sessions.row(session).open_orders > 0 {
+            out.sessions.wait(session); // for the end of the halt or the auctions
+        }
+        return;
+    }
+    // `passed` belongs to the first session that waits.
+    let passed = std::mem::replace(&mut out.sessions.passed, NONE);
+    let is_done = cancel_some(state, out, session, DISCONNECTED, &mut { STEP_ORDERS });
+    out.sessions.passed = passed;
+    if !is_done && !planted::is(Bug::ContinueForgets) {
+        out.sessions.wait(session);
+    }
+}
+
+/// EndOfDay: from now on only Continue does anything.
+pub(crate) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+    while out.sessions.waiting().is_some() {
+        out.sessions.waited();
+    }
+    (out.sessions.swept, out.sessions.passed) = (NONE, NONE);
+    state.market.phase = Phase::Closed;
+    state.market.day = Day::Ending(0);
+    agenda::refresh_all(state);
+    if state.agenda.running == 0 {
+        expire(state, out, 0);
+    }
+}
+
+/// Goes on with what waits.
+pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+    if let Day::Ending(from) = state.market.day {
+        return if state.agenda.running > 0 {
+            steps::of_all(state, out)
+        } else {
+            expire(state, out, from)
+        };
+    }
+    if state.market.mode != Mode::Halt {
+        steps::of_all(state, out);
+    }
+    if state.is_frozen() {
+        return;
+    }
+    if out.sessions.waiting().is_none() {
+        return sweep::go_on(state, out);
+    }
+    let mut budget = STEP_ORDERS;
+    while let Some(session) = out.sessions.waiting() {
+        if !cancel_some(state, out, session, DISCONNECTED, &mut budget) {
+            return;
+        }
+        out.sessions.waited();
+    }
+}
+
+/// Cancels the oldest orders of a session while the budget lasts; true when it has none left but those that last
+/// longer.
+fn cancel_some<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    session: SessionSlot,
+    cause: Cause,
+    budget: &mut u32,
+) -> bool {
+    loop {
+        let passed = state.books.arena.get(out.sessions.passed);
+        let slot = passed.map_or(out.sessions.row(session).oldest, |order| order.session_next);
+        let Some(order) = state.books.arena.get(slot) else {
+            out.sessions.passed = NONE;
+            return true;
+        };
+        if *budget == 0 {
+            return false;
+        }
+        *budget -= 1;
+        // The day's end makes no more steps of a sweep, so it cancels what they would have.
+        let stays = || {
+            outlives_day(state, slot)
+                && !state.sweeps.would_cancel(order, out.sessions.row(session).firm)
+        };
+        if order.is(kind::LASTING) && (cause.by == CanceledBy::Disconnect || stays()) {
+            out.sessions.passed = slot;
+        } else {
+            cancel_all(state, out, slot, cause);
+        }
+    }
+}
+
+/// Expires the orders of sessions from slot `from` on; after the last order, closes the day.
+fn expire<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, from: u16) {
+    let mut budget = STEP_ORDERS;
+    let reason = if out.rules.standard_codes() { CancelCode::TIMEOUT } else { EXPIRED.reason };
+    let expired = Cause { reason, ..EXPIRED };
+    for slot in from..out.sessions.count() {
+        if !cancel_some(state, out, SessionSlot(slot), expired, &mut budget) {
+            state.market.day = Day::Ending(slot);
+            return;
+        }
+    }
+    state.market.day = Day::Over;
+    state.sweeps.0.clear();
+    say_closed(state, out);
+    for code in [b'E', b'C'] {
+        out.public(System { code, zero: [0; 7] });
+    }
+    for slot in 0..out.sessions.count() {
+        out.report(SessionSlot(slot), false, SessionMark { code: b'E', zero: [0; 7] });
+    }
+    for slot in 0..out.sessions.count() {
+        let session = out.sessions.row_mut(SessionSlot(slot));
+        if session.bound {
+            session.bound = false;
+            let generation = session.generation;
+            let by = EndedBy::EndOfDay as u8;
+            out.notice(SessionSlot(slot), SessionEnded { generation, by, zero: [0; 3] });
+        }
+    }
+}
+
+/// System `M`, once a day.
+pub(crate) fn say_closed<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+    if !state.market.closed {
+        state.market.closed = true;
+        out.public(System { code: b'M', zero: [0; 7] });
+    }
+}

@@ -1,0 +1,20 @@
+//! The life of an order: accepted or refused, matched, replaced, canceled.
+//!
+//! `order_manager` takes a message from its `session`, asks `risk`, and makes the matches and the events. `order_index` finds an
+//! order by its client's reference, and [`identity`] is its name outside the exchange. [`ahead`] prefetches for coming commands.
+//!
+//! Long work is done in bounded steps, so that other orders come between them: [`mass`] and `sweep` cancel many orders, and `steps`
+//! works through each symbol's `agenda`.
+
+pub(crate) mod agenda;
+pub mod ahead;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod identity;
+pub mod mass;
+pub(crate) mod order_index;
+pub(crate) mod order_manager;
+pub(crate) mod risk;
+pub(crate) mod session;
+pub(crate) mod steps;
+pub(crate) mod sweep;
+pub(crate) mod sweep_queue;

@@ -1,0 +1,206 @@
+//! Steps: the work of a symbol that may be too much for one command. Auctions, triggered stops, expiry.
+//!
+//! `agenda` says what a symbol has to do. The units stand in `trading.md`.
+
+use super::agenda::{STEP_ORDERS, Work, next_work, note_wanted, refresh};
+use super::order_manager::{self, EXPIRED, Moved, cancel_all};
+use crate::auction::bands;
+use crate::auction::calls;
+use crate::auction::price as auction;
+use crate::book::aside::Queue;
+use crate::command::Mode;
+use crate::event::*;
+use crate::state::State;
+use crate::state::market::{Call, Stage};
+use crate::state::output::Output;
+use crate::state::state_hash::fold;
+use rialto_base::types::*;
+
+/// Units of finding an auction's price: among 10,000 orders it takes about as long as so many matches.
+const PRICE_UNITS: u32 = 64;
+
+/// A Tick of a day with rules of `trading.md`.
+pub(crate) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_new_second: bool) {
+    calls::watch_pace(state, out);
+    let before = std::mem::replace(&mut state.agenda.ticked, out.time());
+    if state.market.mode == Mode::Normal {
+        state.agenda.served = out.time();
+    }
+    bands::tick(state, before, out.time());
+    bands::watch_index(state, out);
+    if state.agenda.calls > 0 {
+        calls::tick(state, out.time(), is_new_second);
+    }
+    for locate in state.locates() {
+        if state.aside.expired(Some(locate), out.time()).is_some() {
+            refresh(state, locate);
+        }
+    }
+    note_wanted(state);
+    if state.market.mode != Mode::Halt {
+        of_all(state, out);
+    }
+}
+
+/// One step for all symbols, and in older days for the orders that have expired.
+pub(crate) fn of_all<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
+    let mut units = STEP_ORDERS;
+    while units > 0 && state.agenda.busy_count > 0 {
+        let at = state.agenda.busy.iter().position(|&busy| busy).expect("it was counted");
+        work(state, out, Locate(at as u16 + 1), &mut units);
+    }
+    while units > 0
+        && state.agenda.running == 0
+        && let Some(slot) = state.aside.expired(None, state.agenda.ticked)
+    {
+        cancel_all(state, out, slot, EXPIRED);
+        units -= 1;
+    }
+}
+
+/// One step for one symbol.
+#[inline(never)]
+pub(crate) fn of_symbol<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
+    if state.market.mode != Mode::Halt && next_work(state, locate).is_some() {
+        work(state, out, locate, &mut { STEP_ORDERS });
+    }
+}
+
+/// One step for the symbol that an order has moved: it may have triggered stops, or begun a call.
+#[inline(always)]
+pub(crate) fn after_order<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, moved: Moved) {
+    if let Some(locate) = moved
+        && (state.market.symbol(locate).stage != Stage::None
+            || !state.aside.of(locate).triggered.is_empty())
+    {
+        of_symbol(state, &mut out.lend(), locate);
+    }
+}
+
+#[inline(never)]
+fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate, units: &mut u32) {
+    while *units > 0
+        && let Some(work) = next_work(state, locate)
+    {
+        let finds_price = matches!(work, Work::SayImbalance | Work::FindPrice);
+        *units = units.saturating_sub(if finds_price { PRICE_UNITS } else { 1 });
+        let (aside, queues) = (&state.aside, state.aside.of(locate));
+        match work {
+            Work::Expire => {
+                let slot = aside.expired(Some(locate), state.agenda.ticked).expect("it has work");
+                cancel_all(state, out, slot, EXPIRED);
+            }
+            Work::CancelPostOnly => {
+                let slot = aside.posted.first(queues.post_only).expect("it has work");
+                cancel_all(state, out, slot, order_manager::WOULD_TRADE);
+            }
+            Work::EnterStop => {
+                let slot = aside.queued.first(queues.triggered).expect("it has work");
+                order_manager::enter_stop(state, out, slot);
+            }
+            Work::SayImbalance => say_imbalance(state, out, locate),
+            Work::FindPrice => find_price(state, out, locate),
+            Work::Match => next_match(state, out, locate),
+            Work::CancelLeft => cancel_left(state, out, locate),
+        }
+    }
+    refresh(state, locate);
+}
+
+fn say_imbalance<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
+    let cross = state.call(locate).cross;
+    let clearing = auction::clearing(state, locate, state.day_band(locate));
+    let of_markets = clearing.price.is_none() && state.rules.market_orders_in_calls();
+    let [demand, supply] = if of_markets { clearing.market } else { clearing.shares };
+    let direction = match demand.cmp(&supply) {
+        std::cmp::Ordering::Greater => b'B',
+        std::cmp::Ordering::Less => b'S',
+        std::cmp::Ordering::Equal if clearing.price.is_none() => b'O',
+        std::cmp::Ordering::Equal => b'N',
+    };
+    let imbalance = Imbalance {
+        paired: clearing.volume(),
+        surplus: demand.abs_diff(supply),
+        symbol: state.market.symbol(locate).spec.symbol,
+        price: clearing.price.unwrap_or_default(),
+        locate,
+        direction,
+        cross,
+    };
+    let mut bytes = [0; Imbalance::SIZE];
+    imbalance.put(&mut bytes);
+    let (call, sum) = (state.call_mut(locate), fold(&bytes) | 1);
+    call.asked = false;
+    if std::mem::replace(&mut call.said, sum) != sum {
+        out.public(imbalance);
+    }
+}
+
+/// An auction is due: it gets its price, or its call goes on.
+fn find_price<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
+    if calls::postpone(state, out, locate) {
+        return;
+    }
+    let (low, high) = state.day_band(locate);
+    let mut clearing = auction::clearing(state, locate, (low, high));
+    if let Some(call) = calls::with_collars(state, locate) {
+        if calls::extend(state, out, locate, call, &clearing) {
+            return;
+        }
+        if call.cross == b'C' {
+            clearing =
+                auction::clearing(state, locate, (low.max(call.lower), high.min(call.upper)));
+        }
+    }
+    let call = state.call_mut(locate);
+    (call.stage, call.price) = (Stage::Matching, clearing.price.unwrap_or_default());
+    // No outage, halt or expiry comes between these checks and the first match.
+    if state.rules.auctions_wait() {
+        next_match(state, out, locate);
+    }
+}
+
+/// One match of an auction, or after the last one Crossed.
+fn next_match<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
+    let Call { price, cross, volume, .. } = *state.call(locate);
+    let limit = |slot| state.books.arena.order(slot).price;
+    if price.0 > 0
+        && let Some(buy) = auction::first(state, locate, Side::Buy, cross)
+        && let Some(sell) = auction::first(state, locate, Side::Sell, cross)
+        && (limit(sell)..=limit(buy)).contains(&price)
+    {
+        let liquidity = if cross == b'H' { b'K' } else { cross };
+        let shares = order_manager::pair(state, out, [buy, sell], price, liquidity);
+        state.call_mut(locate).volume += u64::from(shares.0);
+        return;
+    }
+    state.call_mut(locate).stage = Stage::Clearing;
+    let match_number = if volume > 0 { out.next_match() } else { MatchNumber(0) };
+    let symbol = state.market.symbol(locate).spec.symbol;
+    out.public(Crossed { volume, match_number, symbol, price, locate, cross, zero: 0 });
+    if volume > 0 {
+        if !out.rules.price_of_record() {
+            state.market.note_price(locate, (match_number, price));
+        }
+        bands::restart(state, locate, price);
+        if cross != b'C' {
+            state.aside.trigger(&state.books.arena, locate, price, match_number);
+        }
+        state.market.watch_fall(locate, price);
+    }
+    order_manager::short_test::after_matches(state, out, locate);
+}
+
+/// Cancels one order that its auction has left, or after the last one ends the call.
+fn cancel_left<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate) {
+    let cross = state.call(locate).cross;
+    let of_side =
+        |side| Queue::of_auction(cross).iter().find_map(|&q| state.aside.first(locate, side, q));
+    if let Some(slot) = of_side(Side::Buy).or_else(|| of_side(Side::Sell)) {
+        cancel_all(state, out, slot, order_manager::IMMEDIATE);
+    } else if let Some(slot) = auction::crossing_outside(state, locate) {
+        cancel_all(state, out, slot, order_manager::BEYOND_PROTECTION);
+    } else {
+        calls::set(state, out, locate, calls::after_auction(state, out, locate));
+    }
+}

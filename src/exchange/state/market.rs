@@ -1,0 +1,225 @@
+//! The market: phase, roster, and what the checks read of each symbol.
+//!
+//! Consumes Genesis, phase and symbol-state commands; produces lookups for the checks. Must not know
+//! orders or money.
+
+mod band;
+mod call;
+
+pub(crate) use band::{Breaker, PARTS, Window};
+pub(crate) use call::{Call, HELD, LAPSED, NO_END, Stage};
+
+use crate::act::deeds::{ShortTest, WHOLE};
+use crate::act::roster::Roster;
+use crate::command::{Mode, Phase};
+use crate::day::genesis::{StoredGenesis, SymbolSpec};
+use crate::event::TradingAction;
+use rialto_base::types::*;
+
+/// Where the day stands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Day {
+    /// Built, Genesis not applied.
+    Before,
+    /// Commands are applied.
+    Running,
+    /// EndOfDay was applied; orders of sessions from this slot on may still rest.
+    Ending(u16),
+    /// Everything was said.
+    Over,
+}
+
+/// One symbol: what the checks read, in one cache line.
+#[repr(C, align(64))]
+pub(crate) struct SymbolRow {
+    pub(crate) spec: SymbolSpec,
+    /// The price of record, 0 = none: that of the last match that stands, or what an operator has set since.
+    pub(crate) last: Price,
+    /// The match that has this price; 0 = none has.
+    pub(crate) source: MatchNumber,
+    /// A match at or below this price starts the price test for short sales; 0 = none does.
+    test_price: Price,
+    /// By itself or with the market.
+    pub(crate) halted: bool,
+    /// Of its call; `agenda::refresh` copies it.
+    pub(crate) stage: Stage,
+    /// Its auction runs or its triggered stops wait, so it takes no order; `agenda::refresh` sets it.
+    pub(crate) is_busy: bool,
+}
+
+const _: () = assert!(size_of::<SymbolRow>() == 64);
+
+/// ITCH reason of a state that the whole exchange is in: operations halt.
+const OPERATIONS: Alpha<4> = Alpha(*b"O1  ");
+
+/// What the feed says of a symbol that is not halted itself: state and reason.
+fn said_of(mode: Mode) -> (u8, Alpha<4>) {
+    match mode {
+        Mode::Normal => (b'T', Alpha::BLANK),
+        Mode::CancelOnly => (b'P', OPERATIONS),
+        Mode::Halt => (b'H', OPERATIONS),
+    }
+}
+
+/// State of the market.
+pub(crate) struct Market {
+    pub(crate) day: Day,
+    pub(crate) phase: Phase,
+    pub(crate) mode: Mode,
+    /// System `Q` was said.
+    pub(crate) opened: bool,
+    /// System `M` was said.
+    pub(crate) closed: bool,
+    /// Second of the last Clock event, since 1970 UTC.
+    pub(crate) second: u64,
+    symbols: Vec<SymbolRow>,
+    pub(crate) roster: Roster,
+    pub(crate) breaker: Breaker,
+    /// The order or auction that is matching has reached its symbol's `test_price`. False between two commands.
+    pub(crate) starts_test: bool,
+}
+
+impl Market {
+    /// The market before Genesis is applied. Allocates.
+    pub(crate) fn new(stored: &StoredGenesis) -> Market {
+        let genesis = stored.genesis();
+        let mut market = Market {
+            day: Day::Before,
+            phase: Phase::PreOpen,
+            mode: Mode::Normal,
+            opened: false,
+            closed: false,
+            second: 0,
+            symbols: Vec::with_capacity(genesis.symbols_max()),
+            roster: Roster::of_day(stored),
+            breaker: Breaker::NONE,
+            starts_test: false,
+        };
+        (1..=genesis.symbols.len() as u16).for_each(|locate| market.refresh(Locate(locate)));
+        market
+    }
+
+    /// Copies what the roster says of a symbol into its row; the next locate gets a row.
+    pub(crate) fn refresh(&mut self, locate: Locate) {
+        let (listing, halted) = (self.roster.listing(locate), self.halt_of(locate).is_some());
+        let (spec, percent) = (listing.spec, self.roster.short_test_percent);
+        let fallen = u64::from(listing.reference.0) * u64::from(WHOLE - percent) / u64::from(WHOLE);
+        let may_start = percent > 0 && listing.short_test != ShortTest::Started;
+        let test_price = Price(if may_start { fallen as u32 } else { 0 });
+        match self.symbol_mut(locate) {
+            Some(row) => (row.spec, row.halted, row.test_price) = (spec, halted, test_price),
+            None => {
+                let (last, source, stage, is_busy) = (Price(0), MatchNumber(0), Stage::None, false);
+                self.symbols.push(SymbolRow {
+                    spec,
+                    last,
+                    source,
+                    test_price,
+                    halted,
+                    stage,
+                    is_busy,
+                });
+            }
+        }
+    }
+
+    fn halt_of(&self, locate: Locate) -> Option<Alpha<4>> {
+        self.roster.halt_of(locate).or(self.breaker.reason())
+    }
+
+    /// Halts a symbol of ours with this ITCH reason, or ends its own halt.
+    pub(crate) fn set_halt(&mut self, locate: Locate, reason: Option<Alpha<4>>) {
+        self.roster.listing_mut(locate).halt = reason;
+        self.refresh(locate);
+    }
+
+    /// What the feed says of the state of a symbol of ours.
+    pub(crate) fn trading_action(&self, locate: Locate) -> TradingAction {
+        let (state, reason) =
+            match self.halt_of(locate).map_or(said_of(self.mode), |code| (b'H', code)) {
+                (b'T', reason) if self.symbol(locate).stage != Stage::None => (b'Q', reason),
+                said => said,
+            };
+        TradingAction { locate, state, zero: 0, reason, symbol: self.symbol(locate).spec.symbol }
+    }
+
+    /// Locate of a symbol that a client named.
+    #[inline(always)]
+    pub(crate) fn locate(&self, symbol: Symbol) -> Option<Locate> {
+        self.roster.locate(symbol)
+    }
+
+    /// Account that a client named.
+    #[inline(always)]
+    pub(crate) fn account(&self, name: AccountName) -> Option<AccountSlot> {
+        self.roster.account(name)
+    }
+
+    /// Name of an account of ours.
+    pub(crate) fn account_name(&self, account: AccountSlot) -> AccountName {
+        self.roster.accounts[account.0 as usize].name
+    }
+
+    /// A symbol of ours.
+    #[inline(always)]
+    pub(crate) fn symbol(&self, locate: Locate) -> &SymbolRow {
+        &self.symbols[(locate.0 as usize).wrapping_sub(1)]
+    }
+
+    /// The last price of a symbol of ours, or before it the reference price; 0 = it has neither.
+    #[inline(always)]
+    pub(crate) fn price(&self, locate: Locate) -> Price {
+        let last = self.symbol(locate).last;
+        if last.0 > 0 { last } else { self.roster.listing(locate).reference }
+    }
+
+    /// Sets the price of record of a symbol of ours.
+    #[inline(always)]
+    pub(crate) fn note_price(&mut self, locate: Locate, (source, price): (MatchNumber, Price)) {
+        let row = &mut self.symbols[(locate.0 as usize).wrapping_sub(1)];
+        (row.source, row.last) = (source, price);
+    }
+
+    /// Sets `starts_test` if a match at `price` in a symbol of ours does so.
+    #[inline(always)]
+    pub(crate) fn watch_fall(&mut self, locate: Locate, price: Price) {
+        if price <= self.symbol(locate).test_price {
+            self.starts_test = true;
+        }
+    }
+
+    /// A symbol that somebody outside named.
+    pub(crate) fn get(&self, locate: Locate) -> Option<&SymbolRow> {
+        self.symbols.get((locate.0 as usize).wrapping_sub(1))
+    }
+
+    /// A symbol that a command named.
+    pub(crate) fn symbol_mut(&mut self, locate: Locate) -> Option<&mut SymbolRow> {
+        self.symbols.get_mut((locate.0 as usize).wrapping_sub(1))
+    }
+
+    /// All symbols with their locates.
+    pub(crate) fn symbols(&self) -> impl Iterator<Item = (Locate, &SymbolRow)> {
+        (1u16..).map(Locate).zip(&self.symbols)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture;
+
+    #[test]
+    fn names_are_found() {
+        let genesis = fixture::genesis();
+        let market = Market::new(&StoredGenesis::new(&genesis).unwrap());
+        for (i, spec) in genesis.symbols.iter().enumerate() {
+            assert_eq!(market.locate(spec.symbol), Some(Locate(i as u16 + 1)));
+        }
+        assert_eq!(market.locate(Symbol::new("NOSUCH").unwrap()), None);
+        assert_eq!(market.locate(Alpha([0; 8])), None);
+        for (i, spec) in genesis.accounts.iter().enumerate() {
+            assert_eq!(market.account(spec.name), Some(AccountSlot(i as u16)));
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! What orders change: market, books, wallet and the index of live orders, as one value that the
+//! parts of the exchange hand to each other.
+//!
+//! Built by `exchange`, changed by `order_manager`, `mass` and `steps`, read by `risk` and `check`. Holds no
+//! rule of its own.
+//!
+//! Beside it are the ways out of the state: `output` numbers each event, [`state_hash`] sums them, [`view`] and [`snapshot`] show
+//! the whole state, and `check` proves in tests that its parts agree.
+
+pub(crate) mod check;
+pub(crate) mod market;
+pub(crate) mod memory;
+pub(crate) mod names;
+pub(crate) mod output;
+pub mod snapshot;
+pub mod state_hash;
+pub mod view;
+
+use super::act::open::Journal;
+use super::command::Mode;
+use crate::book::aside::Aside;
+use crate::book::matching::Books;
+use crate::book::order_book::OrderBook;
+use crate::day::genesis::Trading;
+use crate::day::rules::Rules;
+use crate::money::wallet::Wallet;
+use crate::orders::order_index::OrderIndex;
+use crate::orders::sweep_queue::Sweeps;
+use crate::state::market::{Call, Market, Window};
+use rialto_base::planted::{self, Bug};
+use rialto_base::types::*;
+
+/// What the symbols have to do, in sums.
+#[derive(Default)]
+pub(crate) struct Agenda {
+    /// By locate - 1: it has work for a step.
+    pub(crate) busy: Vec<bool>,
+    pub(crate) busy_count: u32,
+    /// Symbols in a call or an auction.
+    pub(crate) calls: u32,
+    /// Symbols whose auction runs.
+    pub(crate) running: u32,
+    /// Time of the last Tick.
+    pub(crate) ticked: Nanos,
+    /// Time of the last Tick in mode Normal.
+    pub(crate) served: Nanos,
+    /// The timer has promised regular Ticks, so a gap between them is an outage.
+    pub(crate) is_paced: bool,
+    /// After an outage no timed call ends before this.
+    pub(crate) usable: Nanos,
+    /// The market has closed out of the phase PreOpen, so without a call that members could use.
+    pub(crate) missed_close: bool,
+    /// A step would do something.
+    pub(crate) wanted: bool,
+}
+
+/// The state behind every order.
+pub(crate) struct State {
+    pub(crate) rules: Rules,
+    pub(crate) market: Market,
+    pub(crate) books: Books,
+    pub(crate) wallet: Wallet,
+    pub(crate) index: OrderIndex,
+    /// Resting orders' part of the entity sum.
+    pub(crate) orders_sum: u64,
+    pub(crate) orders_max: u32,
+    pub(crate) journal: Journal,
+    pub(crate) sweeps: Sweeps,
+    /// The day's rules of `trading.md`.
+    pub(crate) trading: Trading,
+    /// [`Trading::any`].
+    pub(crate) has_trading: bool,
+    pub(crate) seed: u64,
+    pub(crate) aside: Aside,
+    pub(crate) agenda: Agenda,
+    /// By locate - 1.
+    pub(crate) calls: Vec<Call>,
+    /// By locate - 1.
+    pub(crate) windows: Vec<Window>,
+    /// The prices with which the symbols of the index began the day.
+    pub(crate) index_references: Vec<Price>,
+}
+
+impl State {
+    /// Gives the next symbol of the market what the rules of `trading.md` keep for each.
+    pub(crate) fn add_symbol(&mut self) {
+        let locate = Locate(self.calls.len() as u16 + 1);
+        self.calls.push(Call::NONE);
+        self.windows.push(Window::new(self.trading.pauses.percent_of(locate) > 0));
+        self.agenda.busy.push(false);
+        self.aside.add_symbol();
+        self.centre(locate, self.market.roster.listing(locate).reference);
+    }
+
+    /// Puts the moving band of a symbol of ours around `middle`. Also call it when the day's band has changed.
+    pub(crate) fn centre(&mut self, locate: Locate, middle: Price) {
+        self.window_mut(locate).middle = middle;
+        let ((low, high), moving) = (self.day_band(locate), self.moving_band(locate));
+        self.window_mut(locate).band =
+            moving.map_or((low, high), |band| (low.max(band.0), high.min(band.1)));
+    }
+
+    /// Lowest and highest price of any match in a symbol of ours.
+    pub(crate) fn day_band(&self, locate: Locate) -> (Price, Price) {
+        let spec = &self.market.symbol(locate).spec;
+        if self.rules.keeps_band() {
+            (spec.price_min, spec.price_max)
+        } else {
+            (Price(0), Price::MAX)
+        }
+    }
+
+    /// The ends of the moving band of a symbol of ours; `None` = it has none, or none yet.
+    pub(crate) fn moving_band(&self, locate: Locate) -> Option<(Price, Price)> {
+        let Window { on, middle, .. } = *self.window(locate);
+        (on && middle.0 > 0).then(|| self.around(locate, middle))
+    }
+
+    pub(crate) fn locates(&self) -> impl Iterator<Item = Locate> + use<> {
+        (1..=self.calls.len() as u16).map(Locate)
+    }
+
+    /// True while mass cancels wait.
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.market.mode == Mode::Halt || self.agenda.running > 0
+    }
+
+    // Of a symbol of ours.
+
+    #[inline(always)]
+    pub(crate) fn book(&self, locate: Locate) -> &OrderBook {
+        self.books.book(locate).expect("locate was checked")
+    }
+
+    #[inline(always)]
+    pub(crate) fn call(&self, locate: Locate) -> &Call {
+        &self.calls[usize::from(locate.0).wrapping_sub(1)]
+    }
+
+    pub(crate) fn call_mut(&mut self, locate: Locate) -> &mut Call {
+        &mut self.calls[usize::from(locate.0).wrapping_sub(1)]
+    }
+
+    #[inline(always)]
+    pub(crate) fn window(&self, locate: Locate) -> &Window {
+        &self.windows[usize::from(locate.0).wrapping_sub(1)]
+    }
+
+    #[inline(always)]
+    pub(crate) fn window_mut(&mut self, locate: Locate) -> &mut Window {
+        &mut self.windows[usize::from(locate.0).wrapping_sub(1)]
+    }
+
+    /// Lowest and highest price of the moving band if it lay around `middle`.
+    pub(crate) fn around(&self, locate: Locate, middle: Price) -> (Price, Price) {
+        let prices = self.market.roster.listing(locate).book;
+        self.book(locate).ladder().band(prices, middle, self.trading.pauses.percent_of(locate))
+    }
+
+    /// Cash that a buy of an account of ours holds for each share at this limit.
+    #[inline(always)]
+    pub(crate) fn held(&self, account: AccountSlot, limit: Price) -> Price {
+        let fees = self.trading.fees.as_ref().filter(|_| !planted::is(Bug::FeeNotHeld));
+        let Some(fees) = fees else { return limit };
+        fees.held_at(self.wallet.firm_row(account).highest_rate, limit)
+    }
+}
