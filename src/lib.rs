@@ -57,8 +57,6 @@ pub use rialto_client as client;
 pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};
 #[doc(inline)]
 pub use rialto_control::config;
-#[doc(inline)]
-pub use rialto_exchange as exchange;
 #[cfg(feature = "cli")]
 #[doc(inline)]
 pub use rialto_load::flow;
@@ -87,4 +85,20 @@ pub use {
 pub mod topology {
     pub use rialto_load::fill::Filler;
     pub use rialto_node::topology::*;
+}
+
+pub mod exchange {
+    //! The deterministic exchange: commands in, events out. It is the crate `rialto-exchange`, with the released [`act`].
+    //!
+    //! [`Exchange::apply`] takes a [`command::Command`] with its number and time, and gives [`event::Event`]s to an
+    //! [`event::EventSink`]. The same commands give the same events and the same state hash on any machine.
+
+    #[doc(hidden)]
+    pub use rialto_exchange::identity;
+    #[doc(inline)]
+    pub use rialto_exchange::{
+        Exchange, Naive, ahead, arena, closing, command, compat::act, event, exchange, fees,
+        genesis, mass, matching, naive, order_book, roster, rules, snapshot, state_hash, ticks,
+        view,
+    };
 }

@@ -4,7 +4,7 @@
 
 use super::text::money;
 use rialto_base::types::{Price, ShortMark, Side};
-use rialto_exchange::act::open::{FirmName, Operator, Outcome, Record, Why};
+use rialto_exchange::act::{FirmName, Operator, Outcome, Record, Why};
 use rialto_exchange::event::{Acted, Barred};
 use rialto_exchange::layout::{Fields, Value};
 

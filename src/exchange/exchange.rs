@@ -4,8 +4,9 @@
 //! session's sequence rules (session.md 8 to 10, 18) and the commands about the day; orders are
 //! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
 
-use super::act::{Act, Journal, open};
+use super::act::{Act, Journal};
 use super::command::*;
+use super::compat::JournalView;
 use super::event::*;
 use super::state::State;
 use crate::act::roster::{Place, Roster};
@@ -28,7 +29,6 @@ use crate::state::state_hash;
 use crate::state::view::{AccountView, LevelView, OrderView, SessionView};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
-use std::sync::OnceLock;
 
 /// A block this far above the next is dropped without a word. Source: session.md 9.
 const JUMP_MAX: u64 = 65_536;
@@ -45,8 +45,7 @@ pub struct Exchange {
     pub(super) state: State,
     pub(super) sessions: Sessions,
     pub(super) numbers: Numbers,
-    /// Made by the first call of [`Exchange::journal`]. From then on it follows each act.
-    released_journal: OnceLock<Journal>,
+    pub(crate) journal_view: JournalView,
 }
 
 impl Exchange {
@@ -94,7 +93,7 @@ impl Exchange {
             index: OrderIndex::new(genesis.sessions_max(), orders_max, genesis.hash_seed),
             orders_sum: 0,
             orders_max,
-            journal: open::Journal::of(genesis),
+            journal: Journal::of(genesis),
             sweeps: Sweeps::new(),
             trading: genesis.trading.clone(),
             has_trading: genesis.trading.any(),
@@ -123,7 +122,7 @@ impl Exchange {
             state,
             sessions,
             numbers: Numbers::new(),
-            released_journal: OnceLock::new(),
+            journal_view: JournalView::default(),
         })
     }
 
@@ -213,9 +212,7 @@ impl Exchange {
             (Day::Running, Command::Mode(mode)) => change_mode(state, &mut out, *mode),
             (Day::Running, Command::Act(bytes)) if out.rules.acts() => {
                 acts::act(state, &mut out, &Act::get(*bytes).expect("any bytes are an act"));
-                if let Some(journal) = self.released_journal.get_mut() {
-                    journal.follow(&state.journal);
-                }
+                self.journal_view.follow(&state.journal);
             }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
             (Day::Running | Day::Ending(_), Command::Continue) => {
@@ -305,13 +302,8 @@ impl Exchange {
     }
 
     /// The day's acts.
-    pub fn acts(&self) -> &open::Journal {
+    pub fn acts(&self) -> &Journal {
         &self.state.journal
-    }
-
-    /// The day's acts that have a released deed. The first call is O(acts), and allocates.
-    pub fn journal(&self) -> &Journal {
-        self.released_journal.get_or_init(|| Journal::showing(self.genesis(), self.acts()))
     }
 
     /// The day's Genesis with its bytes.

@@ -15,6 +15,7 @@
 //! | `state/` | the whole state, its hash, views and snapshots |
 //! | `day/` | Genesis, the rules of each core version, the closing balances |
 //! | `naive/`, `oversight.rs` | a simple second exchange and a supervisor's checks, for tests |
+//! | `compat/` | frozen views for programs that were written against a release |
 //!
 //! An order goes from `exchange.rs` to `orders/order_manager.rs`. That asks `orders/risk.rs`, holds cash or shares in
 //! `money/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
@@ -39,6 +40,7 @@ pub mod act;
 mod state;
 mod day;
 
+pub mod compat;
 pub mod naive;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod oversight;

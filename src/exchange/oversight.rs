@@ -3,7 +3,7 @@
 //! Consumes Genesis and the day's events with their times; produces the first rule that they break. Must not know how the
 //! exchange works: the naive model follows the same rules as the core, and so cannot find a rule that is wrong.
 
-use crate::act::open::Deed;
+use crate::act::Deed;
 use crate::act::roster::{Place, Roster};
 use crate::day::genesis::Genesis;
 use crate::event::{Conditioned, Event, EventBody, Executed, Rejected};

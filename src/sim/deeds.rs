@@ -112,7 +112,7 @@ impl Names {
             5..7 => Deed::AddFirm { firm: new_name(dice), bounds: self.bounds(dice), prevention },
             7..10 => {
                 let (account, bounds) = (new_name(dice), self.bounds(dice));
-                Deed::AddAccount { account, firm, bounds, verified: on }
+                Deed::AddAccount { account, firm, bounds, verified: on, number: Alpha::NONE }
             }
             10..13 => {
                 let (account, of) = dice.pick(&self.accounts);
@@ -165,7 +165,7 @@ impl Names {
                 symbol,
                 per_share: Price(dice.pick(&[0, 1, 250, Price::MAX.0, u32::MAX])),
             },
-            58 if on => Deed::Approve { request: Seq(dice.below(100)) },
+            58 if on => Deed::Approve { request: Seq(dice.below(100)), standing: Standing::NONE },
             58 => Deed::Decline { request: Seq(dice.below(100)) },
             _ => Deed::Show { target: self.target(dice, b"MSFFAAU") },
         }
@@ -177,12 +177,20 @@ impl Names {
         match (dice.below(20), busts.get(dice.below(busts.len().max(1) as u64) as usize)) {
             (0, _) => Deed::Breaker { level: dice.below(5) as u8 },
             (1..4, _) => Deed::Uncross { symbol },
-            (4..14, Some(&Deed::Bust { number, symbol, price, quantity, buyer, seller })) => {
+            (4..14, Some(&Deed::Bust { number, symbol, price, quantity, buyer, seller, .. })) => {
                 // More than the buyer has left, or than an order can have.
                 let quantity = mostly(dice, quantity, &[0, 999_999, 1_000_000].map(Quantity));
                 let number = mostly(dice, number, &[0, u64::MAX].map(MatchNumber));
                 let buyer = Party { fee: mostly(dice, buyer.fee, &[-1, i64::MAX]), ..buyer };
-                Deed::Bust { number, symbol, price, quantity, buyer, seller }
+                Deed::Bust {
+                    number,
+                    symbol,
+                    price,
+                    quantity,
+                    buyer,
+                    seller,
+                    standing: Standing::NONE,
+                }
             }
             _ => Deed::Call { symbol },
         }
@@ -263,14 +271,18 @@ pub fn why(dice: &mut Dice) -> Why {
 /// An act that fits the state of `naive`. Many decide a request, repeat an earlier act, or let trading continue.
 pub fn act(dice: &mut Dice, naive: &Naive, now: Nanos) -> Act {
     let names = Names::of(naive.today());
-    let earlier = (!naive.records().is_empty()).then(|| dice.pick(naive.records()));
-    let requests = Vec::from_iter(naive.requests(now).map(|request| request.acted.number));
-    let remedies = naive.remedies();
+    let earlier = (!naive.acts().is_empty()).then(|| dice.pick(naive.acts()));
+    let requests = Vec::from_iter(naive.waiting(now).map(|request| request.acted.number));
+    let remedies = naive.lifting_deeds();
     let mut deed = match (dice.below(100), earlier) {
         (0..25, _) if !remedies.is_empty() => dice.pick(&remedies),
-        (25..38, _) if !requests.is_empty() => Deed::Approve { request: dice.pick(&requests) },
+        (25..38, _) if !requests.is_empty() => {
+            Deed::Approve { request: dice.pick(&requests), standing: Standing::NONE }
+        }
         (38..40, _) if !requests.is_empty() => Deed::Decline { request: dice.pick(&requests) },
-        (40..42, Some(earlier)) => Deed::Approve { request: earlier.acted.number },
+        (40..42, Some(earlier)) => {
+            Deed::Approve { request: earlier.acted.number, standing: Standing::NONE }
+        }
         (42..50, Some(earlier)) => earlier.deed,
         (50..53, _) => at_the_edge(dice, naive),
         _ => names.deed(dice),

@@ -75,8 +75,10 @@ impl CostsOfDay {
                 }
             }
             EventBody::Enacted(e) => {
-                e.deed.deed().and_then(|deed| self.enact(deed));
-                e.deed.open().iter().for_each(|deed| self.roster.apply(deed));
+                if let Some(deed) = e.deed.open() {
+                    self.enact(deed);
+                    self.roster.apply(&deed);
+                }
             }
             _ => {}
         }

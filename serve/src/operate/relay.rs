@@ -15,7 +15,7 @@ use rialto_base::types::{Seq, parse_hex};
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, Tape, new_id};
 use rialto_control::config::Fault;
-use rialto_exchange::act::open::{Deed, Limit, Operator, Why};
+use rialto_exchange::act::{Deed, Limit, Operator, Why};
 use rialto_exchange::event::Shown;
 use rialto_store::DayView;
 use serde::Deserialize;

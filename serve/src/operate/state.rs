@@ -9,7 +9,7 @@ use crate::values::{Money, Time};
 use rialto_base::types::*;
 use rialto_client::broker::reject_text;
 use rialto_control::status::Status;
-use rialto_exchange::act::open::{Limit, Outcome, Record};
+use rialto_exchange::act::{Limit, Outcome, Record};
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Barred;
 use rialto_exchange::roster::{Place, Roster};

@@ -1,7 +1,7 @@
 //! The acts of a day, from their events, in a form that can be saved.
 
 use rialto_base::types::Seq;
-use rialto_exchange::act::open::{Journal, Record, Recorder};
+use rialto_exchange::act::{Journal, Record, Recorder};
 use rialto_exchange::event::EventBody;
 use rialto_exchange::genesis::Genesis;
 use serde::{Serialize, Serializer};

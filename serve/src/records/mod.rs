@@ -18,7 +18,7 @@ use accounts::{Accounts, Watch};
 use acts::Acts;
 use market::{Listing, Market};
 use rialto_base::types::*;
-use rialto_exchange::act::open::Journal;
+use rialto_exchange::act::Journal;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::{Genesis, Register};
 use rialto_exchange::identity::Identities;

@@ -3,7 +3,7 @@
 //! Made from the event log alone, so that a restart of the services loses nothing. Knows sums and no account.
 
 use rialto_base::types::*;
-use rialto_exchange::act::{Deed, open};
+use rialto_exchange::act::Deed;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::Roster;
@@ -110,7 +110,7 @@ impl Tally {
                 *self.details.rejections.entry(e.reason).or_default() += 1;
                 *self.details.causes.entry((e.reason, e.barred)).or_default() += 1;
             }
-            EventBody::Enacted(e) if matches!(e.deed.deed(), Some(Deed::AddSession { .. })) => {
+            EventBody::Enacted(e) if matches!(e.deed.open(), Some(Deed::AddSession { .. })) => {
                 self.logged_in.push(false)
             }
             EventBody::Executed(e) => {
@@ -146,8 +146,8 @@ impl Tally {
     }
 
     /// Follows a deed that took effect with the event `seq`, and that `roster` has.
-    pub fn enact(&mut self, seq: Seq, deed: &open::Deed, roster: &Roster) {
-        use open::Deed::*;
+    pub fn enact(&mut self, seq: Seq, deed: &Deed, roster: &Roster) {
+        use Deed::*;
         match *deed {
             AddAccount { .. } => self.cash.push(0),
             Deposit { account, symbol: Symbol::BLANK, amount, .. } => {

@@ -6,7 +6,7 @@ use super::form::Draft;
 use super::rows::Batch;
 use crate::columns::{Name, columns, some};
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Outcome, Record, Recorder, Target};
+use rialto_exchange::act::{Deed, Outcome, Record, Recorder, Target};
 use rialto_exchange::closing::{Close, Closing};
 use rialto_exchange::event::EventBody;
 use rialto_exchange::genesis::StoredGenesis;

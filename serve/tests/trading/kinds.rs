@@ -5,7 +5,7 @@ use super::host::Host;
 use super::operated::{act, host_with, name};
 use super::text;
 use rialto_base::types::*;
-use rialto_exchange::act::{Deed, Party, open};
+use rialto_exchange::act::{Deed, Party, Standing};
 use rialto_serve::records::accounts::OrderId;
 use serde_json::{Value, json};
 
@@ -146,7 +146,18 @@ fn a_market_order_joins_the_auction_and_its_match_is_busted() {
         MatchNumber(before["match"].as_u64().unwrap()),
         parse_price(text(&before, "price")).unwrap(),
     );
-    act(&host, Deed::Bust { number, symbol, price, quantity: Quantity(10), buyer, seller });
+    act(
+        &host,
+        Deed::Bust {
+            number,
+            symbol,
+            price,
+            quantity: Quantity(10),
+            buyer,
+            seller,
+            standing: Standing::NONE,
+        },
+    );
     assert_eq!([&before["busted"], &execution()["busted"]], [false, true]);
     let (_, balances) = host.ask("a", "GET /v1/balances", "");
     assert_eq!([text(&balances, "cash"), text(&balances, "fees")], ["10000.00", "0.00"]);
@@ -176,7 +187,7 @@ fn a_short_sale_keeps_its_mark_and_obeys_the_price_test() {
     // Rejected for its price. The repeated request is still the same one.
     assert_eq!([0, 1].map(|_| sell("tick", json!("short"), "9.5001").0), [422; 2]);
 
-    act(&host, open::Deed::short_test(name("ALPH"), true));
+    act(&host, Deed::short_test(name("ALPH"), true));
     assert_eq!(place(&host, "b", json!({})).1.get("short"), Some(&Value::Null));
     let (_, at_bid) = sell("at the bid", json!("short"), "9.00");
     assert_eq!([text(&at_bid, "status"), text(&at_bid, "reason_code")], ["canceled", "short_test"]);

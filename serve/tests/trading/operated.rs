@@ -28,7 +28,7 @@ pub fn host_with(more: &str) -> Host {
 }
 
 /// Returns when the services have read of it; with the key that it has made, in hexadecimal digits.
-pub fn act(host: &Host, deed: impl Into<open::Deed>) -> String {
+pub fn act(host: &Host, deed: impl Into<Deed>) -> String {
     let deed = deed.into();
     let mut client = Client::of(&host.config.exchange, name("OP"), [7; 32]).unwrap();
     let answer = client.act(new_id().unwrap(), deed, Why::new("a <test>").unwrap()).unwrap();
@@ -66,7 +66,7 @@ fn what_is_added_during_the_day_trades_after_a_reload() {
         },
     );
     act(&host, Deed::AddFirm { firm, bounds, prevention: Prevention::None });
-    act(&host, Deed::AddAccount { account, firm, bounds, verified: false });
+    act(&host, Deed::AddAccount { account, firm, bounds, verified: false, number: Alpha::NONE });
     let key = act(
         &host,
         Deed::AddSession { user, firm, account, rate: 1_000, burst: 100, allow, key: 0 },
@@ -129,7 +129,7 @@ fn what_is_added_during_the_day_trades_after_a_reload() {
 fn a_key_with_the_wrong_firm_gets_no_statements_of_that_firm() {
     let host = host();
     let (account, firm, bounds) = (name("A004"), name("ALFA"), Bounds::default());
-    act(&host, Deed::AddAccount { account, firm, bounds, verified: true });
+    act(&host, Deed::AddAccount { account, firm, bounds, verified: true, number: Alpha::NONE });
     let key = |id, account, firm| key_of(id, account, firm) + "firm_statements = true\n";
     let keys = [("right", "A004", "ALFA"), ("wrong", "A004", "BRVO"), ("none", "A005", "BRVO")];
     host.reload(&keys.map(|(id, account, firm)| key(id, account, firm)).concat());

@@ -5,7 +5,7 @@ use crate::cli::text::{counted, money, say, with_causes};
 use crate::cli::voice::complain;
 use rialto_base::types::{Alpha, Nanos};
 use rialto_control::admin::{self, Answer, Denial, Sequel, Sweep};
-use rialto_exchange::act::open::{Deed, Outcome, Record, Refusal};
+use rialto_exchange::act::{Deed, Outcome, Record, Refusal};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 

@@ -9,7 +9,7 @@ use anyhow::Context;
 use rialto_base::types::*;
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::admin::{Error, Tape, Venue};
-use rialto_exchange::act::open::{Deed, Refusal, Standing};
+use rialto_exchange::act::{Deed, Refusal, Standing};
 use rialto_store::{DayView, files, newest_days};
 use serde_json::{Value, json};
 use std::process::ExitCode;

@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow};
 use rialto_base::types::*;
 use rialto_control::admin::form::{self, Asked, Fields};
 use rialto_control::config::{Addition, Fault, Table, Value};
-use rialto_exchange::act::open::{Deed, Target};
+use rialto_exchange::act::{Deed, Target};
 use serde::Serialize;
 
 /// The deed of a command. Only an approval and an account's number ask the port.

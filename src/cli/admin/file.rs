@@ -10,7 +10,7 @@ use clap::Args;
 use rialto_base::types::Alpha;
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::config::rows::{RowFaults, Rows};
-use rialto_exchange::act::open::{Deed, Limit, Outcome, Record, Standing, Why};
+use rialto_exchange::act::{Deed, Limit, Outcome, Record, Standing, Why};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use std::path::{Path, PathBuf};

@@ -7,7 +7,7 @@ use crate::cli::text::{money, say};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::config::{self, Value};
-use rialto_exchange::act::open::{Deed, Limit, Target};
+use rialto_exchange::act::{Deed, Limit, Target};
 use rialto_exchange::event::Shown;
 use serde::Serialize;
 use serde_json::json;

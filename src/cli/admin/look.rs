@@ -10,7 +10,7 @@ use crate::cli::text::{money, say, time_of_day};
 use anyhow::{Context, anyhow};
 use rialto_base::types::{AccountNumbers, Nanos, Seq};
 use rialto_control::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
-use rialto_exchange::act::open::{Outcome, Record, Recorder};
+use rialto_exchange::act::{Outcome, Record, Recorder};
 use rialto_exchange::event::Event;
 use rialto_exchange::roster::Roster;
 use rialto_store::{DayView, LogIndex};

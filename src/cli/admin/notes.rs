@@ -4,7 +4,7 @@ use super::Console;
 use crate::cli::practice;
 use rialto_base::types::*;
 use rialto_control::admin::{Client, Error};
-use rialto_exchange::act::open::{Deed, Limit, Outcome, Record, Refusal, Target};
+use rialto_exchange::act::{Deed, Limit, Outcome, Record, Refusal, Target};
 
 /// Sentences for the answer. A question that fails changes nothing about the act, so it becomes a note too.
 pub fn of(console: &mut Console, record: &Record) -> Vec<String> {

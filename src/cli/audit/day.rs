@@ -158,7 +158,7 @@ impl Auditor {
     ) {
         self.catch_up(Some(event.head.command), brokers, told, faults);
         if let EventBody::Enacted(enacted) = &event.body
-            && let Some(Deed::AddSession { user, .. }) = enacted.deed.deed()
+            && let Some(Deed::AddSession { user, .. }) = enacted.deed.open()
             && let Err(error) = self.add_session(user, brokers)
         {
             self.broken.get_or_insert(error);

@@ -127,7 +127,7 @@ pub fn conserved(exchange: &Exchange) -> anyhow::Result<()> {
             surplus[usize::from(locate.0)] -= i128::from(shares);
         }
     }
-    for record in exchange.journal().records().iter().filter(|record| record.is_done()) {
+    for record in exchange.acts().records().iter().filter(|record| record.is_done()) {
         let (symbol, added) = match record.deed {
             Deed::Deposit { symbol, amount, .. } => (symbol, i128::from(amount)),
             Deed::Withdraw { symbol, amount, .. } => (symbol, -i128::from(amount)),

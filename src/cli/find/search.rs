@@ -4,7 +4,7 @@ use super::ids::{ApiId, Wanted};
 use super::{Day, Found, Logged, SHOWN_MAX};
 use crate::cli::record::act_text;
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Record, Recorder};
+use rialto_exchange::act::{Deed, Record, Recorder};
 use rialto_exchange::command::{Command, MessageBody};
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::identity::{DayCode, OrderKey};

@@ -7,7 +7,7 @@ use crate::cli::text::{money, signed_money, time_of_day};
 use rialto_base::types::*;
 use rialto_client::broker::{cancel_text, reject_text};
 use rialto_control::config::date_text;
-use rialto_exchange::act::open::{Prevention, Record, Recorder};
+use rialto_exchange::act::{Prevention, Record, Recorder};
 use rialto_exchange::command::{Command, FLAG_POST_ONLY, MessageBody};
 use rialto_exchange::event::*;
 use rialto_exchange::roster::Roster;

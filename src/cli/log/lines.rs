@@ -68,7 +68,7 @@ pub fn print_command(out: &mut impl Write, day: &Genesis, r: &Record<'_>) -> io:
 
 fn act(bytes: &[u8]) -> Option<String> {
     let Act { id, by, member, deed, why, .. } = Act::get(bytes)?;
-    Some(format!("Act id {id:016x} by {}: {}{}", signer(by, member), deed.deed()?, why_text(why)))
+    Some(format!("Act id {id:016x} by {}: {}{}", signer(by, member), deed.open()?, why_text(why)))
 }
 
 /// A message of a broker.
@@ -127,7 +127,8 @@ pub fn print_event(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto_base::types::Price;
+    use rialto_base::types::{Alpha, Price};
+    use rialto_exchange::act::{Deed, Why};
     use rialto_exchange::command::kind;
 
     /// Scripts read these lines. `lines.txt` has what 0.2.0 prints for the same records.
@@ -171,5 +172,13 @@ mod tests {
         out.lines()
             .zip(include_str!("lines.txt").lines())
             .for_each(|(new, old)| assert_eq!(new, old));
+    }
+
+    #[test]
+    fn an_act_that_came_after_0_3_is_printed_in_words() {
+        let deed = Deed::Hold { symbol: Alpha::new("ALPH").unwrap() };
+        let (by, member) = (Alpha::new("ANNA").unwrap(), Alpha::BLANK);
+        let held = Act { id: 1, by, member, lapse_seconds: 0, deed: deed.pack(), why: Why::NONE };
+        assert_eq!(act(&held.bytes()), Some(format!("Act id 0000000000000001 by ANNA: {deed}")));
     }
 }

@@ -4,7 +4,7 @@
 //! segments, and then reads on from one of them. Must not know whether the bust is possible.
 
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Party, Standing};
+use rialto_exchange::act::{Deed, Party, Standing};
 use rialto_exchange::event::{Event, EventBody, Executed};
 use rialto_exchange::roster::Roster;
 use rialto_store::{DayView, Log, LogIndex, ReadError, Reader, StoreError};

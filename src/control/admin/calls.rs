@@ -4,7 +4,7 @@
 
 use super::wire::Sequel;
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Outcome, Record, Refusal};
+use rialto_exchange::act::{Deed, Outcome, Record, Refusal};
 use rialto_exchange::event::{EventBody, TradingAction};
 use std::collections::BTreeMap;
 

@@ -9,7 +9,7 @@ use super::rows::{self, AccountRow, FirmRow, NumberRow, Row, SessionRow, SymbolR
 use super::wire::{Denial, Head, Sequel, Settled, Topic, Wish, mask};
 use crate::config::Config;
 use rialto_base::types::*;
-use rialto_exchange::act::open::{
+use rialto_exchange::act::{
     Deed, MatchRange, Operator, Outcome, Record, Refusal, Standing, Target, Why,
 };
 use rialto_exchange::event::Shown;

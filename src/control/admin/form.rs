@@ -5,7 +5,7 @@
 use super::tape::{Selection, time_of};
 use crate::config::{self, Addition, Fault, Table, Value};
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Limit, Standing, Target};
+use rialto_exchange::act::{Deed, Limit, Standing, Target};
 use rialto_exchange::roster::Roster;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

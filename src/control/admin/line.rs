@@ -7,7 +7,7 @@ use crate::config::Config;
 use crate::status::{self, Status};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_exchange::act::open::{Record, Refusal};
+use rialto_exchange::act::{Record, Refusal};
 use rialto_net::DATAGRAM_BYTES_MAX;
 use rialto_store::{FileStorage, newest_days};
 use std::collections::BTreeSet;

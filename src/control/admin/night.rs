@@ -25,7 +25,8 @@ pub fn blocks(storage: &dyn Storage, dir: &Path) -> Result<Vec<Record>, StoreErr
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         read => read.map_err(|error| StoreError::io("read", &path, error))?,
     };
-    let records = bytes.chunks(Record::SIZE).map(|bytes| Record::read(bytes.first_chunk()?));
+    let read = |bytes: &[u8]| Record::read(bytes.first_chunk()?).filter(Record::can_last);
+    let records = bytes.chunks(Record::SIZE).map(read);
     records
         .collect::<Option<_>>()
         .ok_or(StoreError::NotALog { path, why: "it must consist of records of acts".into() })
@@ -39,7 +40,7 @@ pub(super) fn take(
     is_firm: impl Fn(FirmName) -> bool,
 ) -> Result<Page, Denial> {
     let (wish, asked) = Wish::read(request.body).ok_or(Denial::Unreadable)?;
-    let Some(Deed::Block { firm, cancel, .. }) = asked.released() else {
+    let Deed::Block { firm, cancel, .. } = asked else {
         return Err(Denial::DayEnded);
     };
     let refused = |refusal: Refusal| Ok(Page { refusal: refusal as u8, ..Page::default() });
@@ -57,7 +58,7 @@ pub(super) fn take(
     };
     let mut all = blocks(storage, dir).or(Err(Denial::NotStored))?;
     if all.iter().all(|earlier| earlier.deed != deed) {
-        all.push(Record { acted, deed, why: wish.why });
+        all.push(Record::new(acted, deed, wish.why));
         let bytes = Vec::from_iter(all.iter().flat_map(Record::bytes));
         storage.write_durably(&dir.join(FILE), &bytes).or(Err(Denial::NotStored))?;
     }
@@ -92,7 +93,7 @@ impl Night {
             .ok()
             .and_then(|bytes| Closing::decode(&bytes).ok());
         let added = closing.iter().flat_map(|closing| &closing.acts).filter_map(|act| {
-            match act.record.deed {
+            match act.record().deed {
                 Deed::AddFirm { firm, .. } => Some(firm),
                 _ => None,
             }

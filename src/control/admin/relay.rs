@@ -8,7 +8,7 @@ use super::line::{Error, Line, Socket, Transport, running};
 use super::rows::{self, Row, SessionRow, Venue};
 use super::wire::{Head, MAC_BYTES, Topic, Wish, mask_input};
 use crate::config::Config;
-use rialto_exchange::act::open::{Deed, Operator, Refusal, Target, Why};
+use rialto_exchange::act::{Deed, Operator, Refusal, Target, Why};
 use rialto_exchange::event::Shown;
 use std::path::PathBuf;
 

@@ -4,7 +4,7 @@
 
 use super::wire::{ANSWER, Denial, Head, MAC_BYTES};
 use rialto_base::types::*;
-use rialto_exchange::act::open::{FirmName, Operator, Prevention, Record};
+use rialto_exchange::act::{FirmName, Operator, Prevention, Record};
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Shown;
 use rialto_exchange::layout;

@@ -17,7 +17,7 @@ use rialto_base::agent::Agent;
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
 use rialto_exchange::act::OldKeys;
-use rialto_exchange::act::open::{Act, Deed, Outcome, Record, Refusal, Why};
+use rialto_exchange::act::{Act, Deed, Outcome, Record, Refusal, Why};
 use rialto_exchange::command::Command;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
@@ -117,7 +117,7 @@ impl Service {
             true => (genesis.admin.room.acts == 0).then_some(Denial::NoRoom),
             false => Some(Denial::OldDay),
         };
-        let carried = genesis.admin.standing.iter().map(|record| record.acted.time);
+        let carried = genesis.admin.standing_records().map(|record| record.acted.time);
         let venue = Venue {
             name: config.name,
             member: Alpha::BLANK,

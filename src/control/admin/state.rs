@@ -5,7 +5,7 @@
 use super::calls::Trading;
 use super::rows::{AccountRow, FirmRow, NumberRow, Page, SessionRow, SymbolRow};
 use rialto_base::types::*;
-use rialto_exchange::act::open::*;
+use rialto_exchange::act::*;
 use rialto_exchange::event::{EventBody, Looked, Shown, TradingAction};
 use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::{Place, Roster};
@@ -59,7 +59,7 @@ impl State {
             recorder: Recorder::default(),
             shown: Vec::new(),
         };
-        let standing = genesis.admin.standing.iter().map(|&record| record.into());
+        let standing = genesis.admin.standing_records();
         standing.chain(journal.records().iter().copied()).for_each(|record| state.note(&record));
         journal.records().iter().for_each(|record| state.journal.push(*record));
         state

@@ -4,7 +4,7 @@
 
 use super::bust::{Match, NoMatch, check_day, near, next};
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, MatchRange, Record, Standing};
+use rialto_exchange::act::{Deed, MatchRange, Record, Standing};
 use rialto_exchange::event::{Event, EventBody, Executed};
 use rialto_exchange::genesis::GenesisReader;
 use rialto_store::{DayView, LogIndex, Reader};

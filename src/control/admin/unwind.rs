@@ -8,7 +8,7 @@ use super::server::Links;
 use super::state::State;
 use super::tape::price_of;
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Act, Deed, MatchRange, Party, Standing, Why};
+use rialto_exchange::act::{Act, Deed, MatchRange, Party, Standing, Why};
 use rialto_exchange::command::Command;
 use rialto_exchange::event::{Event, EventBody, Executed};
 use rialto_path::sequencer::inbound::submit;

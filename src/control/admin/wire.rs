@@ -4,7 +4,7 @@
 
 use hmac::{Hmac, Mac};
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Limit, Operator, Packed, Why};
+use rialto_exchange::act::{Deed, Limit, Operator, Packed, Why};
 use rialto_exchange::layout;
 use sha2::Sha256;
 use subtle::ConstantTimeEq;

@@ -87,7 +87,13 @@ fn firm(s: &mut Section) -> Option<Deed> {
 fn account(s: &mut Section) -> Option<Deed> {
     let (account, firm) = (s.alpha("name", None, "the account"), s.alpha("firm", None, "its firm"));
     let (bounds, verified) = (read_bounds(s), s.flag("verified", true));
-    Some(Deed::AddAccount { account: account?, firm: firm?, bounds: bounds?, verified })
+    Some(Deed::AddAccount {
+        account: account?,
+        firm: firm?,
+        bounds: bounds?,
+        verified,
+        number: Alpha::NONE,
+    })
 }
 
 fn session(s: &mut Section) -> Option<Deed> {

@@ -73,7 +73,7 @@ pub(super) fn deeds_of(
     restricted: Vec<Symbol>,
 ) -> impl Iterator<Item = Deed> {
     let restrict = move |symbol| Deed::Restrict { target, symbol, on: true, own: false };
-    bounds.deeds(target).chain(restricted.into_iter().map(restrict))
+    bounds.set_limits(target).chain(restricted.into_iter().map(restrict))
 }
 
 /// `matches_max` and `short_test_percent` of `[venue]`, as far as they are set.
@@ -132,8 +132,8 @@ impl Config {
 
     /// Empty for a configuration without an admin port and without any of the keys of this module.
     pub(super) fn administration(&self) -> Administration {
-        let standing = self.standing.iter().copied().map(Record::configured).collect();
-        let mut admin = Administration { room: self.room(), standing, ..Administration::default() };
+        let mut admin = Administration { room: self.room(), ..Administration::default() };
+        admin.add_standing(self.standing.iter().copied().map(Record::configured));
         if admin.room.acts > 0 {
             self.prepare_for_acts(&mut admin);
         }

@@ -644,7 +644,8 @@ fn controls_become_standing_deeds() {
             "name = \"A001\"",
             "name = \"A001\"\ncollar_percent = 2.5\nrestricted = [\"ALPH\"]\nverified = false",
         );
-    let deeds: Vec<String> = genesis(&text).standing.iter().map(|r| r.deed.to_string()).collect();
+    let deeds: Vec<String> =
+        genesis(&text).standing_records().map(|r| r.deed.to_string()).collect();
     let expected = [
         "Set matches_max of the market to 7",
         "Set order_notional_max of firm ALFA to 1.50",

@@ -5,8 +5,8 @@
 
 use super::bust::{self, Bust};
 use super::controls;
-use super::open::*;
 use super::roster::Place;
+use super::*;
 use crate::auction::bands;
 use crate::auction::calls;
 use crate::command::{Mode, Phase};

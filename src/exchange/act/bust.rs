@@ -3,8 +3,8 @@
 //! Consumes the deed, which has both sides; changes the wallet and the price of record, and cancels orders that hold what must go back. The rules
 //! stand in `trading.md`. O(acts of the day), and O(open orders of a firm) up to [`FIRM_ORDERS_MAX`].
 
-use super::open::{Deed, Party, Record, Refusal, Standing};
 use super::roster::Place;
+use super::{Deed, Party, Record, Refusal, Standing};
 use crate::auction::bands;
 use crate::event::*;
 use crate::orders::order_manager::{Cause, cancel_all};

@@ -5,11 +5,12 @@
 //! allocates after [`Journal::of`]. Must not know what a deed does.
 
 use super::super::event::{EventBody, Looked};
-use super::open::{Deed, MatchRange, Record, Standing};
-use super::*;
+use super::deeds::*;
+use super::record::{Outcome, Record};
 use crate::day::genesis::Genesis;
 use crate::state::names::Names;
 use crate::state::state_hash::fold;
+use rialto_base::types::*;
 
 /// Requests that wait at most.
 pub const WAITING_MAX: usize = 256;
@@ -21,8 +22,12 @@ fn member_key(member: FirmName) -> u64 {
     u32::from_le_bytes(member.0).into()
 }
 
-pub(super) fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
-    Some([fold(&transfer_id(deed)?.0), fold(&deed.pack().0)])
+impl Deed {
+    /// Sums over the id of a deposit or a withdrawal, and over the whole deed; `None` for other deeds. Genesis has these
+    /// of earlier days.
+    pub fn transfer_marks(&self) -> Option<[u64; 2]> {
+        Some([fold(&transfer_id(self)?.0), fold(&self.pack().0)])
+    }
 }
 
 fn transfer_id(deed: &Deed) -> Option<&TransferId> {
@@ -97,7 +102,7 @@ impl Journal {
 
     /// For a transfer whose id is used: whether that was the same deed, and the number of its act. O(1).
     pub fn earlier_transfer(&self, deed: &Deed) -> Option<(bool, Seq)> {
-        let [id, whole] = transfer_marks(deed)?;
+        let [id, whole] = deed.transfer_marks()?;
         let (earlier, number) = self.transfers[usize::from(self.transfer_ids.get(id)?)];
         Some((earlier == whole, number))
     }
@@ -149,7 +154,7 @@ impl Journal {
             let decided = request.number == acted.request && outcome != Outcome::Repeated;
             !decided && acted.time < request.lapses
         });
-        match (outcome, transfer_marks(&deed)) {
+        match (outcome, deed.transfer_marks()) {
             (Outcome::Requested, _) => self.waiting.push(at),
             (Outcome::Done, Some(marks)) => self.note_transfer(marks, acted.number),
             (Outcome::Done, None) if matches!(deed, Deed::BustRange { .. }) => {

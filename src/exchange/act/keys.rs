@@ -1,6 +1,7 @@
 //! What a `NewKey` says about the keys that it replaces, from core version 4 on. The rules are in `acts.md`, Keys.
 
-use super::{Deed, Record};
+use super::deeds::Deed;
+use super::record::Record;
 use rialto_base::types::User;
 
 /// The field `key` of a `NewKey` that has not taken effect. The exchange then makes the new key's number of it, by an

@@ -1,36 +1,28 @@
 //! Acts: what an operator, or a member's risk officer, changes while the market runs.
 //!
 //! An [`Act`] is a command: who asks for which [`Deed`], and why. The exchange answers with events that add up to a
-//! [`Record`]. The [`Journal`] has the records of a day. The rules stand in `acts.md`. Must not know keys or sockets: the
-//! admin port has checked who sent an act.
+//! [`Record`]. The [`Journal`] has the records of a day, and the [`roster`] what they have made of symbols, firms, accounts and
+//! sessions. The rules are in `acts.md`. Must not know keys or sockets: the admin port has checked who sent an act.
 //!
-//! These four types are closed, and leave out the deeds that came after 0.3.0. [`open`] has the ones that know all deeds.
+//! A new deed gets its bytes in `deeds/deed.rs`, its checks in `roster/judge.rs`, its effect in `roster` or `apply`, and its
+//! sentence in `words`.
 
-pub(crate) mod apply;
-pub(crate) mod bust;
-pub(crate) mod controls;
+// As data.
 pub(crate) mod deeds;
 pub(crate) mod events;
 pub(crate) mod record;
-pub mod roster;
 mod journal;
 mod keys;
-mod released;
 mod words;
 
+// As changes of the state.
+pub mod roster;
+pub(crate) mod apply;
+pub(crate) mod bust;
+pub(crate) mod controls;
+
 pub use deeds::*;
-pub use journal::WAITING_MAX;
+pub use journal::{Journal, Recorder, WAITING_MAX};
 #[doc(hidden)]
 pub use keys::OldKeys;
 pub use record::{Outcome, Record};
-pub use released::{Journal, Recorder, transfer_marks};
-
-/// All of [`act`](super::act), with a `Deed`, a `Record`, a `Journal` and a `Recorder` that have every deed and can grow.
-pub mod open {
-    pub use super::*;
-    pub use crate::act::deeds::open::{Deed, MatchRange, Standing};
-    pub use crate::act::journal::{Journal, Recorder};
-    pub use crate::act::record::open::Record;
-}
-
-use rialto_base::types::*;

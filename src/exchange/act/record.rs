@@ -1,88 +1,62 @@
 //! An act with its outcome, as the journal, Genesis and the closing file keep it. Programs name these types through `act`.
 
 use super::deeds::{Deed, FirmName, Operator, Packed, Refusal, Why};
-use crate::event::Acted;
+use super::events::Acted;
+use crate::layout::Field;
 use rialto_base::types::*;
 
-/// The record of the `Deed` that is in scope. `read` unpacks that.
-macro_rules! record {
-    ($(#[$open:meta])? $read:ident) => {
-        /// One act and what became of it.
-        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-        $(#[$open])?
-        pub struct Record {
-            /// Who, when, and the outcome.
-            pub acted: Acted,
-            /// What was asked for. An approval or a refusal by the second person has the deed of its request.
-            pub deed: Deed,
-            /// The reason. A second person who gives none has that of the request.
-            pub why: Why,
-        }
-
-        impl Record {
-            /// Bytes in Genesis and in a snapshot.
-            pub const SIZE: usize = Acted::SIZE + Packed::BYTES + 2 * LongText::BYTES_MAX;
-
-            /// A deed that the configuration asks for: done, by nobody.
-            pub fn configured(deed: Deed) -> Record {
-                Record { acted: Acted::NONE, deed, why: Why::NONE }
-            }
-
-            /// True for a record of [`Record::configured`].
-            pub fn is_configured(&self) -> bool {
-                self.acted == Acted::NONE
-            }
-
-            /// True when the deed took effect with this record.
-            pub fn is_done(&self) -> bool {
-                self.acted.outcome() == Outcome::Done
-            }
-
-            /// [`Acted`], deed and reason, one after the other.
-            pub fn bytes(&self) -> [u8; Record::SIZE] {
-                use crate::layout::Field;
-                let mut bytes = [0; Record::SIZE];
-                self.acted.put(&mut bytes);
-                self.deed.pack().put(&mut bytes[Acted::SIZE..]);
-                self.why.put(&mut bytes[Acted::SIZE + Packed::BYTES..]);
-                bytes
-            }
-
-            /// Reads [`Record::bytes`]; `None` when they have no deed.
-            pub fn read(bytes: &[u8; Record::SIZE]) -> Option<Record> {
-                use crate::layout::Field;
-                Some(Record {
-                    acted: Acted::get(bytes)?,
-                    deed: Packed::get(&bytes[Acted::SIZE..])?.$read()?,
-                    why: Why::get(&bytes[Acted::SIZE + Packed::BYTES..])?,
-                })
-            }
-        }
-    };
+/// One act and what became of it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Record {
+    /// Who, when, and the outcome.
+    pub acted: Acted,
+    /// What was asked for. An approval or a refusal by the second person has the deed of its request.
+    pub deed: Deed,
+    /// The reason. A second person who gives none has that of the request.
+    pub why: Why,
 }
 
-record!(deed);
+impl Record {
+    /// Bytes in Genesis and in a snapshot.
+    pub const SIZE: usize = Acted::SIZE + Packed::BYTES + 2 * LongText::BYTES_MAX;
 
-pub(crate) mod open {
-    use super::*;
-    use crate::act::deeds::open::Deed;
-
-    record!(
-        #[non_exhaustive]
-        open
-    );
-
-    impl Record {
-        /// The same with a released deed; `None` for a deed that 0.3.0 does not know.
-        pub fn released(&self) -> Option<super::Record> {
-            Some(super::Record { acted: self.acted, deed: self.deed.released()?, why: self.why })
-        }
+    /// The record of an act with these parts.
+    pub fn new(acted: Acted, deed: Deed, why: Why) -> Record {
+        Record { acted, deed, why }
     }
 
-    impl From<super::Record> for Record {
-        fn from(super::Record { acted, deed, why }: super::Record) -> Record {
-            Record { acted, deed: deed.into(), why }
-        }
+    /// A deed that the configuration asks for: done, by nobody.
+    pub fn configured(deed: Deed) -> Record {
+        Record { acted: Acted::NONE, deed, why: Why::NONE }
+    }
+
+    /// True for a record of [`Record::configured`].
+    pub fn is_configured(&self) -> bool {
+        self.acted == Acted::NONE
+    }
+
+    /// True when the deed took effect with this record.
+    pub fn is_done(&self) -> bool {
+        self.acted.outcome() == Outcome::Done
+    }
+
+    /// [`Acted`], deed and reason, one after the other.
+    pub fn bytes(&self) -> [u8; Record::SIZE] {
+        let mut bytes = [0; Record::SIZE];
+        self.acted.put(&mut bytes);
+        self.deed.pack().put(&mut bytes[Acted::SIZE..]);
+        self.why.put(&mut bytes[Acted::SIZE + Packed::BYTES..]);
+        bytes
+    }
+
+    /// Reads [`Record::bytes`]; `None` when they have no deed.
+    pub fn read(bytes: &[u8; Record::SIZE]) -> Option<Record> {
+        Some(Record {
+            acted: Acted::get(bytes)?,
+            deed: Packed::get(&bytes[Acted::SIZE..])?.open()?,
+            why: Why::get(&bytes[Acted::SIZE + Packed::BYTES..])?,
+        })
     }
 }
 

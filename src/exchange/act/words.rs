@@ -1,7 +1,7 @@
 //! Deeds as sentences and by their kinds: the command line, the page and the report show the same words.
 
-use super::open::{Deed, MatchRange};
-use super::*;
+use super::deeds::*;
+use rialto_base::types::*;
 use std::fmt::{Display, Formatter, Result};
 
 /// `units` of 1/10,000 with at least `decimals` decimals, and no zeros behind these.

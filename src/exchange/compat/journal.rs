@@ -1,14 +1,13 @@
-//! The journal and the recorder of 0.3.0: views of those in `open`, without the acts whose deeds that release does not know.
+//! The journal and the recorder of 0.3.0: views of the open ones, without the acts whose deeds that release does not know.
 
-use super::super::event::EventBody;
-use super::*;
+use super::deed::Deed;
+use super::record::Record;
+use crate::act::{self as open, FirmName, Operator};
 use crate::day::genesis::Genesis;
-
-/// Sums over the id of a deposit or a withdrawal, and over the whole deed; `None` for other deeds. Genesis has these
-/// of earlier days.
-pub fn transfer_marks(deed: &Deed) -> Option<[u64; 2]> {
-    journal::transfer_marks(&(*deed).into())
-}
+use crate::event::EventBody;
+use crate::{Exchange, Naive};
+use rialto_base::types::*;
+use std::sync::OnceLock;
 
 /// The acts of one day that have a released deed. Each method is that of [`open::Journal`].
 pub struct Journal {
@@ -24,14 +23,14 @@ impl Journal {
     }
 
     /// The view of `all`, which is of the same day. O(acts), allocates.
-    pub(crate) fn showing(genesis: &Genesis, all: &open::Journal) -> Journal {
+    fn showing(genesis: &Genesis, all: &open::Journal) -> Journal {
         let mut journal = Journal::of(genesis);
         journal.follow(all);
         journal
     }
 
     /// Adds the records of `all` that are new. Allocates nothing.
-    pub(crate) fn follow(&mut self, all: &open::Journal) {
+    fn follow(&mut self, all: &open::Journal) {
         let new = &all.records()[self.open.records().len()..];
         new.iter().for_each(|record| self.push_open(*record));
     }
@@ -95,8 +94,45 @@ impl Recorder {
     }
 }
 
-impl std::fmt::Display for Deed {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        open::Deed::from(*self).fmt(f)
+/// Where an [`Exchange`] keeps the answer of [`Exchange::journal`]. It stays empty in a venue, which never calls that.
+#[derive(Default)]
+pub(crate) struct JournalView(OnceLock<Journal>);
+
+impl JournalView {
+    /// Adds the new records of `all`, if somebody has asked for the view. Allocates nothing.
+    pub(crate) fn follow(&mut self, all: &open::Journal) {
+        if let Some(journal) = self.0.get_mut() {
+            journal.follow(all);
+        }
+    }
+}
+
+impl Exchange {
+    /// The day's acts that have a released deed; [`Exchange::acts`] has all. The first call is O(acts), and allocates.
+    pub fn journal(&self) -> &Journal {
+        self.journal_view.0.get_or_init(|| Journal::showing(self.genesis(), self.acts()))
+    }
+}
+
+/// Where a [`Naive`] keeps the answer of [`Naive::records`] until its next act.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct RecordsView(OnceLock<Vec<Record>>);
+
+impl Naive {
+    /// Those of [`Naive::acts`] that have a released deed.
+    pub fn records(&self) -> &[Record] {
+        let released = || self.acts().iter().filter_map(open::Record::released).collect();
+        self.records_view.0.get_or_init(released)
+    }
+
+    /// Those of [`Naive::waiting`] that have a released deed.
+    pub fn requests(&self, now: Nanos) -> impl Iterator<Item = &Record> {
+        let waiting = Vec::from_iter(self.waiting(now).map(|request| request.acted));
+        self.records().iter().filter(move |record| waiting.contains(&record.acted))
+    }
+
+    /// [`Naive::lifting_deeds`] as released deeds.
+    pub fn remedies(&self) -> Vec<Deed> {
+        self.lifting_deeds().iter().filter_map(open::Deed::released).collect()
     }
 }

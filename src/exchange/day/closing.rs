@@ -19,7 +19,7 @@ pub use orders::OpenOrder;
 
 use super::genesis::{Opening, TRANSFERS_KEPT, Volume};
 use crate::Exchange;
-use crate::act::{Limit, Target, transfer_marks};
+use crate::act::{Limit, Target};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -122,9 +122,9 @@ impl Closing {
         if !openings.is_empty() {
             openings.resize(roster.accounts.len(), Opening::nothing());
         }
-        let done = exchange.journal().records().iter().filter(|record| record.is_done());
+        let done = exchange.acts().records().iter().filter(|record| record.is_done());
         let mut transfers = genesis.admin.transfers.clone();
-        transfers.extend(done.filter_map(|record| transfer_marks(&record.deed)));
+        transfers.extend(done.filter_map(|record| record.deed.transfer_marks()));
         transfers.drain(..transfers.len().saturating_sub(TRANSFERS_KEPT));
         let mut closing = Closing {
             close: if exchange.day_over() { Close::Over } else { Close::GivenUp },
@@ -312,7 +312,7 @@ impl Closing {
     fn price_at_close(&self, symbol: Symbol) -> Option<Price> {
         let reference = Setting::Limit(Target::Symbol(symbol), Limit::Reference, false);
         let is_set =
-            |act: &Lasting| Setting::of(&act.record.deed).is_some_and(|of| of.0 == reference);
+            |act: &Lasting| Setting::set_by(&act.record().deed).is_some_and(|of| of.0 == reference);
         let found = self.symbols.iter().find(|(name, _)| *name == symbol);
         let last = found.and_then(|(_, last)| *last).filter(|_| !self.acts.iter().any(is_set));
         last.or(self.references.get(&symbol).map(|(price, _)| *price).filter(|price| price.0 > 0))

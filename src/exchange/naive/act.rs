@@ -4,7 +4,7 @@ use super::controls::mark;
 use super::judge::refuse_if;
 use super::sweep::Asker;
 use super::{Account, Naive, Session};
-use crate::act::{self as released, open::*};
+use crate::act::*;
 use crate::command::Phase;
 use crate::day::genesis::{AccountSpec, SessionSpec, SymbolSpec};
 use crate::event::*;
@@ -105,7 +105,7 @@ impl Naive {
         self.say(record.acted);
         if outcome != Outcome::Refused(Refusal::JournalFull) {
             self.records.push(record);
-            self.released.extend(record.released());
+            self.records_view = Default::default();
         }
         if outcome == Outcome::Refused(Refusal::Lacks) {
             self.say(self.lacking(&record.deed).expect("it was refused for this"));
@@ -146,7 +146,7 @@ impl Naive {
         self.check_allowed(member, &sent)?;
         let approves = matches!(sent, Approve { .. });
         if let Approve { request, .. } | Decline { request } = sent {
-            let asked = self.open_requests(time).find(|asked| asked.acted.number == request);
+            let asked = self.waiting(time).find(|asked| asked.acted.number == request);
             let asked = asked.ok_or(Refusal::NoRequest)?;
             refuse_if(approves && asked.acted.by == by, Refusal::SamePerson)?;
             record.acted = Acted { asked_by: asked.acted.by, request, ..record.acted };
@@ -175,13 +175,13 @@ impl Naive {
         if approves || !needs_two(&deed) || lapse_seconds == 0 {
             return Ok(Outcome::Done);
         }
-        if let Some(same) = self.open_requests(time).find(|asked| asked.deed == deed) {
+        if let Some(same) = self.waiting(time).find(|asked| asked.deed == deed) {
             record.acted.request = same.acted.number;
             return Ok(Outcome::Repeated);
         }
-        let mut ids = self.open_requests(time).filter_map(|asked| transfer_id(&asked.deed));
+        let mut ids = self.waiting(time).filter_map(|asked| transfer_id(&asked.deed));
         refuse_if(ids.any(|id| Some(id) == transfer_id(&deed)), Refusal::IdUsed)?;
-        refuse_if(self.open_requests(time).count() == REQUESTS_MAX, Refusal::TooManyRequests)?;
+        refuse_if(self.waiting(time).count() == REQUESTS_MAX, Refusal::TooManyRequests)?;
         record.acted.lapses = time.plus(u64::from(lapse_seconds) * 1_000_000_000);
         Ok(Outcome::Requested)
     }
@@ -191,18 +191,8 @@ impl Naive {
         &self.records
     }
 
-    /// Those that have a released deed.
-    pub fn records(&self) -> &[released::Record] {
-        &self.released
-    }
-
-    /// The requests with a released deed that have not lapsed at `now`, and that no later act has decided.
-    pub fn requests(&self, now: Nanos) -> impl Iterator<Item = &released::Record> {
-        let waiting = Vec::from_iter(self.open_requests(now).map(|request| request.acted));
-        self.released.iter().filter(move |record| waiting.contains(&record.acted))
-    }
-
-    fn open_requests(&self, now: Nanos) -> impl Iterator<Item = &Record> {
+    /// The requests that have not lapsed at `now`, and that no later act has decided.
+    pub fn waiting(&self, now: Nanos) -> impl Iterator<Item = &Record> {
         let is_open = move |at: usize, request: &Acted| {
             let decides = |later: &Record| {
                 later.acted.request == request.number && later.acted.outcome() != Outcome::Repeated
@@ -217,7 +207,7 @@ impl Naive {
 
     /// For a transfer whose id is used: whether it was the same deed, and the number of its act.
     fn earlier_transfer(&self, deed: &Deed) -> Option<(bool, Seq)> {
-        let (id, [of_id, of_deed]) = (transfer_id(deed)?, transfer_marks(&deed.released()?)?);
+        let (id, [of_id, of_deed]) = (transfer_id(deed)?, deed.transfer_marks()?);
         let mut done = self.records.iter().filter(|record| record.is_done());
         let today = done.find(|record| transfer_id(&record.deed) == Some(id));
         let before = self.genesis.admin.transfers.iter().find(|marks| marks[0] == of_id);

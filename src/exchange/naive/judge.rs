@@ -4,7 +4,7 @@ use super::Naive;
 use super::order::QUANTITY_END;
 use super::sweep::Asker;
 use crate::act::Refusal::*;
-use crate::act::open::*;
+use crate::act::*;
 use crate::command::{Mode, Phase};
 use crate::day::genesis::TOTAL_MAX;
 use rialto_base::types::*;
@@ -272,9 +272,14 @@ impl Naive {
         };
         refuse_if(!of_its_kind.contains(&limit), WrongTarget)?;
         check_range(limit, value)?;
-        let mut earlier =
-            self.genesis.admin.standing.iter().chain(&self.released).filter(|r| r.is_done());
-        let adds = |deed| matches!(Deed::from(deed), Deed::AddSession { user, .. } if Target::Session(user) == target);
+        let mut earlier = self
+            .genesis
+            .admin
+            .standing_records()
+            .chain(self.records.iter().copied())
+            .filter(|r| r.is_done());
+        let adds =
+            |deed| matches!(deed, Deed::AddSession { user, .. } if Target::Session(user) == target);
         refuse_if(value == 0 && earlier.any(|record| adds(record.deed)), BadValue)?;
         let of_venue = self.controls.value(target, limit, false);
         refuse_if(own && of_venue != 0 && value > of_venue, AboveVenue)?;

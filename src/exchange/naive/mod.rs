@@ -29,7 +29,7 @@ mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::act::open::{Act, Limit, Record, Target};
+use crate::act::{Act, Limit, Record, Target};
 use crate::command::{Command, Mode, Phase, SymbolState};
 use crate::day::genesis::{Genesis, GenesisError, StoredGenesis};
 use crate::day::rules::Rules;
@@ -185,8 +185,7 @@ pub struct Naive {
     today: Genesis,
     controls: controls::Controls,
     records: Vec<Record>,
-    /// Those of `records` that have a released deed.
-    released: Vec<crate::act::Record>,
+    pub(crate) records_view: crate::compat::RecordsView,
     /// Those that wait, the next one first.
     sweeps: Vec<sweep::Sweep>,
     day: Day,
@@ -260,7 +259,7 @@ impl Naive {
             today: genesis.clone(),
             controls: controls::Controls::default(),
             records: Vec::new(),
-            released: Vec::new(),
+            records_view: Default::default(),
             sweeps: Vec::new(),
             day: Day::New,
             phase: Phase::PreOpen,
@@ -309,7 +308,7 @@ impl Naive {
             naive.controls.set_limit(key, band.percent.into());
             naive.book_prices[band.locate.0 as usize - 1] = (band.price_min.0, band.price_max.0);
         }
-        genesis.admin.standing.iter().for_each(|record| naive.set(record.deed.into()));
+        genesis.admin.standing_records().for_each(|record| naive.set(record.deed));
         Ok(naive)
     }
 

@@ -2,7 +2,7 @@
 
 use super::judge::refuse_if;
 use super::{Cause, Naive, Order};
-use crate::act::open::{Deed, Refusal, Target};
+use crate::act::{Deed, Refusal, Target};
 use crate::event::{Broken, CanceledBy, Executed, Lacking};
 use crate::event::{Enacted, Looked};
 use crate::money::fees::Schedule;

@@ -2,18 +2,18 @@
 
 use super::call::Stage;
 use super::{Cause, Naive, Order};
-use crate::act::open::{Deed, Limit, ShortTest, Target};
+use crate::act::{Deed, Limit, ShortTest, Target};
 use crate::event::{Enacted, NO_SESSION};
 use rialto_base::types::*;
 
 impl Naive {
     /// In 1/10,000 %.
     fn short_test_percent(&self) -> u64 {
-        let set = |record: &crate::act::Record| match record.deed.into() {
+        let set = |record: crate::act::Record| match record.deed {
             Deed::SetLimit { target: Target::Market, limit: Limit::Band, value, .. } => Some(value),
             _ => None,
         };
-        self.genesis.admin.standing.iter().rev().find_map(set).unwrap_or(0)
+        self.genesis.admin.standing_records().rev().find_map(set).unwrap_or(0)
     }
 
     fn say_short_test(&mut self, locate: Locate) {

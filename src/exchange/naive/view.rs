@@ -25,7 +25,7 @@ impl Naive {
     }
 
     /// The deeds that would end each halt, block and restriction, and verify each account.
-    pub fn remedies(&self) -> Vec<Deed> {
+    pub fn lifting_deeds(&self) -> Vec<Deed> {
         let controls = &self.controls;
         let halts = controls.halts.keys().map(|&target| Deed::Resume { target });
         let blocks = controls.blocks.iter().map(|&(firm, own)| Deed::Unblock { firm, own });
@@ -255,7 +255,7 @@ impl Naive {
                 }
             };
             let name = asset.map_or(Symbol::BLANK, |locate| self.symbol(locate));
-            for record in self.released.iter().filter(|record| record.is_done()) {
+            for record in self.records.iter().filter(|record| record.is_done()) {
                 match record.deed {
                     Deed::Deposit { symbol, amount, .. } if symbol == name => expected += amount,
                     Deed::Withdraw { symbol, amount, .. } if symbol == name => expected -= amount,

@@ -5,7 +5,7 @@
 use super::State;
 use super::market::Stage;
 use super::state_hash;
-use crate::act::open::Deed;
+use crate::act::Deed;
 use crate::act::roster::Place;
 use crate::auction::price::is_crossed;
 use crate::day::genesis::Genesis;

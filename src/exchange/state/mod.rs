@@ -16,7 +16,7 @@ pub mod snapshot;
 pub mod state_hash;
 pub mod view;
 
-use super::act::open::Journal;
+use super::act::Journal;
 use super::command::Mode;
 use crate::book::aside::Aside;
 use crate::book::matching::Books;

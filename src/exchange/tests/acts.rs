@@ -1,6 +1,6 @@
 //! Acts: the cases of `acts.md`. After each one the exchange continues from its own snapshot.
 
-use super::super::act::{Outcome::*, Refusal::*, *};
+use super::super::act::{Outcome::*, Refusal::*, Standing, *};
 use super::*;
 use crate::day::genesis::Room;
 
@@ -139,7 +139,11 @@ fn what_is_added_begins_empty_and_trades() {
     };
     let allow = Allow::new([([10, 0, 0, 0], 8)]).unwrap();
     case.act("OP", Deed::AddFirm { firm, bounds, prevention: Prevention::None }, Done);
-    case.act("OP", Deed::AddAccount { account, firm, bounds, verified: false }, Done);
+    case.act(
+        "OP",
+        Deed::AddAccount { account, firm, bounds, verified: false, number: Alpha::NONE },
+        Done,
+    );
     let session =
         Deed::AddSession { user: name("NEW001"), firm, account, rate: 9, burst: 9, allow, key: 7 };
     assert_eq!(case.act("OP", session, Done), ["Mark S"]);
@@ -162,7 +166,7 @@ fn what_is_added_begins_empty_and_trades() {
 #[test]
 fn a_transfer_happens_once_and_takes_only_what_is_free() {
     let mut genesis = genesis();
-    genesis.admin.transfers = vec![transfer_marks(&deposit("A1", "", 7, "old")).unwrap()];
+    genesis.admin.transfers = vec![deposit("A1", "", 7, "old").transfer_marks().unwrap()];
     let mut case = Case::open(&genesis);
     let withdraw =
         |amount| Deed::Withdraw { account: name("A1"), symbol: name(""), amount, id: name("w") };
@@ -184,19 +188,19 @@ fn money_moves_when_a_second_person_agrees_in_time() {
     assert_eq!(asked.acted.outcome(), Requested);
     assert_eq!(case.ask("TWO", asked.deed).acted.outcome(), Repeated);
     assert_eq!(case.ask("TWO", deposit("A1", "", 6, "t")).acted.outcome(), Refused(IdUsed));
-    case.act("ONE", Deed::Approve { request }, Refused(SamePerson));
-    case.act("ALFA-RISK", Deed::Approve { request }, Refused(NotAllowed));
+    case.act("ONE", Deed::Approve { request, standing: Standing::NONE }, Refused(SamePerson));
+    case.act("ALFA-RISK", Deed::Approve { request, standing: Standing::NONE }, Refused(NotAllowed));
     assert_eq!(case.cash(0), CASH);
-    let done = case.ask("TWO", Deed::Approve { request });
+    let done = case.ask("TWO", Deed::Approve { request, standing: Standing::NONE });
     assert_eq!((done.is_done(), done.deed, done.acted.asked_by), (true, asked.deed, name("ONE")));
-    case.act("TWO", Deed::Approve { request }, Refused(NoRequest));
+    case.act("TWO", Deed::Approve { request, standing: Standing::NONE }, Refused(NoRequest));
 
     let request = case.ask("ONE", deposit("A1", "", 5, "u")).acted.number;
     case.act("ONE", Deed::Decline { request }, Declined);
-    case.act("TWO", Deed::Approve { request }, Refused(NoRequest));
+    case.act("TWO", Deed::Approve { request, standing: Standing::NONE }, Refused(NoRequest));
     let request = case.ask("ONE", deposit("A1", "", 5, "u")).acted.number;
     case.seq += 1_000_000_000;
-    case.act("TWO", Deed::Approve { request }, Refused(NoRequest));
+    case.act("TWO", Deed::Approve { request, standing: Standing::NONE }, Refused(NoRequest));
     assert_eq!(case.cash(0), CASH + 5);
     assert!(
         case.ask("ONE", Deed::Block { firm: name("ALFA"), cancel: true, own: false }).is_done()

@@ -2,7 +2,9 @@
 //!
 //! `published.csv` names the source of each example. An empty cell there means that the source does not say.
 
-use super::super::act::{Act, Deed, Outcome::Done, Party, Record, ShortTest, Target, open};
+use super::super::act::{
+    Act, Deed, Limit, Outcome::Done, Party, Record, ShortTest, Standing, Target,
+};
 use super::acts::name;
 use super::trading::genesis;
 use super::*;
@@ -193,15 +195,15 @@ pub(super) fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Ve
     let seconds = || value.parse::<u64>().unwrap();
     let target = Target::Symbol(symbol);
     let deed = match verb {
-        "halt" => Some(open::Deed::Halt { target, code: Alpha::BLANK }),
-        "resume" => Some(open::Deed::Resume { target }),
-        "hold" => Some(open::Deed::Hold { symbol }),
-        "uncross" => Some(open::Deed::Uncross { symbol }),
-        "test" => Some(open::Deed::short_test(symbol, value == "on")),
-        "price" => Some(open::Deed::Price { symbol, price: price(value), source: MatchNumber(0) }),
+        "halt" => Some(Deed::Halt { target, code: Alpha::BLANK }),
+        "resume" => Some(Deed::Resume { target }),
+        "hold" => Some(Deed::Hold { symbol }),
+        "uncross" => Some(Deed::Uncross { symbol }),
+        "test" => Some(Deed::short_test(symbol, value == "on")),
+        "price" => Some(Deed::Price { symbol, price: price(value), source: MatchNumber(0) }),
         "top" => {
             let value = price(value).0.into();
-            Some(open::Deed::SetLimit { target, limit: open::Limit::PriceMax, value, own: false })
+            Some(Deed::SetLimit { target, limit: Limit::PriceMax, value, own: false })
         }
         "bust" => {
             let [.., [before, _], sides] = matches(events)[..] else { panic!("two matches") };
@@ -213,10 +215,10 @@ pub(super) fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Ve
                 user: name("ALFA01"),
             });
             let standing = match case.exchange.genesis().core_version {
-                ..4 => open::Standing::NONE,
-                _ => open::Standing::before(number, (before.match_number, before.price)),
+                ..4 => Standing::NONE,
+                _ => Standing::before(number, (before.match_number, before.price)),
             };
-            Some(open::Deed::Bust { number, symbol, price, quantity, buyer, seller, standing })
+            Some(Deed::Bust { number, symbol, price, quantity, buyer, seller, standing })
         }
         _ => None,
     };
@@ -281,7 +283,7 @@ fn the_rule_book_is_right_about_the_price_test() {
     genesis.accounts[0].positions[0].1 = 500;
     genesis.references =
         vec![Reference { locate: Locate(1), price: reference, configured: reference }];
-    genesis.admin.standing.push(Record::configured(Deed::short_test_percent(100_000)));
+    genesis.admin.add_standing([Record::configured(Deed::short_test_percent(100_000))]);
     run_steps(&genesis, "| case | steps | trades | left | test today | test on the next day |");
 }
 
@@ -309,7 +311,7 @@ fn run_steps(genesis: &Genesis, head: &str) {
         ];
         case.run("end");
         let lasting = Closing::of(&case.exchange, Seq(0)).acts;
-        let next = lasting.iter().find_map(|act| act.record.deed.as_short_test());
+        let next = lasting.iter().find_map(|act| act.record().deed.as_short_test());
         found.push(("test on the next day", on(next.map_or(ShortTest::Off, |(_, test)| test))));
         found.retain(|(column, _)| row.contains_key(column));
         assert_eq!(found.len() + 2, row.len());

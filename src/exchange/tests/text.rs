@@ -279,7 +279,7 @@ pub(super) fn show_body(body: &EventBody) -> String {
         EventBody::ClientId(b) => format!("ClientId {}/{} {:?}", b.session.0, b.urn.0, b.text),
         EventBody::KeyName(b) => format!("KeyName {}/{} {:?}", b.session.0, b.urn.0, b.text),
         EventBody::ActReason(b) => format!("Why {:?}", b.text),
-        EventBody::Proposed(b) => format!("Proposed {}", b.deed.deed().unwrap()),
+        EventBody::Proposed(b) => format!("Proposed {}", b.deed.open().unwrap()),
         EventBody::Enacted(b) => format!("Enacted {}", b.deed.open().unwrap()),
         EventBody::Acted(b) => format!("Acted {:?}", b.outcome()),
         EventBody::Shown(b) => {

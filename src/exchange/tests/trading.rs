@@ -1,6 +1,6 @@
 //! The rules of `trading.md` where they meet each other, and the faults that other engines had there.
 
-use super::super::act::{Deed, Outcome::*, Party, Refusal, Target};
+use super::super::act::{Deed, Outcome::*, Party, Refusal, Standing, Target};
 use super::super::event::Barred;
 use super::acts::name;
 use super::*;
@@ -268,6 +268,7 @@ fn a_bust_gives_everything_back_or_names_what_is_missing() {
         quantity: Quantity(10),
         buyer: party(300, "A1", "ALFA01"),
         seller: party(-200, "B1", "BETA01"),
+        standing: Standing::NONE,
     };
     case.act("OP", bust(2), Refused(Refusal::NoMatch));
     let (account, symbol) = (name("A1"), name("AAPL"));

@@ -337,7 +337,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if genesis.admin.room.acts > 0 {
         keys::note_use(config, &*storage, day.dir(), &key, clock.now());
     }
-    let acts = [&genesis.admin.standing, engine.exchange().journal().records()].concat();
+    let mut acts = Vec::from_iter(genesis.admin.standing_records());
+    acts.extend(engine.exchange().acts().records());
     keys::locked_out(config, &*storage, &acts).iter().for_each(|fault| tracing::error!("{fault}"));
     let sealer = config.audit.seals.then(|| keys::audit_key(config, &key));
     let sealer = sealer.map(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));

@@ -6,7 +6,7 @@
 
 use rialto_base::types::{Locate, Nanos, OrderRef, Quantity};
 use rialto_base::wire::itch::{self, AnyMessage, Message, Notice, Prefix};
-use rialto_exchange::act::open::Deed;
+use rialto_exchange::act::Deed;
 use rialto_exchange::event::{Event, EventBody};
 
 /// Liquidity flag of a shown resting order outside an auction.

@@ -174,7 +174,7 @@ impl Operators {
 
     /// The act that has waited for its answer since before `time`, if there is one.
     pub fn waits_since(&self, time: Nanos) -> Option<Deed> {
-        self.current.filter(|_| self.answered_at < time)?.wish.deed.deed()
+        self.current.filter(|_| self.answered_at < time)?.wish.deed.open()
     }
 
     /// A random act.
@@ -300,7 +300,8 @@ impl Operators {
         }
         if acted.outcome() == Outcome::Requested {
             let (request, other) = (acted.number, 1 - errand.operator);
-            let (approve, decline) = (Deed::Approve { request }, Deed::Decline { request });
+            let (approve, decline) =
+                (Deed::Approve { request, standing: Standing::NONE }, Deed::Decline { request });
             if self.dice.percent(20) {
                 self.plan(later / 2, errand.operator, approve);
             }
@@ -403,7 +404,7 @@ impl Actor for Operators {
 
     fn unfinished(&self) -> Option<String> {
         match self.current.as_ref().or(self.agenda.first()) {
-            Some(errand) => Some(format!("{:?} has no answer", errand.wish.deed.deed())),
+            Some(errand) => Some(format!("{:?} has no answer", errand.wish.deed.open())),
             None => (self.stepped.since(self.answered_at) < HEARD_NS).then(|| "still act".into()),
         }
     }

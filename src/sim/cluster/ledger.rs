@@ -144,7 +144,8 @@ impl Ledger {
             (LogIndex::Command, None) => {
                 let whole = records.parts.push(payload);
                 records.genesis = whole.map_err(|error| (UNREADABLE, error.to_string()))?;
-                let standing = records.genesis.iter().flat_map(|g| &g.genesis().admin.standing);
+                let standing =
+                    records.genesis.iter().flat_map(|g| g.genesis().admin.standing_records());
                 records.key_numbers.extend(standing.filter_map(|record| new_key(record.deed)));
                 Ok(())
             }
@@ -191,7 +192,7 @@ impl Ledger {
         }
         if let Some(Command::Act(bytes)) = command
             && let Some(act::Deed::NewKey { user, .. }) =
-                act::Act::get(bytes).and_then(|act| act.deed.deed())
+                act::Act::get(bytes).and_then(|act| act.deed.open())
         {
             self.rekeyed.insert(user);
         }

@@ -47,7 +47,7 @@ impl Acts {
 
 fn without_marks(act: Act) -> Act {
     use rialto_exchange::act::Deed::NewKey;
-    let Some(NewKey { user, .. }) = act.deed.deed() else { return act };
+    let Some(NewKey { user, .. }) = act.deed.open() else { return act };
     Act { deed: NewKey { user, key: 0 }.pack(), ..act }
 }
 
@@ -57,7 +57,7 @@ pub fn judge_answer(sent: &Sent, naive: &Naive, disk: bool, faults: &mut Faults)
         return faults.at("sent something that is no packet", format!("{:?}", sent.bytes), sent.at);
     };
     let Some((_, record)) = outcome_of(&answer) else { return };
-    if !naive.records().iter().rev().any(|logged| *logged == record) {
+    if !naive.acts().iter().rev().any(|logged| *logged == record) {
         faults.at("an operator is told what the log does not say", format!("{record:?}"), sent.at);
     }
     if disk && record.acted.number.0 > sent.archived {

@@ -5,7 +5,7 @@
 //! Shares no code with `wire`, egress or publisher: what these do wrong must show here.
 
 use rialto_base::types::*;
-use rialto_exchange::act::open::Deed;
+use rialto_exchange::act::Deed;
 use rialto_exchange::event::{Event, EventBody};
 
 /// Bytes of a packet's head.

@@ -14,7 +14,7 @@ type Holdings = Vec<Vec<u128>>;
 
 /// The deeds in force, oldest first.
 fn deeds(naive: &Naive) -> impl DoubleEndedIterator<Item = Deed> {
-    let all = naive.genesis().admin.standing.iter().chain(naive.records());
+    let all = naive.genesis().admin.standing_records().chain(naive.acts().iter().copied());
     all.filter(|record| record.is_done()).map(|record| record.deed)
 }
 
@@ -39,7 +39,7 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
     let accounts = today.accounts.iter();
     lines
         .extend(accounts.clone().zip(holdings).map(|(spec, row)| format!("{} {row:?}", spec.name)));
-    lines.extend(naive.remedies().iter().map(|deed| format!("waits for {deed:?}")));
+    lines.extend(naive.lifting_deeds().iter().map(|deed| format!("waits for {deed:?}")));
     let firms = today.firms.iter().map(|&firm| Target::Firm(firm));
     for target in firms.chain(accounts.map(|spec| Target::Account(spec.name))) {
         lines.push(format!("{target} {:?}", Limit::OF_MEMBERS.map(|l| naive.limit(target, l))));

@@ -9,7 +9,7 @@ use super::bytes;
 use crate::Traded;
 use rialto_base::types::*;
 use rialto_client::subscriber::BookDigest;
-use rialto_exchange::act::{Deed, Party};
+use rialto_exchange::act::{Deed, Party, Standing};
 use rialto_exchange::command::{Command, Phase};
 use rialto_exchange::event::{Conditioned, Event, EventBody, Executed};
 use rialto_exchange::genesis::Genesis;
@@ -163,7 +163,15 @@ impl Public {
         let symbol = genesis.symbols.get(usize::from(locate.0) - 1).map(|spec| spec.symbol);
         if let (Some(symbol), Some(buyer), Some(seller)) = (symbol, buyer, seller) {
             self.busts.truncate(MATCHES_KEPT - 1);
-            self.busts.push_front(Deed::Bust { number, symbol, price, quantity, buyer, seller });
+            self.busts.push_front(Deed::Bust {
+                number,
+                symbol,
+                price,
+                quantity,
+                buyer,
+                seller,
+                standing: Standing::NONE,
+            });
         }
     }
 

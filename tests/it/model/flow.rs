@@ -1,7 +1,7 @@
 //! Draws commands: mostly sensible ones, relative to what the model holds now, and every way of
 //! being wrong often enough to matter.
 
-use rialto::exchange::act::{Act, Deed};
+use rialto::exchange::act::open::{Act, Deed, Standing};
 use rialto::exchange::command::*;
 use rialto::exchange::view::{OrderView, SessionView};
 use rialto::sim::Dice;
@@ -222,7 +222,11 @@ impl Flow {
                 let soon = soon.filter(|request| request.lapses < now.plus(2_000_000_000)).last();
                 let Some(request) = soon else { return pair.time += 300_000_000 };
                 pair.time = request.lapses.0 - 1_000 - source.below(2);
-                let approval = act_of(pair, source, Deed::Approve { request: request.number });
+                let approval = act_of(
+                    pair,
+                    source,
+                    Deed::Approve { request: request.number, standing: Standing::NONE },
+                );
                 pair.apply(&Command::Act(&approval.bytes()));
             }
             message => {

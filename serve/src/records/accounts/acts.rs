@@ -3,7 +3,7 @@
 use super::account::limits_of;
 use super::{Account, Accounts, Ledger};
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Target};
+use rialto_exchange::act::{Deed, Target};
 use rialto_exchange::event::EntrySwitched;
 use std::sync::Arc;
 

@@ -20,7 +20,7 @@ pub use rialto_replay::tracker::{Kind, Lives, Order, Reason, Status, Terms};
 
 use crate::notes;
 use rialto_base::types::*;
-use rialto_exchange::act::open::Record;
+use rialto_exchange::act::Record;
 use rialto_exchange::event::*;
 use rialto_exchange::genesis::{Genesis, SymbolSpec};
 use rialto_exchange::identity::Identities;

@@ -24,7 +24,7 @@ pub use trades::Trade;
 
 use busts::MatchTimes;
 use rialto_base::types::*;
-use rialto_exchange::act::open::{Deed, Record, Target};
+use rialto_exchange::act::{Deed, Record, Target};
 use rialto_exchange::event::{Event, EventBody, TradingAction};
 use rialto_exchange::genesis::{Genesis, SymbolSpec};
 use rialto_exchange::roster::Roster;

@@ -35,7 +35,7 @@ impl Day {
     pub(crate) fn with_room(seed: u64, standing: &[Record]) -> Day {
         let mut day = Day::with(seed, |genesis| {
             genesis.admin.room = Room { symbols: 2, accounts: 2, sessions: 2, acts: 200 };
-            genesis.admin.standing.extend(standing);
+            genesis.admin.add_standing(standing.iter().copied());
         });
         day.records = day.new_records();
         day.log.iter().for_each(|(seq, time, event)| day.records.apply(*seq, *time, event));
@@ -57,7 +57,7 @@ impl Day {
         let (id, by, why) = (self.command, name(by), Why::new(why).unwrap());
         let act = Act { id, by, member: Alpha::BLANK, lapse_seconds, deed: deed.pack(), why };
         self.apply(&Command::Act(&act.bytes()));
-        *self.exchange.journal().by_id(by, id).expect("the day has room for acts")
+        *self.exchange.acts().by_id(by, id).expect("the day has room for acts")
     }
 
     fn done(&mut self, deed: Deed) {
@@ -98,7 +98,7 @@ impl Day {
         let (firm, account, bounds) = (name("NEWF"), name("N001"), Bounds::default());
         let allow = Allow::new([([127, 0, 0, 1], 32)]).unwrap();
         self.done(Deed::AddFirm { firm, bounds, prevention: Prevention::None });
-        self.done(Deed::AddAccount { account, firm, bounds, verified: true });
+        self.done(Deed::AddAccount { account, firm, bounds, verified: true, number: Alpha::NONE });
         let user = name("NEWF01");
         self.done(Deed::AddSession { user, firm, account, rate: 9, burst: 9, allow, key: 0 });
         self.done(Deed::AddSymbol {
@@ -123,7 +123,12 @@ impl Day {
         day.done(deposit("N001", "NEWC", 100, "d1"));
         day.act(deposit("N001", "NEWC", 100, "d1"), "again");
         let request = day.act_as("ann", 60, deposit("N001", "", 500_0000, "=d2"), "=wire, \"x\"");
-        day.act_as("bob", 60, Deed::Approve { request: request.acted.number }, "");
+        day.act_as(
+            "bob",
+            60,
+            Deed::Approve { request: request.acted.number, standing: Standing::NONE },
+            "",
+        );
         day.act(withdraw("N001", "", 900_0000, "w1"), "too much");
         day.enter(ADDED, b'S', 50, 12_0000, FLAG_POST_ONLY);
         day.enter(0, b'B', 30, 12_0000, 0);
@@ -196,7 +201,7 @@ fn added_names_and_transfers_are_as_the_exchange_has_them() {
     assert_eq!(prevented.canceled_by, CanceledBy::Prevention as u8);
     assert_eq!((posted.status, barred.barred()), (Status::Canceled, Some(Barred::Restricted)));
     assert_eq!(day.order(5), None, "a mass cancel");
-    let is_cancel = |act: &&open::Record| matches!(act.deed, open::Deed::Cancel { .. });
+    let is_cancel = |act: &&Record| matches!(act.deed, Deed::Cancel { .. });
     let cancel = records.journal().records().iter().find(is_cancel).unwrap();
     assert!(records.swept(cancel.acted.number) > Some(0));
 }
@@ -230,8 +235,8 @@ fn limits_bands_and_switches_are_those_of_now() {
 #[test]
 fn a_halt_has_its_reason_and_is_no_outage() {
     let alph = Target::Symbol(name("ALPH"));
-    let carried =
-        Record { why: Why::new("since yesterday").unwrap(), ..Record::configured(halt(alph, "")) };
+    let mut carried = Record::configured(halt(alph, ""));
+    carried.why = Why::new("since yesterday").unwrap();
     let mut day = Day::with_room(1, &[carried]);
     assert_eq!((day.halt_of("ALPH"), day.halt_of("BETA")), (Some("since yesterday"), None));
     // The code of the exchange's own halt.

@@ -4,7 +4,7 @@ use super::acts::name;
 use super::*;
 use crate::records::accounts::{Filter, Lives, Order, Which};
 use crate::records::market::{Candles, Cross, Ring};
-use rialto_exchange::act::{Deed, Party, Target};
+use rialto_exchange::act::{Deed, Party, Standing, Target};
 use rialto_exchange::event::Executed;
 use rialto_exchange::fees::{Fees, Schedule};
 use rialto_exchange::genesis::*;
@@ -206,7 +206,10 @@ impl Day {
         let Executed { match_number: number, price, quantity, locate, .. } = sides[0].1;
         let symbol = genesis.symbols[usize::from(locate.0) - 1].symbol;
         let (buyer, seller) = (party(Side::Buy), party(Side::Sell));
-        self.act(Deed::Bust { number, symbol, price, quantity, buyer, seller }, "");
+        self.act(
+            Deed::Bust { number, symbol, price, quantity, buyer, seller, standing: Standing::NONE },
+            "",
+        );
     }
 
     fn check_all(&mut self) {

@@ -16,7 +16,7 @@ fn it_has_the_acts_and_reconciles_with_transfers() {
     let data = home.path().join("data");
     let report = report(&data, &home.path().join("reports"));
     assert_eq!(make(&report), Outcome::Reconciled);
-    let (dir, acts) = (&report.dir, day.exchange.journal().records());
+    let (dir, acts) = (&report.dir, day.exchange.acts().records());
     assert_eq!(count(dir, "SELECT count(*) FROM acts"), acts.len() as i64);
     let request = acts.iter().find(|act| act.acted.lapses.0 > 0).unwrap().acted.number.0;
     let deed = r#"deposit,account N001,Deposit 500.00 to account N001 (id =d2),"'=wire, ""x""""#;

@@ -9,7 +9,7 @@ use anyhow::Context;
 use rialto_base::types::*;
 use rialto_control::admin::Match;
 use rialto_control::config::date_text;
-use rialto_exchange::act::open::{Deed, FirmName, Prevention, Record, Recorder, Target};
+use rialto_exchange::act::{Deed, FirmName, Prevention, Record, Recorder, Target};
 use rialto_exchange::command::{Command, FLAG_POST_ONLY, MessageBody, MessageHead};
 use rialto_exchange::event::{Event, EventBody, FLAGS_ECHO};
 use rialto_exchange::genesis::StoredGenesis;

@@ -2,8 +2,6 @@
 //!
 //! The bytes are the deed's number, then its fields in their order, then zeros. Deeds name things by name, so they mean
 //! the same on the next day.
-//!
-//! One list gives two types. [`Deed`] has everything, and can grow. [`released::Deed`] is the closed type of 0.3.0.
 
 use super::busts::{MatchRange, Standing};
 use super::short_test::ShortTest;
@@ -15,7 +13,7 @@ use rialto_base::types::*;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Packed(pub [u8; Packed::BYTES]);
 
-macro_rules! open_deeds {
+macro_rules! deeds {
     ($($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* })*) => {
         /// What an act asks for. `own` is true in the deeds of a member's risk officer. The exchange sets it and `key`,
         /// whatever the sender wrote; [`SERVICES_KEY_NUMBER`] in `AddSession` stays, and `NewKey` has its own rule.
@@ -67,48 +65,6 @@ macro_rules! open_deeds {
     };
 }
 
-/// `and` names a field that 0.3.0 does not have; it is all zeros in a released deed. Deeds behind `later:` are new.
-macro_rules! deeds {
-    (
-        $($(#[$meta:meta])* $number:literal $name:ident { $($(#[$about:meta])* $field:ident: $ty:ty,)* }
-            $(and { $(#[$on:meta])* $added:ident: $added_ty:ty, })?)*
-        later: $($later:tt)*
-    ) => {
-        open_deeds! {
-            $($(#[$meta])* $number $name { $($(#[$about])* $field: $ty,)* $($(#[$on])* $added: $added_ty,)? })*
-            $($later)*
-        }
-
-        pub mod released {
-            use super::*;
-
-            /// What an act asks for, as far as rialto 0.3.0 knows it. [`open::Deed`](super::Deed) has all deeds and fields.
-            #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-            pub enum Deed {
-                $( $(#[$meta])* $name { $( $(#[$about])* $field: $ty, )* }, )*
-            }
-        }
-
-        impl From<released::Deed> for Deed {
-            fn from(deed: released::Deed) -> Deed {
-                match deed { $(
-                    released::Deed::$name { $($field,)* } => Deed::$name { $($field,)* $($added: <$added_ty>::NONE,)? },
-                )* }
-            }
-        }
-
-        impl Deed {
-            /// The same without the fields that 0.3.0 lacks; `None` for a deed that it does not know.
-            pub fn released(&self) -> Option<released::Deed> {
-                match *self {
-                    $( Deed::$name { $($field,)* .. } => Some(released::Deed::$name { $($field,)* }), )*
-                    _ => None,
-                }
-            }
-        }
-    };
-}
-
 deeds! {
     /// Refuses new orders and replaces. Cancels still work, and resting orders stay.
     1 Halt {
@@ -143,7 +99,6 @@ deeds! {
         bounds: Bounds,
         /// False: it cannot trade before `Verify`.
         verified: bool,
-    } and {
         /// What people call it; [`Alpha::NONE`] = it has only its name.
         number: AccountNumber,
     }
@@ -295,7 +250,6 @@ deeds! {
     21 Approve {
         /// Number of the request.
         request: Seq,
-    } and {
         /// For a bust: newer than that of the request. [`Standing::NONE`] keeps that one.
         standing: Standing,
     }
@@ -338,12 +292,9 @@ deeds! {
         buyer: Party,
         /// Who sold.
         seller: Party,
-    } and {
         /// The price of record if this match has the present one.
         standing: Standing,
     }
-
-    later:
     /// Takes the end off a symbol's call, or begins one without an end. It lasts through all phases until `Uncross`.
     28 Hold {
         /// The symbol.
@@ -478,11 +429,6 @@ impl Deed {
         )
     }
 
-    /// True when 0.3.0 can read all of it. A day of core version 3 takes no other deed.
-    pub fn is_released(&self) -> bool {
-        self.released().map(Deed::from) == Some(*self)
-    }
-
     /// The deed without the values that the exchange sets, whatever the sender wrote.
     pub fn as_asked(mut self) -> Deed {
         self.set_key(0);
@@ -498,49 +444,42 @@ impl Deed {
         }
         self
     }
-}
 
-impl released::Deed {
-    /// Its bytes.
-    pub fn pack(&self) -> Packed {
-        Deed::from(*self).pack()
-    }
-
-    /// Sets the number of the key that the deed makes, if it makes one.
-    pub fn set_key(&mut self, number: u64) {
-        let mut deed = Deed::from(*self);
-        deed.set_key(number);
-        *self = deed.released().expect("it was one");
-    }
-
-    /// True when it adds a session for the services.
-    pub fn adds_services_session(&self) -> bool {
-        Deed::from(*self).adds_services_session()
-    }
-
-    /// True for what moves money or cannot be undone.
-    pub fn needs_second(&self) -> bool {
-        Deed::from(*self).needs_second()
-    }
-
-    /// True for what stops something.
-    pub fn stops(&self) -> bool {
-        Deed::from(*self).stops()
-    }
-}
-
-impl Packed {
-    /// [`Packed::open`] as a released deed; also `None` for a deed that 0.3.0 does not know.
-    pub fn deed(&self) -> Option<released::Deed> {
-        self.open()?.released()
+    /// Gives a deed that outlasts its day other names. False if it is about a symbol that gets none.
+    pub fn rename(
+        &mut self,
+        symbol_of: impl Fn(Symbol) -> Option<Symbol>,
+        account_of: impl Fn(AccountName) -> AccountName,
+    ) -> bool {
+        let (target, symbol) = match self {
+            Deed::Halt { target, .. } | Deed::SetLimit { target, .. } => (Some(target), None),
+            Deed::Restrict { target, symbol, .. } => (Some(target), Some(symbol)),
+            Deed::AddSymbol { symbol, .. }
+            | Deed::Split { symbol, .. }
+            | Deed::Dividend { symbol, .. } => (None, Some(symbol)),
+            Deed::Verify { account, .. } => {
+                *account = account_of(*account);
+                (None, None)
+            }
+            _ => (None, None),
+        };
+        let symbol = match target {
+            Some(Target::Symbol(symbol)) => Some(symbol),
+            Some(Target::Account(account)) => {
+                *account = account_of(*account);
+                symbol
+            }
+            _ => symbol,
+        };
+        symbol.is_none_or(|symbol| symbol_of(*symbol).map(|new| *symbol = new).is_some())
     }
 }
 
 impl Bounds {
     /// The deeds that give `target` those of these limits that are set, as the venue's.
-    pub fn deeds(self, target: Target) -> impl Iterator<Item = released::Deed> {
+    pub fn set_limits(self, target: Target) -> impl Iterator<Item = Deed> {
         let set = Limit::OF_MEMBERS.into_iter().zip(self.0).filter(|&(_, value)| value != 0);
-        set.map(move |(limit, value)| released::Deed::SetLimit { target, limit, value, own: false })
+        set.map(move |(limit, value)| Deed::SetLimit { target, limit, value, own: false })
     }
 }
 

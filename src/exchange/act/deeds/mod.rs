@@ -5,15 +5,10 @@ mod deed;
 mod short_test;
 mod values;
 
-pub use deed::released::Deed;
-pub use deed::{Packed, Party, SERVICES_KEY_NUMBER};
+pub use busts::{MatchRange, Standing};
+pub use deed::{Deed, Packed, Party, SERVICES_KEY_NUMBER};
 pub use short_test::ShortTest;
 pub use values::*;
-
-pub(crate) mod open {
-    pub use super::busts::{MatchRange, Standing};
-    pub use super::deed::Deed;
-}
 
 layout! {
     /// The payload of an act's command.

@@ -3,7 +3,7 @@
 //! Genesis and the closing file hold released deeds only. So the test's two standing values are deeds about the whole market
 //! which the exchange refuses as acts, and which meant nothing before core version 4.
 
-use super::deed::{self, released::Deed};
+use super::deed::Deed;
 use super::values::{Limit, Target};
 use crate::layout::{Field, Value};
 use rialto_base::types::{Locate, Symbol};
@@ -34,15 +34,13 @@ impl Field for ShortTest {
     }
 }
 
-impl deed::Deed {
-    /// The act that starts the test in a symbol, or ends it.
-    pub fn short_test(symbol: Symbol, starts: bool) -> deed::Deed {
-        let test = if starts { ShortTest::Started } else { ShortTest::Off };
-        deed::Deed::ShortTest { symbol, test, locate: Locate(0) }
-    }
-}
-
 impl Deed {
+    /// The act that starts the test in a symbol, or ends it.
+    pub fn short_test(symbol: Symbol, starts: bool) -> Deed {
+        let test = if starts { ShortTest::Started } else { ShortTest::Off };
+        Deed::ShortTest { symbol, test, locate: Locate(0) }
+    }
+
     /// The standing deed for `venue.short_test_percent`, in 1/10,000 %.
     pub fn short_test_percent(percent: u32) -> Deed {
         Deed::SetLimit {

@@ -2,7 +2,6 @@
 //!
 //! The checks and their order stand in `acts.md`. Changes nothing. O(symbols) for a symbol's new name, otherwise O(log accounts).
 
-use super::open::{Deed, MatchRange};
 use super::*;
 use crate::book::ticks::LEVELS_MAX;
 use crate::command::QUANTITY_END;

@@ -6,7 +6,6 @@
 
 mod judge;
 
-use super::deeds::open;
 use super::*;
 use crate::book::ticks::Ladder;
 use crate::day::genesis::{Genesis, SessionSpec, StoredGenesis, SymbolSpec, ladders};
@@ -211,7 +210,9 @@ impl Roster {
             matches_max: 0,
             short_test_percent: 0,
             numbers: AccountNumbers::default(),
-            restrictions: Vec::with_capacity(admin.standing.len() + usize::from(admin.room.acts)),
+            restrictions: Vec::with_capacity(
+                admin.standing_records().len() + usize::from(admin.room.acts),
+            ),
             names: room.map(|count| Names::new(count, genesis.hash_seed)),
             room,
         };
@@ -232,7 +233,7 @@ impl Roster {
             roster.add_account(account.name, account.firm).controls.venue = account.limits.into();
         }
         genesis.sessions.iter().for_each(|&spec| roster.add_session(spec));
-        admin.standing.iter().for_each(|record| roster.apply(&record.deed));
+        admin.standing_records().for_each(|record| roster.apply(&record.deed));
         roster.numbered(&AccountNumbers::default())
     }
 
@@ -340,21 +341,8 @@ impl Roster {
 
     /// Follows a deed that took effect. One that names something unknown changes nothing. Adding what exists sets its
     /// limits and access, and nothing else: Genesis says so what its own lists cannot hold.
-    pub fn apply(&mut self, deed: &(impl Copy + Into<open::Deed>)) {
-        let deed = (*deed).into();
-        if let open::Deed::AddAccount { account, number, .. } = deed
-            && number != Alpha::NONE
-        {
-            self.numbers.insert(account, number);
-        }
-        match (deed, deed.released()) {
-            (open::Deed::Rename { symbol, to }, _) => self.set_next_name(symbol, to, Price(0)),
-            (open::Deed::Delist { symbol, per_share }, _) => {
-                self.set_next_name(symbol, Symbol::BLANK, per_share)
-            }
-            (open::Deed::ShortTest { symbol, test, .. }, _) => self.set_short_test((symbol, test)),
-            (_, released) => released.and_then(|deed| self.try_apply(&deed)),
-        };
+    pub fn apply(&mut self, deed: &(impl Copy + Into<Deed>)) {
+        self.try_apply(&(*deed).into());
     }
 
     fn set_next_name(&mut self, symbol: Symbol, name: Symbol, payout: Price) -> Option<()> {
@@ -363,7 +351,7 @@ impl Roster {
         Some(())
     }
 
-    fn set_short_test(&mut self, (symbol, test): (Symbol, ShortTest)) -> Option<()> {
+    fn set_short_test(&mut self, symbol: Symbol, test: ShortTest) -> Option<()> {
         self.listing_mut(self.locate(symbol)?).short_test = test;
         Some(())
     }
@@ -380,7 +368,10 @@ impl Roster {
                 let firm = self.firm_mut(firm)?;
                 (firm.controls.venue, firm.prevention) = (bounds, prevention);
             }
-            Deed::AddAccount { account, firm, bounds, verified } => {
+            Deed::AddAccount { account, firm, bounds, verified, number } => {
+                if number != Alpha::NONE {
+                    self.numbers.insert(account, number);
+                }
                 if self.account(account).is_none() && self.has_room(ACCOUNTS) {
                     self.add_account(account, self.firm(firm)?);
                 }
@@ -425,7 +416,8 @@ impl Roster {
                 self.set_limit(self.place(target).ok()?, limit, value, own)?;
             }
             Deed::Restrict { target: Target::Market, .. } => {
-                self.set_short_test(deed.as_short_test()?)?
+                let (symbol, test) = deed.as_short_test()?;
+                self.set_short_test(symbol, test)?;
             }
             Deed::Restrict { target, symbol, on, own } => {
                 let entry = (self.place(target).ok()?, self.locate(symbol)?, own);
@@ -444,7 +436,16 @@ impl Roster {
             Deed::Dividend { symbol, per_share } => {
                 self.listing_mut(self.locate(symbol)?).dividend = per_share;
             }
+            Deed::Rename { symbol, to } => self.set_next_name(symbol, to, Price(0))?,
+            Deed::Delist { symbol, per_share } => {
+                self.set_next_name(symbol, Symbol::BLANK, per_share)?
+            }
+            Deed::ShortTest { symbol, test, .. } => self.set_short_test(symbol, test)?,
             Deed::Deposit { .. }
+            | Deed::Hold { .. }
+            | Deed::Price { .. }
+            | Deed::BustRange { .. }
+            | Deed::BustPart { .. }
             | Deed::Withdraw { .. }
             | Deed::Cancel { .. }
             | Deed::Disconnect { .. }

@@ -39,7 +39,7 @@ pub enum Setting {
 
 impl Setting {
     /// What `deed` sets, and to which value; `None` for a deed that leaves nothing for the next day.
-    pub fn of(deed: &Deed) -> Option<(Setting, u64)> {
+    pub fn set_by(deed: &Deed) -> Option<(Setting, u64)> {
         Some(match *deed {
             Deed::AddFirm { firm, .. } => (Setting::Added(Target::Firm(firm)), 1),
             Deed::AddAccount { account, .. } => (Setting::Added(Target::Account(account)), 1),
@@ -73,6 +73,14 @@ impl Setting {
             | Deed::Uncross { .. }
             | Deed::Breaker { .. }
             | Deed::Bust { .. }
+            | Deed::Hold { .. }
+            | Deed::BustRange { .. }
+            | Deed::BustPart { .. }
+            // The closing file has these in other lines.
+            | Deed::Price { .. }
+            | Deed::ShortTest { .. }
+            | Deed::Rename { .. }
+            | Deed::Delist { .. }
             | Deed::Show { .. } => return None,
         })
     }
@@ -87,8 +95,8 @@ pub struct Configured<'a> {
 impl<'a> Configured<'a> {
     /// O(standing deeds).
     pub fn of(genesis: &'a Genesis) -> Configured<'a> {
-        let standing = genesis.admin.standing.iter().filter(|record| record.is_configured());
-        let standing = standing.filter_map(|record| Setting::of(&record.deed)).collect();
+        let standing = genesis.admin.standing_records().filter(|record| record.is_configured());
+        let standing = standing.filter_map(|record| Setting::set_by(&record.deed)).collect();
         Configured { genesis, standing }
     }
 
@@ -132,7 +140,8 @@ impl<'a> Configured<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Lasting {
     /// Who, when, what and why. It has no id and names no request.
-    pub record: Record,
+    #[expect(clippy::disallowed_types)] // the product uses `new` and `record()`
+    pub record: crate::compat::act::Record,
     /// What the configuration said about its [`Setting`]. Another value means that somebody has edited it.
     pub configured: u64,
 }
@@ -141,43 +150,40 @@ pub struct Lasting {
 pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
     let (genesis, roster) = (exchange.genesis(), exchange.roster());
     let configured = Configured::of(genesis);
-    let earlier = genesis.admin.standing.iter().filter(|record| !record.is_configured());
+    let earlier = genesis.admin.standing_records().filter(|record| !record.is_configured());
     let today = exchange.acts().records().iter().filter(|record| record.is_done());
-    let today = today.filter_map(|record| match record.deed {
+    let today = today.map(|record| match record.deed {
         // The price of record is the next reference, whatever an operator has set before.
-        open::Deed::Price { symbol, .. } => {
+        Deed::Price { symbol, .. } => {
             let (target, limit) = (Target::Symbol(symbol), Limit::Reference);
-            Some(Record::configured(Deed::SetLimit { target, limit, value: 0, own: false }))
+            Record::configured(Deed::SetLimit { target, limit, value: 0, own: false })
         }
-        _ => record.released(),
+        _ => *record,
     });
     let carried = earlier.clone().count();
-    let all: Vec<Record> =
-        earlier.copied().chain(today.flat_map(|record| single_values(&record))).collect();
+    let all: Vec<Record> = earlier.chain(today.flat_map(|record| single_values(&record))).collect();
     let mut seen = BTreeSet::new();
     let newest = all.iter().enumerate().rev().filter_map(|(at, &record)| {
-        let (setting, value) = Setting::of(&record.deed)?;
+        let (setting, value) = Setting::set_by(&record.deed)?;
         // A start during the day may have brought another key than Genesis knows.
         let replaced = record.replaced().filter(|keys| keys.configured != 0 && at >= carried);
         let configured =
             replaced.map_or(configured.value(roster, setting), |keys| keys.configured.into());
         let lasts = seen.insert(setting) && matters(exchange, setting, value, configured)?;
-        lasts.then_some(Lasting { record, configured })
+        lasts.then(|| Lasting::new(record, configured))
     });
     let mut lasting: Vec<Lasting> = newest.collect();
     lasting.reverse();
     if genesis.rules().is_ok_and(|rules| rules.revokes_keys()) {
         let marks = all[carried..].iter().filter_map(|record| {
-            let (keys, (setting, _)) = (record.replaced()?, Setting::of(&record.deed)?);
+            let (keys, (setting, _)) = (record.replaced()?, Setting::set_by(&record.deed)?);
             Some([keys.in_force, keys.configured, configured.value(roster, setting) as u32])
         });
         let new = marks.flatten().filter(|mark| *mark != 0).map(Deed::revocation);
-        let old = genesis.admin.standing.iter().map(|r| r.deed).filter(Deed::is_revocation);
+        let old = genesis.admin.standing_records().map(|r| r.deed).filter(Deed::is_revocation);
         let mut seen = BTreeSet::new();
-        let revoked = old.chain(new).filter(|deed| seen.insert(Setting::of(deed)));
-        lasting.extend(
-            revoked.map(|deed| Lasting { record: Record::configured(deed), configured: 0 }),
-        );
+        let revoked = old.chain(new).filter(|deed| seen.insert(Setting::set_by(deed)));
+        lasting.extend(revoked.map(|deed| Lasting::new(Record::configured(deed), 0)));
     }
     for listing in &roster.symbols {
         let test = match listing.short_test {
@@ -187,7 +193,7 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
             _ => ShortTest::Off,
         };
         let record = Record::configured(Deed::standing_short_test(listing.spec.symbol, test));
-        lasting.extend((test != ShortTest::Off).then_some(Lasting { record, configured: 0 }));
+        lasting.extend((test != ShortTest::Off).then_some(Lasting::new(record, 0)));
     }
     lasting
 }
@@ -222,12 +228,12 @@ fn single_values(record: &Record) -> Vec<Record> {
     let mut deeds: Vec<Deed> = Vec::new();
     match &mut first {
         Deed::AddFirm { firm, bounds, prevention } => {
-            deeds.extend(std::mem::take(bounds).deeds(Target::Firm(*firm)));
+            deeds.extend(std::mem::take(bounds).set_limits(Target::Firm(*firm)));
             let prevention = std::mem::replace(prevention, Prevention::None);
             deeds.push(Deed::SetPrevention { firm: *firm, prevention });
         }
         Deed::AddAccount { account, bounds, verified, .. } => {
-            deeds.extend(std::mem::take(bounds).deeds(Target::Account(*account)));
+            deeds.extend(std::mem::take(bounds).set_limits(Target::Account(*account)));
             let verified = std::mem::replace(verified, true);
             deeds.push(Deed::Verify { account: *account, verified });
         }
@@ -252,7 +258,7 @@ fn single_values(record: &Record) -> Vec<Record> {
 impl Lasting {
     /// The fields of its line. The first one is for people; programs read the deed's bytes.
     pub(super) fn line(&self) -> String {
-        let Record { acted, deed, why } = self.record;
+        let Record { acted, deed, why } = self.record();
         let Acted { number, time, by, asked_by, member, .. } = acted;
         let (time, number, configured, hex) =
             (time.0, number.0, self.configured, hex(&deed.pack().0));
@@ -267,6 +273,7 @@ impl Lasting {
         let (time, number, configured) = (Nanos(next()?), Seq(next()?), next()?);
         let bytes = read_hex(fields.next()?)?;
         let acted = Acted { number, time, by, asked_by, member, ..Acted::NONE };
-        Some(Lasting { record: Record { acted, deed: Packed(bytes).deed()?, why }, configured })
+        let record = Record { acted, deed: Packed(bytes).open()?, why };
+        record.can_last().then(|| Lasting::new(record, configured))
     }
 }

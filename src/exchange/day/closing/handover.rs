@@ -3,9 +3,8 @@
 //! Consumes the exchange at its close; produces the lines `number`, `renamed` and `next`, and the balances under the next
 //! day's names. Must not know the next configuration.
 
-use super::{Closing, ClosingError};
+use super::{Closing, ClosingError, Lasting};
 use crate::Exchange;
-use crate::act::{Deed, Target};
 use crate::day::genesis::Register;
 use rialto_base::types::*;
 use std::collections::BTreeMap;
@@ -92,7 +91,12 @@ impl Handover {
             closing.references.iter().filter_map(|(of, n)| Some((next(*of)?, *n))).collect();
         closing.symbols.retain_mut(|(symbol, _)| rename(symbol));
         closing.actions.retain_mut(|action| rename(&mut action.symbol));
-        closing.acts.retain_mut(|act| act.record.deed.rename(next, |account| account));
+        closing.acts.retain_mut(|lasting| {
+            let mut act = lasting.record();
+            let stays = act.deed.rename(next, |account| account);
+            *lasting = Lasting::new(act, lasting.configured);
+            stays
+        });
         for open in &mut closing.orders {
             open.void |= next_names.contains_key(&open.order.symbol);
             rename(&mut open.order.symbol);
@@ -115,36 +119,4 @@ fn pairs<const A: usize, const B: usize, T: FromIterator<(Alpha<A>, Alpha<B>)>>(
         .zip(text.lines())
         .filter_map(|(number, line)| Some((number, line.strip_prefix(kind)?)));
     own.map(|(number, rest)| pair(rest).ok_or(ClosingError::Line(number))).collect()
-}
-
-impl Deed {
-    /// Gives a deed that outlasts its day other names. False if it is about a symbol that gets none.
-    #[doc(hidden)]
-    pub fn rename(
-        &mut self,
-        symbol_of: impl Fn(Symbol) -> Option<Symbol>,
-        account_of: impl Fn(AccountName) -> AccountName,
-    ) -> bool {
-        let (target, symbol) = match self {
-            Deed::Halt { target, .. } | Deed::SetLimit { target, .. } => (Some(target), None),
-            Deed::Restrict { target, symbol, .. } => (Some(target), Some(symbol)),
-            Deed::AddSymbol { symbol, .. }
-            | Deed::Split { symbol, .. }
-            | Deed::Dividend { symbol, .. } => (None, Some(symbol)),
-            Deed::Verify { account, .. } => {
-                *account = account_of(*account);
-                (None, None)
-            }
-            _ => (None, None),
-        };
-        let symbol = match target {
-            Some(Target::Symbol(symbol)) => Some(symbol),
-            Some(Target::Account(account)) => {
-                *account = account_of(*account);
-                symbol
-            }
-            _ => symbol,
-        };
-        symbol.is_none_or(|symbol| symbol_of(*symbol).map(|new| *symbol = new).is_some())
-    }
 }

@@ -5,7 +5,7 @@
 
 use super::{CorporateAction, hex, read_hex};
 use crate::Exchange;
-use crate::act::open::{Deed, Limit, Target};
+use crate::act::{Deed, Limit, Target};
 use crate::command::{Conditions, Enter};
 use crate::day::genesis::Carried;
 use rialto_base::types::*;

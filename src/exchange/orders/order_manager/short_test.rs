@@ -3,8 +3,8 @@
 //! `risk` judges the orders that come. The rules stand in `docs/rules.md`.
 
 use super::*;
+use crate::act::deeds::Deed;
 use crate::act::deeds::ShortTest;
-use crate::act::deeds::open::Deed;
 use crate::book::aside::Queue;
 
 /// A short sale that the price test forbids.

@@ -5,7 +5,7 @@
 use super::RestoreError::{self, Inconsistent};
 use crate::Exchange;
 use crate::act::apply as acts;
-use crate::act::open::{Deed, Outcome, Record};
+use crate::act::{Deed, Outcome, Record};
 use crate::book::arena::NONE;
 use crate::command::MassCancel;
 use crate::orders::sweep_queue::{Owner, Sweep};

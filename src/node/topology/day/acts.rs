@@ -32,7 +32,7 @@ impl ActNotes {
 }
 
 /// The deed, who did it, when and why.
-fn sentence(Record { acted, deed, why }: &Record) -> String {
+fn sentence(Record { acted, deed, why, .. }: &Record) -> String {
     let minutes = acted.time.0 / 60_000_000_000;
     let (date, hour, minute) = (date_text(minutes / 1_440), minutes / 60 % 24, minutes % 60);
     let why = if why.is_empty() { String::new() } else { format!(", {:?}", why.to_string()) };
@@ -53,11 +53,11 @@ pub(super) fn list_added(
     configured.extend(genesis.symbols.iter().map(|spec| Target::Symbol(spec.symbol)));
     configured.extend(genesis.sessions.iter().map(|spec| Target::Session(spec.user)));
     let mut added = BTreeSet::new();
-    for Lasting { record, .. } in &closing.acts {
-        let Some((Setting::Added(target), _)) = Setting::of(&record.deed) else { continue };
+    for record in closing.acts.iter().map(Lasting::record) {
+        let Some((Setting::Added(target), _)) = Setting::set_by(&record.deed) else { continue };
         match record.deed {
             _ if configured.contains(&target) => {
-                notes.end(record, "the configuration has this name now");
+                notes.end(&record, "the configuration has this name now");
                 continue;
             }
             Deed::AddFirm { firm, .. } => {
@@ -70,7 +70,7 @@ pub(super) fn list_added(
             }
             Deed::AddAccount { account: name, firm, .. } => {
                 let Some(&firm) = firms.get(&firm) else {
-                    notes.end(record, "its firm is not in the configuration");
+                    notes.end(&record, "its firm is not in the configuration");
                     continue;
                 };
                 if genesis.openings.len() == genesis.accounts.len() {
@@ -86,7 +86,7 @@ pub(super) fn list_added(
                     genesis.accounts[usize::from(slot)].firm == firm
                 };
                 let Some((&firm, &slot)) = place.filter(own) else {
-                    notes.end(record, "its firm does not have this account any more");
+                    notes.end(&record, "its firm does not have this account any more");
                     continue;
                 };
                 let default_account = AccountSlot(slot);
@@ -139,16 +139,18 @@ pub(super) fn keep(
     let (mut roster, values) = (Roster::of(genesis), Configured::of(genesis));
     let is_of_nobody = |deed: Deed| deed.is_revocation() || deed.as_short_test().is_some();
     let (of_nobody, acts): (Vec<Lasting>, Vec<_>) =
-        closing.acts.iter().partition(|act| is_of_nobody(act.record.deed));
-    let mut kept: Vec<Record> = of_nobody.iter().map(|act| act.record).collect();
+        closing.acts.iter().partition(|act| is_of_nobody(act.record().deed));
+    let mut kept: Vec<Record> = of_nobody.iter().map(|act| act.record()).collect();
     if closing.core_version < 4 {
         // Such a day has revoked nothing, but its acts name the configured keys that they replaced.
-        let keys = acts.iter().filter(|act| act.record.replaced().is_some() && act.configured != 0);
+        let keys =
+            acts.iter().filter(|act| act.record().replaced().is_some() && act.configured != 0);
         kept.extend(keys.map(|act| Record::configured(Deed::revocation(act.configured as u32))));
     }
     let revoked = crate::topology::keys::revoked_sessions(config, &kept);
-    for Lasting { record, configured } in acts {
-        let Some((setting, value)) = Setting::of(&record.deed) else { continue };
+    for act in acts {
+        let (record, configured) = (act.record(), act.configured);
+        let Some((setting, value)) = Setting::set_by(&record.deed) else { continue };
         let now = values.value(&roster, setting);
         let action = |symbol| closing.actions.iter().find(|action| action.symbol == symbol);
         let stands = match (setting, roster.judge(&record.deed)) {
@@ -195,7 +197,7 @@ pub(super) fn keep(
             notes.kept.push(sentence(&record) + &instead.unwrap_or_default());
         }
     }
-    genesis.admin.standing.extend(kept);
+    genesis.admin.add_standing(kept);
     notes.warnings.extend(closing.actions.iter().filter_map(|action| {
         let listing = roster.listing(roster.locate(action.symbol)?);
         action.warning(listing.reference, listing.outermost)

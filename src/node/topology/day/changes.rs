@@ -162,8 +162,8 @@ struct Standing {
 impl Standing {
     fn of(genesis: &Genesis) -> Standing {
         let mut standing = Standing::default();
-        for record in &genesis.admin.standing {
-            let Some((setting, value)) = Setting::of(&record.deed) else { continue };
+        for record in genesis.admin.standing_records() {
+            let Some((setting, value)) = Setting::set_by(&record.deed) else { continue };
             let target = match setting {
                 Setting::Added(target) => {
                     standing.added.insert(target);

@@ -161,7 +161,7 @@ fn with_later_acts<'a>(
 ) -> Result<(Cow<'a, Config>, Closing), StoreError> {
     key_changes::correct(storage, &day.dir, &mut left.closing)?;
     let blocks = rialto_control::admin::night::blocks(storage, &day.dir)?;
-    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting { record, configured: 0 }));
+    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting::new(record, 0)));
     Ok(as_of_next_day(config, left))
 }
 
@@ -213,7 +213,8 @@ pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes
     let config = &*config;
     // `rehearse` reports balances that have no place.
     if let Ok(next) = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes) {
-        notes.warnings.extend(keys::locked_out(config, &**storage, &next.admin.standing));
+        let standing = Vec::from_iter(next.admin.standing_records());
+        notes.warnings.extend(keys::locked_out(config, &**storage, &standing));
     }
     Ok(notes)
 }

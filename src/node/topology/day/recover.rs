@@ -232,7 +232,7 @@ pub(in crate::topology) fn outbound(
 /// The roster at the place from which egress reads. It is no clone of the exchange's: a clone has no room to grow.
 pub(in crate::topology) fn roster(genesis: &Genesis, loaded: Option<&Loaded>) -> Roster {
     let mut roster = Roster::of(genesis);
-    let records = loaded.map_or(&[][..], |loaded| loaded.exchange.journal().records());
+    let records = loaded.map_or(&[][..], |loaded| loaded.exchange.acts().records());
     records.iter().filter(|record| record.is_done()).for_each(|record| roster.apply(&record.deed));
     roster
 }

@@ -9,7 +9,7 @@ use rialto_base::random::SplitMix64;
 use rialto_base::testing::MustReplace;
 use rialto_control::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
 use rialto_control::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
-use rialto_exchange::act::open::{
+use rialto_exchange::act::{
     Allow, Bounds, Deed, Limit, Outcome, Refusal, SERVICES_KEY_NUMBER, Standing, Target, Why,
 };
 use rialto_exchange::command::Phase;

@@ -103,7 +103,7 @@ impl Table {
     #[inline(never)]
     pub(super) fn note(&mut self, event: &Event, time: Nanos, live: Option<Nanos>) {
         if let EventBody::Enacted(enacted) = &event.body
-            && let Some(deed) = enacted.deed.deed()
+            && let Some(deed) = enacted.deed.open()
         {
             self.enact(&deed);
         }

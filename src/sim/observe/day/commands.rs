@@ -96,7 +96,7 @@ impl DayWatch {
         }
         for event in made {
             if let EventBody::Enacted(m) = &event.body
-                && let Some(deed) = m.deed.deed()
+                && let Some(deed) = m.deed.open()
             {
                 self.grants.follow(deed, time);
                 if matches!(deed, Deed::Close {}) {

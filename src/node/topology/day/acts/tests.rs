@@ -5,7 +5,6 @@ use super::*;
 use crate::topology::day::{carry::carry, changes};
 use rialto_base::testing::MustReplace;
 use rialto_exchange::Exchange;
-use rialto_exchange::act::open;
 use rialto_exchange::act::{Act, Allow, Bounds, Outcome, SERVICES_KEY_NUMBER, Why};
 use rialto_exchange::closing::Handover;
 use rialto_exchange::command::Command;
@@ -100,7 +99,7 @@ impl Day {
     }
 
     /// Of the risk officer of `member`, or of an operator.
-    fn outcome(&mut self, member: &str, deed: impl Into<open::Deed>) -> Outcome {
+    fn outcome(&mut self, member: &str, deed: impl Into<Deed>) -> Outcome {
         self.seq += 1;
         let (by, why) = (name("ANNA"), Why::new("größer").unwrap());
         let act = Act {
@@ -176,7 +175,13 @@ fn additions() -> [Deed; 6] {
     let allow = Allow::new([([10, 0, 0, 0], 8)]).unwrap();
     [
         Deed::AddFirm { firm, bounds: Bounds([1, 2, 3, 4, 5]), prevention: Prevention::Both },
-        Deed::AddAccount { account, firm, bounds: Bounds([6, 0, 0, 7, 0]), verified: false },
+        Deed::AddAccount {
+            account,
+            firm,
+            bounds: Bounds([6, 0, 0, 7, 0]),
+            verified: false,
+            number: Alpha::NONE,
+        },
         Deed::AddSession { user: name("CHAR01"), firm, account, rate: 8, burst: 9, allow, key: 0 },
         Deed::AddSymbol {
             symbol: name("NEWC"),
@@ -289,8 +294,8 @@ fn an_edit_of_one_value_ends_the_act_about_that_value() {
         assert_eq!(values("percent = 10", "percent = 5"), ([11, 12, 13, 5_0000, 1], 1));
         assert_eq!(values("key = \"01", "key = \"02"), ([11, 12, 13, 20_0000, 0], 1));
         let verified = day.next(&TEXT.must_replace("verified = false", "")).closing().closing.acts;
-        let is_verify = |act: &&Lasting| matches!(act.record.deed, Deed::Verify { .. });
-        assert_eq!(verified.iter().find(is_verify).unwrap().record.acted.by, name("ANNA"));
+        let is_verify = |act: &&Lasting| matches!(act.record().deed, Deed::Verify { .. });
+        assert_eq!(verified.iter().find(is_verify).unwrap().record().acted.by, name("ANNA"));
     }
 }
 
@@ -322,7 +327,13 @@ fn an_added_account_is_not_configured_for_another_firm() {
 #[test]
 fn an_added_account_needs_its_firm() {
     let (account, firm) = (name("B1"), name("BRVO"));
-    let add = Deed::AddAccount { account, firm, bounds: Bounds::default(), verified: true };
+    let add = Deed::AddAccount {
+        account,
+        firm,
+        bounds: Bounds::default(),
+        verified: true,
+        number: Alpha::NONE,
+    };
     let text = TEXT.must_replace("[[firm]]\nname = \"BRVO\"\n", "");
     let day = Day::first(TEXT).act(&[add]);
     let next = day.next(&text);
@@ -393,8 +404,8 @@ fn new_keys_of_the_configuration_wait_for_the_next_day() {
     assert_eq!(changes::since(&day, &config(&text)), [told]);
 }
 
-fn rename(symbol: &str, to: &str) -> open::Deed {
-    open::Deed::Rename { symbol: name(symbol), to: name(to) }
+fn rename(symbol: &str, to: &str) -> Deed {
+    Deed::Rename { symbol: name(symbol), to: name(to) }
 }
 
 #[test]
@@ -451,7 +462,7 @@ fn a_new_listing_credits_its_holders_once_and_nothing_else() {
 
 #[test]
 fn a_delisted_symbol_is_paid_for_and_stays_away() {
-    let delist = |symbol| open::Deed::Delist { symbol: name(symbol), per_share: Price(45_0000) };
+    let delist = |symbol| Deed::Delist { symbol: name(symbol), per_share: Price(45_0000) };
     let mut day =
         Day::first(TEXT).act(&[Deed::Dividend { symbol: name("ALPH"), per_share: Price(1_0000) }]);
     assert_eq!(day.outcome("", delist("ALPH")), Outcome::Done);
@@ -502,7 +513,7 @@ fn the_letters_of_a_number_never_change() {
     // An account that has gone keeps its letters, also against an act.
     let mut gone = Day::first(&with(&[a]).must_replace(&format!("cash = {a}"), "")).next(TEXT);
     let (letters, firm) = (first_letters(a).unwrap(), name("ALFA"));
-    let add = |number: u32| open::Deed::AddAccount {
+    let add = |number: u32| Deed::AddAccount {
         account: letters,
         firm,
         bounds: Bounds::default(),

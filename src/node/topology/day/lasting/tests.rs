@@ -101,7 +101,7 @@ impl Day {
         let (by, member, why) = (name("ANNA"), name(""), Why::new("a test").unwrap());
         let act = Act { id: self.seq, by, member, lapse_seconds: 0, deed: deed.pack(), why };
         self.apply(&Command::Act(&act.bytes()));
-        assert!(self.exchange.journal().records().last().unwrap().is_done(), "{deed}");
+        assert!(self.exchange.acts().records().last().unwrap().is_done(), "{deed}");
     }
 
     fn end(&mut self) -> Closing {
