@@ -84,7 +84,7 @@ pub use {
 #[doc(hidden)]
 pub mod topology {
     pub use rialto_load::fill::Filler;
-    pub use rialto_node::topology::*;
+    pub use rialto_node::{CarryError, StartError, day::*, topology::*};
 }
 
 pub mod exchange {

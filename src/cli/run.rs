@@ -29,7 +29,8 @@ use rialto_control::config::{CaptureConfig, Config, ConfigError, DayEnd, Sandbox
 use rialto_control::host::aside::leave_order_path;
 use rialto_control::host::sandbox::{Sandbox, attempts};
 use rialto_control::status::State;
-use rialto_node::topology::{Next, Venue, next_day};
+use rialto_node::day::{Next, next_day};
+use rialto_node::topology::Venue;
 use rialto_store::{FileStorage, newest_days};
 use status::{scheduling, status, write_status};
 use std::path::PathBuf;

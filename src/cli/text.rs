@@ -103,7 +103,7 @@ mod tests {
     use super::{parse_time, time_of_day, with_causes};
     use anyhow::Context;
     use rialto_exchange::genesis::GenesisError;
-    use rialto_node::topology::StartError;
+    use rialto_node::StartError;
     use rialto_path::engine::EngineError;
     use rialto_replay::replay::ReplayError;
     use rialto_replay::shadow::ShadowError;

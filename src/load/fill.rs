@@ -13,9 +13,9 @@ use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::command::*;
 use rialto_exchange::genesis::{Genesis, Limits, SymbolSpec, TOTAL_MAX};
-use rialto_node::topology::{
-    GATEWAY_RING_SLOTS, Node, StartError, StartTimes, close_day, hot_tier, open_day,
-};
+use rialto_node::StartError;
+use rialto_node::day::{GATEWAY_RING_SLOTS, Node, StartTimes, close_day, open_day};
+use rialto_node::topology::hot_tier;
 use rialto_path::board::EngineStatus;
 use rialto_path::engine::Engine;
 use rialto_path::sequencer::Inbound;

@@ -85,7 +85,9 @@ const LAYERS: &[(&str, Rows)] = &[
         &[
             ("timekeeper", &[]),
             ("cluster", &["timekeeper"]),
-            ("topology", &["timekeeper", "cluster"]),
+            ("error", &[]),
+            ("day", &["timekeeper", "cluster"]),
+            ("topology", &["timekeeper", "cluster", "day"]),
         ],
     ),
 ];
@@ -116,6 +118,7 @@ const COLD: &[&str] = &[
     "src/cli",
     "src/main.rs",
     "src/control/host",
+    "src/node/day",
     "src/node/topology",
     "src/node/timekeeper.rs",
     "src/load/fill.rs",

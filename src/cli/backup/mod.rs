@@ -14,7 +14,8 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::{Config, files_named_by};
 use rialto_node::cluster::{Place, day_name, day_number};
-use rialto_node::topology::{Joining, last_time};
+use rialto_node::day::last_time;
+use rialto_node::topology::Joining;
 use rialto_store::{DayView, FileStorage, FoundDay, LogIndex, all_days, files};
 use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
@@ -179,7 +180,7 @@ fn leader_place(config: &Config) -> Option<Place> {
 }
 
 fn is_taken_back(data: &Path, day: &str) -> bool {
-    rialto_node::topology::taken_back(data, day).exists()
+    rialto_node::day::taken_back(data, day).exists()
 }
 
 /// A backup may have the only copy of what the venue has lost. It is never replaced by something shorter or different.

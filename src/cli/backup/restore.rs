@@ -9,7 +9,8 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::config::Config;
 use rialto_node::cluster::day_number;
-use rialto_node::topology::{Loss, hot_place};
+use rialto_node::day::Loss;
+use rialto_node::topology::hot_place;
 use rialto_store::{FileStorage, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
@@ -113,7 +114,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         };
     }
     // The day may have ended while it was copied.
-    rialto_node::topology::finish_sealed(&rialto_store::files(), &stage)?;
+    rialto_node::day::finish_sealed(&rialto_store::files(), &stage)?;
     let days = all_days(&FileStorage, &stage)?;
     let newest = days.last().context("the backup has no day")?;
     let end = end_of(&newest.dir, &newest.date)?;

@@ -9,7 +9,8 @@ use rialto_control::config::spoken as hours;
 use rialto_node::cluster::home::{self, Force, Identity};
 use rialto_node::cluster::view::NoForce;
 use rialto_node::cluster::{Place, day_name};
-use rialto_node::topology::{Joining, Loss, hot_place, last_time};
+use rialto_node::day::{Loss, last_time};
+use rialto_node::topology::{Joining, hot_place};
 use rialto_store::{files, newest_days};
 use std::time::Duration;
 

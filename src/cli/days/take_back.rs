@@ -6,7 +6,8 @@ use anyhow::{Context, bail, ensure};
 use rialto_control::config::Config;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_node::cluster::home;
-use rialto_node::topology::{hot_place, taken_back};
+use rialto_node::day::taken_back;
+use rialto_node::topology::hot_place;
 use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
 use std::process::ExitCode;
 

@@ -11,7 +11,7 @@ use rialto_base::types::{AccountSlot, Seq};
 use rialto_exchange::Exchange;
 use rialto_exchange::act::Deed;
 use rialto_exchange::closing::{Closing, Handover};
-use rialto_node::topology::{IDENTITIES_FILE, identities_bytes};
+use rialto_node::day::{IDENTITIES_FILE, identities_bytes};
 use rialto_replay::replay::{Until, replay, stored_genesis};
 use rialto_replay::tracker::Carryover;
 use rialto_store::{DayView, LogIndex};

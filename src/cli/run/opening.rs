@@ -10,9 +10,9 @@ use rialto_control::config::spoken as hours;
 use rialto_control::config::{Config, HOURS_FILE};
 use rialto_control::host::aside::leave_order_path;
 use rialto_control::host::sandbox::Sandbox;
-use rialto_node::topology::{
-    Joining, Next, StartError, Venue, missing_address, next_day, rehearse, timekeeper,
-};
+use rialto_node::StartError;
+use rialto_node::day::{Next, next_day, rehearse, timekeeper};
+use rialto_node::topology::{Joining, Venue, missing_address};
 use rialto_store::{FileStorage, Storage, files};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

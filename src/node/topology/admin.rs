@@ -3,7 +3,9 @@
 //! It is no `AgentName`: it always has a thread of its own, and an ordinary socket also beside AF_XDP. So it shares
 //! nothing with orders, and `[[thread]]` tables do not name it.
 
-use super::{NodeLinks, StartError, Switch};
+use super::Switch;
+use crate::StartError;
+use crate::day::NodeLinks;
 use rialto_base::ring::{Producer, ring};
 use rialto_control::admin::{Links, RING_SLOTS, Service, State};
 use rialto_control::config::Config;

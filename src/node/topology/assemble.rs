@@ -5,11 +5,14 @@
 //! a simulator assembles the very same agents. Produces an [`Assembly`]: nothing runs yet. Must not
 //! know threads or sockets.
 
-use super::day::{OpenDay, changes, ignored, open_day};
 use super::front::{Front, FrontOptions, FrontPorts, PlacedFront, RELEASED_COUNTER};
-use super::node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
-use super::{Ending, Joining, StartError, Supervisor, Switch, keys};
+use super::{Joining, Switch};
+use crate::StartError;
 use crate::cluster::{DayLinks, Peer, Shared};
+use crate::day::start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
+use crate::day::supervision::Supervised;
+use crate::day::{Ending, Supervisor, keys};
+use crate::day::{OpenDay, changes, ignored, open_day};
 use crate::timekeeper::Timekeeper;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
@@ -52,7 +55,7 @@ pub struct Ports {
 
 /// Everything that reaches a venue from outside.
 pub struct Surroundings<C> {
-    /// Time. Its `now` is trusted: see [`super::timekeeper`].
+    /// Time. Its `now` is trusted: see [`crate::day::timekeeper`].
     pub clock: C,
     /// Files of the logs.
     pub storage: Arc<dyn Storage>,
@@ -275,10 +278,10 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         |joined| joined.keeper.clone(),
     );
     let (trusted, clock) = (clock, times.clock.clone());
-    let seed = draw(&mut entropy)?;
+    let seed = keys::draw(&mut entropy)?;
     let (stored, configuration_differs) = opened.begin(config, clock.now(), seed)?;
     let (changes, ignored) = {
-        let config = super::day::genesis::as_of_day(config, &stored);
+        let config = crate::day::genesis::as_of_day(config, &stored);
         let changes = configuration_differs.then(|| changes::since(stored.genesis(), &config));
         (changes.unwrap_or_default(), ignored::of_day(&config, stored.genesis()))
     };
@@ -402,8 +405,17 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     };
     let ending = Ending::new(status.clone(), board.clone(), released.clone());
     let shared = cluster.as_ref().map(|cluster| cluster.shared.clone());
-    let supervisor =
-        Supervisor::new((config, &facts), keeper, (board.clone(), ending.clone()), shared);
+    let supervisor = Supervisor::new(
+        config,
+        Supervised {
+            keeper,
+            board: board.clone(),
+            ending: ending.clone(),
+            cluster: shared,
+            ready: facts.ready,
+            ended_late: facts.ended_late,
+        },
+    );
     supervisor.follow_clock(&clock);
     Ok(Assembly {
         supervisor,
@@ -484,13 +496,6 @@ fn day_links(links: &NodeLinks, switch: &Switch, voids: usize) -> DayLinks {
 fn runs_in_order(agents: &[AgentName]) -> bool {
     let place = |name| agents.iter().position(|agent| *agent == name);
     matches!((place(AgentName::Publisher), place(AgentName::Egress)), (Some(p), Some(e)) if p < e)
-}
-
-pub(super) fn draw(entropy: &mut Entropy) -> Result<u64, StartError> {
-    entropy.draw().ok_or_else(|| StartError::Host {
-        what: "cannot get random numbers",
-        cause: std::io::Error::other("the host does not provide them"),
-    })
 }
 
 /// The gateway's agents share one endpoint.

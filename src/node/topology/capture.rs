@@ -1,6 +1,6 @@
 //! The capture of a venue: made from the configuration, its writer on a thread of its own.
 
-use super::StartError;
+use crate::StartError;
 use rialto_base::agent::{IdleStrategy, Runner, RunnerHandle, RunnerOptions};
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, date_text};

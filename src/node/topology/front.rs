@@ -5,8 +5,10 @@
 //! agents are all there from the start. Behind a [`Switch`] they are silent while it is off. Must not
 //! know the configuration, threads or sockets.
 
+use super::Switch;
 use super::assemble::PlacedAgent;
-use super::{NodeLinks, StartError, StartTimes, Switch};
+use crate::StartError;
+use crate::day::{NodeLinks, StartTimes};
 use rialto_base::clock::Clock;
 use rialto_base::counters::{CounterSet, Distribution};
 use rialto_base::ring::{Producer, ring};

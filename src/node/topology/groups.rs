@@ -5,7 +5,7 @@
 //! with the process however it ends. A venue on another host is heard: it sends a heartbeat every second. Must not
 //! know agents or logs.
 
-use super::StartError;
+use crate::StartError;
 use crate::cluster::home::Identity;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;

@@ -2,7 +2,8 @@
 
 use super::assemble::{LatePorts, assemble_late};
 use super::way::{self, Way};
-use super::{Assembly, Joining, StartError, Switch, groups};
+use super::{Assembly, Joining, Switch, groups};
+use crate::StartError;
 use crate::cluster;
 use af_xdp::Link;
 use rialto_base::clock::SystemClock;

@@ -5,10 +5,11 @@
 //! configuration and two ports; produces the cluster's agents for that day. Must not know threads or sockets.
 
 use super::assemble::{LatePorts, assemble_late};
-use super::day::{self, calendar, genesis};
-use super::{Assembly, StartError, Surroundings, Switch};
+use super::{Assembly, Surroundings, Switch};
+use crate::StartError;
 use crate::cluster::home::{Force, Mark};
 use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning};
+use crate::day::{self, calendar, genesis};
 use crate::timekeeper::Timekeeper;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
@@ -96,7 +97,7 @@ impl Joining {
                 day::give_up_day(config, &storage, hot, &open.date, clock.clone())?;
             }
         }
-        let keeper = super::timekeeper(config, &storage, clock);
+        let keeper = crate::day::timekeeper(config, &storage, clock);
         let (mut member, peer) = cluster::open(
             (config, cluster),
             (&storage, hot),
@@ -105,7 +106,7 @@ impl Joining {
             (force, keeper.clone()),
         )?;
         if let Some(day) = newest_days(&*storage, &config.data)?.0
-            && super::Loss::after(config, &*storage, &day)?.is_some()
+            && crate::day::Loss::after(config, &*storage, &day)?.is_some()
         {
             member.set_restored();
         }

@@ -3,7 +3,7 @@
 //! Consumes what the start has opened, and the kernel's word on each link; produces rows for `status.json`. Asks the kernel
 //! itself, because a socket takes datagrams also while its interface has no carrier.
 
-use super::StartError;
+use crate::StartError;
 use af_xdp::LinkWatch;
 use rialto_control::config::LineConfig;
 use rialto_control::status;

@@ -11,19 +11,14 @@ mod assemble;
 mod budgets;
 mod capture;
 mod cards;
-mod day;
-mod error;
 mod front;
 mod groups;
 mod host;
 mod join;
-mod keys;
 mod lines;
-mod node;
 mod notes;
 mod place;
 mod resting;
-mod supervisor;
 mod switch;
 #[cfg(test)]
 mod tests;
@@ -34,34 +29,22 @@ pub use assemble::{
 };
 pub use budgets::{BUDGETS_US, budget_ns};
 pub use cards::CARD_COUNTERS;
-pub use day::acts::ActNotes;
-pub use day::calendar::{DayPlan, Next, next_day, taken_back};
-pub use day::carry::CarryError;
-pub use day::close::{close_day, close_sealed_day, finish_sealed};
-pub use day::ending::Ending;
-pub use day::genesis::{act_notes, rehearse};
-pub use day::identities::{IDENTITIES_FILE, identities_bytes};
-pub use day::ignored::ignored_values;
-pub use day::loss::Loss;
-pub use day::{OpenDay, open_day};
-pub use error::StartError;
 pub use host::{hot_place, hot_tier};
 pub use join::{Joined, Joining};
 pub use notes::{host_notes, missing_address};
-pub use supervisor::{Supervisor, last_time, timekeeper};
 
 /// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
 #[doc(hidden)]
 pub use {
     assemble::assemble_behind,
-    day::recover::RecoveredDay,
     front::{Front, FrontOptions, FrontPorts},
-    node::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes},
     switch::Switch,
 };
 
+use crate::StartError;
 use crate::cluster::home::Mark;
 use crate::cluster::{DayState, Shared};
+use crate::day::{self, Ending, Supervisor, close_sealed_day};
 use capture::Recorder;
 use cards::{At, CardDuties};
 use groups::{GroupClaim, Listening};

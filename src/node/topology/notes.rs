@@ -3,8 +3,8 @@
 //! Consumes a checked configuration; produces sentences. Opens and changes nothing: whether an address
 //! is free and AF_XDP can be had, the start itself tells.
 
-use super::StartError;
 use super::place::Placement;
+use crate::StartError;
 use rialto_base::agent::usable_cores;
 use rialto_control::config::Config;
 use rialto_control::host::Live;

@@ -3,10 +3,11 @@
 //! Consumes the configuration, and the XDP programs of an earlier start; produces ports and the cards that they are on.
 //! Purposes whose addresses are on one card share it. Must not know what the datagrams say.
 
+use super::Ports;
 use super::assemble::AllPorts;
 use super::cards::{Card, Purpose};
 use super::lines::Line;
-use super::{Ports, StartError};
+use crate::StartError;
 use af_xdp::{Interface, Link, LinkState, LinkWatch};
 use rialto_control::config::{AgentName, Config, Idle, LineConfig};
 use rialto_net::capture::Capture;

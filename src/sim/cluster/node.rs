@@ -18,9 +18,8 @@ use rialto_net::{AnyPort, MemoryNetwork};
 use rialto_node::cluster::home::{self, Force, Identity, Mark};
 use rialto_node::cluster::view::View;
 use rialto_node::cluster::{self, DayState, Place, Report, Shared, Tuning};
-use rialto_node::topology::{
-    Assembly, Joined, Joining, Ports, Supervisor, Surroundings, close_day,
-};
+use rialto_node::day::{Supervisor, close_day};
+use rialto_node::topology::{Assembly, Joined, Joining, Ports, Surroundings};
 use rialto_path::board::EngineStatus;
 use rialto_path::gateway::Entropy;
 use rialto_store::{

@@ -8,7 +8,8 @@ use crate::panics::panic_text;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::types::*;
 use rialto_control::config::{AgentName, Durability};
-use rialto_node::topology::{Assembly, Ending, Facts, close_day};
+use rialto_node::day::{Ending, close_day};
+use rialto_node::topology::{Assembly, Facts};
 use rialto_path::board::EngineStatus;
 use rialto_store::{Control, Day, LogIndex};
 use std::any::Any;
@@ -33,7 +34,7 @@ pub(super) struct Exchange {
     pub offset_ns: i64,
     status: Arc<EngineStatus>,
     ending: Ending,
-    supervisor: rialto_node::topology::Supervisor,
+    supervisor: rialto_node::day::Supervisor,
     pub facts: Facts,
     /// Last: agents hold mappings of its files.
     pub day: Day,

@@ -1,7 +1,7 @@
 //! The machine of the exchange: its storage, and what the world does to it.
 
 use crate::plan::Plan;
-use rialto_node::topology::StartError;
+use rialto_node::StartError;
 use rialto_replay::guard::Place;
 use rialto_store::{
     DayView, Faults, HEADER_BYTES, LogIndex, MemoryStorage, PlainFile, ReadError, SimulatedCrash,

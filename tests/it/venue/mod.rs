@@ -13,9 +13,9 @@ use rialto_exchange::event::Event;
 use rialto_exchange::genesis::*;
 use rialto_net::capture::{Capture, CycleStart};
 use rialto_net::{CapturedPort, MemoryNetwork, MemoryPort};
-use rialto_node::topology::{
-    Front, FrontOptions, FrontPorts, Node, RecoveredDay, StartError, StartTimes, Switch,
-};
+use rialto_node::StartError;
+use rialto_node::day::{Node, RecoveredDay, StartTimes};
+use rialto_node::topology::{Front, FrontOptions, FrontPorts, Switch};
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_path::engine::{Engine, EngineError};
 use rialto_path::gateway::*;

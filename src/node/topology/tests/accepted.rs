@@ -1,7 +1,7 @@
 //! What a configuration is accepted with begins a day, today and as the day after another one: corner values of every key
 //! that Genesis takes, drawn together.
 
-use super::super::day::carry::carry;
+use crate::day::carry::carry;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use rialto_base::types::*;

@@ -1,7 +1,7 @@
 //! The end of a day while a thread stands still: nobody's last message is given up.
 
 use super::*;
-use crate::topology::{DayPlan, Next, close_day, next_day};
+use crate::day::{DayPlan, Next, close_day, next_day};
 use rialto_exchange::command::Phase;
 use rialto_exchange::event::EventBody;
 use rialto_replay::shadow::Shadow;
@@ -199,8 +199,7 @@ fn the_closing_balances_name_the_command_that_ended_the_day() {
     assert_eq!(world.venue().status.closing(), Some(&closing));
 
     let commands = world.venue().day.log(LogIndex::Command);
-    let replayed =
-        crate::topology::day::closing::replayed(commands, commands.reader().unwrap(), None);
+    let replayed = crate::day::closing::replayed(commands, commands.reader().unwrap(), None);
     let (applier, last) = replayed.unwrap();
     assert_eq!(rialto_exchange::closing::Handover::of(applier.exchange(), last), closing);
 }

@@ -9,7 +9,8 @@ mod ending;
 mod joined;
 mod void;
 
-use super::{Assembly, Ports, StartError, Surroundings, assemble};
+use super::{Assembly, Ports, Surroundings, assemble};
+use crate::StartError;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock};
 use rialto_base::types::*;
@@ -139,7 +140,7 @@ impl World {
         self.run_until(S, |world| world.venue().status.day_over().is_some());
         let Assembly { agents, preparer, sealer, day, status, .. } = self.venue.take().unwrap();
         drop((agents, preparer));
-        assert!(super::close_sealed_day(day, Some(&status), sealer).unwrap());
+        assert!(crate::day::close_sealed_day(day, Some(&status), sealer).unwrap());
     }
 
     fn next_day(&mut self) {

@@ -85,7 +85,7 @@ fn another_common_key_is_reported_until_the_sessions_have_new_keys() {
     let b = with_tables(TABLES);
     let warnings = || {
         let world = b.world();
-        crate::topology::act_notes(&world.config, &(world.storage.clone() as _)).unwrap().warnings
+        crate::day::act_notes(&world.config, &(world.storage.clone() as _)).unwrap().warnings
     };
     b.act(ANNA, 1, new_key());
     assert_eq!(warnings(), [""; 0]);

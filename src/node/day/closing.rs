@@ -4,7 +4,7 @@
 //! that wrote none gets it once, by doing its commands again under its own rules. Must not know
 //! configurations.
 
-use crate::topology::StartError;
+use crate::StartError;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::closing::{Close, Handover};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 const FILE: &str = "closing";
 
 /// Writes the file. On return it is on the disk.
-pub(in crate::topology) fn write(
+pub(crate) fn write(
     storage: &dyn Storage,
     dir: &Path,
     closing: &Handover,
@@ -32,15 +32,12 @@ pub(in crate::topology) fn write(
 }
 
 /// True when the day in `dir` has the file: it is over, or was given up.
-pub(in crate::topology) fn is_written(storage: &dyn Storage, dir: &Path) -> bool {
+pub(crate) fn is_written(storage: &dyn Storage, dir: &Path) -> bool {
     storage.exists(&dir.join(FILE))
 }
 
 /// What the file says; `None` without one, or when it is damaged: the log says the same.
-pub(in crate::topology) fn read(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> Result<Option<Handover>, StoreError> {
+pub(crate) fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Handover>, StoreError> {
     let path = dir.join(FILE);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
@@ -58,7 +55,7 @@ pub(in crate::topology) fn read(
 
 /// What `day` left. `keep`: a file that is made is written, which only the process may do that has the
 /// data directory's lock. Cost: reads the file, or does the day's commands again behind its last snapshot.
-pub(in crate::topology) fn of_day(
+pub(crate) fn of_day(
     storage: &Arc<dyn Storage>,
     day: &FoundDay,
     keep: bool,
@@ -92,7 +89,7 @@ pub(super) fn applied(
 
 /// The state after the command that ends the day, or else after the last one that `reader` gives. It reads
 /// `commands` from its beginning; what `loaded` covers is not done again.
-pub(in crate::topology) fn replayed(
+pub(crate) fn replayed(
     commands: &Log,
     mut reader: Reader,
     loaded: Option<Loaded>,

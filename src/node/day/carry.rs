@@ -9,6 +9,7 @@
 
 use super::acts::{self, ActNotes};
 use super::lasting;
+use crate::CarryError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::Deed;
@@ -19,20 +20,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Missing accounts that are named at most.
 const NAMED_MAX: usize = 50;
 
-/// Why nothing can be carried.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum CarryError {
-    /// The day has not ended, or not to its end.
-    #[error("the day is not over")]
-    NotOver,
-    /// The configuration has no place for what is to be carried.
-    #[error("{}", .0.join("\n"))]
-    NoPlace(Vec<String>),
-}
-
 /// Puts what `closing` has in the place of the opening values of `genesis`, which `config` made. Err: all that
 /// has no place there. `notes` are complete then too. O(accounts x symbols).
-pub(in crate::topology) fn carry(
+pub(crate) fn carry(
     config: &Config,
     closing: &Closing,
     mut genesis: Genesis,
@@ -234,7 +224,7 @@ mod tests {
 
     #[test]
     fn what_has_no_place_is_told_in_few_sentences() {
-        let text = include_str!("../../../../rialto.toml");
+        let text = include_str!("../../../rialto.toml");
         let config = Config::parse(Path::new("x.toml"), text).unwrap();
         let genesis = config.genesis(Nanos(0), b'A', 1);
         let gone = Symbol::new("GONE").unwrap();

@@ -6,7 +6,7 @@
 
 use super::closing;
 use super::loss::Loss;
-use crate::topology::StartError;
+use crate::StartError;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd, date_days, date_text};
 use rialto_exchange::genesis::Genesis;
@@ -23,7 +23,7 @@ const UNENDED_DAYS: u64 = 3;
 const DAY_NS: u64 = 24 * 3_600 * 1_000_000_000;
 
 /// Ends the name of the directory of a day that was taken back.
-pub(in crate::topology) const TAKEN_BACK: &str = ".taken-back";
+pub(crate) const TAKEN_BACK: &str = ".taken-back";
 
 /// What a venue does now.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -54,7 +54,7 @@ pub struct DayPlan {
 
 impl DayPlan {
     /// The day whose directory has this name, to open its files.
-    pub(in crate::topology) fn of_name(name: &str) -> DayPlan {
+    pub(crate) fn of_name(name: &str) -> DayPlan {
         let (days, incarnation) = parse(name);
         DayPlan { days, incarnation, from: None, overdue: false }
     }
@@ -69,12 +69,7 @@ impl DayPlan {
 
     /// The same once more under the configured names, with what `given_up` left: the day cannot be opened
     /// because memory was lost, and the operator agreed.
-    pub(in crate::topology) fn anew(
-        self,
-        config: &Config,
-        now: Nanos,
-        given_up: FoundDay,
-    ) -> DayPlan {
+    pub(crate) fn anew(self, config: &Config, now: Nanos, given_up: FoundDay) -> DayPlan {
         let days = self.days.max(config.trading_day(now).0);
         DayPlan {
             from: Some(given_up),
@@ -86,7 +81,7 @@ impl DayPlan {
     }
 
     /// Moves on to an incarnation that was not taken back: clients may have seen that one.
-    pub(in crate::topology) fn skip_taken_back(&mut self, config: &Config, storage: &dyn Storage) {
+    pub(crate) fn skip_taken_back(&mut self, config: &Config, storage: &dyn Storage) {
         while self.incarnation < b'Z' && storage.exists(&taken_back(&config.data, &self.name())) {
             self.incarnation += 1;
         }
@@ -94,12 +89,7 @@ impl DayPlan {
 
     /// Once the day's Genesis is known: the venue's zone may have changed since it was made. A date that has passed in
     /// the new zone only does not end the day.
-    pub(in crate::topology) fn keep_date(
-        &mut self,
-        config: &Config,
-        genesis: &Genesis,
-        now: Nanos,
-    ) {
+    pub(crate) fn keep_date(&mut self, config: &Config, genesis: &Genesis, now: Nanos) {
         let (_, midnight) = config.trading_day(config.open_day_times(self.days).begins);
         // Whole days are those of other hours: a day may begin on the evening before.
         let later = genesis.midnight.since(midnight) % DAY_NS;
@@ -108,7 +98,7 @@ impl DayPlan {
     }
 
     /// When the day, which began at `begun`, ends; `None` = not by itself.
-    pub(in crate::topology) fn ends(&self, config: &Config, begun: Nanos) -> Option<Nanos> {
+    pub(crate) fn ends(&self, config: &Config, begun: Nanos) -> Option<Nanos> {
         match config.day.end {
             _ if self.overdue => Some(begun),
             DayEnd::Never => {
@@ -123,7 +113,7 @@ impl DayPlan {
     /// = it does not, or hardly. Somebody has changed the hours since: all resting orders would be taken off
     /// the books for it. A day with no command behind its Genesis, which has the time `begun`, has no orders: it may
     /// have begun after its end, to take balances over ([`DayPlan::anew`]).
-    pub(in crate::topology) fn passed_minutes(
+    pub(crate) fn passed_minutes(
         &self,
         end: Option<Nanos>,
         begun: Nanos,
@@ -179,7 +169,7 @@ fn new_day(
 
 /// The next step of a cluster's leader, whose newest day has ended or was given up. `losses`: so many incarnations
 /// after that day may be lost, and the next day must not have their names; `None` unless this generation began there.
-pub(in crate::topology) fn next_of_cluster(
+pub(crate) fn next_of_cluster(
     config: &Config,
     storage: &dyn Storage,
     now: Nanos,

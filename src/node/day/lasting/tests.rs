@@ -1,7 +1,7 @@
 //! Orders, volumes and prices from day to day: an exchange, its closing file, and the next Genesis.
 
 use super::*;
-use crate::topology::day::{carry::carry, changes};
+use crate::day::{carry::carry, changes};
 use rialto_base::testing::MustReplace;
 use rialto_control::config::Config;
 use rialto_exchange::Exchange;
@@ -25,8 +25,7 @@ tiers = [{ from_shares = 40, remove = "0.002" }, { from_shares = 41, remove = "0
 "#;
 
 fn text() -> String {
-    include_str!("../../../../../rialto.toml")
-        .must_replace("orders_max = 200000", "orders_max = 99")
+    include_str!("../../../../rialto.toml").must_replace("orders_max = 200000", "orders_max = 99")
         + FEES
 }
 

@@ -4,7 +4,7 @@
 //! Gateways on several machines need the same one, which then stands in the configuration. This file also finds the
 //! sessions whose keys do not work: those of another common key, and those that an operator has replaced.
 
-use super::StartError;
+use crate::StartError;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, User};
 use rialto_control::config::{Config, key_mark};
@@ -22,12 +22,12 @@ const FILE: &str = "gateway.key";
 const HISTORY: &str = "gateway.marks";
 
 /// The key that signs the seals. Without a configured one it is derived from `gateway`, which all nodes share.
-pub(super) fn audit_key(config: &Config, gateway: &[u8; 32]) -> Key {
+pub(crate) fn audit_key(config: &Config, gateway: &[u8; 32]) -> Key {
     config.audit.key.as_ref().map_or_else(|| Key::derived(gateway), Key::new)
 }
 
 /// The key. The first start without a configured one draws it and writes it, for its owner's eyes only.
-pub(super) fn gateway_key(
+pub(crate) fn gateway_key(
     config: &Config,
     storage: &dyn Storage,
     entropy: &mut Entropy,
@@ -52,7 +52,7 @@ pub(super) fn gateway_key(
     }
     let mut key = [0; 32];
     for chunk in key.chunks_exact_mut(8) {
-        chunk.copy_from_slice(&super::assemble::draw(entropy)?.to_le_bytes());
+        chunk.copy_from_slice(&draw(entropy)?.to_le_bytes());
     }
     let text: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
     storage
@@ -61,8 +61,16 @@ pub(super) fn gateway_key(
     Ok(key)
 }
 
+/// A random number from the host.
+pub(crate) fn draw(entropy: &mut Entropy) -> Result<u64, StartError> {
+    entropy.draw().ok_or_else(|| StartError::Host {
+        what: "cannot get random numbers",
+        cause: std::io::Error::other("the host does not provide them"),
+    })
+}
+
 /// The sessions whose configured key is one that `acts` revoke or have replaced. Two hashes for each session.
-pub(super) fn revoked_sessions(config: &Config, acts: &[Record]) -> BTreeSet<User> {
+pub(crate) fn revoked_sessions(config: &Config, acts: &[Record]) -> BTreeSet<User> {
     let standing = acts.iter().map(|act| act.deed).filter(Deed::is_revocation);
     // Today's acts get their revocations only when the day closes.
     let replaced = acts.iter().filter_map(Record::replaced).filter(|keys| keys.in_force != 0);
@@ -87,7 +95,7 @@ fn history(config: &Config, storage: &dyn Storage) -> Vec<(Nanos, u32)> {
 }
 
 /// Notes that the day in `dir` is served with the common key `key` from `now` on. A full disk stops no start for this.
-pub(super) fn note_use(
+pub(crate) fn note_use(
     config: &Config,
     storage: &dyn Storage,
     dir: &Path,
@@ -109,7 +117,7 @@ pub(super) fn note_use(
 
 /// Sentences about the sessions that cannot log in with the key that their brokers have. `acts` are those in force, the
 /// oldest first.
-pub(super) fn locked_out(config: &Config, storage: &dyn Storage, acts: &[Record]) -> Vec<String> {
+pub(crate) fn locked_out(config: &Config, storage: &dyn Storage, acts: &[Record]) -> Vec<String> {
     let given = acts.iter().filter(|act| act.is_done() && !act.deed.is_revocation());
     let given = given.filter_map(|act| match act.deed {
         Deed::AddSession { key: SERVICES_KEY_NUMBER, .. } => None,

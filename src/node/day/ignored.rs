@@ -7,7 +7,8 @@
 use super::calendar::{DayPlan, Next, next_day};
 use super::genesis::{as_of_day, as_of_next_day};
 use super::{changes, closing};
-use crate::topology::{StartError, rehearse};
+use crate::StartError;
+use crate::day::rehearse;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
 use rialto_exchange::genesis::{Genesis, Opening};
@@ -28,7 +29,7 @@ fn openings(genesis: &Genesis) -> Openings {
 }
 
 /// What a running day ignores.
-pub(in crate::topology) fn of_day(config: &Config, genesis: &Genesis) -> Vec<String> {
+pub(crate) fn of_day(config: &Config, genesis: &Genesis) -> Vec<String> {
     told(config, &openings(genesis), &genesis.symbols.iter().map(|spec| spec.symbol).collect())
 }
 

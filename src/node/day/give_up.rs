@@ -6,8 +6,9 @@
 
 use super::closing;
 use super::recover::RecoveredDay;
-use crate::topology::node::{Node, StartTimes};
-use crate::topology::{StartError, keys};
+use crate::StartError;
+use crate::day::keys;
+use crate::day::start::{Node, StartTimes};
 use rialto_base::clock::Clock;
 use rialto_exchange::closing::{Close, Handover};
 use rialto_path::gateway::Entropy;
@@ -16,18 +17,12 @@ use rialto_store::{CommitPolicy, Day, DaySpec, LogIndex, Storage};
 use std::path::Path;
 
 /// True when the day in `dir` was given up: nobody serves it again, whatever its logs look like.
-pub(in crate::topology) fn is_given_up(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> Result<bool, StartError> {
+pub(crate) fn is_given_up(storage: &dyn Storage, dir: &Path) -> Result<bool, StartError> {
     Ok(closing::read(storage, dir)?.is_some_and(|closing| closing.close == Close::GivenUp))
 }
 
 /// Notes what the day leaves.
-pub(in crate::topology) fn note(
-    storage: &dyn Storage,
-    mut recovered: RecoveredDay,
-) -> Result<(), StartError> {
+pub(crate) fn note(storage: &dyn Storage, mut recovered: RecoveredDay) -> Result<(), StartError> {
     let day = &recovered.day;
     let log = day.log(LogIndex::Command);
     let left = closing::replayed(log, log.reader_unbounded()?, recovered.snapshot.take());
@@ -38,7 +33,7 @@ pub(in crate::topology) fn note(
 
 /// Completes the event log of the day, of which [`note`] was written, seals it, and gives its hot tier back. Cost: does the
 /// day's commands again behind its last snapshot.
-pub(in crate::topology) fn complete(
+pub(crate) fn complete(
     spec: &DaySpec,
     config: &rialto_control::config::Config,
     clock: impl Clock,

@@ -1,6 +1,5 @@
 //! Why a venue cannot start: what is missing, and what mends it.
 
-use super::CarryError;
 use rialto_exchange::genesis::GenesisError;
 use rialto_path::engine::EngineError;
 use rialto_replay::applier::NoExchange;
@@ -8,6 +7,17 @@ use rialto_replay::replay::ReplayError;
 use rialto_store::{ReadError, StoreError};
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
+
+/// Why nothing can be carried.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum CarryError {
+    /// The day has not ended, or not to its end.
+    #[error("the day is not over")]
+    NotOver,
+    /// The configuration has no place for what is to be carried.
+    #[error("{}", .0.join("\n"))]
+    NoPlace(Vec<String>),
+}
 
 /// Why a venue cannot start. Each names what is missing and what mends it.
 #[derive(Debug, thiserror::Error)]

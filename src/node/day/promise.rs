@@ -11,15 +11,12 @@ use std::path::Path;
 const FILE: &str = "memory";
 
 /// Records of this day may have been acknowledged that no disk has.
-pub(in crate::topology) fn was_memory(storage: &dyn Storage, dir: &Path) -> bool {
+pub(crate) fn was_memory(storage: &dyn Storage, dir: &Path) -> bool {
     storage.exists(&dir.join(FILE))
 }
 
 /// From here on this day is served at level `memory`. On return that is on the disk.
-pub(in crate::topology) fn note_memory(
-    storage: &dyn Storage,
-    dir: &Path,
-) -> Result<(), StoreError> {
+pub(crate) fn note_memory(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
     if was_memory(storage, dir) {
         return Ok(());
     }
@@ -31,7 +28,7 @@ pub(in crate::topology) fn note_memory(
 
 /// The disk has every record of this day, and none is acknowledged before it has it. On return that is on
 /// the disk.
-pub(in crate::topology) fn note_disk(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn note_disk(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
     let path = dir.join(FILE);
     match storage.unlink(&path).and_then(|()| storage.sync_dir(dir)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {

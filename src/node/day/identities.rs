@@ -82,7 +82,7 @@ impl Follower {
 }
 
 /// The agent that writes the file. After a restart it begins at the day's first event; nobody waits for it.
-pub(in crate::topology) struct Carrier {
+pub(crate) struct Carrier {
     logs: [Log; 2],
     dir: PathBuf,
     /// Called in the first duty cycle, to lower the thread's priority.

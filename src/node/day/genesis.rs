@@ -9,7 +9,8 @@ use super::calendar::{DayPlan, next_day};
 use super::carry::carry;
 use super::loss::Loss;
 use super::{changes, closing, identities, key_changes};
-use crate::topology::{CarryError, Next, StartError, keys};
+use crate::day::{Next, keys};
+use crate::{CarryError, StartError};
 use rialto_base::types::*;
 use rialto_control::config::{Config, date_days};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
@@ -44,10 +45,7 @@ impl OpenDay {
 }
 
 /// `config` under the names of the day `stored`.
-pub(in crate::topology) fn as_of_day<'a>(
-    config: &'a Config,
-    stored: &StoredGenesis,
-) -> Cow<'a, Config> {
+pub(crate) fn as_of_day<'a>(config: &'a Config, stored: &StoredGenesis) -> Cow<'a, Config> {
     let names = BTreeSet::from_iter(stored.genesis().accounts.iter().map(|account| account.name));
     config.named_as(stored.register(), |name| names.contains(&name))
 }
@@ -60,7 +58,7 @@ pub(super) fn as_of_next_day(config: &Config, left: Handover) -> (Cow<'_, Config
 }
 
 /// The Genesis of the new day `plan`, with what the last closed day left.
-pub(in crate::topology) fn make(
+pub(crate) fn make(
     config: &Config,
     storage: &Arc<dyn Storage>,
     plan: &DayPlan,
@@ -108,7 +106,7 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
 }
 
 /// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.
-pub(in crate::topology) fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
+pub(crate) fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
     let references: BTreeMap<Symbol, Price> = day
         .references
         .iter()
@@ -167,7 +165,7 @@ fn with_later_acts<'a>(
 
 /// Refuses a new day whose Genesis could not be made, before anything of it is written. Where the closed day has no
 /// closing balances yet, it is judged later, when they are made.
-pub(in crate::topology) fn accept(
+pub(crate) fn accept(
     config: &Config,
     storage: &dyn Storage,
     plan: &DayPlan,

@@ -4,10 +4,10 @@
 use super::calendar::DayPlan;
 use super::recover::RecoveredDay;
 use super::{closing, give_up, spec};
+use crate::StartError;
 use crate::cluster::home::{self, Mark};
 use crate::cluster::{NewDay, day_name};
-use crate::topology::StartError;
-use crate::topology::node::Patience;
+use crate::day::start::Patience;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_control::config::Config;
@@ -18,7 +18,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// Removes the day `name`, which nobody has served on this node, and its hot directory below `hot`.
-pub(in crate::topology) fn remove_unserved(
+pub(crate) fn remove_unserved(
     config: &Config,
     storage: &dyn Storage,
     hot: &Path,
@@ -30,7 +30,7 @@ pub(in crate::topology) fn remove_unserved(
 }
 
 /// Makes the directory of `new`, with its Genesis in the archive. Cost: makes the first segments of both logs.
-pub(in crate::topology) fn write_first_records(
+pub(crate) fn write_first_records(
     config: &Config,
     storage: &Arc<dyn Storage>,
     hot: &Path,
@@ -76,7 +76,7 @@ pub(in crate::topology) fn write_first_records(
 
 /// Closes the day `name` after its last command, unless that was done. Cost: applies its commands again, from its last
 /// snapshot on.
-pub(in crate::topology) fn give_up_day(
+pub(crate) fn give_up_day(
     config: &Config,
     storage: &Arc<dyn Storage>,
     hot: &Path,

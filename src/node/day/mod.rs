@@ -1,37 +1,55 @@
-//! The life of a day. This file opens one, with its logs recovered, before any agent exists.
+//! The life of a day, from its name to what it leaves to the next one. This file opens a day, with its logs recovered.
 //!
-//! In order: `calendar` names the day; `carry`, `acts`, `trading` and `genesis` begin a new one; `recover` continues an open one;
-//! `consent`, `loss`, `promise` and `give_up` handle one whose end was lost; `ending`, `close`, `closing` and `identities` end it. `changes`,
-//! `ignored` and `key_changes` compare it with the configuration. `joined` begins or gives up the day of a cluster.
+//! | step | modules |
+//! |---|---|
+//! | which day is due | `calendar` |
+//! | a new day begins | `genesis`, with what `carry`, `acts` and `lasting` bring from the day before; in a cluster `joined` |
+//! | an open day continues | `recover` |
+//! | its end was lost | `consent`, `loss`, `promise`, `give_up` |
+//! | the engine catches up | `start`, with the gateways' `keys` |
+//! | it runs | `supervision` decides which time counts, and when the day has been served |
+//! | it ends | `ending`, `close`, `closing`, `identities` |
 //!
-//! Consumes the configuration, a day plan and the time; produces an [`OpenDay`]. A day whose memory was lost
-//! is refused, or given up for its next incarnation where the operator agreed. Must not know agents.
+//! `changes`, `ignored` and `key_changes` compare a day with the configuration. Must not know ports or threads.
 
-pub(super) mod acts;
-pub(super) mod calendar;
-pub(super) mod carry;
-pub(super) mod changes;
-pub(super) mod close;
-pub(super) mod closing;
+pub(crate) mod acts;
+pub(crate) mod calendar;
+pub(crate) mod carry;
+pub(crate) mod changes;
+pub(crate) mod close;
+pub(crate) mod closing;
 mod consent;
-pub(super) mod ending;
-pub(super) mod genesis;
+pub(crate) mod ending;
+pub(crate) mod genesis;
 mod give_up;
-pub(super) mod identities;
-pub(super) mod ignored;
+pub(crate) mod identities;
+pub(crate) mod ignored;
 mod joined;
 mod key_changes;
-pub(super) mod loss;
-pub(super) mod promise;
-pub(super) mod recover;
+pub(crate) mod loss;
+pub(crate) mod promise;
+pub(crate) mod recover;
 mod lasting;
+pub(crate) mod keys;
+pub(crate) mod start;
+pub(crate) mod supervision;
 
-pub(super) use joined::{give_up_day, remove_unserved, write_first_records};
+pub use acts::ActNotes;
+pub use calendar::{DayPlan, Next, next_day, taken_back};
+pub use close::{close_day, close_sealed_day, finish_sealed};
+pub use ending::Ending;
+pub use genesis::{act_notes, rehearse};
+pub use identities::{IDENTITIES_FILE, identities_bytes};
+pub use ignored::ignored_values;
+pub use loss::Loss;
+pub use recover::RecoveredDay;
+pub use start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes};
+pub use supervision::{Supervisor, last_time, timekeeper};
 
+pub(crate) use joined::{give_up_day, remove_unserved, write_first_records};
+
+use crate::StartError;
 use crate::cluster::home::Mark;
-use crate::topology::{Next, StartError};
-use calendar::{DayPlan, next_day};
-use recover::RecoveredDay;
 use rialto_base::clock::Clock;
 use rialto_control::config::{Config, Durability, HotTier};
 use rialto_control::host::needs::hot_bytes_min;
@@ -58,7 +76,7 @@ pub struct OpenDay {
 }
 
 /// Whether the newest day has begun and is not over: a start goes on with it.
-pub(super) fn goes_on(config: &Config) -> bool {
+pub(crate) fn goes_on(config: &Config) -> bool {
     let newest = newest_days(&*files(), &config.data);
     newest.is_ok_and(|(newest, _)| newest.is_some_and(|day| day.ended.is_none()))
 }
@@ -223,7 +241,7 @@ fn open_planned(
 }
 
 /// Err: the hot tier in `dir` lies on a disk, and the configuration does not allow that.
-pub(super) fn refuse_degraded(
+pub(crate) fn refuse_degraded(
     config: &Config,
     medium: Medium,
     dir: &Path,

@@ -2,7 +2,7 @@
 
 use super::super::genesis::{as_of_day, as_of_next_day};
 use super::*;
-use crate::topology::day::{carry::carry, changes};
+use crate::day::{carry::carry, changes};
 use rialto_base::testing::MustReplace;
 use rialto_exchange::Exchange;
 use rialto_exchange::act::{Act, Allow, Bounds, Outcome, SERVICES_KEY_NUMBER, Why};

@@ -2,8 +2,8 @@
 //!
 //! `rialto run` and the simulators call the same code. Must not know threads, or what is printed.
 
-use super::day::calendar::TAKEN_BACK;
-use super::{Ending, Facts};
+use super::Ending;
+use super::calendar::TAKEN_BACK;
 use crate::cluster::Shared;
 use crate::timekeeper::{ABSENCE_NS, Timekeeper, lead};
 use rialto_base::clock::Clock;
@@ -52,7 +52,20 @@ pub fn last_time(storage: &Arc<dyn Storage>, dir: &Path) -> Option<Nanos> {
     Some(reader.next().ok()??.time)
 }
 
-/// See the module's head.
+/// What a [`Supervisor`] watches, and how the day was found.
+pub(crate) struct Supervised {
+    pub keeper: Timekeeper,
+    pub board: Arc<SessionBoard>,
+    pub ending: Ending,
+    /// `None` on one machine.
+    pub cluster: Option<Arc<Shared>>,
+    /// When the start was complete.
+    pub ready: Nanos,
+    /// The start has ended a day that was overdue.
+    pub ended_late: bool,
+}
+
+/// Passes the trusted time on to a running day, and says when that day can be closed.
 #[derive(Clone)]
 pub struct Supervisor {
     /// How long the day is served after its end, ns.
@@ -66,19 +79,15 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    pub(super) fn new(
-        (config, facts): (&Config, &Facts),
-        keeper: Timekeeper,
-        (board, ending): (Arc<SessionBoard>, Ending),
-        cluster: Option<Arc<Shared>>,
-    ) -> Supervisor {
+    pub(crate) fn new(config: &Config, day: Supervised) -> Supervisor {
+        let Supervised { keeper, board, ending, cluster, ready, ended_late } = day;
         // Nobody waits for the end of such a day, but for the next one.
         let linger_ns = config.day.linger_ns.min(match config.day.end {
             DayEnd::Never => SECOND,
-            _ if facts.ended_late => 5 * SECOND,
+            _ if ended_late => 5 * SECOND,
             _ => u64::MAX,
         });
-        Supervisor { linger_ns, keeper, board, ending, cluster, turn: (0, facts.ready) }
+        Supervisor { linger_ns, keeper, board, ending, cluster, turn: (0, ready) }
     }
 
     /// Gives market hours the trusted time, and logins also the host's. `clock` is the venue's own. Returns how far the

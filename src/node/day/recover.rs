@@ -4,7 +4,7 @@
 //! what was loaded, and the Genesis that was found. Every agent that would otherwise read a whole log has
 //! its line here.
 
-use crate::topology::StartError;
+use crate::StartError;
 use rialto_base::types::*;
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
@@ -30,20 +30,20 @@ pub struct RecoveredDay {
     /// When a command counts as committed.
     pub policy: CommitPolicy,
     /// The day is a cluster's at level `disk`: what is not archived is in a Raft file on the disk.
-    pub(in crate::topology) is_raft_synced: bool,
+    pub(crate) is_raft_synced: bool,
     /// Where the logs were recovered from: a snapshot that was brought forward. `None` = from Genesis.
-    pub(in crate::topology) snapshot: Option<Loaded>,
+    pub(crate) snapshot: Option<Loaded>,
     /// The last command that the snapshot's file covers; 0 = none was used.
-    pub(in crate::topology) covered: Seq,
+    pub(crate) covered: Seq,
     /// What recovery found in the command log.
     pub commands: Recovered,
     /// What recovery found in the event log.
     pub events: Recovered,
     /// What runs before have left of a command that killed them.
-    pub(in crate::topology) guard: Guard,
+    pub(crate) guard: Guard,
     /// The day's Genesis and the number of its last record, 0 = not written yet. `None`: the day is new, and
     /// nobody has made one.
-    pub(in crate::topology) genesis: Option<(StoredGenesis, Seq)>,
+    pub(crate) genesis: Option<(StoredGenesis, Seq)>,
     /// When the day began: time of its first record, or now.
     pub begun: Nanos,
 }
@@ -110,18 +110,18 @@ impl RecoveredDay {
     }
 
     /// The last command that is applied already; 0 = the engine begins with Genesis.
-    pub(in crate::topology) fn applied(&self) -> Seq {
+    pub(crate) fn applied(&self) -> Seq {
         self.snapshot.as_ref().map_or(Seq(0), |loaded| loaded.commands().seq)
     }
 
     /// The command before which the venue will stand, and what it did to earlier runs.
-    pub(in crate::topology) fn halted_before(&self) -> Option<Crash> {
+    pub(crate) fn halted_before(&self) -> Option<Crash> {
         self.guard.halted_before().and(self.guard.crash().cloned())
     }
 
     /// Takes back what a dead run wrote of the events of the command that killed it: they were never
     /// committed.
-    pub(in crate::topology) fn take_back_events_of_crash(&mut self) -> Result<(), StartError> {
+    pub(crate) fn take_back_events_of_crash(&mut self) -> Result<(), StartError> {
         let command = self.guard.crash().map(|crash| crash.command);
         command.map_or(Ok(()), |command| self.take_back_events_from(command))
     }
@@ -207,13 +207,13 @@ fn genesis_of(commands: &Log) -> Option<StoredGenesis> {
 }
 
 /// What is left for the agents when the exchange is out.
-pub(in crate::topology) struct Resumed {
+pub(crate) struct Resumed {
     trail: Trail,
     events: Reach,
 }
 
 /// The outbound sequencer that `loaded` or nothing gives: it compares the event log behind it.
-pub(in crate::topology) fn outbound(
+pub(crate) fn outbound(
     loaded: Option<&Loaded>,
     writer: rialto_store::Writer,
     mut existing: rialto_store::Reader,
@@ -230,7 +230,7 @@ pub(in crate::topology) fn outbound(
 }
 
 /// The roster at the place from which egress reads. It is no clone of the exchange's: a clone has no room to grow.
-pub(in crate::topology) fn roster(genesis: &Genesis, loaded: Option<&Loaded>) -> Roster {
+pub(crate) fn roster(genesis: &Genesis, loaded: Option<&Loaded>) -> Roster {
     let mut roster = Roster::of(genesis);
     let records = loaded.map_or(&[][..], |loaded| loaded.exchange.acts().records());
     records.iter().filter(|record| record.is_done()).for_each(|record| roster.apply(&record.deed));
@@ -238,7 +238,7 @@ pub(in crate::topology) fn roster(genesis: &Genesis, loaded: Option<&Loaded>) ->
 }
 
 /// The engine, and what the other agents take.
-pub(in crate::topology) fn engine(
+pub(crate) fn engine(
     loaded: Option<Loaded>,
     log: &Log,
     outbound: Outbound,

@@ -5,7 +5,7 @@
 
 use super::calendar::DayPlan;
 use super::{closing, consent};
-use crate::topology::StartError;
+use crate::StartError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Record, Target, Why};
@@ -70,7 +70,7 @@ impl Loss {
     }
 
     /// The loss after the closed `day`, by its file or by `config`.
-    pub(in crate::topology) fn after(
+    pub(crate) fn after(
         config: &Config,
         storage: &dyn Storage,
         day: &FoundDay,

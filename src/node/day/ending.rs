@@ -21,7 +21,7 @@ pub struct Ending {
 }
 
 impl Ending {
-    pub(in crate::topology) fn new(
+    pub(crate) fn new(
         status: Arc<EngineStatus>,
         board: Arc<SessionBoard>,
         released: Released,

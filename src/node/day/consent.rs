@@ -6,7 +6,7 @@
 //! agrees to nothing.
 
 use super::calendar::DayPlan;
-use crate::topology::StartError;
+use crate::StartError;
 use rialto_control::config::Config;
 use rialto_store::{Storage, StoreError};
 use std::io::ErrorKind;
@@ -16,7 +16,7 @@ const FILE: &str = "incarnation";
 
 /// The letter that agrees to giving up the day of this plan, in `dir`: the one behind all that agree to
 /// nothing.
-pub(in crate::topology) fn wanted(
+pub(crate) fn wanted(
     storage: &dyn Storage,
     dir: &Path,
     plan: &DayPlan,
@@ -27,7 +27,7 @@ pub(in crate::topology) fn wanted(
 
 /// The day of this plan, in `dir`, lacks nothing: a later letter in the configuration is not about it.
 /// Returns that letter, for a warning. What is noted is on the disk.
-pub(in crate::topology) fn note_left_over(
+pub(crate) fn note_left_over(
     storage: &dyn Storage,
     dir: &Path,
     plan: &DayPlan,

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const NAMED_MAX: usize = 5;
 
 /// What has changed since `day` began, a sentence each; empty = nothing that matters. Copies the configured accounts.
-pub(in crate::topology) fn since(day: &Genesis, config: &Config) -> Vec<String> {
+pub(crate) fn since(day: &Genesis, config: &Config) -> Vec<String> {
     if config.is_partial() {
         return Vec::new();
     }

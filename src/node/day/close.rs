@@ -4,7 +4,7 @@
 //! balances and its end noted. Must not know agents or configurations.
 
 use super::closing;
-use crate::topology::StartError;
+use crate::StartError;
 use rialto_path::board::EngineStatus;
 use rialto_replay::chain::{Seal, SealState, Sealer};
 use rialto_store::{Day, Storage, StoreError, newest_days};

@@ -147,7 +147,7 @@ pub(super) fn keep(
             acts.iter().filter(|act| act.record().replaced().is_some() && act.configured != 0);
         kept.extend(keys.map(|act| Record::configured(Deed::revocation(act.configured as u32))));
     }
-    let revoked = crate::topology::keys::revoked_sessions(config, &kept);
+    let revoked = crate::day::keys::revoked_sessions(config, &kept);
     for act in acts {
         let (record, configured) = (act.record(), act.configured);
         let Some((setting, value)) = Setting::set_by(&record.deed) else { continue };

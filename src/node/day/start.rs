@@ -5,9 +5,9 @@
 //! the log, and [`NodeLinks`] for the front. The order in which a day is started up is written here and
 //! nowhere else. Must not know ports, gateways or configurations.
 
-use super::StartError;
-use super::day::promise;
-use super::day::recover::{self, RecoveredDay, Resumed};
+use super::promise;
+use super::recover::{self, RecoveredDay, Resumed};
+use crate::StartError;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::ReceiptBoard;
@@ -31,7 +31,7 @@ const TIMER_RING_SLOTS: usize = 1_024;
 /// Commands whose receipt is remembered for the latency inside: a third of a second at peak.
 const RECEIPT_SLOTS: usize = 65_536;
 /// Term of a venue of one node.
-pub(super) const TERM: u32 = 1;
+pub(crate) const TERM: u32 = 1;
 /// A start whose log has taken nothing for so long is given up: the archive's disk is full, not slow. Longer
 /// than a few syncs of a bad disk.
 const ROOM_WAIT_NS: u64 = 10_000_000_000;
@@ -63,15 +63,15 @@ pub struct NodeLinks {
     pub timer_sequencer: Producer,
     /// Times at which messages were received.
     pub receipts: Arc<ReceiptBoard>,
-    pub(super) events: Log,
-    pub(super) control: Arc<Control>,
-    pub(super) status: Arc<EngineStatus>,
+    pub(crate) events: Log,
+    pub(crate) control: Arc<Control>,
+    pub(crate) status: Arc<EngineStatus>,
     /// What a snapshot tells the front's agents.
-    pub(super) resumed: Option<Resumed>,
+    pub(crate) resumed: Option<Resumed>,
     /// As it was at the snapshot; without one, as the day began.
-    pub(super) roster: Roster,
+    pub(crate) roster: Roster,
     /// Sessions that the day may come to have.
-    pub(super) sessions_max: usize,
+    pub(crate) sessions_max: usize,
 }
 
 impl Node {
@@ -174,19 +174,19 @@ impl Node {
 }
 
 /// How long a start waits for room in a log: as long as the disk gets on. A slow one is no reason not to start.
-pub(super) struct Patience {
+pub(crate) struct Patience {
     /// Last record written, and since when it is the last.
     written: Seq,
     since: Nanos,
 }
 
 impl Patience {
-    pub(super) fn new(now: Nanos) -> Patience {
+    pub(crate) fn new(now: Nanos) -> Patience {
         Patience { written: Seq(0), since: now }
     }
 
     /// False once `written` has been the log's last record for too long.
-    pub(super) fn lasts(&mut self, written: Seq, now: Nanos) -> bool {
+    pub(crate) fn lasts(&mut self, written: Seq, now: Nanos) -> bool {
         if written != self.written {
             *self = Patience { written, since: now };
         }
@@ -237,11 +237,11 @@ fn commit_what_is_written(
 
 /// Where the time of a start goes.
 pub struct StartTimes<C> {
-    pub(super) clock: C,
+    pub(crate) clock: C,
     /// Parts of the start in their order, with the time each took, ns.
-    pub(super) parts: Vec<(&'static str, u64)>,
+    pub(crate) parts: Vec<(&'static str, u64)>,
     /// When it began.
-    pub(super) begun: Nanos,
+    pub(crate) begun: Nanos,
     last: Nanos,
 }
 
@@ -253,7 +253,7 @@ impl<C: Clock> StartTimes<C> {
     }
 
     /// From now on by a clock that is `ns` ahead of the one before.
-    pub(super) fn go_ahead(&mut self, ns: u64)
+    pub(crate) fn go_ahead(&mut self, ns: u64)
     where
         C: Clone,
     {
@@ -262,7 +262,7 @@ impl<C: Clock> StartTimes<C> {
     }
 
     /// The part `name` is over.
-    pub(super) fn note(&mut self, name: &'static str) {
+    pub(crate) fn note(&mut self, name: &'static str) {
         let now = self.clock.now();
         self.parts.push((name, now.since(self.last)));
         self.last = now;
