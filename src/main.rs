@@ -3,6 +3,8 @@
 mod cli;
 
 use clap::Parser;
+use rialto_node::text::with_causes;
+use rialto_node::voice;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
@@ -10,7 +12,7 @@ fn main() -> ExitCode {
     match cli::run(arguments) {
         Ok(code) => code,
         Err(error) => {
-            cli::voice::complain(&format!("rialto: {}", cli::with_causes(&error)));
+            voice::complain(&format!("rialto: {}", with_causes(&error)));
             ExitCode::from(1)
         }
     }

@@ -1,11 +1,13 @@
 //! `rialto capture`: switches the capture of a running venue, or tells how it stands.
 
-use super::practice;
-use super::text::{counted, grouped, say, size};
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
+use rialto_control::host::doctor::size;
+use rialto_control::practice;
 use rialto_control::status::{State, Status};
 use rialto_net::capture::Switch;
+use rialto_node::say;
+use rialto_node::text::{counted, grouped};
 use rialto_store::{FileStorage, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -3,17 +3,20 @@
 mod example;
 
 use super::init::sheet;
-use super::practice;
-use super::text::{grouped, say, size, with_causes};
 use clap::{Args, Subcommand};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, SessionName};
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
+use rialto_control::host::doctor::size;
+use rialto_control::practice;
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Trading;
 use rialto_node::StartError;
 use rialto_node::day::{act_notes, ignored_values};
+use rialto_node::say;
+use rialto_node::service_dirs::has_services;
+use rialto_node::text::{grouped, with_causes};
 use rialto_node::topology::host_notes;
 use rialto_path::retransmitter::RetransmitterConfig;
 use rialto_store::{DayView, files, newest_days};
@@ -254,12 +257,6 @@ fn repair_note(config: &Config) -> Option<String> {
              all clients together"
         )
     })
-}
-
-/// Whether the file has tables of `rialto serve`, which reads and checks them itself.
-pub(super) fn has_services(path: &Path) -> bool {
-    let is_table = |line: &str| line.trim_start().trim_start_matches('[').starts_with("serve");
-    std::fs::read_to_string(path).is_ok_and(|text| text.lines().any(is_table))
 }
 
 /// What the days in the data directory mean for this file, where they can be read: holdings without a place, values that

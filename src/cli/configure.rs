@@ -1,7 +1,6 @@
 //! `rialto configure`: tunes the host while it runs, and gives everything back.
 
 use super::doctor::HostArguments;
-use super::text::{say, with_causes};
 use af_xdp::{Interface, Neighbours};
 use anyhow::bail;
 use clap::{Args, Subcommand};
@@ -12,6 +11,8 @@ use rialto_control::host::configure::{
 };
 use rialto_control::host::doctor::Host;
 use rialto_control::host::machine::Machine;
+use rialto_node::say;
+use rialto_node::text::with_causes;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

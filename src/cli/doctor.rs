@@ -1,14 +1,15 @@
 //! `rialto doctor`: is this host fit for the venue?
 
-use super::practice;
-use super::text::{grouped, say};
 use clap::Args;
 use rialto_control::config::Config;
 use rialto_control::host::doctor::{Host, Report, Row, State, examine};
 use rialto_control::host::hiccup::Hiccups;
 use rialto_control::host::machine::Machine;
 use rialto_control::host::{HostOptions, Live, Needs};
+use rialto_control::practice;
 use rialto_net::xdp::PathWish;
+use rialto_node::say;
+use rialto_node::text::grouped;
 use rialto_node::topology::hot_place;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -59,7 +60,7 @@ impl HostArguments {
         let config = practice::load(&self.config)?;
         let options = HostOptions { interface: self.interface.clone(), path: self.path };
         let mut needs = Needs::of(&config, hot_place(&config), &options);
-        needs.services_bytes = super::days::room::services_bytes(&config);
+        needs.services_bytes = rialto_node::disk_room::services_bytes(&config);
         Ok((config, needs))
     }
 }

@@ -12,8 +12,6 @@ mod picture;
 mod standing;
 mod view;
 
-use super::practice;
-use super::text::say;
 use anyhow::{Context, bail};
 use clap::Args;
 use follower::Follower;
@@ -23,8 +21,11 @@ use rialto_base::agent::{Runner, RunnerOptions};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::{SessionName, Symbol};
 use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
+use rialto_control::config::LevelConfig;
 use rialto_control::config::{Config, FeedConfig, parse_address};
+use rialto_control::practice;
 use rialto_net::{LossyPort, Port, UdpPort};
+use rialto_node::say;
 use std::fs::File;
 use std::io::{self, BufWriter};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -280,7 +281,7 @@ fn configured(a: &Arguments) -> anyhow::Result<(Config, FeedConfig, Vec<SocketAd
         let (feed, servers) = (exchange.feed, exchange.repair_servers());
         return Ok((exchange, feed, servers));
     };
-    let levels = practice::load_levels(&a.config, &exchange.feed)?;
+    let levels = load_levels(&a.config, &exchange.feed)?;
     let found = levels.into_iter().find(|found| found.level == level);
     let found = found
         .filter(|found| found.on)
@@ -330,4 +331,14 @@ fn join(
     let line_a = UdpPort::join(group_a, lines[0]).context(needs("--interface-a"))?;
     let line_b = UdpPort::join(group_b, lines[1]).context(needs("--interface-b"))?;
     Ok(FeedHandler::new(lossy(line_a, 1), lossy(line_b, 2), lossy(request, 3), repair, options))
+}
+
+/// The feeds that rialto-serve sends for the exchange at `path`, whose own feed is `exchange`.
+fn load_levels(path: &Path, exchange: &FeedConfig) -> anyhow::Result<[LevelConfig; 3]> {
+    let text = match practice::is_built_in(path) {
+        true => practice::EXAMPLE.into(),
+        false => std::fs::read_to_string(path)
+            .with_context(|| format!("{} cannot be read", path.display()))?,
+    };
+    Ok(LevelConfig::parse(path, &text, exchange)?)
 }

@@ -1,13 +1,14 @@
 //! `rialto fill`: a long day in a short time, to measure starts with. Hidden: no use for a day that
 //! counts.
 
-use super::text::{grouped, say};
-use super::voice;
 use anyhow::{Context, bail};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config;
 use rialto_load::fill::Filler;
+use rialto_node::say;
+use rialto_node::text::grouped;
+use rialto_node::voice;
 use std::path::PathBuf;
 use std::process::ExitCode;
 

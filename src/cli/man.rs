@@ -35,6 +35,6 @@ pub struct CompletionArguments {
 pub fn completions(a: CompletionArguments) -> anyhow::Result<ExitCode> {
     let mut script = Vec::new();
     clap_complete::generate(a.shell, &mut super::Arguments::command(), "rialto", &mut script);
-    super::text::say!("{}", String::from_utf8_lossy(&script).trim_end());
+    rialto_node::say!("{}", String::from_utf8_lossy(&script).trim_end());
     Ok(ExitCode::SUCCESS)
 }

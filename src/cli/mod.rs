@@ -1,5 +1,5 @@
 //! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `plan`,
-//! `practice`, `record`, `text` and `voice` are shared by several commands.
+//! `record` and `text` are shared by several commands.
 
 #[cfg(feature = "planted-bugs")]
 mod bugs;
@@ -17,6 +17,7 @@ mod feed;
 mod fill;
 mod find;
 mod init;
+mod keeper;
 mod load;
 mod log;
 mod man;
@@ -24,7 +25,6 @@ mod minutes;
 mod mirror;
 mod order;
 mod plan;
-mod practice;
 mod record;
 mod replay;
 mod run;
@@ -34,9 +34,6 @@ mod sim;
 mod text;
 mod witness;
 mod void;
-pub mod voice;
-
-pub use text::with_causes;
 
 use clap::{Parser, Subcommand};
 use rialto_control::host::surface::{Live, has_transparent_pages};
@@ -82,7 +79,7 @@ enum Command {
     #[command(hide = true)]
     Man(man::ManArguments),
     #[command(hide = true)]
-    Keeper(run::keeper::Arguments),
+    Keeper(keeper::Arguments),
     #[command(hide = true)]
     Mirror(mirror::Arguments),
     #[command(hide = true)]
@@ -126,7 +123,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Mirror(a) => mirror::run(a),
         Command::Witness(a) => witness::run(a),
         Command::Shadow(a) => shadow::run(a),
-        Command::Keeper(a) => run::keeper::run(a),
+        Command::Keeper(a) => keeper::run(a),
         Command::Fill(a) => fill::run(a),
     }
 }

@@ -9,8 +9,6 @@ mod output;
 mod requests;
 mod session;
 
-use super::practice;
-use super::text::with_causes;
 use anyhow::Context;
 use clap::{Args, Subcommand, ValueEnum};
 use output::Output;
@@ -20,7 +18,9 @@ use rialto_base::wire::session::RefusedCode;
 use rialto_client::Sheet;
 use rialto_client::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
 use rialto_control::config::Config;
+use rialto_control::practice;
 use rialto_net::UdpPort;
+use rialto_node::text::with_causes;
 use session::Session;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};

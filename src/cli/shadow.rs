@@ -1,7 +1,5 @@
 //! `rialto shadow`: follows a day and writes snapshots.
 
-use super::text::{grouped, say};
-use super::voice;
 use anyhow::Context;
 use clap::Args;
 use rialto_base::agent::Agent;
@@ -9,6 +7,11 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::SandboxPolicy;
 use rialto_control::host::aside::give_way;
 use rialto_control::host::sandbox::Sandbox;
+use rialto_node::say;
+use rialto_node::supervisor::child::{die_with, orphaned};
+use rialto_node::supervisor::keeper::{DIVERGED, STARVED};
+use rialto_node::text::grouped;
+use rialto_node::voice;
 use rialto_replay::shadow::{Shadow, ShadowError};
 use rialto_store::{DayView, LogIndex, files};
 use std::path::{Path, PathBuf};
@@ -39,12 +42,6 @@ pub struct Arguments {
     parent: Option<u32>,
 }
 
-/// Exit code of a shadow whose day says something else than its commands: starting it again is in
-/// vain.
-pub(super) const DIVERGED: u8 = 3;
-/// Exit code of a kept shadow that has given way, and has then got too little CPU time. A process cannot raise its
-/// priority again, so the keeper starts another one at once.
-pub(super) const STARVED: u8 = 4;
 /// So many commands that wait for a shadow are too many: with the million since its snapshot, 2 s of a start.
 const STARVED_COMMANDS: u64 = 1_000_000;
 /// Exit code of a shadow that SIGTERM ended (128 + 15) before the day's last snapshot.
@@ -123,18 +120,4 @@ fn confine(dir: &Path) -> anyhow::Result<()> {
     sandbox.before_threads(&dirs)?;
     sandbox.after_threads()?;
     Ok(())
-}
-
-/// Ends with the parent.
-pub(super) fn die_with(parent: Option<u32>) {
-    if parent.is_some() {
-        // SAFETY: a plain system call on this process.
-        unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) };
-    }
-}
-
-/// The parent has gone.
-pub(super) fn orphaned(parent: Option<u32>) -> bool {
-    // SAFETY: no arguments, no failure.
-    parent.is_some_and(|pid| unsafe { libc::getppid() }.unsigned_abs() != pid)
 }

@@ -1,61 +1,8 @@
-//! Lines and figures as people read them.
+//! Money and times as people read and type them.
 
 use rialto_base::types::Nanos;
 use rialto_client::broker::Decimal;
 use rialto_control::config::date_text;
-use std::fmt::Arguments;
-use std::io::{ErrorKind, Write};
-
-/// `println!` for somebody who may stop reading (`rialto demo | head`): then it prints nothing.
-macro_rules! say {
-    ($($text:tt)*) => { $crate::cli::text::print_line(format_args!($($text)*)) };
-}
-pub(in crate::cli) use say;
-
-/// See the macro.
-pub fn print_line(line: Arguments<'_>) {
-    if super::voice::say(&line.to_string()) {
-        return;
-    }
-    match writeln!(std::io::stdout(), "{line}") {
-        Err(e) if e.kind() != ErrorKind::BrokenPipe => panic!("standard output: {e}"),
-        _ => {}
-    }
-}
-
-/// An error and its causes, each once: many errors say in their own text what caused them.
-pub fn with_causes(error: &anyhow::Error) -> String {
-    let mut text = error.to_string();
-    let mut last = text.clone();
-    for cause in error.chain().skip(1).map(|cause| cause.to_string()) {
-        if !last.contains(&cause) {
-            text = format!("{text}: {cause}");
-        }
-        last = cause;
-    }
-    text
-}
-
-/// 1234567 -> "1,234,567".
-pub fn grouped(n: u64) -> String {
-    let digits = n.to_string();
-    let mut out = String::new();
-    for (i, c) in digits.chars().enumerate() {
-        if i > 0 && (digits.len() - i).is_multiple_of(3) {
-            out.push(',');
-        }
-        out.push(c);
-    }
-    out
-}
-
-/// "1 order", "1,000 orders".
-pub fn counted(n: u64, what: &str) -> String {
-    format!("{} {what}{}", grouped(n), if n == 1 { "" } else { "s" })
-}
-
-/// Bytes in the largest binary unit that leaves a whole part, one decimal.
-pub use rialto_control::host::doctor::size;
 
 /// Price units of 1/10,000 as a decimal; two decimals when the rest is zero.
 pub fn money(value: u64) -> String {
@@ -100,14 +47,7 @@ pub fn parse_time(text: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{parse_time, time_of_day, with_causes};
-    use anyhow::Context;
-    use rialto_exchange::genesis::GenesisError;
-    use rialto_node::StartError;
-    use rialto_path::engine::EngineError;
-    use rialto_replay::replay::ReplayError;
-    use rialto_replay::shadow::ShadowError;
-    use std::io;
+    use super::{parse_time, time_of_day};
 
     #[test]
     fn times_are_read_as_they_are_written() {
@@ -129,29 +69,6 @@ mod tests {
             "10000:00",
         ] {
             assert_eq!(parse_time(bad), None, "{bad}");
-        }
-    }
-
-    #[test]
-    fn each_cause_is_told_once() {
-        let cause = || io::Error::other("the disk is gone");
-        let of_config = || GenesisError::Inconsistent("the disk is gone");
-        let plain = anyhow::Error::from(cause());
-        let errors: [anyhow::Error; 9] = [
-            StartError::Engine(EngineError::Guard(cause())).into(),
-            StartError::Guard(cause()).into(),
-            StartError::Genesis(of_config()).into(),
-            StartError::Archive(cause()).into(),
-            ShadowError::Guard(cause()).into(),
-            ReplayError::Voids(cause()).into(),
-            rialto_replay::snapshot::SnapshotError::Read(cause()).into(),
-            plain.context("no status"), // does not say its cause itself
-            Err::<(), _>(StartError::Guard(cause())).context("the day").unwrap_err(),
-        ];
-        for error in errors {
-            let text = with_causes(&error);
-            assert_eq!(text.matches("the disk is gone").count(), 1, "{text}");
-            assert!(text.starts_with(&error.to_string()), "{text}");
         }
     }
 }

@@ -1,13 +1,14 @@
 //! `rialto void`: one operator's word that a command is not to be applied.
 
 use super::cluster::Cluster;
-use super::text::{grouped, say};
 use anyhow::{Context, bail};
 use clap::Args;
 use rialto_base::types::Seq;
 use rialto_control::config::Config;
 use rialto_node::cluster::home::Mark;
 use rialto_node::cluster::view::NoVoid;
+use rialto_node::say;
+use rialto_node::text::grouped;
 use rialto_replay::guard::void::{found, good_name};
 use rialto_replay::guard::{DEATHS_MAX, Operator, Place, Void, crash};
 use rialto_replay::replay::voids;

@@ -1,11 +1,13 @@
 //! Sends acts, and says what became of them: as sentences, or as one JSON object.
 
 use super::{Console, notes};
-use crate::cli::text::{counted, money, say, with_causes};
-use crate::cli::voice::complain;
+use crate::cli::text::money;
 use rialto_base::types::{Alpha, Nanos};
 use rialto_control::admin::{self, Answer, Denial, Sequel, Sweep};
 use rialto_exchange::act::{Deed, Outcome, Record, Refusal};
+use rialto_node::say;
+use rialto_node::text::{counted, with_causes};
+use rialto_node::voice::complain;
 use serde_json::{Value, json};
 use std::process::ExitCode;
 

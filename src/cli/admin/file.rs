@@ -4,13 +4,14 @@
 //! The price is that both commands must run at the same time.
 
 use super::{Console, answer};
-use crate::cli::text::{counted, say};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_base::types::Alpha;
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::config::rows::{RowFaults, Rows};
 use rialto_exchange::act::{Deed, Limit, Outcome, Record, Standing, Why};
+use rialto_node::say;
+use rialto_node::text::counted;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use std::path::{Path, PathBuf};

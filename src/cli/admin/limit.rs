@@ -3,12 +3,13 @@
 use super::deeds::{keys, name, refusal};
 use super::verbs::{Flags, MemberLimits, SessionLimits, SymbolLimits, with_key_alias};
 use super::{Console, answer, look};
-use crate::cli::text::{money, say};
+use crate::cli::text::money;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::config::{self, Value};
 use rialto_exchange::act::{Deed, Limit, Target};
 use rialto_exchange::event::Shown;
+use rialto_node::say;
 use serde::Serialize;
 use serde_json::json;
 use std::process::ExitCode;

@@ -5,14 +5,15 @@
 use super::Console;
 use super::answer::{name, plain, record_json, utc};
 use super::verbs::{Listed, Look};
-use crate::cli::practice;
-use crate::cli::text::{money, say, time_of_day};
+use crate::cli::text::{money, time_of_day};
 use anyhow::{Context, anyhow};
 use rialto_base::types::{AccountNumbers, Nanos, Seq};
 use rialto_control::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
+use rialto_control::practice;
 use rialto_exchange::act::{Outcome, Record, Recorder};
 use rialto_exchange::event::Event;
 use rialto_exchange::roster::Roster;
+use rialto_node::say;
 use rialto_store::{DayView, LogIndex};
 use serde_json::{Value, json};
 use std::path::Path;

@@ -12,14 +12,16 @@ mod look;
 mod notes;
 mod verbs;
 
-use super::text::{say, with_causes};
-use super::{find, practice, void};
+use super::{find, void};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::admin::form::Names;
 use rialto_control::admin::{self, Client};
 use rialto_control::config::{Config, parse_address};
+use rialto_control::practice;
 use rialto_exchange::act::{Operator, Why};
+use rialto_node::say;
+use rialto_node::text::with_causes;
 use serde_json::json;
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
@@ -111,7 +113,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         let (outcome, reason) = answer::failure(&error);
         match a.common.json {
             true => say!("{:#}", json!({ "outcome": outcome, "refusal": reason })),
-            false => super::voice::complain(&format!("rialto: {reason}")),
+            false => rialto_node::voice::complain(&format!("rialto: {reason}")),
         }
         Ok(ExitCode::FAILURE)
     })

@@ -1,9 +1,9 @@
 //! What an operator should know beside the outcome of an act. It is found out with further questions to the port.
 
 use super::Console;
-use crate::cli::practice;
 use rialto_base::types::*;
 use rialto_control::admin::{Client, Error};
+use rialto_control::practice;
 use rialto_exchange::act::{Deed, Limit, Outcome, Record, Refusal, Target};
 
 /// Sentences for the answer. A question that fails changes nothing about the act, so it becomes a note too.

@@ -11,12 +11,13 @@ mod messages;
 mod restarts;
 mod stream;
 
-use super::text::{grouped, say};
 use super::witness::evidence::{EvidenceReader, Witness};
 use anyhow::{Context, ensure};
 use broker_file::BrokerFile;
 use clap::Args;
 use restarts::Restarts;
+use rialto_node::say;
+use rialto_node::text::grouped;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -3,13 +3,14 @@
 use super::manifest::{self, Manifest, draft_of, transfer};
 use super::{Progress, beside_config, end_of, services_dir};
 use crate::cli::days::{refuse_running, sync};
-use crate::cli::practice;
-use crate::cli::text::say;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::config::Config;
+use rialto_control::practice;
 use rialto_node::cluster::day_number;
 use rialto_node::day::Loss;
+use rialto_node::day::RESTORE_STAGE;
+use rialto_node::say;
 use rialto_node::topology::hot_place;
 use rialto_store::{FileStorage, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
@@ -35,20 +36,6 @@ pub struct Arguments {
     /// Carry the orders that are good till canceled. The market then begins halted
     #[arg(long)]
     keep_orders: bool,
-}
-
-/// Everything waits here, in the data directory, until all of it is checked.
-const STAGE: &str = "restore.partial";
-
-/// Err after a restore that has failed. A start would begin a new venue with the balances of the configuration.
-pub fn refuse_partial(config: &Config) -> anyhow::Result<()> {
-    let stage = config.data.join(STAGE);
-    ensure!(
-        !stage.exists(),
-        "a restore is not complete. Run `rialto restore` again, or remove {} to do without it",
-        stage.display()
-    );
-    Ok(())
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -96,7 +83,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     let config = practice::load(&a.config)?;
     check(&config, a.keep_orders)?;
-    let (data, stage, serve) = (&config.data, config.data.join(STAGE), services_dir(&config)?);
+    let (data, stage, serve) =
+        (&config.data, config.data.join(RESTORE_STAGE), services_dir(&config)?);
     DirBuilder::new()
         .recursive(true)
         .mode(0o750)

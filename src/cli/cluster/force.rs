@@ -1,7 +1,6 @@
 //! `rialto cluster force`: checks that this node is the best one left, and leaves it the request to become the only voter.
 
 use super::{Cluster, INSTRUCTION_MS, REPEAT_MS};
-use crate::cli::text::{grouped, say};
 use anyhow::{Context, bail};
 use rialto_base::clock::Clock;
 use rialto_control::config::Config;
@@ -10,6 +9,8 @@ use rialto_node::cluster::home::{self, Force, Identity};
 use rialto_node::cluster::view::NoForce;
 use rialto_node::cluster::{Place, day_name};
 use rialto_node::day::{Loss, last_time};
+use rialto_node::say;
+use rialto_node::text::grouped;
 use rialto_node::topology::{Joining, hot_place};
 use rialto_store::{files, newest_days};
 use std::time::Duration;

@@ -3,7 +3,6 @@
 mod force;
 mod table;
 
-use super::text::{grouped, say};
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use rialto_base::clock::{Clock, SystemClock};
@@ -11,6 +10,8 @@ use rialto_control::config::{ClusterConfig, Config, VOTERS_MAX};
 use rialto_net::{AnyPort, UdpPort};
 use rialto_node::cluster::view::View;
 use rialto_node::cluster::{Console, Instruction, Report, Role, Verb};
+use rialto_node::say;
+use rialto_node::text::grouped;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

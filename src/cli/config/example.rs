@@ -3,7 +3,7 @@
 //! Consumes the text of the example; produces the same text with this node's directories and ports, and with
 //! `[cluster]`. The files of all nodes can lie in one directory. Node 1 keeps the ports of the example.
 
-use crate::cli::practice::EXAMPLE;
+use rialto_control::practice::EXAMPLE;
 
 /// Public, like the other keys of the example.
 const GATEWAY_KEY: &str = "0505050505050505050505050505050505050505050505050505050505050505";

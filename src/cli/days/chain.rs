@@ -3,10 +3,10 @@
 //! Needs no configuration and no secret. `docs/audit.md` has the rules.
 
 use super::found::{FoundDay, State};
-use crate::cli::text::grouped;
 use anyhow::{Context, anyhow, bail, ensure};
 use rialto_base::types::parse_hex;
 use rialto_exchange::genesis::Link;
+use rialto_node::text::grouped;
 use rialto_replay::applier::read_genesis;
 use rialto_replay::chain::{
     PUBLIC_KEYS_FILE, Progress, PublicKey, SEAL_FILE, Seal, SealState, Statement, hex,

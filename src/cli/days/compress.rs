@@ -5,11 +5,12 @@
 
 use super::copy::plain_sum;
 use super::{FoundDay, space};
-use crate::cli::text::{counted, size};
 use anyhow::{Context, ensure};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use rialto_control::host::doctor::size;
+use rialto_node::text::counted;
 use rialto_store::{FileStorage, PlainFile};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};

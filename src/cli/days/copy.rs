@@ -5,8 +5,9 @@
 use super::FoundDay;
 use super::compress::{names, plain, pour};
 use super::space;
-use crate::cli::text::{counted, size};
 use anyhow::{Context, ensure};
+use rialto_control::host::doctor::size;
+use rialto_node::text::counted;
 use std::fs::{DirBuilder, File};
 use std::io::sink;
 use std::os::unix::fs::DirBuilderExt;

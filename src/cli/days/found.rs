@@ -1,7 +1,7 @@
 //! The days of a data directory as an operator sees them.
 
-use crate::cli::text::size;
 use anyhow::Context;
+use rialto_control::host::doctor::size;
 use rialto_exchange::genesis::begun_by;
 use rialto_exchange::rules::Rules;
 use rialto_store::{DayView, LogIndex, all_days, files, is_day};

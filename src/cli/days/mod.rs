@@ -10,7 +10,6 @@ mod export;
 mod found;
 mod pack;
 mod remove;
-pub(super) mod room;
 pub(super) mod space;
 mod take_back;
 mod verify;
@@ -20,18 +19,20 @@ pub(super) use copy::{sum, sync};
 pub(super) use take_back::refuse_running;
 pub(super) use verify::conserved;
 
-use super::practice;
-use super::text::{counted, say, size, with_causes};
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use found::FoundDay;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_control::config::serve::{self, Section};
-use rialto_control::config::{Config, Value};
+use rialto_control::config::Config;
+use rialto_control::host::doctor::size;
+use rialto_control::practice;
+use rialto_node::disk_room;
+use rialto_node::say;
+use rialto_node::service_dirs::services;
+use rialto_node::text::{counted, with_causes};
 use rialto_replay::applier::NoExchange;
 use rialto_store::Form;
 use serde_json::json;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -188,10 +189,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 fn list(data: &Path, config: Option<&Config>, json: bool) -> anyhow::Result<ExitCode> {
     let days = found::all(data)?;
     let room =
-        config.map(room::Watch::of).unwrap_or_default().look(data, SystemClock::new().wall());
+        config.map(disk_room::Watch::of).unwrap_or_default().look(data, SystemClock::new().wall());
     if json {
         let days: Vec<_> = days.iter().map(FoundDay::json).collect();
-        say!("{:#}", json!({ "days": days, "disk": room.as_ref().map(room::Room::status) }));
+        say!("{:#}", json!({ "days": days, "disk": room.as_ref().map(disk_room::Room::status) }));
         return Ok(ExitCode::SUCCESS);
     }
     say!("{:<13} {:>10}  {:<12} {:>4}  release", "day", "size", "state", "core");
@@ -289,52 +290,6 @@ fn each(
         say!("no day has ended yet");
     }
     Ok(ExitCode::from(u8::from(failed > 0)))
-}
-
-/// Where the services of `rialto serve` keep their files: `serve.data` of the configuration, and of the file
-/// `serve.toml` beside it, which the package installs. Err: one of them cannot be read, or there is no configuration and
-/// no note where services keep theirs by default: some service may need every day.
-pub(super) fn services(config: Option<&Config>, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
-    let own = serve_data(path)?.unwrap_or(path.with_file_name("serve"));
-    let packaged = serve_data(&path.with_file_name("serve.toml"))?.filter(|place| *place != own);
-    let places: Vec<PathBuf> = [own].into_iter().chain(packaged).collect();
-    if config.is_none() && !places.iter().any(|place| place.join("read").is_dir()) {
-        bail!(
-            "there is no {}, so nothing says which days the services of `rialto serve` still need: name the \
-             configuration with --config, or the services' data directory with --services (an empty one if you use no \
-             services)",
-            path.display()
-        );
-    }
-    Ok(places)
-}
-
-/// `serve.data` of a configuration, as the services read it; `None` when there is no such file.
-fn serve_data(file: &Path) -> anyhow::Result<Option<PathBuf>> {
-    let wrong = || {
-        format!(
-            "{} says where the services note which days they need, and cannot be read (run this as root, or name \
-             that directory with --services)",
-            file.display()
-        )
-    };
-    let text = match std::fs::read_to_string(file) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        text => text.with_context(wrong)?,
-    };
-    // The error would show a line, perhaps one with a secret.
-    let table = serve::table(serve::values_of(file, &text).ok().with_context(wrong)?);
-    let is_in_home =
-        matches!(table.get("data"), Some(Value::String(text)) if serve::is_in_home(text));
-    match serve::data(&mut Section::new("serve", table), file) {
-        // The services may run as another user, who has another home directory.
-        Some(place) if !is_in_home || place.join("read").is_dir() => Ok(Some(place)),
-        _ => bail!(
-            "{}: serve.data names no directory of the services for this user: correct it, run this as the user of the services, or \
-             name their directory with --services",
-            file.display()
-        ),
-    }
 }
 
 #[cfg(test)]

@@ -2,8 +2,9 @@
 
 use super::compress::plain;
 use super::{FoundDay, space, sync};
-use crate::cli::text::{counted, size};
 use anyhow::{Context, bail};
+use rialto_control::host::doctor::size;
+use rialto_node::text::counted;
 use rialto_store::{Conversion, EndedSegments, FileStorage, Form, StoreError};
 use std::fs::{File, Metadata};
 use std::os::unix::fs::{MetadataExt, fchown};

@@ -6,11 +6,13 @@
 
 use super::FoundDay;
 use super::found::all;
-use crate::cli::text::{counted, say, size};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::{Config, date_days};
+use rialto_control::host::doctor::size;
+use rialto_node::say;
+use rialto_node::text::counted;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -1,12 +1,13 @@
 //! `rialto days take-back`: undoes a day that a wrong clock has begun.
 
 use super::sync;
-use crate::cli::text::{counted, say};
 use anyhow::{Context, bail, ensure};
 use rialto_control::config::Config;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_node::cluster::home;
 use rialto_node::day::taken_back;
+use rialto_node::say;
+use rialto_node::text::counted;
 use rialto_node::topology::hot_place;
 use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
 use std::process::ExitCode;

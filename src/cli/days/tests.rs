@@ -2,11 +2,12 @@ use super::compress::{compress, expected};
 use super::copy::copy;
 use super::found::{FoundDay, State, is_itself_a_day};
 use super::remove::{Service, complete, judge};
-use super::{room, services};
 use crate::cli::Arguments;
 use clap::Parser;
 use rialto_base::types::Nanos;
 use rialto_control::config::date_days;
+use rialto_node::disk_room;
+use rialto_node::service_dirs::services;
 use rialto_store::{Day, DaySpec};
 use std::fs;
 use std::path::Path;
@@ -194,17 +195,17 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
     };
     let day = stored(home.path());
     let now = now(day.dir.metadata().unwrap());
-    let young = room::Watch::default().look(home.path(), now).unwrap();
+    let young = disk_room::Watch::default().look(home.path(), now).unwrap();
     // It is younger than an hour.
     assert!(young.bytes_per_day >= 24 * 300_000, "{young:?}");
     let later = |hours: u64| {
-        room::Watch::default().look(home.path(), now.plus(hours * 3_600_000_000_000)).unwrap()
+        disk_room::Watch::default().look(home.path(), now.plus(hours * 3_600_000_000_000)).unwrap()
     };
     let rate = later(25).bytes_per_day;
     assert!((300_000..600_000).contains(&rate), "{rate}");
-    let last_hour = room::Room { free_bytes: 10, bytes_per_day: 240, bytes_per_minute: 0 };
+    let last_hour = disk_room::Room { free_bytes: 10, bytes_per_day: 240, bytes_per_minute: 0 };
     assert!(last_hour.text().ends_with("full in 1 hour"), "{}", last_hour.text());
-    let sooner = room::Room { free_bytes: 9, ..last_hour };
+    let sooner = disk_room::Room { free_bytes: 9, ..last_hour };
     assert_eq!(sooner.time_left().unwrap(), "less than an hour");
     let old = later(8 * 24);
     assert_eq!((old.bytes_per_day, old.full_in_hours()), (0, None));
@@ -212,7 +213,7 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
     let end = now.plus(72 * 3_600_000_000_000);
     let changed = std::time::UNIX_EPOCH + std::time::Duration::from_nanos(end.0);
     fs::File::open(&day.dir).unwrap().set_modified(changed).unwrap();
-    let third = room::Watch::default().look(home.path(), end).unwrap().bytes_per_day;
+    let third = disk_room::Watch::default().look(home.path(), end).unwrap().bytes_per_day;
     assert!((100_000..200_000).contains(&third), "{third}");
 }
 

@@ -6,8 +6,9 @@
 use super::cluster::{Failover, Kill};
 use super::exchange::{Exchange, rialto};
 use super::plan::{BROKERS, Plan};
-use crate::cli::text::{grouped, say};
 use anyhow::{Context, ensure};
+use rialto_node::say;
+use rialto_node::text::grouped;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Stdio;

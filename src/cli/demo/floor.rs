@@ -2,7 +2,7 @@
 
 use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, key, user};
-use crate::cli::text::{money, say};
+use crate::cli::text::money;
 use anyhow::{Context, bail};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
@@ -11,6 +11,7 @@ use rialto_base::wire::ouch::{self, Instructions, Outbound};
 use rialto_client::broker::*;
 use rialto_client::subscriber::*;
 use rialto_net::{AnyPort, LossyPort, UdpPort};
+use rialto_node::say;
 use std::net::SocketAddrV4;
 
 /// The only symbol.

@@ -22,7 +22,6 @@ mod report;
 mod serve;
 mod viewer;
 
-use super::text::{grouped, say};
 use anyhow::{Context, bail};
 use clap::Args;
 use cluster::Failover;
@@ -38,6 +37,8 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_load::Pace;
 use rialto_load::flow::{BboReader, CommandReader, Synthetic, SyntheticOptions};
 use rialto_net::xdp::PathWish;
+use rialto_node::say;
+use rialto_node::text::grouped;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitCode};

@@ -1,7 +1,7 @@
 //! `rialto demo --serve`: a market that goes on until somebody ends it, and `rialto-serve` that shows it.
 
 use super::super::serve::{MISSING, program};
-use super::super::text::{money, say};
+use super::super::text::money;
 use super::exchange::{Exchange, Signal};
 use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan};
@@ -12,6 +12,7 @@ use rialto_base::types::*;
 use rialto_control::config::{Config, SERVE_PUBLIC, SERVE_TRADE};
 use rialto_load::Pace;
 use rialto_load::flow::{SymbolFlow, Synthetic, SyntheticOptions};
+use rialto_node::say;
 use std::fmt::Write;
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::net::{Ipv4Addr, TcpListener};

@@ -3,7 +3,7 @@
 use super::interrupt::Interrupt;
 use super::plan::Plan;
 use crate::cli::mirror::SessionLog;
-use crate::cli::text::{grouped, money};
+use crate::cli::text::money;
 use anyhow::bail;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::SessionName;
@@ -12,6 +12,7 @@ use rialto_client::subscriber::{
 };
 use rialto_load::Tally;
 use rialto_net::{AnyPort, LossyPort, UdpPort};
+use rialto_node::text::grouped;
 use std::io::{IsTerminal, Write};
 use std::net::SocketAddrV4;
 use std::sync::Arc;

@@ -2,12 +2,12 @@
 
 use super::Arguments;
 use super::levels::Level;
-use crate::cli::practice;
-use crate::cli::voice::complain;
 use anyhow::Context;
 use rialto_base::types::{Alpha, User};
 use rialto_client::subscriber::{SnapshotError, SnapshotServer, SnapshotState};
 use rialto_control::config::{Config, SnapshotsConfig};
+use rialto_control::practice;
+use rialto_node::voice::complain;
 use std::net::SocketAddr;
 
 /// Name and password for a snapshot server, for hosts without the exchange's configuration.

@@ -1,9 +1,9 @@
 //! How following a feed went: the summary at the end, for people and for programs.
 
 use super::standing::Standing;
-use crate::cli::text::grouped;
 use rialto_base::types::SessionName;
 use rialto_client::subscriber::{FeedCounters, OtherVenue};
+use rialto_node::text::grouped;
 use std::fmt::Write as _;
 use std::io;
 

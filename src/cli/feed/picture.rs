@@ -1,9 +1,10 @@
 //! A book and a message as people read them.
 
-use crate::cli::text::{grouped, money, time_of_day};
+use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
 use rialto_base::wire::itch::{AnyMessage, Imbalance, ItchError, Message, Notice, Prefix};
 use rialto_client::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
+use rialto_node::text::grouped;
 use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
 

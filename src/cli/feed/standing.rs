@@ -4,8 +4,9 @@
 //! The venue sends a packet every second at least, so silence is known within seconds. Must not know sockets or
 //! books.
 
-use crate::cli::text::{grouped, time_of_day};
+use crate::cli::text::time_of_day;
 use rialto_base::types::Nanos;
+use rialto_node::text::grouped;
 use std::collections::VecDeque;
 use std::fmt::{self, Display};
 

@@ -3,12 +3,14 @@
 pub(super) mod sheet;
 mod texts;
 
-use super::text::{counted, grouped, money, say};
+use super::text::money;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use rialto_control::config::lists::{LISTS, List};
 use rialto_control::config::rows::{RowFaults, Rows};
 use rialto_control::config::{Config, Fault, MEMBERS_MAX, Table, Value, serve};
+use rialto_node::say;
+use rialto_node::text::{counted, grouped};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Write};

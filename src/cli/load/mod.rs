@@ -3,15 +3,16 @@
 mod target;
 
 use super::demo::Interrupt;
-use super::practice;
-use super::text::{counted, grouped, say};
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
+use rialto_control::practice;
 use rialto_load::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
 use rialto_load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
 use rialto_net::xdp::PathWish;
+use rialto_node::say;
+use rialto_node::text::{counted, grouped};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

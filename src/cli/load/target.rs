@@ -2,19 +2,20 @@
 
 use super::Arguments;
 use crate::cli::order::read_key;
-use crate::cli::practice;
-use crate::cli::text::{grouped, money};
+use crate::cli::text::money;
 use anyhow::{Context, ensure};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
 use rialto_client::broker::{Broker, BrokerConfig, StartAt};
 use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 use rialto_control::config::{Config, SessionConfig};
+use rialto_control::practice;
 use rialto_exchange::genesis::Genesis;
 use rialto_load::Driver;
 use rialto_load::flow::SymbolFlow;
 use rialto_net::facing;
 use rialto_net::xdp::ClientPorts;
+use rialto_node::text::grouped;
 use rialto_store::{DayView, FileStorage, newest_days};
 use std::net::{Ipv4Addr, SocketAddrV4};
 

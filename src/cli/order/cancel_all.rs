@@ -5,13 +5,13 @@ use super::REFUSED;
 use super::output::side_text;
 use super::requests::Answer;
 use super::session::Session;
-use crate::cli::text::counted;
 use anyhow::bail;
 use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_client::broker::{
     Change, Gone, OrderFilter, OrderState, OwnOrder, SendError, refusal_text,
 };
+use rialto_node::text::counted;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::process::ExitCode;

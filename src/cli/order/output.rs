@@ -1,13 +1,14 @@
 //! What `rialto order` prints on standard output: lines for people, or one JSON object for each of them.
 
 use super::details::{Details, fee_text};
-use crate::cli::text::{money, say, time_of_day};
+use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{
     Cross, GoodTill, Instructions, Notice, Outbound, Request, Response, refused_replace,
 };
 use rialto_client::broker::{NoticeWords, ResponseWords};
 use rialto_control::config::date_text;
+use rialto_node::say;
 use serde_json::{Value, json};
 
 /// The form of the lines.

@@ -7,7 +7,6 @@
 use super::evidence::{EvidenceWriter, Witness};
 use super::tap::{SharedCopies, TapPort};
 use super::{PATIENCE_NS, QUIET_NS, Stop, records};
-use crate::cli::text::say;
 use anyhow::ensure;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
@@ -17,6 +16,7 @@ use rialto_client::broker::*;
 use rialto_control::config::Config;
 use rialto_load::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
 use rialto_net::UdpPort;
+use rialto_node::say;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;

@@ -3,13 +3,13 @@
 use super::evidence::{EvidenceWriter, Witness};
 use super::tap::{SharedCopies, TapPort};
 use super::{PATIENCE_NS, QUIET_NS, Stop};
-use crate::cli::text::say;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_client::subscriber::{FeedHandler, FeedListener, FeedOptions};
 use rialto_control::config::Config;
 use rialto_net::{AnyPort, LossyPort, UdpPort};
+use rialto_node::say;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::process::ExitCode;

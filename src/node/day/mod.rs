@@ -61,6 +61,9 @@ use rialto_store::{
 use std::path::Path;
 use std::sync::Arc;
 
+/// In the data directory: where `rialto restore` collects the files until it has all of them.
+pub const RESTORE_STAGE: &str = "restore.partial";
+
 /// The day that a start serves.
 pub struct OpenDay {
     /// Its logs.

@@ -7,7 +7,6 @@ mod moment;
 mod rows;
 
 use super::found::{self, FoundDay};
-use crate::cli::text::counted;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use moment::{Moment, Range};
@@ -15,6 +14,7 @@ use rialto_base::types::Nanos;
 use rialto_control::config::{date_days, date_text};
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Link;
+use rialto_node::text::counted;
 use rialto_replay::applier::read_genesis;
 use rialto_store::{DayView, LogIndex};
 use rows::Rows;

@@ -4,9 +4,10 @@
 //! and the running exchange. That one also remembers what was free: other programs fill the disk too. Must not change
 //! anything.
 
-use crate::cli::text::{counted, size};
+use crate::text::counted;
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
+use rialto_control::host::doctor::size;
 use rialto_control::status::Disk;
 use rialto_store::files;
 use std::collections::{BTreeMap, VecDeque};
@@ -95,8 +96,8 @@ pub fn services_bytes(config: &Config) -> u64 {
         let path = std::path::absolute(path).ok()?;
         path.ancestors().find_map(|dir| dir.metadata().ok()).map(|meta| meta.dev())
     };
-    let is_set_up = crate::cli::config::has_services(&config.path);
-    let places = super::services(Some(config), &config.path).unwrap_or_default();
+    let is_set_up = crate::service_dirs::has_services(&config.path);
+    let places = crate::service_dirs::services(Some(config), &config.path).unwrap_or_default();
     let is_here =
         |place: &PathBuf| (is_set_up || place.exists()) && disk(place) == disk(&config.data);
     if places.iter().any(is_here) { config.sizing().services() } else { 0 }
@@ -244,7 +245,7 @@ mod tests {
         let percent = |tables: &str| {
             let (path, market) = (
                 home.path().join("rialto.toml"),
-                crate::cli::practice::EXAMPLE.split("\n[[serve").next().unwrap(),
+                rialto_control::practice::EXAMPLE.split("\n[[serve").next().unwrap(),
             );
             std::fs::write(&path, format!("{market}\n{tables}")).unwrap();
             Watch::of(&Config::load(&path).unwrap()).services_percent

@@ -3,8 +3,8 @@
 //! They may have another user and another file, and lack the cluster's key. So `status.json` names a port on loopback and a
 //! token. The process that takes orders answers each new status with that token and a digest of its keys, as text.
 
+use crate::cluster::Shared;
 use rialto_control::status::cluster::Pulse;
-use rialto_node::cluster::Shared;
 use std::net::{Ipv4Addr, UdpSocket};
 
 /// Services that have missed so many looks in a row have stopped. That is longer than their restart.

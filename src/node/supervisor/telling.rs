@@ -1,12 +1,14 @@
 //! What an operator wants to know of a start: the day, what was carried, what is wrong, and the line `ready`.
 
 use super::{SECOND, day_name};
-use crate::cli::text::{grouped, say, size};
+use crate::say;
+use crate::text::grouped;
+use crate::topology::Venue;
 use rialto_base::clock::Clock;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{Config, Durability};
+use rialto_control::host::doctor::size;
 use rialto_control::host::sandbox::{Layer, Sandbox};
-use rialto_node::topology::Venue;
 use rialto_store::Medium;
 
 /// A recovery longer than this is told with its parts.

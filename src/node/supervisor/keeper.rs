@@ -6,16 +6,15 @@
 //! its output: `pid N`, `none`, `diverged`. Ends with its input, or with the venue. Opens no socket, and has no
 //! capability. For a node of a cluster it also reads the configuration when that changes, and says `edit` and its JSON.
 
-use crate::cli::shadow::{DIVERGED, STARVED, die_with, orphaned};
-use crate::cli::voice;
+use crate::cluster::Edit;
+use crate::supervisor::child::{die_with, orphaned};
+use crate::voice;
 use anyhow::Context;
-use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, files_named_by};
 use rialto_control::host::sandbox;
 use rialto_control::status;
-use rialto_node::cluster::Edit;
 use rialto_replay::snapshot;
 use rialto_store::files;
 use std::io::{ErrorKind, Read, Write};
@@ -29,22 +28,18 @@ use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// Runs the shadow process of the running day, which makes its snapshots
-#[derive(Args, Debug)]
-pub struct Arguments {
-    /// Ends when this process is no longer the parent
-    #[arg(long)]
-    parent: u32,
-    /// The configuration of a cluster's node
-    #[arg(long)]
-    config: Option<PathBuf>,
-}
-
+/// Exit code of a shadow whose day says something else than its commands: starting it again is in
+/// vain.
+pub const DIVERGED: u8 = 3;
+/// Exit code of a kept shadow that has given way, and has then got too little CPU time. A process cannot raise its
+/// priority again, so the keeper starts another one at once.
+pub const STARVED: u8 = 4;
 /// How often it looks after the shadow.
 const LOOK: Duration = Duration::from_millis(200);
 
-pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    die_with(Some(a.parent));
+/// The keeper's process, until its input ends or `parent` is no longer its parent. `config` is the file of a cluster's node.
+pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
+    die_with(Some(parent));
     sandbox::drop_capabilities(); // what is left of them harms nobody
     // A terminal's Ctrl-C and a service manager's SIGTERM are for the venue: the end of the input says
     // when to go.
@@ -64,8 +59,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     });
     let mut keeper: Option<Keeper> = None;
     let mut told = String::new();
-    let mut watched = a.config.map(Watched::new);
-    while !orphaned(Some(a.parent)) {
+    let mut watched = config.map(Watched::new);
+    while !orphaned(Some(parent)) {
         if let Some(edit) = watched.as_mut().and_then(Watched::edited) {
             let _ = writeln!(std::io::stdout(), "edit {}", serde_json::to_string(&edit)?);
         }

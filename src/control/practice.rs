@@ -4,8 +4,7 @@
 //! when the path is the default one and no file is there. It lies in the same directory either way, so that the
 //! file can be written and changed later, and the day goes on.
 
-use anyhow::Context;
-use rialto_control::config::{Config, ConfigError, FeedConfig, LevelConfig};
+use crate::config::{Config, ConfigError};
 use std::path::Path;
 
 /// Where commands look when nobody names a file.
@@ -20,16 +19,6 @@ pub fn load(path: &Path) -> Result<Config, ConfigError> {
         true => Config::parse(path, EXAMPLE),
         false => Config::load(path),
     }
-}
-
-/// The feeds that rialto-serve sends for the exchange at `path`, whose own feed is `exchange`.
-pub fn load_levels(path: &Path, exchange: &FeedConfig) -> anyhow::Result<[LevelConfig; 3]> {
-    let text = match is_built_in(path) {
-        true => EXAMPLE.into(),
-        false => std::fs::read_to_string(path)
-            .with_context(|| format!("{} cannot be read", path.display()))?,
-    };
-    Ok(LevelConfig::parse(path, &text, exchange)?)
 }
 
 /// True when `path` stands for the built-in example.

@@ -5,6 +5,7 @@
 
 use super::alarms::disk::Disk;
 use super::keeper::Shadows;
+use crate::topology::Venue;
 use anyhow::Context;
 use rialto_base::agent::{IdleStrategy, RunnerHandle};
 use rialto_base::counters::Distribution;
@@ -16,7 +17,6 @@ use rialto_control::status::{
     self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
 };
 use rialto_exchange::command::{Mode, Phase};
-use rialto_node::topology::Venue;
 use rialto_store::LogIndex;
 use std::collections::BTreeMap;
 use std::path::Path;

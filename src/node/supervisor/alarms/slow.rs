@@ -4,7 +4,7 @@
 //! line when it begins.
 
 use super::begins;
-use crate::cli::text::grouped;
+use crate::text::grouped;
 use rialto_base::agent::{IdleStrategy, RunnerHandle};
 use rialto_base::types::Nanos;
 use std::collections::BTreeMap;

@@ -9,7 +9,7 @@
 
 use super::NEXT_PROCESS;
 use super::link::KeptLink;
-use crate::cli::shadow::{die_with, orphaned};
+use crate::supervisor::child::{die_with, orphaned};
 use anyhow::Context;
 use libc::{SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, c_int};
 use rustix::process::{self, Pid, Signal, WaitOptions, WaitStatus};

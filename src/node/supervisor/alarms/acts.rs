@@ -3,7 +3,7 @@
 //! Consumes its counters and its summary; produces log lines.
 
 use super::begins;
-use crate::cli::text::grouped;
+use crate::text::grouped;
 use rialto_base::types::Nanos;
 use rialto_control::status::Admin;
 

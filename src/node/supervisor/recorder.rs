@@ -5,13 +5,13 @@
 //! added. On the thread that writes `status.json`, never on one with agents. A file that cannot be written is no
 //! reason to stop trading: the minute is missing.
 
-use crate::cli::minutes::{FILE, HEAD, Line};
+use crate::supervisor::minutes::{FILE, HEAD, Line};
+use crate::topology::Venue;
 use rialto_base::agent::Duty;
 use rialto_base::counters::Distribution;
 use rialto_base::types::Nanos;
 use rialto_control::config::date_text;
 use rialto_control::status::{Percentiles, Recent};
-use rialto_node::topology::Venue;
 use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::Write;

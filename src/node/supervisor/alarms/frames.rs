@@ -3,9 +3,9 @@
 //! Consumes the counters of NIC and card; produces log lines. Anybody on the network can send bad frames, so a cause gets
 //! one line a minute at most.
 
-use crate::cli::text::grouped;
+use crate::text::grouped;
+use crate::topology::CARD_COUNTERS;
 use rialto_base::types::Nanos;
-use rialto_node::topology::CARD_COUNTERS;
 
 /// Agent, counter, and what happened to the frames that it counts.
 #[rustfmt::skip]

@@ -9,7 +9,8 @@ mod feed;
 mod frames;
 mod slow;
 
-use crate::cli::text::{grouped, with_causes};
+use crate::text::{grouped, with_causes};
+use crate::topology::Venue;
 use feed::FeedAlarms;
 use frames::LostFrames;
 use rialto_base::clock::Clock;
@@ -20,7 +21,6 @@ use rialto_control::status::Status;
 use rialto_exchange::command::Mode;
 use rialto_net::capture::CaptureCounters;
 use rialto_net::xdp::LINK_GONE;
-use rialto_node::topology::Venue;
 use rialto_path::gateway::Refusals;
 use rialto_store::LogIndex;
 use slow::SlowAgents;
@@ -372,7 +372,8 @@ mod tests {
 
     #[test]
     fn a_snapshot_that_is_too_old_for_a_restart_in_five_seconds_is_told_once() {
-        let config = Config::parse("rialto.toml".as_ref(), crate::cli::practice::EXAMPLE).unwrap();
+        let config =
+            Config::parse("rialto.toml".as_ref(), rialto_control::practice::EXAMPLE).unwrap();
         let mut status: Status =
             serde_json::from_str(include_str!("../../control/status/0.2.0.json")).unwrap();
         let mut alarms = Alarms::default();

@@ -1,8 +1,12 @@
 //! Opening a day: waits for its hour and for the host's addresses, and reads the configuration anew for each day.
 
 use super::link::KeptLink;
-use super::{Arguments, STATUS_INTERVAL, load, node};
-use crate::cli::text::{say, with_causes};
+use super::{Options, STATUS_INTERVAL, load, node};
+use crate::StartError;
+use crate::day::{Next, next_day, rehearse, timekeeper};
+use crate::say;
+use crate::text::with_causes;
+use crate::topology::{Joining, Venue, missing_address};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::admin::night::Night;
@@ -10,9 +14,6 @@ use rialto_control::config::spoken as hours;
 use rialto_control::config::{Config, HOURS_FILE};
 use rialto_control::host::aside::leave_order_path;
 use rialto_control::host::sandbox::Sandbox;
-use rialto_node::StartError;
-use rialto_node::day::{Next, next_day, rehearse, timekeeper};
-use rialto_node::topology::{Joining, Venue, missing_address};
 use rialto_store::{FileStorage, Storage, files};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -25,7 +26,7 @@ pub(super) const RETRY: Duration = Duration::from_secs(2);
 /// ends a process that was just started; one that has waited or served tells it, and tries again
 /// until it is mended.
 pub(super) fn open(
-    a: &Arguments,
+    options: &Options,
     config: &mut Config,
     first: bool,
     sandbox: &mut Sandbox,
@@ -48,12 +49,12 @@ pub(super) fn open(
         // Hours and calendar may change while nobody trades, and the host's clock may be set back.
         if waiting && (now < looked || now.since(looked) >= RETRY.as_nanos() as u64) {
             looked = now;
-            match load(a) {
+            match load(options) {
                 Ok(read) => *config = read,
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
         }
-        crate::cli::backup::restore::refuse_partial(config)?;
+        refuse_partial(config)?;
         let joins = Joining::applies(config, &FileStorage)?;
         // A node of a cluster has a timekeeper of its own.
         if !joins {
@@ -82,7 +83,7 @@ pub(super) fn open(
                 (waiting, looked) = (true, now);
                 say!("waiting for {next}, in {}", time_left(until, &clock));
                 announced = next;
-                let said = load(a).map_err(anyhow::Error::from);
+                let said = load(options).map_err(anyhow::Error::from);
                 if let Err(error) = said.and_then(|c| Ok(rehearse(&c, &files(), clock.now())?)) {
                     tell(not_as_it_is(&error));
                 }
@@ -97,7 +98,7 @@ pub(super) fn open(
             continue; // that took a while: the day may be another one
         }
         if waiting && !joins {
-            match load(a) {
+            match load(options) {
                 Ok(read) => *config = read,
                 Err(error) => {
                     tell(not_now(&error.into()));
@@ -107,7 +108,7 @@ pub(super) fn open(
             }
         }
         leave_order_path(config);
-        let joined = match joins.then(|| node::join(a, config, stop, &mut tell)).transpose() {
+        let joined = match joins.then(|| node::join(options, config, stop, &mut tell)).transpose() {
             Ok(Some(None)) => continue,
             Ok(joined) => joined.flatten(),
             Err(error) if waiting && matches!(error.downcast_ref(), Some(StartError::Store(_))) => {
@@ -147,6 +148,17 @@ pub(super) fn open(
         }
     }
     Ok(None)
+}
+
+/// Err after a restore that has failed. A start would begin a new venue with the balances of the configuration.
+fn refuse_partial(config: &Config) -> anyhow::Result<()> {
+    let stage = config.data.join(crate::day::RESTORE_STAGE);
+    anyhow::ensure!(
+        !stage.exists(),
+        "a restore is not complete. Run `rialto restore` again, or remove {} to do without it",
+        stage.display()
+    );
+    Ok(())
 }
 
 /// Answers at the admin port. `times`: as in [`Night::serve`]. `is_new`: `config` was just read, and may have other operators.

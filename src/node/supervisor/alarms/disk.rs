@@ -1,9 +1,9 @@
 //! The alarm about a disk that will soon be full.
 
-use crate::cli::days::room::{ALARM_HOURS, Room, Watch};
-use crate::cli::text::size;
+use crate::disk_room::{ALARM_HOURS, Room, Watch};
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
+use rialto_control::host::doctor::size;
 use rialto_control::status;
 use std::path::Path;
 
@@ -13,7 +13,7 @@ const OVER_HOURS: u64 = ALARM_HOURS * 5 / 4;
 
 /// The room on the disk of the data directory, looked at once a minute.
 #[derive(Default)]
-pub(in crate::cli) struct Disk {
+pub(crate) struct Disk {
     looked: Option<Nanos>,
     watch: Watch,
     room: Option<Room>,

@@ -62,13 +62,25 @@ fn colours(terminal: bool, no_color: Option<std::ffi::OsString>) -> bool {
     terminal && no_color.is_none_or(|value| value.is_empty())
 }
 
-/// A line for standard output; false when this process has not begun to speak in this way.
-pub fn say(line: &str) -> bool {
-    let speaks = VOICE.get().is_some();
-    if speaks {
-        Said(0).line(line);
+/// `println!` through [`voice::print_line`](crate::voice::print_line).
+#[macro_export]
+macro_rules! say {
+    ($($text:tt)*) => { $crate::voice::print_line(format_args!($($text)*)) };
+}
+
+/// Writes a line to standard output. If the reader has gone (`rialto demo | head`), it writes nothing. After [`begin`] it never waits.
+///
+/// # Panics
+///
+/// Before [`begin`], on any other error of standard output.
+pub fn print_line(line: std::fmt::Arguments<'_>) {
+    if VOICE.get().is_some() {
+        return Said(0).line(&line.to_string());
     }
-    speaks
+    match writeln!(io::stdout(), "{line}") {
+        Err(e) if e.kind() != io::ErrorKind::BrokenPipe => panic!("standard output: {e}"),
+        _ => {}
+    }
 }
 
 /// A line for standard error, which may fail.

@@ -1,19 +1,19 @@
 //! The supervisor's part of a cluster's node: joins the cluster, reports what changes, and ends the day with the others.
 
 use super::opening::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
-use super::{Arguments, STATUS_INTERVAL, load};
-use crate::cli::text::say;
+use super::{Options, STATUS_INTERVAL, load};
+use crate::cluster::home::Force;
+use crate::cluster::view::View;
+use crate::cluster::{Edit, Report, Role, Shared};
+use crate::day::rehearse;
+use crate::say;
+use crate::topology::{Joined, Joining};
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
 use rialto_control::status::cluster;
-use rialto_node::cluster::home::Force;
-use rialto_node::cluster::view::View;
-use rialto_node::cluster::{Edit, Report, Role, Shared};
-use rialto_node::day::rehearse;
-use rialto_node::topology::{Joined, Joining};
 use rialto_store::{FileStorage, files};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ const CLOCK_OFFSET_MS_MAX: u64 = 250;
 /// Runs the node until it has an open day. `None`: the process must stop, or the node must be opened again. Reads the
 /// configuration again every 2 s, and gives faults to `tell`.
 pub(super) fn join(
-    a: &Arguments,
+    options: &Options,
     config: &mut Config,
     stop: &AtomicBool,
     tell: &mut dyn FnMut(String),
@@ -78,7 +78,7 @@ pub(super) fn join(
             Err(error) => tell(not_now(&error.into())),
         }
         if is_due(&mut loaded, RETRY) {
-            match load(a) {
+            match load(options) {
                 Ok(read) => *config = read,
                 Err(error) => tell(not_as_it_is(&error.into())),
             }
@@ -202,7 +202,7 @@ impl Node {
         let saved =
             saved.context("the Raft file cannot be saved, so a reboot counts as a loss of memory");
         saved.or_else(|error| {
-            tracing::warn!("{}", crate::cli::with_causes(&error));
+            tracing::warn!("{}", crate::text::with_causes(&error));
             Ok(())
         })
     }
