@@ -49,14 +49,17 @@
 //!
 //! # Compatibility
 //!
-//! Source code that uses the modules on this page, or what the examples use, keeps compiling with later releases. Modules
-//! that this page does not list are public only because rialto's own programs need them. `ARCHITECTURE.md` describes them.
+//! Source code that uses the documented items of this crate, of `rialto-client` or of `af_xdp` keeps compiling with later releases,
+//! and behaves as before. That includes all of [`exchange`], which programs embed. So a released type that is not `non_exhaustive`
+//! gets no new field or variant, and an item that moves keeps its old path.
+//!
+//! Hidden items are public only because rialto's own programs need them. The crates below this one, such as `rialto-exchange`, and
+//! the library of `rialto-serve` can change with each release. `ARCHITECTURE.md` describes them.
+#![allow(clippy::disallowed_types)] // it gives the frozen views their released paths
 
 pub use rialto_client as client;
 #[doc(inline)]
 pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};
-#[doc(inline)]
-pub use rialto_control::config;
 #[cfg(feature = "cli")]
 #[doc(inline)]
 pub use rialto_load::flow;
@@ -101,4 +104,15 @@ pub mod exchange {
         genesis, mass, matching, naive, order_book, roster, rules, snapshot, state_hash, ticks,
         view,
     };
+}
+
+pub mod config {
+    //! The configuration: one TOML text, or the same values from a program, becomes a checked [`Config`].
+    //!
+    //! Reading it opens no socket and no log. An error has every fault at once, each with file, key, value and what is allowed.
+
+    #[doc(inline)]
+    pub use rialto_control::compat::{Config, Later, Tiers, TradingConfig};
+    #[doc(inline)]
+    pub use rialto_control::config::*;
 }

@@ -1,6 +1,7 @@
 //! No allocation on the order path's thread of a whole venue over AF_XDP, once warm: the venue as it
 //! is started, its threads and all, on one end of a veth pair; a broker and orders on the other.
 //! A binary of its own: its threads are told apart by their names.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 #[path = "it/counting.rs"]
 mod counting;

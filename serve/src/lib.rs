@@ -9,6 +9,9 @@
 //! ended days; [`saved`] states spare them the whole day after a restart; [`node`] says whether this host of a cluster trades and sends;
 //! [`metrics`] tells operators, and [`operate`] is their page; [`http`] has the listeners; [`app`] puts the routes of a listener together,
 //! [`services`] all of it.
+//!
+//! **This library is no interface.** Its items are public only for the program and its tests, and any release can change them. What
+//! stays are the routes, protocols, files and tables of the program.
 
 pub mod values;
 pub mod columns;

@@ -141,7 +141,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     };
     say!("  durability {survives}");
     say!("  a day of {} messages (capacity.orders_per_day) needs", grouped(s.orders_per_day));
-    let form = if config.later().pack { ", packed" } else { "" };
+    let form = if config.pack { ", packed" } else { "" };
     say!("    disk    {:>9}  command log{form}", size(s.command_log));
     say!("    disk    {:>9}  event log{form}", size(s.event_log));
     say!(

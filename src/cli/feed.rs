@@ -21,8 +21,7 @@ use rialto_base::agent::{Runner, RunnerOptions};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::{SessionName, Symbol};
 use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
-use rialto_control::config::LevelConfig;
-use rialto_control::config::{Config, FeedConfig, parse_address};
+use rialto_control::config::{Config, FeedConfig, LevelConfig, parse_address};
 use rialto_control::practice;
 use rialto_net::{LossyPort, Port, UdpPort};
 use rialto_node::say;
@@ -130,7 +129,7 @@ pub(super) struct LineInterfaces {
 impl LineInterfaces {
     /// Those of lines A and B. For a line without its option, the venue's own, if this host has that address.
     pub(super) fn or_of(&self, venue: Option<&Config>) -> [Option<Ipv4Addr>; 2] {
-        let [a, b] = venue.map_or([None; 2], |config| config.later().line_interfaces);
+        let [a, b] = venue.map_or([None; 2], |config| config.routes.line_interfaces);
         let here =
             |own: Option<Ipv4Addr>| own.filter(|own| af_xdp::Interface::with_address(*own).is_ok());
         [self.interface_a.or(here(a)), self.interface_b.or(here(b))]

@@ -1,10 +1,11 @@
 //! How operators control a venue: what they write, what they ask for while it runs, and what they read.
 //!
 //! [`config`] checks the configuration, whose tables `csv_table` reads; `practice` has the one for a first try. `admin`
-//! is the port for acts. `status` is what a running venue reports. `host` checks and prepares the machine. All but [`config`] need
+//! is the port for acts. `status` is what a running venue reports. `host` checks and prepares the machine. [`compat`] has frozen views. All but these and [`config`] need
 //! the feature `cli`.
 
 pub mod config;
+pub mod compat;
 #[cfg(feature = "cli")]
 pub mod csv_table;
 #[cfg(feature = "cli")]

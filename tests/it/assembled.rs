@@ -1,6 +1,7 @@
 //! A venue as its configuration makes it: days, snapshots, repair and all, on one thread, with a network in
 //! memory and a clock that is moved by hand. For tests of what [`crate::venue::Venue`] leaves out; its agents are
 //! reached through [`Assembly`] only.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use rialto::agent::Agent;
 use rialto::clock::{Clock, ManualClock};

@@ -1,4 +1,5 @@
 //! `rialto order` against a running venue: what it does to other programs of the user, and what it tells.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use crate::host::{free_port, loopback, noon};
 use crate::program::{Program, rialto};

@@ -486,6 +486,7 @@ fn waiting_has_its_limits() {
     let firm = genesis.firms[usize::from(spec.firm)];
     let mut pair = Pair::new(&genesis);
     pair.checks_every = 100;
+    #[allow(clippy::disallowed_types)] // the released view
     let act = |pair: &mut Pair, member, deed: Deed| {
         let (id, by, why) = (pair.seq, Alpha::new("ANNA").unwrap(), Why::NONE);
         let act = Act { id, by, member, lapse_seconds: 60, deed: deed.pack(), why };

@@ -1,4 +1,5 @@
 //! Mass cancel, the switch of order entry, post-only and self-match prevention: from datagram to report.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 pub mod kinds;
 

@@ -1,4 +1,5 @@
 //! What acts change while the gateway and the feed run: sessions, keys, blocks, rates and symbols.
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_fields)] // it uses released views, as older programs do
 
 use crate::counting::calls;
 use crate::venue::client::*;

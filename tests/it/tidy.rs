@@ -77,6 +77,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("status", &[]),
             ("config", &["csv_table", "status"]),
             ("practice", &["config"]),
+            ("compat", &["config", "practice"]),
             ("admin", &["config", "status"]),
             ("host", &["config"]),
         ],
@@ -117,7 +118,8 @@ const WITHOUT_MATCHING: &[&str] = &[
     "src/path/publisher",
     "src/path/retransmitter",
     "src/path/timer",
-    "src/control",
+    "src/control/admin",
+    "src/control/config",
     "src/node/cluster",
     "serve/src",
 ];

@@ -83,7 +83,7 @@ impl Names {
             *text = self.account("account", text).map_err(|fault| vec![fault])?.text();
         }
         if kind != Addition::Account || name.len() <= 4 {
-            return config::added(kind, name, keys).map(Deed::from);
+            return config::added(kind, name, keys);
         }
         let is_taken = |name| self.taken.contains(&name) || self.numbers.number(name).is_some();
         let letters = |number| {
@@ -98,7 +98,7 @@ impl Names {
             )]
         };
         let (given, letters) = named.ok_or_else(wrong)?;
-        let mut deed = Deed::from(config::added(kind, &letters.text(), keys)?);
+        let mut deed = config::added(kind, &letters.text(), keys)?;
         if let Deed::AddAccount { number, .. } = &mut deed {
             *number = given;
         }

@@ -20,7 +20,7 @@ pub(super) struct Keys {
 impl Keys {
     pub fn new(config: &Config, gateway_key: Key) -> Keys {
         let configured = config.sessions.iter().map(|s| (s.spec.user, s.key)).collect();
-        Keys { configured, gateway_key, need_two: config.later().two_people_keys }
+        Keys { configured, gateway_key, need_two: config.two_people_keys }
     }
 
     /// What a new key of `user` would replace now. O(sessions).

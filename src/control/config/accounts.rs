@@ -6,7 +6,7 @@
 
 use super::SessionConfig;
 use super::controls::{deeds_of, read_bounds, read_prevention, read_restricted};
-use super::later::Annex;
+use super::names::Names;
 use super::symbols::symbol_name;
 use super::table::{Fault, Section, at_most, decimal, may_be_thousands, money_text, name};
 use super::value::{Table, Value};
@@ -61,13 +61,14 @@ pub(super) fn read_firms(
     firms
 }
 
-/// What [`AccountSpec`] has no field for is added to `standing` and `annex`.
+/// What [`AccountSpec`] has no field for is added to `standing` and `names`.
 pub(super) fn read_accounts(
     tables: Vec<Table>,
     symbols: &[SymbolSpec],
     firms: &Firms,
     standing: &mut Vec<Deed>,
-    annex: &mut Annex,
+    names: &mut Names,
+    doubts: &mut Vec<String>,
     faults: &mut Faults,
 ) -> (Vec<AccountSpec>, Vec<Opening>) {
     let (mut accounts, mut openings): (Vec<AccountSpec>, Vec<Opening>) = Default::default();
@@ -91,7 +92,7 @@ pub(super) fn read_accounts(
     let given = tables.iter().filter_map(|table| name(table.get("name")?.as_str()?));
     let mut used: BTreeSet<AccountName> = given.chain(firms.indexes.keys().copied()).collect();
     let mut numbers = BTreeMap::new();
-    annex.doubts.extend(dotted_shares(&tables));
+    doubts.extend(dotted_shares(&tables));
     for (i, table) in tables.into_iter().enumerate() {
         let mut s = Section::new(format!("account[{i}]"), table);
         let (is_made, allowed) =
@@ -103,7 +104,7 @@ pub(super) fn read_accounts(
             false => s.alpha("name", None, "the account"),
         };
         used.extend(account);
-        annex.made.extend(account.filter(|_| is_made));
+        names.made.extend(account.filter(|_| is_made));
         if let Some((number, account)) = number.zip(account)
             && numbers.insert(number, account).is_some()
         {
@@ -149,7 +150,7 @@ pub(super) fn read_accounts(
         }
         s.finish(faults);
     }
-    annex.register.numbers = numbers.into_iter().map(|(number, name)| (name, number)).collect();
+    names.register.numbers = numbers.into_iter().map(|(number, name)| (name, number)).collect();
     (accounts, openings)
 }
 

@@ -109,7 +109,7 @@ pub(super) fn read_admin(
     table: Option<Table>,
     operators: Vec<OperatorConfig>,
     beside: Option<Beside>,
-    later: &mut super::Later,
+    two_people_keys: &mut bool,
     faults: &mut Vec<Fault>,
 ) -> Option<AdminConfig> {
     let own = beside.as_ref().and_then(|beside| beside.cluster?.member(beside.cluster?.node));
@@ -128,8 +128,8 @@ pub(super) fn read_admin(
         (!address.ip().is_multicast() && !address.ip().is_broadcast()).then_some(address)
     });
     let two_people = s.flag("two_people", true);
-    later.two_people_keys = s.flag("two_people_keys", false);
-    if later.two_people_keys && !two_people {
+    *two_people_keys = s.flag("two_people_keys", false);
+    if *two_people_keys && !two_people {
         let allowed = "needs two_people = true: one operator could add a session instead";
         s.fault("two_people_keys", Some("true".into()), allowed);
     }

@@ -114,13 +114,13 @@ struct Entry {
 pub(super) fn read_cluster(
     table: Table,
     this: &Node,
-    later: &mut super::Later,
+    second_key: &mut Option<[u8; 32]>,
     faults: &mut Vec<Fault>,
 ) -> Option<ClusterConfig> {
     let mut s = Section::new("cluster", table);
     let node = read_id(&mut s, "node");
     let key = s.secret("key", true);
-    later.second_key = s.secret("second_key", false);
+    *second_key = s.secret("second_key", false);
     let voters = read_voters(&mut s);
     let allowed = "must be \"manual\" (an operator runs `rialto cluster promote`) or \"auto\"";
     let failover = s.text_with("failover", Some(Failover::Manual), allowed, |text| match text {

@@ -24,9 +24,6 @@ pub struct Tiers {
     schedules: Vec<Vec<(u64, u16)>>,
     /// The schedule of each firm that one names. The others have the first.
     firms: BTreeMap<FirmName, usize>,
-    /// No part of the tiers: `later.rs` says why it is kept here.
-    pub(super) later: super::Later,
-    pub(super) annex: super::later::Annex,
 }
 
 impl Tiers {

@@ -28,7 +28,7 @@ impl Config {
             ("gateway.services_key", self.services_key),
             ("audit.key", self.audit.key),
             ("cluster.key", self.cluster.as_ref().map(|cluster| cluster.key)),
-            ("cluster.second_key", self.later().second_key),
+            ("cluster.second_key", self.cluster_second_key),
         ];
         let operators = self.admin.iter().flat_map(|admin| &admin.operators);
         let all = (common.into_iter().filter_map(|(name, key)| Some((name.to_string(), key?))))
@@ -50,7 +50,7 @@ impl Config {
 
     /// A warning if the venue asks for two people, and one of them can get a broker's key alone.
     pub fn two_people_warning(&self) -> Option<&'static str> {
-        (self.admin.as_ref()?.two_people && !self.later().two_people_keys).then_some(
+        (self.admin.as_ref()?.two_people && !self.two_people_keys).then_some(
             "one operator alone can get a broker's key with `new-key`, and trade with it. Set \
              admin.two_people_keys = true",
         )

@@ -2,13 +2,25 @@
 //!
 //! Consumes those keys; produces for each line where and how it leaves. Must not ask the host.
 
+use super::Config;
 use super::table::Section;
-use super::{Config, Later};
 use rialto_net::xdp::PathWish;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 const INTERFACE_KEYS: [&str; 2] = ["interface_a", "interface_b"];
 const PATH_KEYS: [&str; 2] = ["path_a", "path_b"];
+
+/// The keys that give the feed's lines and Raft another way than the orders have. `None`: the file does not have the key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Routes {
+    /// `feed.interface_a` and `feed.interface_b`. [`Config::lines`] adds their defaults.
+    pub line_interfaces: [Option<Ipv4Addr>; 2],
+    /// `network.path_a` and `network.path_b`.
+    pub line_paths: [Option<PathWish>; 2],
+    /// `network.path_raft`. Without it Raft takes the path of the orders if it is on their interface, and sockets otherwise.
+    pub raft_path: Option<PathWish>,
+}
 
 /// Line A or line B of the feed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,7 +41,7 @@ pub struct LineConfig {
 impl Config {
     /// Lines A and B.
     pub fn lines(&self) -> [LineConfig; 2] {
-        let Later { line_interfaces: interfaces, line_paths: paths, .. } = self.later();
+        let Routes { line_interfaces: interfaces, line_paths: paths, .. } = self.routes;
         [(0, 'a', self.feed.a), (1, 'b', self.feed.b)].map(|(at, name, group)| LineConfig {
             name,
             group,
@@ -41,11 +53,11 @@ impl Config {
 }
 
 /// The keys of `[feed]`.
-pub(super) fn read_interfaces(s: &mut Section, later: &mut Later) {
+pub(super) fn read_interfaces(s: &mut Section, routes: &mut Routes) {
     let allowed = "must be the IPv4 address of the interface that sends this line (`ip -br address` lists them)";
     let of_one_host =
         |ip: &Ipv4Addr| !(ip.is_unspecified() || ip.is_multicast() || ip.is_broadcast());
-    later.line_interfaces =
+    routes.line_interfaces =
         INTERFACE_KEYS.map(|key| s.optional(key, allowed, |t| t.parse().ok().filter(of_one_host)));
 }
 
@@ -54,11 +66,11 @@ pub(super) fn read_paths(
     s: &mut Section,
     allowed: &str,
     (path, interface): (PathWish, Option<Ipv4Addr>),
-    later: &mut Later,
+    routes: &mut Routes,
 ) {
     for (at, key) in PATH_KEYS.into_iter().enumerate() {
-        later.line_paths[at] = s.optional(key, allowed, |t| t.parse().ok());
-        let (own_path, own_interface) = (later.line_paths[at], later.line_interfaces[at]);
+        routes.line_paths[at] = s.optional(key, allowed, |t| t.parse().ok());
+        let (own_path, own_interface) = (routes.line_paths[at], routes.line_interfaces[at]);
         let is_on_no_card = |ip: Ipv4Addr| ip.is_loopback() || ip.is_unspecified();
         if let Some(path) = own_path.or(own_interface.map(|_| path))
             && !path.allows_udp()

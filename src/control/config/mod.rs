@@ -21,7 +21,6 @@ mod file;
 mod genesis;
 mod hours;
 mod keys;
-mod later;
 mod levels;
 mod lines;
 #[cfg(feature = "cli")]
@@ -66,9 +65,9 @@ pub use file::files_named_by;
 pub use hours::DayTimes;
 #[doc(hidden)]
 pub use keys::key_mark;
-pub use later::Later;
 pub use levels::{FeedLevel, LevelConfig};
-pub use lines::LineConfig;
+pub use lines::{LineConfig, Routes};
+pub(crate) use names::Names;
 pub use placement::{AgentName, Idle, ThreadConfig};
 pub use ports::{SERVE_PUBLIC, SERVE_TRADE, overlap};
 pub use read::HOST_STATE;
@@ -333,6 +332,7 @@ pub struct HostConfig {
 
 /// A checked configuration.
 #[derive(Clone)]
+#[non_exhaustive]
 pub struct Config {
     /// File it was read from.
     pub path: PathBuf,
@@ -370,6 +370,8 @@ pub struct Config {
     pub segment_bytes: u64,
     /// Segments of each log kept in the hot tier.
     pub hot_segments_max: usize,
+    /// `storage.pack`: the venue packs archived segments that are full.
+    pub pack: bool,
     /// Recent reports of each session that egress keeps in memory; the file does not say it. `None` = as
     /// many as the gateway finds right.
     pub reports_kept: Option<usize>,
@@ -383,6 +385,8 @@ pub struct Config {
     pub feed: FeedConfig,
     /// The cluster of this node; `None` = one machine.
     pub cluster: Option<ClusterConfig>,
+    /// `cluster.second_key`: datagrams that are signed with it are accepted too. Never printed, never logged.
+    pub cluster_second_key: Option<[u8; 32]>,
     /// Seconds from one snapshot of the day to the next; 0 = none are made.
     pub snapshot_every_seconds: u64,
     /// The audit chain.
@@ -395,6 +399,8 @@ pub struct Config {
     pub host: HostConfig,
     /// The way that datagrams take.
     pub network: NetworkConfig,
+    /// Where the feed's lines and Raft take another way than the orders.
+    pub routes: Routes,
     /// Capture; `None` = there is none, and it cannot be switched on.
     pub capture: Option<CaptureConfig>,
     /// Symbols; locate = index + 1. The prices of one with a band are its outermost ones.
@@ -417,10 +423,15 @@ pub struct Config {
     pub sessions: Vec<SessionConfig>,
     /// The admin port; `None` = there is none.
     pub admin: Option<AdminConfig>,
+    /// `admin.two_people_keys`: one operator ends a key, and a new one needs a second person.
+    pub two_people_keys: bool,
     /// Who may void a command that kills the exchange: the operators of the venue.
     pub operators: Vec<Operator>,
     /// Share of received datagrams to drop, in 1/1,000,000 (test aid).
     pub loss_ppm: u32,
+    pub(crate) names: Names,
+    pub(crate) doubts: Vec<String>,
+    pub(crate) is_partial: bool,
 }
 
 /// A configuration that cannot be used.
@@ -460,6 +471,16 @@ impl Config {
     /// `path` is only named in faults and anchors relative paths.
     pub fn of_values(path: &Path, values: Table) -> Result<Config, ConfigError> {
         read::read(path, values, read::Purpose::Exchange)
+    }
+
+    /// A sentence for each value that is valid and probably not meant.
+    pub fn doubts(&self) -> &[String] {
+        &self.doubts
+    }
+
+    /// True if its lists lack entries that have errors. It can continue an open day, and must not begin one.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
     }
 
     /// Memory and disk that a day takes.

@@ -8,11 +8,19 @@ use rialto_exchange::genesis::Register;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The names that the file gives to accounts and companies, beside those that orders carry.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Names {
+    pub register: Register,
+    /// The accounts whose letters the file does not give.
+    pub made: BTreeSet<AccountName>,
+}
+
 impl Config {
     /// Account numbers and companies. The letters that were made for a number are those of a first day:
     /// [`Config::named_as`] gives those that count later.
     pub fn register(&self) -> &Register {
-        &self.annex().register
+        &self.names.register
     }
 
     /// This configuration with the letters and symbols of `known`. `has_name` says whether that day has an account of
@@ -44,9 +52,9 @@ impl Config {
             .all()
             .iter()
             .filter(|(name, of)| own.number(*name).is_none() && own.name(*of).is_none());
-        let annex = &mut config.trading.tiers.annex;
-        annex.made = annex.made.iter().copied().map(account_of).collect();
-        let register = &mut annex.register;
+        let names = &mut config.names;
+        names.made = names.made.iter().copied().map(account_of).collect();
+        let register = &mut names.register;
         register.numbers = own.all().iter().chain(others).copied().collect();
         register.companies = register
             .companies
@@ -80,7 +88,7 @@ impl Config {
             used.insert(name);
             (name != made).then_some((made, name))
         };
-        self.annex().made.iter().filter_map(other).collect()
+        self.names.made.iter().filter_map(other).collect()
     }
 
     /// Renames and removes symbols. Returns the new name of each that `renamed` has; blank if it is removed. That is also so

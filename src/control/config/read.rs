@@ -88,7 +88,7 @@ pub(super) fn read_partly(
     {
         faults = ConfigError::of_file(path, error.to_string()).faults;
     }
-    config.trading.tiers.annex.is_partial = !faults.is_empty();
+    config.is_partial = !faults.is_empty();
     (Some(config), faults)
 }
 
@@ -147,8 +147,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         let allowed = "must differ from gateway.key, which the services must not know".into();
         faults.push(Fault { key: "gateway.services_key".into(), value: None, allowed });
     }
-    let mut later = Later::default();
-    let feed = if reads_feed { read_feed(feed, &mut later, faults) } else { Some(EXAMPLE_FEED) };
+    let (mut routes, mut cluster_second_key) = (Routes::default(), None);
+    let feed = if reads_feed { read_feed(feed, &mut routes, faults) } else { Some(EXAMPLE_FEED) };
     if let (Some(gateway), Some(feed)) = (&gateway, &feed)
         && overlap(gateway.listen, feed.repair)
     {
@@ -166,16 +166,16 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
             feed: feed.as_ref().filter(|_| reads_feed),
             ports: ports(),
         };
-        read_cluster(cluster, &node, &mut later, faults)
+        read_cluster(cluster, &node, &mut cluster_second_key, faults)
     });
-    let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut later, faults);
-    if let Some(path) = later.raft_path.filter(|_| !has_cluster) {
+    let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut routes, faults);
+    if let Some(path) = routes.raft_path.filter(|_| !has_cluster) {
         let (key, value) = ("network.path_raft".into(), Some(path.text().into()));
         faults.push(Fault { key, value, allowed: "needs [cluster]".into() });
     }
     let capture = read_capture(base, capture, faults);
     let snapshot_every_seconds = read_snapshot(snapshot, faults);
-    later.pack = read_storage(storage, faults);
+    let pack = read_storage(storage, faults);
     let audit = read_audit(audit, faults);
     let observe = read_observe(observe, faults);
     // First: what else is wrong with the tables may come of it.
@@ -219,13 +219,21 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let mut firms = read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
     let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, .. } = symbols;
-    let mut annex = later::Annex::default();
-    annex.register.companies = companies;
+    let (mut names, mut doubts) = (Names::default(), Vec::new());
+    names.register.companies = companies;
     let (accounts, openings) = match reads_accounts {
-        true => read_accounts(accounts, &symbols, &by_name, &mut standing, &mut annex, faults),
+        true => read_accounts(
+            accounts,
+            &symbols,
+            &by_name,
+            &mut standing,
+            &mut names,
+            &mut doubts,
+            faults,
+        ),
         false => Default::default(),
     };
-    let numbers = &annex.register.numbers;
+    let numbers = &names.register.numbers;
     if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), numbers, faults) {
         (trading.rules.fees, trading.tiers) = (Some(fees), tiers);
     }
@@ -234,19 +242,20 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let strangers = signers
         .iter()
         .filter_map(|one| Some((one.name, one.firm.filter(|firm| !firms.contains(firm))?)));
-    annex.doubts.extend(strangers.map(|(name, firm)| {
+    doubts.extend(strangers.map(|(name, firm)| {
         format!("operator {name} is the risk officer of {firm}, which is no firm of this file. That is right only if an act has added it")
     }));
     let operators = of_venue(&signers);
     let beside = (purpose == Purpose::Exchange)
         .then(|| Beside { cluster: cluster.as_ref(), ports: ports() });
-    let admin = read_admin(has_admin.then_some(admin), signers, beside, &mut later, faults);
+    let mut two_people_keys = false;
+    let admin =
+        read_admin(has_admin.then_some(admin), signers, beside, &mut two_people_keys, faults);
     let (venue, capacity) = (venue?, capacity?);
     if matches!(venue.hours.day.end, DayEnd::After(_)) && !venue.test_keys {
         let doubt = "venue.trial_day_seconds uses up future dates. Set it only with a data directory that you will remove";
-        annex.doubts.push(doubt.into());
+        doubts.push(doubt.into());
     }
-    (trading.tiers.later, trading.tiers.annex) = (later, annex);
     Some(Config {
         path: path.to_path_buf(),
         name: venue.name,
@@ -266,13 +275,16 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         spare: capacity.spare,
         segment_bytes: capacity.segment_bytes,
         hot_segments_max: capacity.hot_segments_max,
+        pack,
         reports_kept: None,
         orders_per_day: capacity.orders_per_day,
         gateway: gateway?,
         services_key: services_key.flatten(),
         feed: feed?,
         cluster,
+        cluster_second_key,
         network: network?,
+        routes,
         snapshot_every_seconds: snapshot_every_seconds?,
         audit,
         threads,
@@ -289,8 +301,12 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         standing,
         sessions,
         admin,
+        two_people_keys,
         operators,
         loss_ppm: 0,
+        names,
+        doubts,
+        is_partial: false,
     })
 }
 
@@ -396,7 +412,7 @@ fn read_gateway(table: Table, faults: &mut Faults) -> Option<GatewayConfig> {
     Some(GatewayConfig { listen: listen?, public: public?, key })
 }
 
-fn read_feed(table: Table, later: &mut Later, faults: &mut Faults) -> Option<FeedConfig> {
+fn read_feed(table: Table, routes: &mut Routes, faults: &mut Faults) -> Option<FeedConfig> {
     let mut s = Section::new("feed", table);
     let interface = s.parse(
         "interface",
@@ -404,7 +420,7 @@ fn read_feed(table: Table, later: &mut Later, faults: &mut Faults) -> Option<Fee
         "must be the IPv4 address of the interface that sends the feed (`ip -br address` lists \
          them)",
     );
-    lines::read_interfaces(&mut s, later);
+    lines::read_interfaces(&mut s, routes);
     let a = s.group("a");
     let b = s.group("b");
     let repair = s.address("repair", None, |address| match address.ip() {
@@ -478,7 +494,7 @@ pub const HOST_STATE: &str = "/run/rialto/configure.json";
 fn read_network(
     table: Table,
     addresses: Option<(&GatewayConfig, &FeedConfig)>,
-    later: &mut Later,
+    routes: &mut Routes,
     faults: &mut Faults,
 ) -> Option<NetworkConfig> {
     let mut s = Section::new("network", table);
@@ -486,8 +502,8 @@ fn read_network(
     let allowed = format!("must be one of {names}");
     let path = s.text_with("path", Some(PathWish::Udp), &allowed, |t| t.parse().ok());
     let wish = path.unwrap_or_default();
-    lines::read_paths(&mut s, &allowed, (wish, addresses.map(|(_, feed)| feed.interface)), later);
-    later.raft_path = s.optional("path_raft", &allowed, |t| t.parse().ok());
+    lines::read_paths(&mut s, &allowed, (wish, addresses.map(|(_, feed)| feed.interface)), routes);
+    routes.raft_path = s.optional("path_raft", &allowed, |t| t.parse().ok());
     let allowed = "must name a network interface";
     let interface = s.text_with("interface", Some(None), allowed, |t| {
         (!t.is_empty() && t.len() < 16).then(|| Some(t.to_string()))

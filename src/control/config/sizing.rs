@@ -82,7 +82,7 @@ impl Sizing {
         let with = |count: usize, spare: u16| count + usize::from(spare);
         let (symbols_max, accounts_max) =
             (with(symbols.len(), room.symbols), with(accounts.len(), room.accounts));
-        let [command_log, event_log] = match config.later().pack {
+        let [command_log, event_log] = match config.pack {
             true => PACKED_BYTES.map(|bytes| n * bytes),
             false => [n * bytes.message, (n as u128 * per_1000 as u128 / 1_000) as u64],
         };

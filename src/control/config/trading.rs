@@ -11,6 +11,7 @@ use rialto_exchange::genesis::{LASTING_MAX, Trading};
 
 /// What the configuration says about order types, auctions, breakers and fees.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct TradingConfig {
     /// What every day has. Dates, times and tiers are not filled in.
     pub rules: Trading,

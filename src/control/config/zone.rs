@@ -6,7 +6,7 @@
 use rialto_base::types::Nanos;
 
 /// A named time zone. It holds all its rules: nothing is read after [`Zone::named`].
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Zone(Rules);
 
 #[cfg(feature = "cli")]

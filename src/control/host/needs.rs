@@ -183,7 +183,7 @@ struct Other {
 
 /// In the order in which a start opens them. Without `network.path_raft`, Raft's card may be the one for SSH: it is left alone.
 fn other_interfaces(config: &Config) -> Vec<Other> {
-    let raft = config.cluster.as_ref().zip(config.later().raft_path).map(|(cluster, path)| {
+    let raft = config.cluster.as_ref().zip(config.routes.raft_path).map(|(cluster, path)| {
         let (key, group, raft) = ("cluster.member.raft", "card of Raft", cluster.own().raft);
         Other { key, group, address: *raft.ip(), path, port: Some(raft.port()) }
     });

@@ -80,7 +80,7 @@ impl Report {
         if let Some(admin) = &config.admin {
             rules += &format!(" {} {}", admin.two_people, admin.request_seconds);
         }
-        if config.later().two_people_keys {
+        if config.two_people_keys {
             rules += " two_people_keys";
         }
         let calls = [config.trading.opening_seconds, config.trading.closing_seconds];

@@ -18,7 +18,7 @@ pub struct Edit {
 }
 
 fn keys_of(config: &Config, cluster: &ClusterConfig) -> [[u8; 32]; 2] {
-    [cluster.key, config.later().second_key.unwrap_or(cluster.key)]
+    [cluster.key, config.cluster_second_key.unwrap_or(cluster.key)]
 }
 
 impl Edit {

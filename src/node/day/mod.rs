@@ -114,9 +114,10 @@ pub fn open_day(
         _ => {}
     }
     let declared = loss::Loss::read(&*storage, &dir, false)?.filter(|_| !is_joined);
-    let agreed = declared.map(|loss| Config {
-        incarnation: loss.incarnation.max(config.incarnation),
-        ..config.clone()
+    let agreed = declared.map(|loss| {
+        let mut agreed = config.clone();
+        agreed.incarnation = loss.incarnation.max(config.incarnation);
+        agreed
     });
     let config = agreed.as_ref().unwrap_or(config);
     match open_planned(

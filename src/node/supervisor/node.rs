@@ -13,6 +13,7 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
+use rialto_control::config::{ClusterConfig, Routes};
 use rialto_control::status::cluster;
 use rialto_store::{FileStorage, files};
 use std::collections::BTreeMap;
@@ -36,6 +37,34 @@ const LIFE_NS: u64 = 15_000_000_000;
 const LAG_MS_MAX: u64 = 1_000;
 const CLOCK_OFFSET_MS_MAX: u64 = 250;
 
+/// The values that a node takes from the configuration when it is opened. If one changes, it must be opened again.
+#[derive(PartialEq)]
+struct OpenedWith {
+    report: Report,
+    cluster: ClusterConfig,
+    second_key: Option<[u8; 32]>,
+    data: std::path::PathBuf,
+    routes: Routes,
+    pack: bool,
+    two_people_keys: bool,
+}
+
+impl OpenedWith {
+    /// `None` without a cluster.
+    fn of(config: &Config) -> Option<OpenedWith> {
+        let cluster = config.cluster.clone()?;
+        Some(OpenedWith {
+            report: Report::of_config(config, &cluster),
+            cluster,
+            second_key: config.cluster_second_key,
+            data: config.data.clone(),
+            routes: config.routes,
+            pack: config.pack,
+            two_people_keys: config.two_people_keys,
+        })
+    }
+}
+
 /// Runs the node until it has an open day. `None`: the process must stop, or the node must be opened again. Reads the
 /// configuration again every 2 s, and gives faults to `tell`.
 pub(super) fn join(
@@ -44,13 +73,8 @@ pub(super) fn join(
     stop: &AtomicBool,
     tell: &mut dyn FnMut(String),
 ) -> anyhow::Result<Option<Joining>> {
-    // What the node was opened with.
-    let settings = |config: &Config| {
-        let cluster = config.cluster.clone()?;
-        Some((Report::of_config(config, &cluster), config.data.clone(), *config.later(), cluster))
-    };
     let clock = SystemClock::new();
-    let (opened, mut joining) = (settings(config), Joining::open_here(config, clock)?);
+    let (opened, mut joining) = (OpenedWith::of(config), Joining::open_here(config, clock)?);
     let mut node = Node::new(joining.shared().clone());
     let (mut looked, mut loaded, mut announced) = (Nanos(0), clock.now(), String::new());
     let (mut night, mut begins, mut is_read) = (None, None, true);
@@ -95,7 +119,9 @@ pub(super) fn join(
                 (joining.keeper.read().time, begins),
                 std::mem::take(&mut is_read),
             );
-            if stop.load(Ordering::Acquire) || node.must_leave(config) || settings(config) != opened
+            if stop.load(Ordering::Acquire)
+                || node.must_leave(config)
+                || OpenedWith::of(config) != opened
             {
                 drop(joining);
                 return node.leave(true).map(|()| None);

@@ -312,7 +312,7 @@ impl Venue {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
-        if config.later().pack {
+        if config.pack {
             let packer = Packer::new(&assembly.day, give_way);
             assembly.counters.push(packer.counters());
             let handle = spawn("rialto-packer", vec![Box::new(packer)], plain())

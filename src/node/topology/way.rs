@@ -34,7 +34,7 @@ pub(super) struct Way {
 /// Whether a start may touch a card.
 pub(super) fn may_bypass(config: &Config) -> bool {
     let lines = config.lines().map(|line| line.path);
-    let wishes = [config.network.path].into_iter().chain(lines).chain(config.later().raft_path);
+    let wishes = [config.network.path].into_iter().chain(lines).chain(config.routes.raft_path);
     wishes.into_iter().any(|wish| wish != PathWish::Udp)
 }
 
@@ -59,7 +59,7 @@ pub(super) fn open(
     // First: while a program resets a card, a network manager may remove the addresses of all its VLANs.
     let lines =
         config.lines().map(|line| (line, line.is_apart.then(|| up_with(line.interface)).flatten()));
-    let raft_wish = config.later().raft_path;
+    let raft_wish = config.routes.raft_path;
     let raft = raft.filter(|_| raft_wish != Some(PathWish::Udp));
     let raft_address = raft.as_ref().map(|port| port.local());
     let raft_interface = raft_wish.and(raft_address).map(|address| with_address(*address.ip()));

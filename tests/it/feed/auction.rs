@@ -2,6 +2,7 @@
 //!
 //! `tests/released/93ff9f6/auction-feed.json` has what the program of that release made of the same messages. To make it
 //! again, name that program in `RIALTO_RELEASED`.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use super::command::feed_of;
 use super::*;

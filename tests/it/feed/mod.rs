@@ -207,7 +207,7 @@ fn a_subscriber_asks_for_no_more_than_the_venue_grants() {
     #[cfg(feature = "cli")]
     {
         let text = include_str!("../../../rialto.toml");
-        let config = rialto::config::Config::parse("rialto.toml".as_ref(), text).unwrap();
+        let config = rialto_control::config::Config::parse("rialto.toml".as_ref(), text).unwrap();
         assert_eq!(config.feed.repair_bytes_per_second, granted, "what a venue grants by default");
     }
     for bytes_per_second in [granted, granted / 10] {

@@ -1,4 +1,5 @@
 //! Draws the Genesis of a day: few symbols, accounts and sessions, so that everything collides.
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_fields)] // it uses released views, as older programs do
 
 use rialto::exchange::Naive;
 use rialto::exchange::act::{Act, Deed, Record, ShortTest, transfer_marks};

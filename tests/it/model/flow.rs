@@ -218,7 +218,7 @@ impl Flow {
             What::Wait => {
                 // The next command decides a request in its last nanosecond, or in the first one after it.
                 let now = Nanos(pair.time + 1_001);
-                let soon = pair.naive.requests(now).map(|request| request.acted);
+                let soon = pair.naive.waiting(now).map(|request| request.acted);
                 let soon = soon.filter(|request| request.lapses < now.plus(2_000_000_000)).last();
                 let Some(request) = soon else { return pair.time += 300_000_000 };
                 pair.time = request.lapses.0 - 1_000 - source.below(2);

@@ -1,4 +1,5 @@
 //! Both exchanges side by side: the same command to each, and every answer compared.
+#![allow(clippy::disallowed_methods)] // it uses released views, as older programs do
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};

@@ -56,6 +56,7 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
     // Both refuse many orders.
     if source.below(3) > 0 {
         genesis.tick_ranges.clear();
+        #[allow(clippy::disallowed_fields)] // only tests remove standing deeds
         genesis.admin.standing.clear();
     }
 }

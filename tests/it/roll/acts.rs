@@ -1,4 +1,5 @@
 //! Acts in stored days: what the next day has of them, and what the commands that read a day show.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use super::trade;
 use super::world::*;

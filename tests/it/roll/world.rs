@@ -1,4 +1,5 @@
 //! The surroundings of a venue that rolls: lives of its process, brokers, a subscriber.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use crate::assembled::Assembled;
 use rialto::agent::Agent;

@@ -1,4 +1,5 @@
 //! A venue assembled on a simulated host, its shadow as another process of that host, and clients.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use crate::assembled::Assembled;
 use crate::venue::client::*;

@@ -147,11 +147,7 @@ impl Market {
             let reference = references.get(&locate).map(|reference| reference.price);
             market.add(listing.spec, reference.or(closes.get(&listing.spec.symbol).copied()));
         }
-        genesis
-            .admin
-            .standing
-            .iter()
-            .for_each(|&record| market.enact(Seq(0), &record.into(), roster));
+        genesis.admin.standing_records().for_each(|record| market.enact(Seq(0), &record, roster));
         market
     }
 

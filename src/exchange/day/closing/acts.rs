@@ -138,9 +138,9 @@ impl<'a> Configured<'a> {
 
 /// An act that is in force when its day closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(clippy::disallowed_types, clippy::disallowed_fields)] // the product uses `new` and `record()`
 pub struct Lasting {
     /// Who, when, what and why. It has no id and names no request.
-    #[expect(clippy::disallowed_types)] // the product uses `new` and `record()`
     pub record: crate::compat::act::Record,
     /// What the configuration said about its [`Setting`]. Another value means that somebody has edited it.
     pub configured: u64,

@@ -78,6 +78,7 @@ pub struct Band {
 
 /// What a day begins with for the sake of acts: room for what they add, and what earlier ones have left.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[allow(clippy::disallowed_types, clippy::disallowed_fields)] // the product uses `standing_records` and `add_standing`
 pub struct Administration {
     /// Spare places.
     pub room: Room,
@@ -85,7 +86,6 @@ pub struct Administration {
     pub bands: Vec<Band>,
     /// Deeds that apply from the start, in this order: what the configuration says beyond the other lists of Genesis, and
     /// acts of earlier days. They add nothing and move nothing.
-    #[expect(clippy::disallowed_types)]
     // the product uses `standing_records` and `add_standing`
     pub standing: Vec<crate::compat::act::Record>,
     /// `transfer_marks` of the newest transfers of earlier days, oldest first; at most [`TRANSFERS_KEPT`].

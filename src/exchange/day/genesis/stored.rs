@@ -454,6 +454,7 @@ mod tests {
                     price_min: Price(100),
                     price_max: Price(20_000_000),
                 }],
+                #[allow(clippy::disallowed_methods, clippy::disallowed_fields)]
                 standing: vec![Record::configured(Deed::Close {}).released().unwrap()],
                 transfers: vec![[7, 8]],
                 sessions: vec![SessionMarks { rate: 9, burst: 10, key: 11 }],

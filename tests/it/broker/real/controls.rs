@@ -1,4 +1,5 @@
 //! Members' controls, and what the library does when an operator ends its session.
+#![allow(clippy::disallowed_types, clippy::disallowed_methods)] // it uses released views, as older programs do
 
 use super::*;
 use crate::venue::{GATEWAY_KEY, genesis};

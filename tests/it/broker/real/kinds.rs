@@ -1,4 +1,5 @@
 //! The kinds of orders through the library.
+#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use super::*;
 use crate::requests::kinds::with_kinds;
