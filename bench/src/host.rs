@@ -109,6 +109,21 @@ pub fn own_memory(pid: u32) -> Option<u64> {
     own.trim_end_matches("kB").trim().parse::<u64>().ok().map(|kib| kib << 10)
 }
 
+/// setsockopt(2).
+pub fn set_option<T>(
+    socket: &impl std::os::fd::AsRawFd,
+    level: i32,
+    name: i32,
+    value: &T,
+) -> std::io::Result<()> {
+    let length = size_of::<T>() as libc::socklen_t;
+    // SAFETY: the kernel reads `length` bytes of a value that lives through the call.
+    let result = unsafe {
+        libc::setsockopt(socket.as_raw_fd(), level, name, std::ptr::from_ref(value).cast(), length)
+    };
+    if result < 0 { Err(std::io::Error::last_os_error()) } else { Ok(()) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,16 +3,12 @@
 //! Feeds a deterministic stream to a layer of the exchange, compares what it came to with a plain
 //! reference book, and says how long it took, under which conditions.
 
-mod abuse;
 mod auction;
 mod compare;
 mod day;
-mod flood;
-mod frames;
 mod host;
 mod join;
 mod measure;
-mod mutate;
 mod replay;
 mod peers;
 mod real;
@@ -25,6 +21,16 @@ mod stream;
 mod tests;
 mod ticks;
 mod wire;
+
+// Tests, not measurements. They need an optimised program, and their commands are released.
+#[path = "../../tests/attacks/abuse/mod.rs"]
+mod abuse;
+#[path = "../../tests/attacks/flood.rs"]
+mod flood;
+#[path = "../../tests/attacks/frames/mod.rs"]
+mod frames;
+#[path = "../../tests/attacks/mutate.rs"]
+mod mutate;
 // The tests' whole venue on one thread, for `mutate`.
 #[allow(dead_code)]
 #[path = "../../tests/it/venue/mod.rs"]

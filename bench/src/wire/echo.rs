@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rialto_net::{Port, UdpPort};
 
-use crate::frames::wire::set;
+use crate::host::set_option;
 
 /// What the kernel may keep for the blocking server, as for the ports of the venue.
 const BUFFER_BYTES: libc::c_int = 8 << 20;
@@ -20,7 +20,7 @@ pub fn blocking(at: SocketAddrV4, stop: &AtomicBool, ready: impl FnOnce()) -> Re
     let socket = UdpSocket::bind(at).map_err(failed)?;
     socket.set_read_timeout(Some(LOOK)).map_err(failed)?;
     // As row b has: without a CPU for 30 ms it would lose orders of the lowest rate.
-    set(&socket, libc::SOL_SOCKET, libc::SO_RCVBUFFORCE, &BUFFER_BYTES).map_err(failed)?;
+    set_option(&socket, libc::SOL_SOCKET, libc::SO_RCVBUFFORCE, &BUFFER_BYTES).map_err(failed)?;
     ready();
     let mut buffer = [0; 2048];
     while !stop.load(Ordering::Relaxed) {

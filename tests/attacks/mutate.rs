@@ -5,7 +5,7 @@
 
 // The harness is written for the tests, which use all of it.
 #[allow(dead_code)]
-#[path = "../../tests/it/mutate/mod.rs"]
+#[path = "../it/mutate/mod.rs"]
 pub mod mutants;
 
 use clap::{Args, ValueEnum};

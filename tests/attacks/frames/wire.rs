@@ -1,6 +1,7 @@
 //! The attacker's end of the wire, and what its kernel and the other end's count: a socket that sends
 //! whole frames, one that listens to what others on this host send, the interfaces' statistics.
 
+use crate::host::set_option;
 use std::fs::File;
 use std::io::{Error, Result};
 use std::mem::{size_of, zeroed};
@@ -13,16 +14,6 @@ const MARK: u32 = 0x52;
 
 fn failed(result: i32) -> Result<i32> {
     if result < 0 { Err(Error::last_os_error()) } else { Ok(result) }
-}
-
-/// setsockopt(2).
-pub fn set<T>(socket: &impl AsRawFd, level: i32, name: i32, value: &T) -> Result<()> {
-    let length = size_of::<T>() as libc::socklen_t;
-    // SAFETY: the kernel reads `length` bytes of a value that lives through the call.
-    let result = unsafe {
-        libc::setsockopt(socket.as_raw_fd(), level, name, std::ptr::from_ref(value).cast(), length)
-    };
-    failed(result).map(drop)
 }
 
 /// A packet socket on `interface`; `protocol` 0 receives nothing.
@@ -71,7 +62,7 @@ fn filter_others(socket: &OwnedFd) -> Result<()> {
         step(RETURN, 0, 0, 0),
     ];
     let program = libc::sock_fprog { len: steps.len() as u16, filter: steps.as_mut_ptr() };
-    set(socket, libc::SOL_SOCKET, libc::SO_ATTACH_FILTER, &program)
+    set_option(socket, libc::SOL_SOCKET, libc::SO_ATTACH_FILTER, &program)
 }
 
 /// Sends frames as they are.
@@ -82,7 +73,7 @@ pub struct Sender {
 impl Sender {
     pub fn open(interface: &str) -> Result<Sender> {
         let socket = packet_socket(interface, 0)?;
-        set(&socket, libc::SOL_SOCKET, libc::SO_MARK, &MARK)?;
+        set_option(&socket, libc::SOL_SOCKET, libc::SO_MARK, &MARK)?;
         Ok(Sender { socket })
     }
 
@@ -131,7 +122,7 @@ pub struct Listener {
 impl Listener {
     pub fn open(interface: &str) -> Result<Listener> {
         let socket = packet_socket(interface, libc::ETH_P_ALL)?;
-        set(&socket, libc::SOL_SOCKET, libc::SO_RCVBUFFORCE, &(64 << 20))?;
+        set_option(&socket, libc::SOL_SOCKET, libc::SO_RCVBUFFORCE, &(64 << 20))?;
         Ok(Listener { socket, buffer: Box::new([0; 4_096]) })
     }
 

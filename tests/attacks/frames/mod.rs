@@ -9,7 +9,7 @@
 mod beside;
 mod model;
 mod mutants;
-pub mod wire;
+mod wire;
 
 use crate::mutate::mutants::Random;
 use crate::status;
