@@ -53,8 +53,9 @@
 //! and behaves as before. That includes all of [`exchange`], which programs embed. So a released type that is not `non_exhaustive`
 //! gets no new field or variant, and an item that moves keeps its old path.
 //!
-//! Hidden items are public only because rialto's own programs need them. The crates below this one, such as `rialto-exchange`, and
-//! the library of `rialto-serve` can change with each release. `ARCHITECTURE.md` describes them.
+//! A program that needs only the core can depend on `rialto-exchange`, whose documented items are stable in the same way. Hidden
+//! items, the other crates below this one, and the library of `rialto-serve` are public only because rialto's own programs need
+//! them. `ARCHITECTURE.md` describes them.
 #![allow(clippy::disallowed_types)] // it gives the frozen views their released paths
 
 pub use rialto_client as client;

@@ -20,6 +20,8 @@
 //! An order goes from `exchange.rs` to `orders/order_manager.rs`. That asks `orders/risk.rs`, holds cash or shares in
 //! `money/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
 //!
+//! `examples/embed.rs` is a program that uses this crate alone.
+//!
 //! No module of a folder names one that names it, also not through others (`tests/it/tidy.rs`).
 #![forbid(unsafe_code)]
 
@@ -59,4 +61,6 @@ pub use naive::Naive;
 #[doc(hidden)]
 pub use orders::identity;
 pub use orders::{ahead, mass};
+#[doc(no_inline)]
+pub use rialto_base::types;
 pub use state::{snapshot, state_hash, view};

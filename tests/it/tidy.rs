@@ -127,6 +127,7 @@ const WITHOUT_MATCHING: &[&str] = &[
 /// Modules and files that are not on the order path and may log. All others may not: a log line allocates and waits.
 const COLD: &[&str] = &[
     "src/cli",
+    "src/exchange/examples",
     "src/main.rs",
     "src/control/host",
     "src/node/day",
@@ -222,7 +223,8 @@ fn code_beside_the_engine_names_only_the_data_of_the_exchange() {
 #[test]
 fn modules_of_the_exchange_form_no_circle() {
     const FOLDERS: &[&str] = &["orders", "book", "money", "auction", "act", "state", "day"];
-    let files = sources_below("src/exchange");
+    let mut files = sources_below("src/exchange");
+    files.retain(|file| !file.parent().unwrap().ends_with("examples"));
     let modules = BTreeSet::from_iter(files.iter().map(|file| module_path(file)));
     // `orders::risk` for all that is below it, `event` for all below that, and `act` for what `act/mod.rs` re-exports.
     let unit = |path: &[String]| match path {
