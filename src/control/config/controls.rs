@@ -1,7 +1,7 @@
 //! What the configuration says about acts: room for what they add, and first values of what they can change.
 //!
 //! Consumes keys of `[capacity]`, `[[firm]]` and `[[account]]`; produces the [`Administration`] of a Genesis. Must not know
-//! acts of earlier days: `topology` adds them.
+//! acts of earlier days: `rialto_node::day` adds them.
 
 use super::symbols::symbol_name;
 use super::table::Section;

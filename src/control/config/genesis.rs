@@ -1,6 +1,6 @@
 //! What a day starts with: the first record of its command log, made from a configuration.
 //!
-//! Consumes a [`Config`], a date and a time; produces a [`Genesis`]. Must not know the day before: `topology` carries
+//! Consumes a [`Config`], a date and a time; produces a [`Genesis`]. Must not know the day before: `rialto_node::day` carries
 //! balances and prices over.
 
 use super::{Config, DayEnd, civil_date, symbols};

@@ -131,7 +131,7 @@ pub enum Schedule {
 /// When a day ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DayEnd {
-    /// At no hour: at the next start on a later date, or before the feed's times run out (`topology`).
+    /// At no hour: at the next start on a later date, or before the feed's times run out (`rialto_node::day`).
     Never,
     /// Seconds after midnight in the venue's zone.
     At(u32),

@@ -1,7 +1,7 @@
 //! The rules that a day has beyond continuous trading.
 //!
 //! Consumes `[orders]`, and what `auctions`, `breakers` and `fees` have read; produces the [`Trading`] of a Genesis. Must not
-//! know the day before: `topology` carries orders and volumes over.
+//! know the day before: `rialto_node::day` carries orders and volumes over.
 
 use super::Config;
 use super::fees::Tiers;

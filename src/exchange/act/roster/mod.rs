@@ -150,7 +150,7 @@ pub enum Place {
     Session(SessionSlot),
 }
 
-/// See the module's head. What is added comes behind what exists, so locates and slots never change.
+/// The symbols, firms, accounts and sessions of a day, with their limits. What is added comes behind what exists, so locates and slots never change.
 #[derive(Clone)]
 pub struct Roster {
     /// By locate - 1.
