@@ -69,7 +69,9 @@ GROUPS = {
               f"cargo test -- {' '.join(f'--skip {name}' for name in NEED_ROOT.split())}", BACKGROUND, 150, programs="",
               build="cargo test --no-run", unprivileged=True, long=True),
         Suite("rust-root", "the Rust tests that need root: AF_XDP over veth, a full disk",
-              f"cargo test -- {NEED_ROOT}", BACKGROUND, 15, programs="",
+              # A filter that matches nothing would pass.
+              f'listed=$(cargo test --tests -- --list); for name in {NEED_ROOT}; do [[ $listed == *$name* ]] || '
+              f'{{ echo "no test has $name in its name"; exit 1; }}; done; cargo test --tests -- {NEED_ROOT}', BACKGROUND, 15, programs="",
               build="cargo test --no-run", root=True),
         Suite("rust-long", "the long Rust tests at full length: naive model, attacks, a crash at every step",
               "cargo test --release --test it -- --skip nic:: --skip interface:: --skip over_af_xdp", BACKGROUND, 180, programs="",
