@@ -531,8 +531,7 @@ fn well_formed<S: EventSink>(
                 steps::after_order(state, out, moved);
             }
             // In the library's own tests alone: a command that dies half-way, its events said.
-            #[cfg(any(test, feature = "fixture"))]
-            assert!(!crate::fixture::is_poison(m.cl_ord_id), "poisoned order {}", m.urn.0);
+            debug_assert!(!crate::fixture::is_poison(m.cl_ord_id), "poisoned order {}", m.urn.0);
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
         MessageBody::Replace(m) => {

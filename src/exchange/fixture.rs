@@ -7,10 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const POISON: ClOrdId = Alpha(*b"POISON        ");
 static POISON_WORKS: AtomicBool = AtomicBool::new(false);
 
-/// The id of an order that makes each exchange of this process panic.
-///
-/// The id is harmless until this is called. Cargo turns the feature `fixture` on for all that it builds together with
-/// tests, so the feature alone must not let an order end a venue.
+/// The id of an order that makes each exchange of this process panic. The id is harmless until this is called, and a release
+/// build does not look for it.
+#[cfg(debug_assertions)]
 pub fn poison() -> ClOrdId {
     POISON_WORKS.store(true, Ordering::Relaxed);
     POISON

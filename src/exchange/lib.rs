@@ -46,7 +46,6 @@ pub mod compat;
 pub mod naive;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod oversight;
-#[cfg(any(test, feature = "fixture"))]
 #[doc(hidden)]
 pub mod fixture;
 #[cfg(test)]

@@ -370,8 +370,7 @@ impl Control {
         self.page_mut().boot.store(boot, Ordering::Relaxed);
     }
 
-    /// So many percent of the hot tier of a day that nobody writes are not archived.
-    #[cfg(feature = "fixture")]
+    /// So many percent of the hot tier of a day that nobody writes are not archived. For tests.
     #[doc(hidden)]
     pub fn pretend_backlog(&self, percent: u64) {
         let bytes = (self.backlog(LogIndex::Command).hot_bytes * percent).div_ceil(100);

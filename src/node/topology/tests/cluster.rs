@@ -9,7 +9,6 @@ use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Ver
 use crate::day::close_day;
 use crate::topology::{Joined, Joining};
 use rialto_base::testing::MustReplace;
-use rialto_exchange::fixture;
 use rialto_net::memory::SenderCrashed;
 use rialto_path::sequencer::inbound::OWN_BATCH;
 use rialto_replay::guard::{Place, Void, crash};
@@ -217,10 +216,12 @@ fn at_level_disk_one_sync_serves_all_commands_that_wait() {
     assert!((1..=2).contains(&(cluster.machines[0].report().saves - saves)));
 }
 
+#[cfg(debug_assertions)] // it needs the poisoned order
 #[test]
 fn a_void_on_one_node_reaches_the_others() {
     let mut cluster = Cluster::trading();
-    let poison = NewOrder { cl_ord_id: fixture::poison(), ..order(Side::Sell, 11_0000) };
+    let poison =
+        NewOrder { cl_ord_id: rialto_exchange::fixture::poison(), ..order(Side::Sell, 11_0000) };
     cluster.world.firms[0].broker.enter(&poison).unwrap();
     let is_halted = |machine: &Machine| machine.report().halted_before.0 != 0;
     cluster.run_until(|c| c.machines.iter().all(is_halted) && c.machines[0].report().serves());

@@ -7,6 +7,7 @@ mod cluster;
 mod disks;
 mod ending;
 mod joined;
+#[cfg(debug_assertions)] // it needs the poisoned order
 mod void;
 
 use super::{Assembly, Ports, Surroundings, assemble};
